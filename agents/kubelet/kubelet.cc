@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agents/kubelet/backups/backup_service.h"
 #include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
@@ -105,6 +106,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
       [this] { return pods_.synced() && workers_.has_listed(); },
       [this](std::unique_ptr<stream::Stream> opened) { web_pages_->serve(std::move(opened)); },
       &keeper_);
+  start_backups();
 }
 
 Kubelet::~Kubelet() = default;
@@ -127,13 +129,33 @@ std::unique_ptr<CsiVolumes> Kubelet::make_csi() {
       options_.node.name, options_.state_dir);
 }
 
+std::vector<Object> Kubelet::all_pods() const {
+  std::vector<Object> out;
+  for (const auto& [name, pod] : pods_.all()) out.push_back(pod);
+  return out;
+}
+
+void Kubelet::start_backups() {
+  if (!options_.start_program || options_.state_dir.empty()) return;
+  auto running = [this](const std::string& uid, const std::string& container) {
+    auto view = find_pod(uid);
+    const ContainerStatus* run = view ? view->observed.latest(container) : nullptr;
+    return run && runs(*run) ? run->id : std::string();
+  };
+  NodePods pods{[this] { return pods_.synced() && workers_.has_listed(); },
+                [this] { return all_pods(); }, running};
+  backups_ = std::make_unique<BackupService>(
+      ports_,
+      BackupService::Edges{runtime_, std::move(pods), options_.start_program,
+                           [this](const std::string& uid) { workers_.retry_volumes(uid); }},
+      options_.state_dir);
+  streams_->serve_backups(
+      [this](std::unique_ptr<stream::Stream> opened) { backups_->serve(std::move(opened)); });
+}
+
 void Kubelet::start_reclaimer() {
   if (!options_.gauges) return;
-  auto pods = [this] {
-    std::vector<Object> out;
-    for (const auto& [name, pod] : pods_.all()) out.push_back(pod);
-    return out;
-  };
+  auto pods = [this] { return all_pods(); };
   auto drop_kept = [this] { return keeper_.give_way() || volumes_.drop_kept(); };
   reclaimer_ = std::make_unique<Reclaimer>(
       ports_, Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods, drop_kept},

@@ -22,9 +22,11 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "services/common/net/bytestream/program.h"
 
 namespace kubus::kubelet {
 
+class BackupService;
 class CsiPlugins;
 class RuntimeTrial;
 
@@ -47,6 +49,7 @@ struct KubeletOptions {
   std::shared_ptr<CsiPlugins> csi_plugins = {};  // null: none
   ImageOptions images = {};
   uint64_t keep_bytes = KeepLimits().bytes;  // for past logs and usage
+  stream::StartProgram start_program = {};   // null: the node takes no part in backups
 };
 
 class WebAccess;
@@ -82,7 +85,9 @@ class Kubelet {
   bool pods_checked() const;
   std::unique_ptr<DeviceManager> make_devices();
   std::unique_ptr<CsiVolumes> make_csi();
+  std::vector<Object> all_pods() const;
   void start_reclaimer();
+  void start_backups();
   void prepare_runtime();
   void find_pause_image();
   void on_pause_image(Result<std::optional<Image>> found);
@@ -120,6 +125,7 @@ class Kubelet {
   std::unique_ptr<bus::Timer> drop_timer_;
   std::unique_ptr<WebPages> web_pages_;
   std::unique_ptr<WebAccess> web_access_;
+  std::unique_ptr<BackupService> backups_;
   std::unique_ptr<StreamService> streams_;
   std::unique_ptr<bus::Timer> prepare_timer_;
   std::unique_ptr<RuntimeTrial> trial_;

@@ -9,6 +9,7 @@
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
 #include "services/common/host/node/stop_request.h"
+#include "services/common/net/bytestream/program.h"
 #include "services/common/net/bytestream/server.h"
 
 namespace {
@@ -103,6 +104,9 @@ int main(int argc, char** argv) {
   settings.device_plugins =
       kubelet::make_device_plugins(host.loop(), settings.state_dir + "/device-plugins", post);
   settings.csi_plugins = kubelet::make_csi_plugins(settings.state_dir + "/plugins_registry", post);
+  settings.start_program = [&host](stream::ProgramOptions restic) {
+    return stream::start_program(host.loop(), std::move(restic));
+  };
   auto network = kubelet::make_socket_network(host.loop(), post);
   kubelet::Kubelet kubelet(host.ports(), *runtime, *network, settings, streams->get());
   StopListener stop_listener(host.ports().clock, kubelet, settings.state_dir);

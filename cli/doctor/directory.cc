@@ -124,7 +124,6 @@ Check check_certificates(const Layout& layout, const ClusterConfig& config, int6
 }
 
 Check check_backups(const Layout& layout, int64_t now) {
-  constexpr int64_t kTimeToSave = 3600;
   const std::string command = "`kubus backup --to DESTINATION --every 6h`";
   auto schedule = read_backup_schedule(layout);
   if (!schedule && schedule.error().code == Code::kNotFound)
@@ -133,8 +132,7 @@ Check check_backups(const Layout& layout, int64_t now) {
   LastBackup last = read_last_backup(layout);
   std::string state = last.saved_at == 0 ? "none is on record"
                                          : "last saved at " + codec::format_time(last.saved_at);
-  if (last.error.empty() && now - last.saved_at <= schedule->every.count() + kTimeToSave)
-    return {"backups", {}, state};
+  if (last.error.empty() && now <= overdue_at(*schedule, last)) return {"backups", {}, state};
   return {
       "backups",
       {{state + "; the next one " + (last.error.empty() ? "is overdue" : "failed: " + last.error),

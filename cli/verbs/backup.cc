@@ -1,13 +1,19 @@
 #include <signal.h>
+#include <unistd.h>
 
 #include <cstdio>
 #include <filesystem>
 
+#include "agents/machine/backups/names.h"
+#include "agents/machine/backups/report.h"
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/backups/upload.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/history/export.h"
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_backup {
 namespace {
@@ -20,6 +26,34 @@ void declare(Options* options) {
   options
       ->number("keep", "N", "With --to: delete all but the newest N backups of this cluster there")
       .range(1, INT32_MAX);
+  options->flag("volumes", "With --to: also save the files of the local claims on all nodes");
+}
+
+void print_claim(const std::string& line, const std::string& output) {
+  std::printf("%s\n", printable(line).c_str());
+  // A command's output can have secrets, and anything else than a terminal may be a log.
+  if (::isatty(STDOUT_FILENO) != 0) {
+    for (const std::string& each : split(output, '\n'))
+      std::printf("  | %s\n", printable(each).c_str());
+  }
+  std::fflush(stdout);
+}
+
+void warn_about_report(const Status& s) {
+  if (!s)
+    std::fprintf(stderr, "Warning: Problems may be out of date: %s\n", s.error().message.c_str());
+}
+
+// A backup by hand stands in for a scheduled one that has failed or is overdue.
+Status catch_up(const Layout& layout, const BackupSchedule& done, const LastBackup& now) {
+  auto schedule = read_backup_schedule(layout);
+  if (!schedule || path_at(schedule->destination, "") != path_at(done.destination, "") ||
+      (schedule->volumes && !done.volumes))
+    return {};
+  LastBackup last = read_last_backup(layout);
+  if (last.error.empty() && now.saved_at <= overdue_at(*schedule, last)) return {};
+  if (Status s = write_last_backup(layout, now); !s) return s;
+  return report_schedule(layout, *schedule, now);
 }
 
 void reload(const Layout& layout) {
@@ -32,27 +66,46 @@ Status stop_schedule(const Layout& layout) {
   std::filesystem::remove(layout.backup_schedule(), code);
   if (code) return Error(Code::kInternal, layout.backup_schedule() + ": " + code.message());
   reload(layout);
+  if (lock_owner(layout.lock()) != 0 && exists(layout.credentials("admin")))
+    warn_about_report(withdraw_reports(layout));
   std::printf("no backups are scheduled\n");
   return {};
 }
 
 // A schedule begins with a backup, which proves that the destination works.
 Status save_at_destination(Session& session, const OptionValues& options) {
-  BackupSchedule schedule{.destination = options.text("to"), .keep = options.number("keep")};
+  BackupSchedule schedule{.destination = options.text("to"),
+                          .keep = options.number("keep"),
+                          .volumes = options.flag("volumes")};
   if (options.given("every")) {
     auto every = parse_duration(options.text("every"));
     if (!every || *every < std::chrono::seconds(1))
       return Error(Code::kBadRequest, "--every takes a second or more, as in 6h, or off");
     schedule.every = std::chrono::duration_cast<std::chrono::seconds>(*every);
   }
-  int64_t now = session.host().ports().clock.wall_seconds();
-  auto path = upload_backup(session, schedule.destination, schedule.keep);
-  if (!path) return path.error();
-  std::printf("saved %s\n", path->c_str());
-  if (!options.given("every")) return {};
-  if (Status s = write_last_backup(session.layout(), {now, now}); !s) return s;
-  if (Status s = write_backup_schedule(session.layout(), schedule); !s) return s;
-  reload(session.layout());
+  if (Status s = check_destination(schedule.destination); !s) return s;
+  const Layout& layout = session.layout();
+  bus::Clock& clock = session.host().ports().clock;
+  int64_t now = clock.wall_seconds();
+  auto saved = upload_backup(session, schedule, print_claim);
+  if (schedule.volumes && !session.interrupted())
+    warn_about_report(
+        report_single_backup(layout, saved ? saved->failures : saved.error().message));
+  if (!saved) return saved.error();
+  if (!saved->failures.empty()) {
+    return Error(Code::kInternal, saved->path + " lacks the files of the claims that have FAILED" +
+                                      (options.given("every") ? "; the schedule wasn't set" : ""));
+  }
+  std::printf("saved %s\n", saved->path.c_str());
+  LastBackup last{now, now, "", clock.wall_seconds() - now};
+  if (!options.given("every")) {
+    warn_about_report(catch_up(layout, schedule, last));
+    return {};
+  }
+  if (Status s = write_last_backup(layout, last); !s) return s;
+  if (Status s = write_backup_schedule(layout, schedule); !s) return s;
+  warn_about_report(report_schedule(layout, schedule, last));
+  reload(layout);
   std::printf("another one follows every %s\n", duration_text(schedule.every).c_str());
   return {};
 }
@@ -64,6 +117,9 @@ Status run(const Invocation& call) {
     return stop_schedule(layout_of(options.text("state")));
   if (!to && (options.given("every") || options.given("keep")))
     return Error(Code::kBadRequest, "--every and --keep need --to");
+  if (!to && options.flag("volumes"))
+    return Error(Code::kBadRequest,
+                 "--volumes needs --to, as in `kubus backup --volumes --to /backup`");
   if (call.words.size() != (to ? 0 : 1))
     return Error(Code::kBadRequest,
                  "name one file, as in `kubus backup monday.kubus`, or give --to");
@@ -84,11 +140,11 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "backup",
     .group = VerbGroup::kCluster,
-    .summary = "Save all objects and their history while the cluster runs, once or regularly",
-    .usage = {"backup FILE", "backup --to DESTINATION [--every DURATION] [--keep N]",
+    .summary = "Save all objects, their history and the files of claims, once or regularly",
+    .usage = {"backup FILE", "backup --to DESTINATION [--volumes] [--every DURATION] [--keep N]",
               "backup --every off"},
     .examples = {{"kubus backup /backup/monday.kubus"},
-                 {"kubus backup --to offsite:bucket/kubus --every 6h --keep 28"},
+                 {"kubus backup --to offsite:bucket/kubus --volumes --every 6h --keep 28"},
                  {"kubus down && kubus restore /backup/monday.kubus --replace && kubus up"}},
     .declare = declare,
     .run = run,

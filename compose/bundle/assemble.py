@@ -16,7 +16,7 @@ from parts import Origins, PartsError
 HERE = Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]
 LOADER_FD = 250  # see launcher.c; shells use none near it, and it is below every usual limit
-GO_HELPERS = ["nats-server", "wireguard-go", "containerd", "containerd-shim-runc-v2", "ctr", "runc"]
+GO_HELPERS = ["nats-server", "wireguard-go", "containerd", "containerd-shim-runc-v2", "ctr", "runc", "restic"]
 # The system's iptables comes first, because Docker and earlier Pods have their rules in its backend. Its modprobe knows its kernel's modules.
 IPTABLES = [f"{family}tables{verb}" for family in ("ip", "ip6") for verb in ("", "-save", "-restore")]
 APPLETS = ["cp", "gzip", "modprobe", "mount", "sync", "tar", "umount"]

@@ -4,6 +4,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/ip.h"
+#include "services/common/kinds/backups/names.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -88,6 +89,10 @@ void StreamService::serve(const Command& command, Opened opened) {
     return serve_kept(command, std::move(opened));
   if (!has_listed_())
     return await_lists(command, hold(std::move(opened)), ports_.clock.now() + kListsTime);
+  if (command->operation == backups::kStream) {
+    if (backups_) return backups_(std::move(opened));
+    return opened->end({Error(Code::kMethodNotAllowed, "the node has no disk")});
+  }
   auto view = find_(command->uid);
   if (!view) {
     return opened->end({Error(Code::kNotFound, "pod \"" + command->name + "\" is not on node \"" +

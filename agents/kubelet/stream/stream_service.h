@@ -38,6 +38,8 @@ class StreamService {
   ~StreamService();
   StreamService(const StreamService&) = delete;
 
+  // Sets what serves the streams of backups; without it they are refused.
+  void serve_backups(ServePages serve) { backups_ = std::move(serve); }
   size_t serving() const { return logs_.size() + bridges_.size(); }
 
  private:
@@ -78,7 +80,7 @@ class StreamService {
   Identity identity_;
   FindPod find_;
   HasListed has_listed_;
-  ServePages pages_;
+  ServePages pages_, backups_;
   Keeper* keeper_;  // null: past logs and usage aren't served
   std::list<std::unique_ptr<LogStream>> logs_;
   std::list<std::unique_ptr<stream::Bridge>> bridges_;

@@ -24,11 +24,12 @@ using Kind = PersistentSource::Kind;
 
 Error lost_directory(const std::string& path) {
   return {Code::kInvalid,
-          fmt::format("its directory {0} is gone from this node: it was deleted, or the disk was "
-                      "replaced; backups of the cluster don't contain it. Move a copy of it to "
-                      "that path. To start empty instead, run `mkdir -m 777 {0}` on the node, or "
-                      "delete the claim and the Pod",
-                      path)};
+          fmt::format(
+              "its directory {0} is gone from this node: it was deleted, or the disk was "
+              "replaced. Restore it with `kubus restore BACKUP --volumes`, or move a copy of it to "
+              "that path. To start empty instead, run `mkdir -m 777 {0}` on the node, or "
+              "delete the claim and the Pod",
+              path)};
 }
 
 Status create_own(const PersistentSource& source) {
@@ -43,6 +44,8 @@ Status create_own(const PersistentSource& source) {
 
 Status check_local(const PersistentSource& source) {
   std::error_code code;
+  if (fs::exists(fs::path(source.path) / kRestoringName, code))
+    return Error(Code::kInvalid, "the restore of " + source.path + " hasn't finished");
   if (fs::is_directory(source.path, code)) return {};
   return Error(Code::kInvalid, "the directory " + source.path + " doesn't exist on this node");
 }
@@ -66,9 +69,14 @@ Status mount_nfs(const PersistentSource& source) {
 
 std::string own_directory(const std::string& state_dir, const Object& volume) {
   const auto* spec = volume.as<core::v1::PersistentVolume>()->spec();
-  fs::path path(spec && spec->local() ? string_of(spec->local()->path()) : "");
-  path = (path / "").lexically_normal().parent_path();
-  fs::path all = fs::path(state_dir) / "volumes", named = all / volume.name();
+  return own_directory(state_dir, volume.name(),
+                       spec && spec->local() ? string_of(spec->local()->path()) : "");
+}
+
+std::string own_directory(const std::string& state_dir, std::string_view name,
+                          const std::string& local_path) {
+  fs::path path = (fs::path(local_path) / "").lexically_normal().parent_path();
+  fs::path all = fs::path(state_dir) / "volumes", named = all / name;
   std::error_code code;
   // Earlier releases used this directory whatever the path was: it may hold the data.
   if (fs::exists(named, code) && !fs::is_empty(named, code)) return named.string();
@@ -78,7 +86,7 @@ std::string own_directory(const std::string& state_dir, const Object& volume) {
       (here == named || !fs::exists(path, code) || fs::equivalent(path, here, code)))
     return here.string();
   if (fs::exists(path, code)) return "";
-  return path.filename() == volume.name() || fs::exists(named, code) ? named.string() : "";
+  return path.filename() == name || fs::exists(named, code) ? named.string() : "";
 }
 
 bool is_block(const Object& volume) {
@@ -143,7 +151,8 @@ Status make_available(const PersistentSource& source, const std::optional<Volume
     auto path = host_path(source.path, source.type);
     return path ? Status() : Status(path.error());
   }
-  Status status = source.kind == Kind::kOwn ? create_own(source) : check_local(source);
+  Status status = source.kind == Kind::kOwn ? create_own(source) : Status();
+  if (status) status = check_local(source);
   if (!status || !group) return status;
   return give_to_group(source.path, group->id, group->only_if_root_differs);
 }

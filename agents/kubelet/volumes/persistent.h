@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
@@ -33,6 +34,13 @@ bool is_own(const Object& volume);
 // Returns the directory of such a volume in `state_dir`, which may have moved since spec.local.path
 // was written. "" : that path names another directory, which the node neither creates nor deletes.
 std::string own_directory(const std::string& state_dir, const Object& volume);
+// The same for a volume's name and spec.local.path.
+std::string own_directory(const std::string& state_dir, std::string_view name,
+                          const std::string& local_path);
+
+// Has the files that are being restored: it follows the name of a volume's directory, or is in the
+// directory if that is a mount point.
+inline constexpr const char* kRestoringName = ".kubus-restoring";
 
 // Where the data of a PersistentVolume is. `mount_point`: for file systems that must be mounted.
 // kInvalid: an unsupported kind of volume.

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "schemas/lib/base/result.h"
@@ -12,10 +13,11 @@ namespace kubus::machine {
 
 // Ends the name of a backup until it is complete.
 inline constexpr const char* kIncomplete = ".partial";
-
 // Accepts an absolute path and REMOTE:PATH, but not rclone's forms that hold passwords themselves.
 Status check_destination(const std::string& destination);
 std::string path_at(const std::string& destination, const std::string& name);
+// The reverse of path_at().
+std::pair<std::string, std::string> split_path(const std::string& path);
 
 // "CLUSTER-20261130T091500Z.kubus"
 std::string backup_name(std::string_view cluster, int64_t unix_seconds);
@@ -23,5 +25,20 @@ std::string backup_name(std::string_view cluster, int64_t unix_seconds);
 // incomplete, and the oldest of them, so that `keep` remain with it (0: all).
 std::vector<std::string> outdated_backups(std::vector<std::string> files, const std::string& saved,
                                           int64_t keep);
+
+// "CLUSTER.volumes": has the repositories of the cluster's claims.
+std::string repositories_folder(std::string cluster);
+// Whether the path is "CLUSTER.volumes/NAME", and so stays at the destination.
+bool is_repository_path(std::string_view path);
+// "CLUSTER-20261130T091500Z.volumes.json": the BackupManifest beside an archive.
+std::string manifest_name(std::string_view archive);
+
+struct BackupFiles {
+  std::vector<std::string> with_volumes;     // archives that have a manifest
+  std::vector<std::string> stray_manifests;  // of earlier backups that have no archive
+  std::vector<std::string> others;
+};
+// Sorts the files of a destination. The first two groups have only those of the cluster of `saved`.
+BackupFiles sort_backup_files(const std::vector<std::string>& files, const std::string& saved);
 
 }  // namespace kubus::machine

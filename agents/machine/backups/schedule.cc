@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/utf8.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine {
@@ -17,7 +19,7 @@ Result<BackupSchedule> read_backup_schedule(const Layout& layout) {
     boost::json::value v = boost::json::parse(*text);
     BackupSchedule out{std::string(v.at("destination").as_string()),
                        std::chrono::seconds(v.at("everySeconds").as_int64()),
-                       v.at("keep").as_int64()};
+                       v.at("keep").as_int64(), flag_in(v, "volumes")};
     if (out.every.count() <= 0 || out.keep < 0) return malformed;
     return out;
   } catch (const std::exception&) {
@@ -29,6 +31,7 @@ Status write_backup_schedule(const Layout& layout, const BackupSchedule& schedul
   boost::json::object o{{"destination", schedule.destination},
                         {"everySeconds", schedule.every.count()},
                         {"keep", schedule.keep}};
+  if (schedule.volumes) o["volumes"] = true;
   return write_file(layout.backup_schedule(), boost::json::serialize(o) + "\n");
 }
 
@@ -38,15 +41,17 @@ LastBackup read_last_backup(const Layout& layout) {
   try {
     boost::json::value v = boost::json::parse(*text);
     return {v.at("savedAt").as_int64(), v.at("triedAt").as_int64(),
-            std::string(v.at("error").as_string())};
+            std::string(v.at("error").as_string()), number_in(v, "seconds")};
   } catch (const std::exception&) {
     return {};
   }
 }
 
 Status write_last_backup(const Layout& layout, const LastBackup& last) {
-  boost::json::object o{
-      {"savedAt", last.saved_at}, {"triedAt", last.tried_at}, {"error", last.error}};
+  boost::json::object o{{"savedAt", last.saved_at},
+                        {"triedAt", last.tried_at},
+                        {"error", repaired_utf8(last.error)},
+                        {"seconds", last.seconds}};
   return write_file(layout.last_backup(), boost::json::serialize(o) + "\n");
 }
 
@@ -55,8 +60,16 @@ std::chrono::seconds time_to_backup(const BackupSchedule& schedule, const LastBa
   using std::chrono::seconds;
   constexpr seconds kRetry = std::chrono::minutes(5);
   if (now < last.tried_at) return {};  // the clock was set back
-  seconds pause = last.error.empty() ? schedule.every : std::min(schedule.every, kRetry);
+  seconds failing = seconds(last.tried_at - last.saved_at) - schedule.every;
+  seconds retry = schedule.volumes ? std::max(kRetry, failing) : kRetry;
+  seconds pause = last.error.empty() ? schedule.every : std::min(schedule.every, retry);
   return std::max(seconds(0), pause - seconds(now - last.tried_at));
+}
+
+int64_t overdue_at(const BackupSchedule& schedule, const LastBackup& last) {
+  constexpr int64_t kMinute = 60, kHour = 3600;
+  int64_t every = schedule.every.count();
+  return last.saved_at + every + 2 * last.seconds + std::clamp(every, kMinute, kHour);
 }
 
 }  // namespace kubus::machine

@@ -13,7 +13,8 @@ namespace kubus::machine {
 struct BackupSchedule {
   std::string destination;
   std::chrono::seconds every{};
-  int64_t keep = 0;  // backups at the destination; 0: all
+  int64_t keep = 0;      // backups at the destination; 0: all
+  bool volumes = false;  // with the files of claims
 };
 
 // kNotFound: the cluster has none; kBadRequest: the file is malformed.
@@ -24,14 +25,21 @@ Status write_backup_schedule(const Layout& layout, const BackupSchedule& schedul
 struct LastBackup {
   int64_t saved_at = 0, tried_at = 0;
   std::string error = {};  // of the last attempt
+  int64_t seconds = 0;     // that the last success took
+
+  friend bool operator==(const LastBackup&, const LastBackup&) = default;
 };
 
 // Returns one that is long overdue if there is no valid record.
 LastBackup read_last_backup(const Layout& layout);
 Status write_last_backup(const Layout& layout, const LastBackup& last);
 
-// Returns the time until the next attempt, which follows a failure after five minutes at most.
+// Returns the time until the next attempt, which follows a failure after five minutes at most. With
+// volumes that pause doubles up to the interval, because each attempt can leave an incomplete
+// backup.
 std::chrono::seconds time_to_backup(const BackupSchedule& schedule, const LastBackup& last,
                                     int64_t now);
+// Returns when a further backup should have been saved long since.
+int64_t overdue_at(const BackupSchedule& schedule, const LastBackup& last);
 
 }  // namespace kubus::machine

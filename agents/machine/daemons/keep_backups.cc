@@ -1,10 +1,14 @@
 #include <algorithm>
 #include <cstdio>
+#include <optional>
 
+#include "agents/machine/backups/report.h"
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/backups/upload.h"
 #include "agents/machine/daemons/daemons.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {
@@ -12,12 +16,26 @@ namespace {
 // How soon a changed schedule or clock is noticed.
 constexpr std::chrono::seconds kLongestPause{60};
 
-LastBackup attempt(Session& session, const BackupSchedule& schedule, int64_t saved_at,
+LastBackup attempt(Session& session, const BackupSchedule& schedule, const LastBackup& last,
                    int64_t now) {
-  auto path = upload_backup(session, schedule.destination, schedule.keep);
-  std::fprintf(stderr, "%s %s %s\n", codec::format_time(now).c_str(),
-               path ? "saved" : "failed:", (path ? *path : path.error().message).c_str());
-  return path ? LastBackup{now, now} : LastBackup{saved_at, now, path.error().message};
+  auto log = [now](const std::string& line, const std::string& /*output*/ = "") {
+    std::fprintf(stderr, "%s %s\n", codec::format_time(now).c_str(), printable(line).c_str());
+  };
+  auto saved = upload_backup(session, schedule, log);
+  std::string error = saved ? saved->failures : saved.error().message;
+  if (saved) log((error.empty() ? "saved " : "saved without some claims: ") + saved->path);
+  if (error.empty()) return {now, now, "", session.host().ports().clock.wall_seconds() - now};
+  log("failed: " + error);
+  return {last.saved_at, now, error, last.seconds};
+}
+
+// Returns whether the cluster has the report now.
+bool report_last(const Layout& layout, const BackupSchedule& schedule, const LastBackup& last) {
+  Status s = report_schedule(layout, schedule, last);
+  // `kubus backup --every off` may have come in between.
+  if (s && !exists(layout.backup_schedule())) s = withdraw_reports(layout);
+  if (!s) std::fprintf(stderr, "can't report the last backup: %s\n", s.error().message.c_str());
+  return s.ok();
 }
 
 }  // namespace
@@ -25,6 +43,7 @@ LastBackup attempt(Session& session, const BackupSchedule& schedule, int64_t sav
 Status keep_backups(const Layout& layout) {
   auto session = Session::open(layout);
   if (!session) return session.error();
+  std::optional<LastBackup> reported;
   for (;;) {
     auto schedule = read_backup_schedule(layout);
     if (!schedule) return schedule.error();
@@ -32,10 +51,12 @@ Status keep_backups(const Layout& layout) {
     int64_t now = (*session)->host().ports().clock.wall_seconds();
     std::chrono::seconds pause = time_to_backup(*schedule, last, now);
     if (pause.count() == 0) {
-      last = attempt(**session, *schedule, last.saved_at, now);
+      last = attempt(**session, *schedule, last, now);
       if ((*session)->interrupted()) return {};
       if (Status s = write_last_backup(layout, last); !s) return s;
+      if (schedule->volumes && last.error.empty()) (void)report_single_backup(layout, "");
     }
+    if (reported != last && report_last(layout, *schedule, last)) reported = last;
     if (!(*session)->run_for(std::min(pause, kLongestPause))) return {};
   }
 }

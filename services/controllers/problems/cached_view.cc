@@ -95,8 +95,8 @@ CachedView::CachedView(Shared& shared, OnDirty on_dirty)
     informers_[informer.options().kind->number] = &informer;
   }
   follow_part(schema::builtin_kind("", "secrets"), "", "type=kubernetes.io/tls");
-  follow_part(schema::builtin_kind("", "configmaps"), "kube-system",
-              "metadata.name=kube-root-ca.crt");
+  // The cluster's CA, and the reports of backups.
+  follow_part(schema::builtin_kind("", "configmaps"), "kube-system", "");
   follow_part(schema::builtin_kind("kubus.io", "nodecredentials"), "", "");
 }
 

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/pods/os.h"
+#include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/provisioning.h"
 
@@ -35,13 +36,6 @@ bool belongs_to_pod(const Object& claim) {
   return owners != nullptr && std::any_of(owners->begin(), owners->end(), [](const auto* owner) {
            return owner->controller().value_or(false) && text_of(owner->kind()) == "Pod";
          });
-}
-
-json::object affinity_to(const std::string& hostname) {
-  json::object requirement{
-      {"key", storage::kHostname}, {"operator", "In"}, {"values", json::array{hostname}}};
-  json::object term{{"matchExpressions", json::array{std::move(requirement)}}};
-  return {{"required", {{"nodeSelectorTerms", json::array{std::move(term)}}}}};
 }
 
 }  // namespace
@@ -72,8 +66,7 @@ json::object new_volume(const Object& claim, const Object& storage_class, const 
     out["metadata"].at("annotations").as_object()[storage::kEphemeralVolume] = "yes";
   json::object& spec = out["spec"].as_object();
   spec["local"] = json::object{{"path", directory + "/" + storage::new_volume_name(claim)}};
-  spec["nodeAffinity"] =
-      affinity_to(std::string(node.label(storage::kHostname).value_or(node.name())));
+  spec["nodeAffinity"] = storage::affinity_to(node);
   return out;
 }
 

@@ -5,6 +5,7 @@
 #include "schemas/core/v1/event_generated.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/common/kinds/backups/names.h"
 #include "services/history/diagnosis/checks.h"
 
 namespace kubus::diagnosis {
@@ -24,6 +25,7 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   if (kind == "Node") return check_node(view, subject);
   if (kind == "Namespace") return check_store(view, subject);
   if (kind == "HorizontalPodAutoscaler") return check_autoscaler(view, subject);
+  if (kind == "ConfigMap" && backups::is_report(subject)) return check_backups(view, subject);
   if (kind == "Secret" || kind == "ConfigMap" || kind == "NodeCredential")
     return check_certificate(view, subject);
   return {};

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
@@ -293,6 +294,27 @@ TEST_F(Diagnosis, ReportsTheDiskOfTheStore) {
   EXPECT_EQ(ns("kube-system", "full"),
             "StoreFull: The store's disk is nearly full, so it accepts only deletes");
   EXPECT_EQ(ns("team", "full"), "");
+}
+
+TEST_F(Diagnosis, ReportsFailedAndOverdueBackups) {
+  std::string saved = fmt::format(
+      R"("kubus.io/backup-saved-at":"2026-01-01T00:00:00Z","kubus.io/backup-overdue-at":"{}")",
+      codec::format_time(now() + 100));
+  auto report = [&](const std::string& ns, const std::string& annotations) {
+    const schema::KindInfo& kind = schema::builtin_kind("", "configmaps");
+    c.store.put(kind, ns,
+                kit::testing::parse(fmt::format(R"({{"metadata":{{"name":"r","annotations":{{{}}},
+                    "labels":{{"kubus.io/backup-report":"true"}}}}}})",
+                                                annotations)));
+    return of(c.store.find({&kind, ns, "r"}));
+  };
+  EXPECT_EQ(report("kube-system", saved), "");
+  pass(101);
+  EXPECT_EQ(report("kube-system", saved), "BackupOverdue: A scheduled backup is overdue");
+  EXPECT_EQ(report("team", saved), "");
+  EXPECT_EQ(report("kube-system", R"("kubus.io/backup-error":"no room")"),
+            "BackupFailed: The last backup has failed");
+  EXPECT_EQ(found_.message, "no room");
 }
 
 TEST_F(Diagnosis, ReportsLostAndFullNodes) {

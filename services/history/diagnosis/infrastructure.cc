@@ -1,4 +1,5 @@
-// The findings of nodes, the store, claims and certificates, and of deletions that don't end.
+// The findings of nodes, the store, backups, claims and certificates, and of deletions that don't
+// end.
 #include <algorithm>
 
 #include "schemas/access/v1/access_generated.h"
@@ -9,6 +10,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
+#include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
@@ -173,6 +175,25 @@ Verdict check_store(View& view, const Object& ns) {
                                 : "The store's disk is nearly full, so the history is shortened",
                            view.moment().now);
   out.message = "a machine of the control plane is short of disk space";
+  return out;
+}
+
+Verdict check_backups(View& view, const Object& report) {
+  auto time_at = [&](const char* key) {
+    return codec::parse_time(report.annotation(key).value_or(""));
+  };
+  auto saved = time_at(backups::kSavedAt), overdue = time_at(backups::kOverdueAt);
+  if (auto error = report.annotation(backups::kError)) {
+    Finding out = finding_of(report, Reason::kBackupFailed, "The last backup has failed",
+                             time_at(backups::kFailedAt).value_or(creation_of(report)));
+    out.message = *error;
+    if (saved) out.remaining = "The last complete one is from " + codec::format_time(*saved);
+    return out;
+  }
+  if (!saved || !overdue || !view.moment().reached(*overdue)) return {};
+  Finding out =
+      finding_of(report, Reason::kBackupOverdue, "A scheduled backup is overdue", *overdue);
+  out.message = "the last one is from " + codec::format_time(*saved);
   return out;
 }
 

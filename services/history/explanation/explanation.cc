@@ -194,6 +194,11 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (finding.reason == kDeletionStuck) return find_finalizer_cause(reader, finding, out);
   if (finding.reason == kDrainBlocked) return find_budget_cause(reader, finding, out);
   if (finding.reason == kStoreFull) return describe_full_store(reader, finding.subject, out);
+  if (finding.reason == kBackupFailed || finding.reason == kBackupOverdue) {
+    // The report isn't the cause, and all of its message matters.
+    out->fault = finding.reason == kBackupFailed ? Fault::kOutside : Fault::kMachine;
+    return {};
+  }
   if (finding.reason == kNotReady) return find_custom_cause(reader, problem, out);
   if (finding.reason == kScalingLimited || finding.reason == kScalingFailed)
     return find_scaling_cause(reader, problem, out);

@@ -81,6 +81,13 @@ std::string advice_for(const Case& problem) {
       return "free some on its machine, or add a node";
     case Reason::kStoreFull:
       return "free disk space on the machines of the control plane, or delete large objects";
+    case Reason::kBackupFailed:
+      return "remove the cause, then run the same `kubus backup` again or wait for the schedule";
+    case Reason::kBackupOverdue:
+      return fmt::format(
+          "read logs/backups.log on its machine; if that has no schedule any more, set one or run "
+          "`kubus delete {}`",
+          subject);
     case Reason::kDeletionStuck:
       if (finding.pod && strings_of(finding.pod.meta().finalizers()).empty())
         return "ask an administrator to check the Pod's node";

@@ -28,9 +28,10 @@ Identity identity_of(const Note& note) {
 bool may_be_of_time(const Note& note) {
   using enum diagnosis::Reason;
   return note.consequence.type == "ProblemOpens" &&
-         std::ranges::count(std::array{kJobFailed, kPodFailed, kScalingLimited, kScalingFailed,
-                                       kNotReady, kCertificateExpiring, kCertificateExpired},
-                            note.consequence.reason, diagnosis::name_of) > 0;
+         std::ranges::count(
+             std::array{kJobFailed, kPodFailed, kScalingLimited, kScalingFailed, kNotReady,
+                        kCertificateExpiring, kCertificateExpired, kBackupOverdue},
+             note.consequence.reason, diagnosis::name_of) > 0;
 }
 
 // The notes of all trials of one change.

@@ -6,6 +6,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/schema/custom_info.h"
+#include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/provider_names.h"
@@ -80,6 +81,15 @@ Status check_verb(const Scope& s) {
                "the server does not allow " + std::string(verb.name) + " on " + s.kind->resource);
 }
 
+// Such a stream reads and writes any directory of the node, so no role can grant it. An actor
+// needs what it needs for exec: only administrators have that, and not in a replay.
+Status authorize_backup_stream(const Scope& s) {
+  if (s.caller.identity != nullptr)
+    return Error(Code::kForbidden, "only a machine of the control plane can back up the volumes");
+  return s.env.authorizer.authorize(
+      {s.caller.actor, nullptr, Verb::Create, s.kind, "", s.name, "exec"}, s.view());
+}
+
 }  // namespace
 
 Result<const schema::KindInfo*> kind_of(const wire::Operation& op, const schema::Registry& kinds) {
@@ -113,7 +123,7 @@ Status check_form(const Scope& s) {
   if (!s.subresource.empty() && (verb.target == wire::Target::kLane || verb.verb == Verb::History))
     return Error(Code::kBadRequest, "the verb " + std::string(verb.name) + " has no subresources");
   if (s.kind == nullptr) return {};
-  if (connects_to_kept(s)) return {};
+  if (connects_to_kept(s) || connects_for_backup(s)) return {};
   if (is_gone(s)) return no_such_resource(s.kind->group, s.kind->resource);
   if (Status st = check_verb(s); !st) return st;
   if (!s.kind->namespaced && !s.ns.empty())
@@ -154,6 +164,11 @@ bool connects_to_kept(const Scope& s) {
          (s.subresource == kept::kUsage || s.subresource == kept::kLog);
 }
 
+bool connects_for_backup(const Scope& s) {
+  return s.op.verb() == Verb::Connect && s.kind != nullptr &&
+         s.kind->builtin_resource() == "nodes" && s.subresource == backups::kStream && s.ns.empty();
+}
+
 Status authorize_kept(const Scope& s, std::string_view ns) {
   Access access{s.caller.actor, s.caller.identity, Verb::Get, s.kind, ns, s.name, "log"};
   Status logs = s.env.authorizer.authorize(access, s.view());
@@ -185,6 +200,7 @@ Status authorize(const Scope& s) {
     if (!st) return st;
   }
   if (connects_to_kept(s)) return authorize_kept(s, s.ns);
+  if (connects_for_backup(s)) return authorize_backup_stream(s);
   // These are checked for each event found.
   if (s.op.verb() == Verb::Trace || !filtered_lane(s.op).empty()) return {};
   const wire::Lane* lane = lane_in(s.op);

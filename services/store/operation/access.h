@@ -19,6 +19,8 @@ bool connects_to_kept(const Scope& s);
 // Checks such an operation against the permission to read present logs or usage in `ns`; "": in all
 // namespaces.
 Status authorize_kept(const Scope& s, std::string_view ns);
+// Whether the operation connects to a node for a step of a backup or restore.
+bool connects_for_backup(const Scope& s);
 Caller caller_of(const Incoming& incoming);
 // Whether the operation can change the state. Reviews are created, but never stored.
 bool changes_state(const wire::Operation& op, const schema::Registry& kinds);

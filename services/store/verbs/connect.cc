@@ -210,6 +210,13 @@ Step run_connect(Scope& s) {
   auto options = std::make_unique<wire::ConnectT>();
   wanted.UnPackTo(options.get());
   if (connects_to_kept(s)) return connect_to_kept(s, std::move(options));
+  if (connects_for_backup(s)) {
+    wire::StreamCommandT command;
+    command.operation = s.subresource;
+    command.name = command.uid = s.name;
+    command.connect = std::move(options);
+    return issue_ticket(s, s.name, std::move(command));
+  }
   // The gateway connects as itself to reach a webhook, which would otherwise wait for itself.
   bool dials = s.caller.identity == nullptr && s.caller.actor == "gateway";
   if (Step st = dials ? Step() : review_connect(s, options.get()); !st) return st;

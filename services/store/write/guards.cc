@@ -1,8 +1,10 @@
 // The stages that refuse an encoded object, whoever has made it.
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/backups/names.h"
 #include "services/store/admission/phases.h"
 #include "services/store/auth/escalation.h"
 #include "services/store/auth/node_restriction.h"
@@ -33,6 +35,19 @@ Status check_count_of_new_kind(const Scope& s, const Draft& draft) {
       return kinds::forbidden(kind, draft.name, why);
   }
   return {};
+}
+
+// Returns an annotation for backups that is added, changed or removed; "" if there is none.
+std::string_view changed_backup_hook(const json::value& old, const json::value& now) {
+  const json::object &before = kubus::object_in(kubus::object_in(old, "metadata"), "annotations"),
+                     &after = kubus::object_in(kubus::object_in(now, "metadata"), "annotations");
+  for (const json::object* annotations : {&before, &after}) {
+    for (const auto& entry : *annotations) {
+      std::string_view key = entry.key();
+      if (key.starts_with(backups::kHookPrefix) && !kinds::same(before, after, key)) return key;
+    }
+  }
+  return "";
 }
 
 }  // namespace
@@ -74,6 +89,21 @@ Step check_grants(Scope& s, Draft* draft) {
   if (s.caller.identity == nullptr || draft->type == ChangeType::kDeleted) return {};
   Object now = Object::trusted(*draft->kind, Payload(draft->bytes, nullptr));
   return check_escalation(*s.caller.identity, draft->before, now, s.env.roles, s.view());
+}
+
+// Backups run the commands of these annotations, so changing one is as much as an exec. Whoever
+// creates a Pod chooses its commands anyway.
+Step check_backup_hooks(Scope& s, Draft* draft) {
+  if (draft->kind->builtin_resource() != "pods" || draft->type != ChangeType::kModified) return {};
+  std::string_view changed = changed_backup_hook(draft->old, draft->now);
+  if (changed.empty()) return {};
+  Access exec{s.caller.actor, s.caller.identity, wire::Verb::Create,
+              draft->kind,    draft->ns,         draft->name,
+              "exec"};
+  if (s.env.authorizer.authorize(exec, s.view())) return {};
+  return kinds::forbidden(*draft->kind, draft->name,
+                          "changing the annotation " + printable(changed) +
+                              " needs the permission to create pods/exec");
 }
 
 Step check_node_restriction(Scope& s, Draft* draft) {

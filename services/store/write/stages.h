@@ -50,6 +50,7 @@ Step answer_write(Scope& s, Draft* draft);
 Step check_sizes(Scope& s, Draft* draft);
 Step check_readable(Scope& s, Draft* draft);
 Step check_grants(Scope& s, Draft* draft);
+Step check_backup_hooks(Scope& s, Draft* draft);
 Step check_node_restriction(Scope& s, Draft* draft);
 Step charge_quotas(Scope& s, Draft* draft);
 Step heed_brake(Scope& s, Draft* draft);

@@ -107,6 +107,7 @@ Step write_object(Scope& s, Draft* draft) {
       {check_readable, kIfChanged},
       {check_members_know, kIfChanged},
       {check_grants, kIfChanged},
+      {check_backup_hooks, kIfChanged},
       {check_node_restriction, kIfChanged},
       {ask_subscribers, kIfChanged},   // admission: subscribers without a phase
       {validate_object, kIfProposed},  // admission: policies, webhooks, subscribers

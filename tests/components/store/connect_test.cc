@@ -269,6 +269,22 @@ TEST_F(Connect, KeptLogsAndUsageNeedANewKubeletAndThePermissionsOfPresentOnes) {
   EXPECT_GT(query->after, 0u);
 }
 
+TEST_F(Connect, OnlyAdministratorsOnTheBusGetTheStreamOfBackups) {
+  auto backup = [] {
+    wire::RequestT r = ask("backup", "n1");
+    r.operations[0]->resource = "nodes";
+    r.operations[0]->namespace_ = "";
+    return r;
+  };
+  w_.grant("jane", "", "all", R"({"verbs":["*"],"apiGroups":["*"],"resources":["*"]})");
+  EXPECT_EQ(w_.as("jane", backup()).code(), Code::kForbidden);
+  for (const char* actor : {"kubelet:n1", "kubelet:n2", "gateway", "controllers", "user:jane"})
+    EXPECT_EQ(connect(backup(), actor).code(), Code::kForbidden) << actor;
+  EXPECT_TRUE(commands_.empty());
+  EXPECT_TRUE(connect(backup()));
+  EXPECT_EQ(commands_.size(), 1u);
+}
+
 TEST_F(Connect, StreamsNeedTheVerbConnect) {
   wire::RequestT get = StoreWorld::request(wire::Verb::Get, "pods", "default", "web");
   get.operations[0]->subresource = "log";

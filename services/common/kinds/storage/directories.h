@@ -1,6 +1,7 @@
 // The directories that hold the volumes of kubus.io/local on a node. Pure.
 #pragma once
 
+#include <boost/json/value.hpp>
 #include <filesystem>
 #include <set>
 #include <string>
@@ -29,6 +30,16 @@ inline std::filesystem::path path_on_node(const Object& volume) {
   if (spec == nullptr) return {};
   if (spec->local() != nullptr) return string_of(spec->local()->path());
   return spec->host_path() != nullptr ? string_of(spec->host_path()->path()) : "";
+}
+
+// Returns the nodeAffinity of a volume on that node's disk.
+inline boost::json::object affinity_to(const Object& node) {
+  namespace json = boost::json;
+  std::string hostname(node.label(kHostname).value_or(node.name()));
+  json::object requirement{
+      {"key", kHostname}, {"operator", "In"}, {"values", json::array{hostname}}};
+  json::object term{{"matchExpressions", json::array{std::move(requirement)}}};
+  return {{"required", {{"nodeSelectorTerms", json::array{std::move(term)}}}}};
 }
 
 // `directories`: the names in the directory for volumes on `node`.

@@ -1,0 +1,316 @@
+#include "agents/kubelet/backups/backup_service.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <utility>
+
+#include "agents/kubelet/backups/staging.h"
+#include "agents/kubelet/volumes/persistent.h"
+#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
+#include "services/common/host/system/distribution.h"
+#include "services/common/kinds/pods/pods.h"
+
+namespace kubus::kubelet {
+namespace {
+
+// restic starts this in place of rclone, and it connects restic with descriptor 3.
+constexpr const char* kRelayArguments = "rclone.args=-c 'cat <&3 2>/dev/null & exec cat >&3'";
+
+// Returns a pattern of restic that matches only this path.
+std::string literal_pattern(std::string_view path) {
+  std::string out;
+  for (char c : path) {
+    if (c == '*' || c == '?' || c == '[' || c == '\\') out += '\\';
+    out += c;
+  }
+  return out;
+}
+
+// Whether the directory is among the views of a Pod's volumes.
+bool has_view_of(const std::filesystem::path& pod_dir, const std::string& directory) {
+  std::error_code code, ignored;
+  std::filesystem::directory_iterator at(pod_dir / "volumes" / agents::kLocalVolumesDirectory,
+                                         code);
+  for (; !code && at != std::filesystem::directory_iterator(); at.increment(code)) {
+    if (std::filesystem::equivalent(at->path(), directory, ignored)) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+struct BackupService::Task {
+  std::unique_ptr<stream::Stream> client, restic;
+  std::optional<stream::Forwarder> requests, answers;
+  std::string input;  // the start of the Job, then answers that came before restic
+  std::optional<backups::Job> job;
+  std::string directory;
+  std::optional<Staging> staging;
+  backups::ResticOutput output;
+  std::function<void(const Status&)> on_restic_end;
+  std::unique_ptr<bus::Timer> timer;
+  bool gone = false;      // the client
+  bool holds = false;     // the commands before the backup have run
+  bool released = false;  // the client has closed kIn, or is gone
+};
+
+BackupService::BackupService(bus::Ports ports, Edges edges, std::string state_dir)
+    : ports_(ports),
+      edges_(std::move(edges)),
+      state_dir_(std::move(state_dir)),
+      hooks_(ports, edges_.runtime, edges_.pods, state_dir_ + "/backup-hooks.json") {}
+
+BackupService::~BackupService() {
+  for (const TaskPtr& task : tasks_) task->on_restic_end = nullptr;  // it owns its task
+}
+
+void BackupService::serve(std::unique_ptr<stream::Stream> client) {
+  auto task = std::make_shared<Task>();
+  task->client = std::move(client);
+  tasks_.insert(task);
+  std::weak_ptr<Task> weak = task;
+  stream::Stream::Handlers h;
+  h.data = [this, weak](stream::Channel, std::string_view bytes) {
+    if (TaskPtr t = weak.lock()) on_input(t, bytes);
+  };
+  h.closed = [this, weak](stream::Channel) {
+    TaskPtr t = weak.lock();
+    if (t && !std::exchange(t->released, true) && t->holds) release(t, std::nullopt);
+  };
+  h.room = [weak] {
+    if (TaskPtr t = weak.lock(); t && t->requests) t->requests->on_room();
+  };
+  h.ended = [this, weak](const stream::End&) {
+    if (TaskPtr t = weak.lock()) on_client_gone(t);
+  };
+  task->client->listen(std::move(h));
+  task->client->open();
+}
+
+void BackupService::on_input(const TaskPtr& task, std::string_view bytes) {
+  if (task->answers) return task->answers->pass(bytes, bytes.size());
+  task->input.append(bytes);  // up to a window
+  if (task->job) return;
+  size_t newline = task->input.find('\n');
+  if (newline == std::string::npos && task->input.size() < backups::kMaxLineBytes) return;
+  auto job = backups::parse_job(std::string_view(task->input).substr(0, newline));
+  if (!job) return end(task, job.error());
+  task->job = *std::move(job);
+  task->input.erase(0, newline + 1);
+  task->client->consumed(newline + 1);
+  using Action = backups::Job::Action;
+  if (task->job->action == Action::kHold) return hold(task);
+  auto directory = directory_of(*task->job);
+  if (!directory) return end(task, directory.error());
+  for (const TaskPtr& other : tasks_) {
+    if (other->directory == *directory)
+      return end(task, Error(Code::kConflict, "another backup or restore of it is in progress"));
+  }
+  task->directory = *std::move(directory);
+  task->job->action == Action::kSave ? save(task) : restore(task);
+}
+
+// A step that is in progress notices `gone` when it ends.
+void BackupService::on_client_gone(const TaskPtr& task) {
+  task->gone = true;
+  Error broken(Code::kUnavailable, "the connection broke");
+  if (!task->job) return end(task, broken);
+  if (!std::exchange(task->released, true) && task->holds) return release(task, std::nullopt);
+  if (auto done = std::exchange(task->on_restic_end, nullptr)) {
+    task->restic->end({});
+    done(broken);
+  }
+}
+
+void BackupService::end(const TaskPtr& task, Status status, const backups::Reply& reply) {
+  if (!task->gone) {
+    task->client->write(stream::Channel::kErr, backups::line_of(reply));
+    task->client->end({std::move(status)});
+  }
+  tasks_.erase(task);
+}
+
+// ---- the commands of Pods ----
+
+void BackupService::hold(const TaskPtr& task) {
+  constexpr std::chrono::milliseconds kCheckAgain{200};
+  if (task->gone) return end(task, {});
+  if (!hooks_.idle()) {
+    task->timer = ports_.clock.after(kCheckAgain, [this, weak = std::weak_ptr(task)] {
+      if (TaskPtr t = weak.lock()) hold(t);
+    });
+    return;
+  }
+  hooks_.begin(task->job->ns, task->job->claims,
+               [this, task](const std::optional<HookRunner::Failure>& failure) {
+                 if (failure || task->released) return release(task, failure);
+                 task->holds = true;
+                 task->client->write(stream::Channel::kErr,
+                                     backups::line_of(backups::Reply{.held = true}));
+               });
+}
+
+void BackupService::release(const TaskPtr& task, std::optional<HookRunner::Failure> failure) {
+  hooks_.finish([this, task, first = std::move(failure)](const auto& later) {
+    const std::optional<HookRunner::Failure>& any = first ? first : later;
+    if (!any) return end(task, {});
+    end(task, Error(Code::kInternal, any->reason), {.output = any->output});
+  });
+}
+
+// ---- files ----
+
+Result<std::string> BackupService::directory_of(const backups::Job& job) const {
+  std::string own = job.own ? own_directory(state_dir_, job.volume, job.path) : "";
+  std::error_code code;
+  std::filesystem::path path =
+      std::filesystem::weakly_canonical(own.empty() ? job.path : own, code);
+  if (code) return Error(Code::kInternal, job.path + ": " + code.message());
+  if (!path.has_filename()) path = path.parent_path();
+  if (!path.has_filename()) return Error(Code::kInvalid, "its volume is the node's root directory");
+  return path.string();
+}
+
+void BackupService::save(const TaskPtr& task) {
+  auto excluded = hooks_.excluded(task->job->ns, task->job->claims.front());
+  if (!excluded)
+    return end(task, Error(Code::kConflict, "the commands before the backup no longer hold"));
+  std::filesystem::path directory = task->directory;
+  std::error_code code;
+  if (!std::filesystem::is_directory(directory, code) || exists(directory / kRestoringName))
+    return end(task, Error(Code::kInvalid, "its directory " + task->directory +
+                                               " is missing, or not completely restored"));
+  std::vector<std::string> words{"backup", "--host=kubus", "--tag=" + task->job->tag};
+  for (const std::string& pattern : *excluded)
+    words.push_back(fmt::format("--exclude={}/{}", literal_pattern(task->directory), pattern));
+  // From its parent, so that the snapshot has the directory's own mode and owners.
+  words.insert(words.end(), {"--", directory.filename().string()});
+  std::string without =
+      excluded->empty() ? "" : fmt::format(", without {}", fmt::join(*excluded, ", "));
+  run_restic(task, directory.parent_path(), std::move(words),
+             [this, task, without](const Status& status) {
+               end(task, status, {task->output.snapshot(), task->output.summary() + without});
+             });
+}
+
+// Pods that wait for a missing directory don't use it yet.
+Status BackupService::check_unused(const Task& task) const {
+  if (!exists(task.directory)) return {};
+  auto used_by = [](std::string_view user) {
+    return Error(Code::kConflict, fmt::format("it is in use by {}; stop that first", user));
+  };
+  std::vector<Object> users = edges_.pods.users_of(task.job->ns, task.job->claims);
+  if (!users.empty()) return used_by(fmt::format("Pod {}", users.front().name()));
+  // The containers of a Pod can outlive its object, and other volumes can have the same path.
+  std::vector<Object> all = edges_.pods.all();
+  std::error_code code;
+  std::filesystem::directory_iterator at(state_dir_ + "/pods", code);
+  for (; !code && at != std::filesystem::directory_iterator(); at.increment(code)) {
+    if (!has_view_of(at->path(), task.directory)) continue;
+    auto pod = std::ranges::find(all, at->path().filename().string(), &Object::uid);
+    if (pod == all.end()) return used_by("a deleted Pod whose containers haven't ended");
+    if (!pods::is_finished(*pod)) return used_by(fmt::format("Pod {}/{}", pod->ns(), pod->name()));
+  }
+  return {};
+}
+
+void BackupService::restore(const TaskPtr& task) {
+  const backups::Job& job = *task->job;
+  const Staging& staging = task->staging.emplace(task->directory, job.own ? job.bytes : 0);
+  if (Status s = staging.check(job.replace); !s) return end(task, s);
+  if (Status s = check_unused(*task); !s) return end(task, s);
+  auto on_fetched = [this, task](const Status& fetched) {
+    if (!fetched) return end_restore(task, fetched);
+    on_worker([staging = *task->staging] { return staging.sync(); },
+              [this, task](const Status& s) { s ? commit(task) : end_restore(task, s); });
+  };
+  on_worker([staging] { return staging.prepare(); },
+            [this, task, on_fetched](const Status& prepared) {
+              if (!prepared) return end_restore(task, prepared);
+              run_restic(task, "/",
+                         {"restore", "--no-lock", "--target=" + task->staging->target(),
+                          task->job->snapshot},
+                         on_fetched);
+            });
+}
+
+void BackupService::commit(const TaskPtr& task) {
+  if (task->gone) return end_restore(task, {});
+  if (Status s = check_unused(*task); !s) return end_restore(task, s);
+  auto former = task->staging->commit(task->job->replace);
+  if (!former) return end_restore(task, former.error());
+  ports_.log.info(
+      fmt::format("restored {} from the snapshot {}", task->directory, task->job->snapshot));
+  end_restore(task, {}, {.summary = former->empty() ? "" : "its former files are in " + *former});
+}
+
+void BackupService::end_restore(const TaskPtr& task, Status status, backups::Reply reply) {
+  on_worker(
+      [staging = *task->staging] {
+        staging.clean_up();
+        return Status();
+      },
+      [this, task, status = std::move(status), reply = std::move(reply)](const Status&) {
+        for (const Object& pod : edges_.pods.users_of(task->job->ns, task->job->claims))
+          edges_.on_restored(std::string(pod.uid()));
+        end(task, status, reply);
+      });
+}
+
+void BackupService::on_worker(std::function<Status()> job,
+                              std::function<void(const Status&)> done) {
+  auto result = std::make_shared<Status>();
+  ports_.workers.run(
+      "backups", [result, job = std::move(job)] { *result = job(); },
+      [result, done = std::move(done), alive = std::weak_ptr(alive_)] {
+        if (!alive.expired()) done(*result);
+      });
+}
+
+void BackupService::run_restic(const TaskPtr& task, const std::string& directory,
+                               std::vector<std::string> words,
+                               std::function<void(const Status&)> done) {
+  if (task->gone) return done(Error(Code::kUnavailable, "the connection broke"));
+  std::string program = find_program("restic");
+  if (program.empty()) {
+    return done(Error(Code::kUnavailable,
+                      "restic is not installed on its node; there, " + how_to_install("restic")));
+  }
+  words.insert(words.begin(),
+               {program, "--repo=rclone:kubus", "-o", "rclone.program=/bin/sh", "-o",
+                kRelayArguments, "--cache-dir=" + state_dir_ + "/backup-cache", "--cleanup-cache"});
+  Task* raw = task.get();  // owns both streams, and so outlives their calls
+  auto restic =
+      edges_.start_program({.argv = std::move(words),
+                            .variables = backups::restic_variables(task->job->password),
+                            .directory = directory,
+                            .third_descriptor = true,
+                            .on_line = [raw](std::string_view line) { raw->output.add(line); }});
+  if (!restic) return done(restic.error());
+  task->restic = *std::move(restic);
+  task->on_restic_end = std::move(done);
+  task->requests.emplace(*task->restic, *task->client, stream::Channel::kOut);
+  task->answers.emplace(*task->client, *task->restic, stream::Channel::kIn);
+  stream::Stream::Handlers h;
+  h.data = [weak = std::weak_ptr(task)](stream::Channel, std::string_view bytes) {
+    if (TaskPtr t = weak.lock()) t->requests->pass(bytes, bytes.size());
+  };
+  h.room = [weak = std::weak_ptr(task)] {
+    if (TaskPtr t = weak.lock()) t->answers->on_room();
+  };
+  h.ended = [raw](const stream::End& end) {
+    if (auto then = std::exchange(raw->on_restic_end, nullptr))
+      then(end.status ? raw->output.result(end.exit_code) : end.status);
+  };
+  task->restic->listen(std::move(h));
+  std::string early = std::exchange(task->input, {});
+  task->answers->pass(early, early.size());
+}
+
+}  // namespace kubus::kubelet

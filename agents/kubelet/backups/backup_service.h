@@ -1,0 +1,67 @@
+// Carries out the node's part of backups and restores: one backups::Job for each stream. restic
+// reaches its repository through that stream, so the node has no credentials of the destination.
+// Loop thread only.
+//
+// Invariant: the check that no Pod uses a directory, and its replacement, are one step of the loop.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "agents/kubelet/backups/hook_runner.h"
+#include "bus/ports/ports.h"
+#include "services/common/kinds/backups/job.h"
+#include "services/common/net/bytestream/program.h"
+
+namespace kubus::kubelet {
+
+class BackupService {
+ public:
+  struct Edges {
+    Runtime& runtime;
+    NodePods pods;
+    stream::StartProgram start_program;
+    // Called for each Pod that may wait for a directory that now exists.
+    std::function<void(const std::string& uid)> on_restored;
+  };
+
+  BackupService(bus::Ports ports, Edges edges, std::string state_dir);
+  ~BackupService();
+  BackupService(const BackupService&) = delete;
+
+  // Only once `pods.has_listed`.
+  void serve(std::unique_ptr<stream::Stream> client);
+
+ private:
+  struct Task;
+  using TaskPtr = std::shared_ptr<Task>;
+
+  void on_input(const TaskPtr& task, std::string_view bytes);
+  void on_client_gone(const TaskPtr& task);
+  void hold(const TaskPtr& task);
+  void release(const TaskPtr& task, std::optional<HookRunner::Failure> failure);
+  void save(const TaskPtr& task);
+  void restore(const TaskPtr& task);
+  void commit(const TaskPtr& task);
+  void end_restore(const TaskPtr& task, Status status, backups::Reply reply = {});
+  Result<std::string> directory_of(const backups::Job& job) const;
+  Status check_unused(const Task& task) const;
+  // `done` is called once, also if the client has gone.
+  void run_restic(const TaskPtr& task, const std::string& directory, std::vector<std::string> words,
+                  std::function<void(const Status&)> done);
+  void on_worker(std::function<Status()> job, std::function<void(const Status&)> done);
+  void end(const TaskPtr& task, Status status, const backups::Reply& reply = {});
+
+  bus::Ports ports_;
+  Edges edges_;
+  std::string state_dir_;
+  HookRunner hooks_;
+  std::set<TaskPtr> tasks_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace kubus::kubelet

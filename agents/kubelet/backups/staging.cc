@@ -1,0 +1,143 @@
+#include "agents/kubelet/backups/staging.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+#include <vector>
+
+#include "agents/kubelet/volumes/persistent.h"
+#include "agents/kubelet/volumes/quota.h"
+#include "services/common/host/os/file_system.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
+
+namespace kubus::kubelet {
+namespace {
+
+// Marks a mount point that has some of the restored files, but not all.
+constexpr const char* kMovingName = "/moving";
+constexpr const char* kLostAndFound = "lost+found";
+
+// Returns up to `most` names.
+Result<std::vector<std::string>> entries_in(const std::string& directory, size_t most) {
+  std::vector<std::string> out;
+  std::error_code code;
+  for (std::filesystem::directory_iterator at(directory, code), end;
+       !code && at != end && out.size() < most; at.increment(code))
+    out.push_back(at->path().filename());
+  if (code) return Error(Code::kInternal, directory + ": " + code.message());
+  return out;
+}
+
+bool rename_as(const std::string& from, const std::string& to, unsigned flags) {
+  return ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), flags) == 0;
+}
+
+}  // namespace
+
+// Quotas follow a directory's name, so the target has that of the volume.
+Staging::Staging(std::string directory, int64_t quota_bytes)
+    : directory_(std::move(directory)),
+      quota_bytes_(quota_bytes),
+      mount_point_(is_mount_root(directory_)),
+      root_(directory_ + (mount_point_ ? "/" : "") + kRestoringName),
+      target_(root_ + "/files" + directory_.substr(directory_.rfind('/'))) {}
+
+bool Staging::has_files() const {
+  if (!exists(directory_)) return false;
+  auto names = entries_in(directory_, 3);
+  return !names || std::ranges::any_of(*names, [this](const std::string& name) {
+    return !mount_point_ || (name != kLostAndFound && name != kRestoringName);
+  });
+}
+
+Status Staging::check(bool replace) const {
+  if (!has_files()) return {};
+  if (mount_point_ && (replace || exists(root_ + kMovingName))) {
+    return Error(Code::kConflict, directory_ +
+                                      " is a mount point, whose files can't be replaced in one "
+                                      "step; move them elsewhere first");
+  }
+  return replace ? Status() : Error(Code::kAlreadyExists, directory_ + " has files");
+}
+
+Status Staging::prepare() const {
+  if (Status s = exists(root_) ? remove_outside_mounts(root_) : Status(); !s) return s;
+  std::error_code ignored;
+  std::filesystem::create_directories(std::filesystem::path(root_).parent_path(), ignored);
+  for (const std::string& path : {root_, root_ + "/files", target_}) {
+    if (::mkdir(path.c_str(), 0700) != 0) return errno_error(path);
+  }
+  // Until the end, the former files count too.
+  if (quota_bytes_ > 0) limit_size(target_, 0);
+  return {};
+}
+
+Status Staging::sync() const {
+  return sync_file_system(target_);
+}
+
+Result<std::string> Staging::commit(bool replace) const {
+  if (Status s = check(replace); !s) return s.error();
+  auto names = entries_in(target_, 2);
+  if (!names) return names.error();
+  std::string restored = names->size() == 1 ? target_ + "/" + names->front() : "";
+  struct stat found {};
+  if (::lstat(restored.c_str(), &found) != 0 || !S_ISDIR(found.st_mode))
+    return Error(Code::kInvalid, "the snapshot isn't that of one directory");
+  Result<std::string> former = std::string();
+  if (mount_point_) {
+    if (Status s = move_entries(restored); !s) return s.error();
+  } else if (has_files()) {
+    former = exchange(restored);
+  } else if (!rename_as(restored, directory_, 0)) {
+    return errno_error(directory_);
+  }
+  return former;
+}
+
+// The former files never enter the staging directory, which is deleted after a crash.
+Result<std::string> Staging::exchange(const std::string& restored) const {
+  std::string former;
+  for (int n = 1;; ++n) {
+    former = directory_ + ".old-" + std::to_string(n);
+    if (rename_as(restored, former, RENAME_NOREPLACE)) break;
+    if (errno != EEXIST) return errno_error(former);
+  }
+  if (rename_as(former, directory_, RENAME_EXCHANGE)) return former;
+  Error error = errno_error("can't exchange " + directory_);
+  rename_as(former, restored, 0);
+  return error;
+}
+
+Status Staging::move_entries(const std::string& restored) const {
+  struct stat root {};
+  if (::stat(restored.c_str(), &root) != 0) return errno_error(restored);
+  auto names = entries_in(restored, SIZE_MAX);
+  if (!names) return names.error();
+  if (Status s = write_file(root_ + kMovingName, ""); !s) return s;
+  for (const std::string& name : *names) {
+    std::string to = directory_ + "/" + name;
+    if (name == kRestoringName || (name == kLostAndFound && exists(to))) continue;
+    if (!rename_as(restored + "/" + name, to, RENAME_NOREPLACE)) return errno_error(to);
+  }
+  if (::chown(directory_.c_str(), root.st_uid, root.st_gid) != 0 ||
+      ::chmod(directory_.c_str(), root.st_mode & ALLPERMS) != 0)
+    return errno_error(directory_);
+  if (Status s = sync_directory(directory_); !s) return s;
+  std::string marker = root_ + kMovingName;
+  return ::unlink(marker.c_str()) == 0 ? Status() : errno_error(marker);
+}
+
+void Staging::clean_up() const {
+  (void)sync_directory(std::filesystem::path(root_).parent_path());
+  if (!exists(root_ + kMovingName)) (void)remove_outside_mounts(root_);
+  if (quota_bytes_ > 0) limit_size(directory_, quota_bytes_);
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,48 @@
+// Puts restored files in the place of a volume's directory. They are written to a directory on the
+// same file system first.
+//
+// Invariant: the volume's directory has its former files or all restored ones. A mount point can't
+// be renamed, so there kRestoringName keeps Pods out until all files are in place.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "schemas/lib/base/result.h"
+
+namespace kubus::kubelet {
+
+class Staging {
+ public:
+  // `directory` has no symbolic links. `quota_bytes` 0: Kubus doesn't limit its size.
+  Staging(std::string directory, int64_t quota_bytes);
+
+  const std::string& directory() const { return directory_; }
+  // Where the snapshot goes. Its only entry is the directory that was saved.
+  const std::string& target() const { return target_; }
+
+  // kAlreadyExists: the directory has files, and `replace` isn't set.
+  Status check(bool replace) const;
+  // Replaces the directory. Returns the new path of its former files; "" if it had none.
+  Result<std::string> commit(bool replace) const;
+
+  // ---- these may block for long ----
+  // Removes what an earlier attempt has left, and creates the target.
+  Status prepare() const;
+  // Makes the files in the target durable.
+  Status sync() const;
+  // Must follow prepare(), with or without commit().
+  void clean_up() const;
+
+ private:
+  bool has_files() const;
+  Status move_entries(const std::string& restored) const;
+  Result<std::string> exchange(const std::string& restored) const;
+
+  std::string directory_;
+  int64_t quota_bytes_;
+  bool mount_point_;
+  std::string root_, target_;  // the second is in the first
+};
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,53 @@
+// Where the files of claims are, and which claims are saved together. Pure.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "agents/machine/backups/manifest.h"
+#include "schemas/lib/object.h"
+#include "services/common/kinds/backups/job.h"
+
+namespace kubus::machine {
+
+struct ClusterStorage {
+  std::map<std::string, Object> volumes, nodes;  // by name
+  std::vector<Object> claims, pods;
+
+  // Returns the volume that the claim is bound to; an empty Object if there is none.
+  Object volume_of(const Object& claim) const;
+  // Returns the Pods on nodes that use the claim, and haven't finished.
+  std::vector<Object> users_of(const Object& claim) const;
+  // Returns the node that has the directory of a bound claim. kNotFound: no node, or several, fit
+  // its volume. The node of a kubus.io/local volume needn't exist.
+  Result<std::string> node_of(const Object& claim) const;
+  // kUnavailable: it doesn't exist, or isn't Ready.
+  Status check_node(const std::string& name) const;
+};
+
+// Returns why backups lack the files of such a volume; "" if they have them.
+std::string reason_to_leave_out(const Object& volume);
+
+struct LocalClaim {
+  Object claim, volume;
+};
+// Claims of one node and namespace that a Pod with commands for backups uses together.
+struct ClaimGroup {
+  std::string node;
+  std::vector<LocalClaim> claims;
+};
+struct BackupPlan {
+  std::vector<ClaimGroup> groups;
+  std::vector<SavedClaim> others;  // with the reason why they can't be saved
+};
+BackupPlan plan_backup(const ClusterStorage& storage);
+
+// Returns a Job for the directory of the claim's volume. The caller adds what the action needs.
+backups::Job job_for(backups::Job::Action action, const LocalClaim& local);
+
+// Returns a local volume as it must be created again to be on that node, still bound to its claim.
+boost::json::object moved_volume(const Object& volume, const Object& node);
+
+}  // namespace kubus::machine

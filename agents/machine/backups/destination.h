@@ -1,0 +1,38 @@
+// A directory of this machine, of another one or of an object store, which rclone reaches.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "agents/machine/session/session.h"
+#include "services/common/host/os/child_process.h"
+
+namespace kubus::machine {
+
+class BackupDestination {
+ public:
+  // kBadRequest: see check_destination(); kUnavailable: rclone isn't installed.
+  static Result<BackupDestination> open(Session& session, const std::string& root);
+
+  const std::string& root() const { return root_; }
+  bool is_local() const { return root_.starts_with('/'); }
+  std::string path(const std::string& name) const;
+  // A path in a private directory of the state directory, which ends with this object.
+  std::string scratch(const std::string& name) const { return scratch_ + "/" + name; }
+
+  // Returns the command line of rclone with these arguments.
+  std::vector<std::string> command(std::vector<std::string> words) const;
+  // Runs it, and returns the lines that it prints. Blocks the session's loop meanwhile.
+  Result<std::vector<std::string>> run(std::vector<std::string> words) const;
+
+ private:
+  BackupDestination(Session& session, std::string root)
+      : session_(session), root_(std::move(root)) {}
+
+  Session& session_;
+  std::string root_, program_, scratch_;
+  std::unique_ptr<TemporaryDirectory> directory_;
+};
+
+}  // namespace kubus::machine

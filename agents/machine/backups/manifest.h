@@ -1,0 +1,45 @@
+// The file beside a backup with volumes: which snapshot of which repository of restic has the files
+// of each claim. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "schemas/lib/base/result.h"
+
+namespace kubus::machine {
+
+struct SavedClaim {
+  std::string ns, name;
+  std::string node = {};
+  std::string repository = {};  // its path from the destination
+  // Exactly one of these is set.
+  std::string snapshot = {}, error = {}, left_out = {};
+
+  // "pvc/data in shop"
+  std::string title() const { return "pvc/" + name + " in " + ns; }
+};
+
+struct BackupManifest {
+  std::string key_id;  // see BackupKey
+  std::vector<SavedClaim> claims = {};
+
+  bool complete() const;
+  // Returns one line that names the claims with an error; "" if it is complete.
+  std::string failures() const;
+};
+
+std::string text_of_manifest(const BackupManifest& manifest);
+// kBadRequest: it is malformed, or of a later release.
+Result<BackupManifest> parse_manifest(std::string_view text);
+
+// Returns the backups to delete once `saved` is among them. `keep` complete ones remain, and as
+// many incomplete ones that aren't older than those. So does the last with the files of a claim
+// that has failed in `saved`.
+std::vector<std::string> outdated_volume_backups(
+    const std::map<std::string, BackupManifest>& by_name, const std::string& saved, int64_t keep);
+
+}  // namespace kubus::machine

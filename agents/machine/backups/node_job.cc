@@ -1,0 +1,141 @@
+#include "agents/machine/backups/node_job.h"
+
+#include <chrono>
+#include <utility>
+
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/utf8.h"
+#include "services/common/kinds/backups/names.h"
+#include "services/common/net/bytestream/tickets.h"
+
+namespace kubus::machine {
+namespace {
+
+std::string short_line(std::string_view text) {
+  constexpr size_t kMaxBytes = 500;
+  return clipped_to_bytes(printable(text), kMaxBytes);
+}
+
+}  // namespace
+
+Status NodeJob::connect(const backups::Job& job) {
+  wire::RequestT request =
+      kit::request_for(wire::Verb::Connect, {&schema::builtin_kind("", "nodes"), "", node_});
+  request.operations[0]->subresource = backups::kStream;
+  request.operations[0]->connect = std::make_unique<wire::ConnectT>();
+  auto answer = session_.call(std::move(request));
+  if (!answer && answer.error().code == Code::kNotFound)
+    return Error(Code::kUnavailable, "the store is of an earlier release; run `kubus upgrade`");
+  auto ticket = answer ? stream::ticket_of(answer->outcome()) : answer.error();
+  if (!ticket) return ticket.error();
+  stream::Stream::Handlers h;
+  h.opened = [this] { opened_ = true; };
+  h.data = [this](stream::Channel channel, std::string_view bytes) { on_data(channel, bytes); };
+  h.room = [this] {
+    if (answers_) answers_->on_room();
+  };
+  h.ended = [this](const stream::End& end) {
+    if (!end_) end_ = end.status;
+  };
+  stream_ = dialer_.connect(*ticket, std::move(h));
+  // In the stream, since the bus and the audit must not get the password.
+  stream_->write(stream::Channel::kIn, backups::line_of(job));
+  return {};
+}
+
+void NodeJob::on_data(stream::Channel channel, std::string_view bytes) {
+  if (end_) return;
+  if (channel == stream::Channel::kOut && gate_) {
+    std::string checked;
+    if (Status s = gate_->pass(bytes, &checked); !s) return abort(s.error());
+    return requests_->pass(checked, bytes.size());
+  }
+  if ((reply_bytes_ += bytes.size()) > backups::kMaxLineBytes)
+    return abort({Code::kBadRequest, "the node's reply is too long"});
+  stream_->consumed(bytes.size());
+  line_.append(bytes);
+  for (size_t at; (at = line_.find('\n')) != std::string::npos; line_.erase(0, at + 1)) {
+    auto reply = backups::parse_reply(std::string_view(line_).substr(0, at));
+    if (!reply) return abort(reply.error());
+    reply_ = *std::move(reply);
+  }
+}
+
+void NodeJob::abort(Error why) {
+  if (end_) return;
+  end_ = why;
+  stream_->end({std::move(why)});
+}
+
+Status NodeJob::await_end() {
+  if (!session_.run_until([this] { return end_.has_value(); }))
+    return Error(Code::kTimeout, "interrupted");
+  if (*end_) return {};
+  Error error(end_->error().code, short_line(end_->error().message));
+  if (opened_) return error;
+  // An earlier kubelet takes the request for one about a Pod.
+  if (error.code == Code::kNotFound)
+    return Error(Code::kUnavailable,
+                 "the node " + node_ + " runs an earlier release; run `kubus upgrade`");
+  return Error(Code::kUnavailable, "the node " + node_ + " can't be reached: " + error.message);
+}
+
+Status NodeJob::hold(const backups::Job& job) {
+  if (Status s = connect(job); !s) return s;
+  bool waited = session_.run_until([this] { return end_ || reply_.held; });
+  if (waited && !end_) return {};
+  Status ended = await_end();
+  return ended ? Error(Code::kInternal, "the node has ended the backup early") : ended;
+}
+
+Status NodeJob::release() {
+  if (end_ && *end_) return Error(Code::kInternal, "the node has ended the backup early");
+  stream_->close(stream::Channel::kIn);
+  return await_end();
+}
+
+Status NodeJob::serve(const BackupDestination& destination, const std::string& repository,
+                      bool writes) {
+  auto rclone = stream::start_program(
+      session_.host().loop(),
+      {.argv = destination.command(
+           {"serve", "restic", "--stdio", "--append-only", destination.path(repository)}),
+       .directory = ".",
+       .on_line = [this](std::string_view line) {
+         if (line.find("NOTICE") == line.npos) rclone_error_ = short_line(line);
+       }});
+  if (!rclone) return rclone.error();
+  rclone_ = *std::move(rclone);
+  gate_.emplace(writes);
+  requests_.emplace(*stream_, *rclone_, stream::Channel::kIn);
+  answers_.emplace(*rclone_, *stream_, stream::Channel::kIn);
+  stream::Stream::Handlers h;
+  h.data = [this](stream::Channel, std::string_view bytes) { answers_->pass(bytes, bytes.size()); };
+  h.room = [this] { requests_->on_room(); };
+  h.ended = [this](const stream::End&) {
+    rclone_ended_ = true;
+    abort({Code::kUnavailable, "rclone has ended"});
+  };
+  rclone_->listen(std::move(h));
+  return {};
+}
+
+Status NodeJob::transfer(const backups::Job& job, const BackupDestination& destination,
+                         const std::string& repository) {
+  constexpr std::chrono::seconds kTimeToEnd{5};
+  if (Status s = connect(job); !s) return s;
+  if (Status s = serve(destination, repository, job.action == backups::Job::Action::kSave); !s)
+    return s;
+  Status result = await_end();
+  if (result) return {};
+  if (!rclone_error_.empty()) result.error().message += " (rclone: " + rclone_error_ + ")";
+  // Unless it is killed, rclone deletes a file that it hasn't received entirely.
+  rclone_->close(stream::Channel::kIn);
+  bool late = false;
+  auto timer = session_.host().ports().clock.after(kTimeToEnd, [&] { late = true; });
+  session_.run_until([&] { return late || rclone_ended_; });
+  return result;
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,58 @@
+// One step of a backup or restore on a node, over a byte stream. While it lasts, the node's restic
+// reaches one repository through this process. Destroying it aborts the step. Its calls run the
+// session's loop.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "agents/machine/backups/destination.h"
+#include "agents/machine/backups/request_gate.h"
+#include "agents/machine/session/session.h"
+#include "services/common/kinds/backups/job.h"
+#include "services/common/net/bytestream/ports.h"
+#include "services/common/net/bytestream/program.h"
+
+namespace kubus::machine {
+
+class NodeJob {
+ public:
+  // `session` and `dialer` outlive it.
+  NodeJob(Session& session, stream::StreamDialer& dialer, std::string node)
+      : session_(session), dialer_(dialer), node_(std::move(node)) {}
+  NodeJob(const NodeJob&) = delete;
+
+  // Returns when the commands before a backup have run. release() must follow a success.
+  Status hold(const backups::Job& job);
+  // Returns when the commands after it have run. Also fails if the hold has ended early.
+  Status release();
+  // Returns when a kSave or kRestore has ended. `repository`: its path from the destination.
+  Status transfer(const backups::Job& job, const BackupDestination& destination,
+                  const std::string& repository);
+
+  const backups::Reply& reply() const { return reply_; }
+  // Whether the node has accepted the stream.
+  bool reached() const { return opened_; }
+
+ private:
+  Status connect(const backups::Job& job);
+  Status serve(const BackupDestination& destination, const std::string& repository, bool writes);
+  void on_data(stream::Channel channel, std::string_view bytes);
+  void abort(Error why);
+  Status await_end();
+
+  Session& session_;
+  stream::StreamDialer& dialer_;
+  std::string node_;
+  std::unique_ptr<stream::Stream> stream_, rclone_;
+  std::optional<stream::Forwarder> requests_, answers_;
+  std::optional<RequestGate> gate_;
+  std::string line_, rclone_error_;
+  size_t reply_bytes_ = 0;
+  backups::Reply reply_;
+  std::optional<Status> end_;
+  bool opened_ = false, rclone_ended_ = false;
+};
+
+}  // namespace kubus::machine

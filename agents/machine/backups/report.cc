@@ -1,0 +1,111 @@
+#include "agents/machine/backups/report.h"
+
+#include <boost/json/serialize.hpp>
+#include <set>
+
+#include "agents/machine/state/control_plane.h"
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/utf8.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/backups/names.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr const char *kScheduleReport = "scheduled-backups", *kSingleReport = "manual-backup";
+
+ObjectKey report_key(const std::string& name) {
+  return {&schema::builtin_kind("", "configmaps"), backups::kReportNamespace, name};
+}
+
+// The only machine's report has no suffix, so the machine that replaces it takes the report over.
+std::string own_report_name(const Layout& layout) {
+  auto plane = read_control_plane(layout);
+  return plane && *plane ? kScheduleReport + ("-" + (*plane)->member) : kScheduleReport;
+}
+
+void add_failure(const std::string& error, int64_t time, boost::json::object* annotations) {
+  constexpr size_t kMaxBytes = 2000;
+  (*annotations)[backups::kError] = clipped_to_bytes(printable(error), kMaxBytes);
+  (*annotations)[backups::kFailedAt] = codec::format_time(time);
+}
+
+Status apply_report(Session& session, const std::string& name, boost::json::object annotations) {
+  boost::json::object meta{{"name", name}, {"namespace", backups::kReportNamespace}};
+  meta["labels"].emplace_object()[backups::kReportLabel] = "true";
+  meta["annotations"] = std::move(annotations);
+  boost::json::object object{{"apiVersion", "v1"}, {"kind", "ConfigMap"}};
+  object["metadata"] = std::move(meta);
+  std::string text = boost::json::serialize(object);
+  wire::RequestT request = kit::request_for(wire::Verb::Apply, report_key(name));
+  wire::OperationT& op = *request.operations[0];
+  op.patch.assign(text.begin(), text.end());
+  op.field_manager = "backups";
+  op.force = true;
+  auto answer = session.call(std::move(request));
+  return answer ? Status() : answer.error();
+}
+
+template <class Predicate>
+Status delete_reports(Session& session, Predicate is_outdated) {
+  auto all =
+      session.list_all(*report_key("").kind, backups::kReportNamespace, backups::kReportLabel, "");
+  if (!all) return all.error();
+  for (const Object& report : all->items) {
+    if (!is_outdated(std::string(report.name()))) continue;
+    auto answer = session.call(kit::delete_request(report.key(), std::nullopt, {}));
+    if (!answer && answer.error().code != Code::kNotFound) return answer.error();
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Session>> open_as_cluster(const Layout& layout) {
+  return Session::open(layout, "controllers");
+}
+
+Status report_schedule(const Layout& layout, const BackupSchedule& schedule,
+                       const LastBackup& last) {
+  auto session = open_as_cluster(layout);
+  if (!session) return session.error();
+  boost::json::object annotations;
+  if (last.saved_at != 0) {
+    annotations[backups::kSavedAt] = codec::format_time(last.saved_at);
+    annotations[backups::kOverdueAt] = codec::format_time(overdue_at(schedule, last));
+  }
+  if (!last.error.empty()) add_failure(last.error, last.tried_at, &annotations);
+  std::set<std::string> current{own_report_name(layout)};
+  if (Status s = apply_report(**session, *current.begin(), std::move(annotations)); !s) return s;
+  if (!last.error.empty()) return {};
+  if (is_replicated(layout)) {
+    auto list = read_machine_list(layout);
+    if (!list) return list.error();
+    for (const PlaneMachine& machine : list->machines)
+      current.insert(kScheduleReport + ("-" + machine.name));
+  }
+  return delete_reports(**session, [&](const std::string& name) {
+    return name.starts_with(kScheduleReport) && !current.contains(name);
+  });
+}
+
+Status withdraw_reports(const Layout& layout) {
+  auto session = open_as_cluster(layout);
+  if (!session) return session.error();
+  std::string own = own_report_name(layout);
+  return delete_reports(
+      **session, [&](const std::string& name) { return name == own || name == kSingleReport; });
+}
+
+Status report_single_backup(const Layout& layout, const std::string& error) {
+  auto session = open_as_cluster(layout);
+  if (!session) return session.error();
+  if (error.empty())
+    return delete_reports(**session, [](const std::string& name) { return name == kSingleReport; });
+  boost::json::object annotations;
+  add_failure(error, (*session)->host().ports().clock.wall_seconds(), &annotations);
+  return apply_report(**session, kSingleReport, std::move(annotations));
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,25 @@
+// Records the results of backups in the cluster, where the diagnosis turns them into Problems: a
+// ConfigMap for each machine with a schedule, and one while the last backup by hand has failed.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "agents/machine/backups/schedule.h"
+#include "agents/machine/session/session.h"
+
+namespace kubus::machine {
+
+// Connects as a component. The history shows its writes as the cluster's own, and `kubus undo last`
+// passes over them.
+Result<std::unique_ptr<Session>> open_as_cluster(const Layout& layout);
+
+// After a success it also deletes the reports of machines that have left the control plane.
+Status report_schedule(const Layout& layout, const BackupSchedule& schedule,
+                       const LastBackup& last);
+// Deletes the reports of this machine's schedule and of the backup by hand.
+Status withdraw_reports(const Layout& layout);
+// For a backup with volumes outside a schedule. `error` "": it has worked.
+Status report_single_backup(const Layout& layout, const std::string& error);
+
+}  // namespace kubus::machine

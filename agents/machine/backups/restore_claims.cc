@@ -1,0 +1,243 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <chrono>
+
+#include "agents/machine/backups/names.h"
+#include "agents/machine/backups/node_job.h"
+#include "agents/machine/backups/volumes.h"
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/printable.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/common/net/bytestream/client.h"
+
+namespace kubus::machine {
+namespace {
+
+Result<BackupManifest> fetch_manifest(const BackupDestination& destination,
+                                      const std::string& archive) {
+  std::string name = manifest_name(archive), file = destination.scratch("manifest.json");
+  auto fetched = destination.run({"copyto", destination.path(name), file});
+  // On an object store, copying a missing file succeeds.
+  auto text = fetched ? read_file(file) : fetched.error();
+  if (!text) {
+    return Error(
+        Code::kNotFound,
+        fmt::format("can't read {}, which `kubus backup --volumes` writes beside the "
+                    "archive{}",
+                    destination.path(name), fetched ? "" : ": " + fetched.error().message));
+  }
+  auto manifest = parse_manifest(*text);
+  if (!manifest) manifest.error().message.insert(0, destination.path(name) + ": ");
+  return manifest;
+}
+
+Result<BackupKey> key_of_backup(Session& session, const BackupManifest& manifest) {
+  auto key = BackupKey::read(session, false);
+  if (key ? key->id() == manifest.key_id : key.error().code != Code::kNotFound) return key;
+  return Error(Code::kConflict,
+               fmt::format("this cluster lacks the key of the backup's files, which is the "
+                           "backup's Secret {} in kube-system. Restore the objects first, or undo "
+                           "the Secret's deletion",
+                           BackupKey::kSecretName));
+}
+
+class ClaimRestorer {
+ public:
+  ClaimRestorer(Session& session, const BackupDestination& destination, const BackupKey& key,
+                const RestoreOptions& options)
+      : session_(session),
+        destination_(destination),
+        key_(key),
+        options_(options),
+        dialer_(session.host().loop(), session.host().ports()) {}
+
+  // Returns what has happened. kAlreadyExists: the claim has files, which stay.
+  Result<std::string> restore(const SavedClaim& saved) {
+    auto claim = bound_claim(saved);
+    if (!claim) return claim.error();
+    LocalClaim local{*claim, cluster_.volume_of(*claim)};
+    if (std::string why = reason_to_leave_out(local.volume); !why.empty())
+      return Error(Code::kInvalid, why);
+    auto known = cluster_.node_of(*claim);
+    std::string present = known ? *known : saved.node, node = new_node_for(present);
+    if (Status s = check_target(node); !s) return s.error();
+    bool moves = !known || node != present;
+    if (Status s = moves ? check_move(local, present) : Status(); !s) return s.error();
+
+    boost::json::object moved = moved_volume(local.volume, cluster_.nodes.at(node));
+    backups::Job job = job_for(backups::Job::Action::kRestore, local);
+    if (moves) job.path = moved.at("spec").at("local").at("path").as_string();
+    job.password = key_.password(saved.repository);
+    job.snapshot = saved.snapshot;
+    job.replace = options_.replace;
+    NodeJob files(session_, dialer_, node);
+    if (Status s = files.transfer(job, destination_, saved.repository); !s) {
+      if (s.error().code != Code::kAlreadyExists) return s.error();
+      // Files that are there before the volume is can't be known to be the claim's.
+      return Error(moves ? Code::kConflict : Code::kAlreadyExists,
+                   fmt::format("{} on {}; --replace sets them aside", s.error().message, node));
+    }
+    // Only now, so that no Pod gets there before the files.
+    if (Status s = moves ? move(local, present, node) : Status(); !s) return s.error();
+    const std::string& note = files.reply().summary;
+    return fmt::format("restored on {}{}{}{}", node, moves ? ", moved from " + present : "",
+                       note.empty() ? "" : "; ", note);
+  }
+
+ private:
+  Status refresh(std::string_view ns) {
+    auto storage = read_storage(session_, std::string(ns));
+    if (!storage) return storage.error();
+    cluster_ = *std::move(storage);
+    return {};
+  }
+
+  Object find_claim(const SavedClaim& saved) const {
+    auto at = std::ranges::find_if(cluster_.claims, [&](const Object& claim) {
+      return claim.ns() == saved.ns && claim.name() == saved.name;
+    });
+    return at == cluster_.claims.end() ? Object() : *at;
+  }
+
+  std::string new_node_for(const std::string& node) const {
+    auto at = options_.nodes.find(options_.nodes.contains(node) ? node : "");
+    return at == options_.nodes.end() ? node : at->second;
+  }
+
+  Status check_target(const std::string& node) const {
+    Status s = cluster_.check_node(node);
+    if (!s) s.error().message += fmt::format("; name another with --node {}=NEW", node);
+    return s;
+  }
+
+  // A claim that was created again waits for its first Pod, which must not come before the files.
+  Result<Object> bound_claim(const SavedClaim& saved) {
+    constexpr std::chrono::milliseconds kPoll{200};
+    constexpr int kMaxPolls = 150;
+    if (Status s = refresh(saved.ns); !s) return s.error();
+    Object claim = find_claim(saved);
+    if (!claim || claim.terminating())
+      return Error(Code::kNotFound, "the claim doesn't exist; create it first, without its Pods");
+    if (cluster_.volume_of(claim)) return claim;
+    if (!storage::volume_of(claim).empty())
+      return Error(Code::kInvalid, "it has lost its volume; delete it and create it again");
+    std::string node = new_node_for(saved.node);
+    if (Status s = check_target(node); !s) return s.error();
+    boost::json::object patch;
+    patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kSelectedNode] =
+        node;
+    auto patched =
+        session_.call(kit::merge_patch_request(claim.key(), boost::json::serialize(patch), {}));
+    if (!patched) return patched.error();
+    for (int i = 0; i < kMaxPolls && session_.run_for(kPoll); ++i) {
+      auto now = session_.get(claim.key());
+      if (!now) return now.error();
+      if (!storage::is_bound(*now)) continue;
+      if (Status s = refresh(saved.ns); !s) return s.error();
+      if (cluster_.volume_of(*now)) return now;
+    }
+    return Error(Code::kTimeout, "it gets no volume; `kubus describe` of the claim says why");
+  }
+
+  // The Pods of a node that is down can't be stopped, and have no say.
+  Status check_move(const LocalClaim& local, const std::string& present) const {
+    if (local.volume.terminating()) return Error(Code::kConflict, "its volume is being deleted");
+    if (!cluster_.check_node(present)) return {};
+    if (std::vector<Object> users = cluster_.users_of(local.claim); !users.empty()) {
+      return Error(Code::kConflict,
+                   fmt::format("it is in use by Pod {}; stop that first", users.front().name()));
+    }
+    if (options_.replace) return {};
+    return Error(
+        Code::kConflict,
+        fmt::format("its node {} works; --replace leaves the files there behind", present));
+  }
+
+  // The node of a volume can't be changed. In one transaction, the claim is never without one.
+  Status move(const LocalClaim& local, const std::string& present, const std::string& node) {
+    if (Status s = refresh(local.claim.ns()); !s) return s;
+    Object volume = cluster_.volume_of(local.claim);
+    if (!volume) return Error(Code::kConflict, "its volume was deleted meanwhile");
+    if (Status s = check_move({local.claim, volume}, present); !s) return s;
+    if (Status s = cluster_.check_node(node); !s) return s;
+    kit::WriteOptions same;
+    same.uid = volume.uid();
+    wire::RequestT request =
+        kit::merge_patch_request(volume.key(), R"({"metadata":{"finalizers":null}})", same);
+    auto create =
+        kit::create_request(volume.kind(), "", moved_volume(volume, cluster_.nodes.at(node)), {});
+    if (!create) return create.error();
+    request.operations.push_back(
+        std::move(kit::delete_request(volume.key(), std::nullopt, same).operations[0]));
+    request.operations.push_back(std::move(create->operations[0]));
+    request.atomic = true;
+    auto answer = session_.call(std::move(request));
+    return answer ? Status() : answer.error();
+  }
+
+  Session& session_;
+  const BackupDestination& destination_;
+  const BackupKey& key_;
+  const RestoreOptions& options_;
+  stream::StreamClient dialer_;
+  ClusterStorage cluster_;
+};
+
+// Returns what has happened to the claim.
+Result<std::string> restore_entry(ClaimRestorer& restorer, const SavedClaim& saved, bool alone) {
+  if (!saved.left_out.empty() && !alone) return "not in the backup: " + saved.left_out;
+  if (saved.snapshot.empty()) {
+    return Error(Code::kNotFound,
+                 fmt::format("the backup lacks its files: {}{}", saved.left_out,
+                             saved.error.empty() ? "" : saved.error + "; use an earlier backup"));
+  }
+  auto result = restorer.restore(saved);
+  if (!result && result.error().code == Code::kAlreadyExists && !alone)
+    return "unchanged: " + result.error().message;
+  return result;
+}
+
+}  // namespace
+
+Status restore_claims(Session& session, const RestoreOptions& options) {
+  auto [root, archive] = split_path(options.backup);
+  auto destination = BackupDestination::open(session, root);
+  if (!destination) return destination.error();
+  auto manifest = fetch_manifest(*destination, archive);
+  if (!manifest) return manifest.error();
+  bool alone = !options.claim.empty();
+  std::erase_if(manifest->claims, [&](const SavedClaim& saved) {
+    return alone && (saved.ns != options.ns || saved.name != options.claim);
+  });
+  if (alone && manifest->claims.empty()) {
+    return Error(Code::kNotFound,
+                 "the backup has no " + SavedClaim{options.ns, options.claim}.title());
+  }
+  auto key = key_of_backup(session, *manifest);
+  if (!key) return key.error();
+  ClaimRestorer restorer(session, *destination, *key, options);
+  size_t failed = 0;
+  for (const SavedClaim& saved : manifest->claims) {
+    auto result = restore_entry(restorer, saved, alone);
+    if (session.interrupted()) return Error(Code::kTimeout, "interrupted");
+    std::string line = printable(saved.title() + ": " +
+                                 (result  ? *result
+                                  : alone ? result.error().message
+                                          : "FAILED: " + result.error().message));
+    if (!result && alone) return Error(Code::kConflict, line);
+    options.progress(line, "");
+    failed += result ? 0 : 1;
+  }
+  if (manifest->claims.empty()) options.progress("the backup has no claims", "");
+  if (failed == 0) return {};
+  return Error(Code::kConflict,
+               fmt::format("{} of {} claims couldn't be restored; the same command continues with "
+                           "those that lack files",
+                           failed, manifest->claims.size()));
+}
+
+}  // namespace kubus::machine

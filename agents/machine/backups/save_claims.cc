@@ -1,0 +1,131 @@
+#include <algorithm>
+#include <tuple>
+
+#include "agents/machine/backups/node_job.h"
+#include "agents/machine/backups/volumes.h"
+#include "services/common/net/bytestream/client.h"
+#include "services/history/inquiry/object_reads.h"
+
+namespace kubus::machine {
+namespace {
+
+class ClaimSaver {
+ public:
+  ClaimSaver(Session& session, const BackupDestination& destination, const BackupKey& key,
+             Repositories& repositories, const SaveOptions& options)
+      : session_(session),
+        destination_(destination),
+        key_(key),
+        repositories_(repositories),
+        options_(options),
+        dialer_(session.host().loop(), session.host().ports()) {}
+
+  void save(const ClaimGroup& group, BackupManifest* manifest) {
+    std::vector<SavedClaim> entries;
+    for (const LocalClaim& local : group.claims) {
+      entries.push_back({std::string(local.claim.ns()), std::string(local.claim.name()), group.node,
+                         options_.folder + "/" + key_.repository_name(local.claim)});
+    }
+    std::vector<std::string> summaries(entries.size());
+    std::string output;
+    Status held = hold_and_save(group, &entries, &summaries, &output);
+    if (session_.interrupted()) return;
+    for (size_t i = 0; i < entries.size(); ++i) {
+      SavedClaim& entry = entries[i];
+      if (!held && entry.error.empty()) entry.error = held.error().message;
+      if (!entry.error.empty()) entry.snapshot.clear();
+      report(entry, summaries[i], i + 1 == entries.size() ? output : "");
+      manifest->claims.push_back(std::move(entry));
+    }
+  }
+
+  void report(const SavedClaim& entry, const std::string& summary = "",
+              const std::string& output = "") const {
+    std::string result = !entry.error.empty()      ? "FAILED: " + entry.error
+                         : !entry.left_out.empty() ? "left out: " + entry.left_out
+                                                   : "saved from " + entry.node + ": " + summary;
+    options_.progress(entry.title() + ": " + result, output);
+  }
+
+ private:
+  // Returns the errors that concern all claims of the group.
+  Status hold_and_save(const ClaimGroup& group, std::vector<SavedClaim>* entries,
+                       std::vector<std::string>* summaries, std::string* output) {
+    if (auto known = unreachable_.find(group.node); known != unreachable_.end())
+      return known->second;
+    backups::Job job{.ns = entries->front().ns, .claims = {}};
+    for (const SavedClaim& entry : *entries) {
+      if (Status s = repositories_.prepare(entry.repository); !s) return s;
+      job.claims.push_back(entry.name);
+    }
+    NodeJob hold(session_, dialer_, group.node);
+    Status result = hold.hold(job);
+    if (!result && !hold.reached()) unreachable_.emplace(group.node, result.error());
+    for (size_t i = 0; result && i < entries->size() && !session_.interrupted(); ++i)
+      (*summaries)[i] = save_files(group.claims[i], &(*entries)[i]);
+    if (result) result = hold.release();
+    *output = hold.reply().output;
+    return result;
+  }
+
+  // Returns the summary.
+  std::string save_files(const LocalClaim& local, SavedClaim* entry) {
+    backups::Job job = job_for(backups::Job::Action::kSave, local);
+    job.password = key_.password(entry->repository);
+    job.tag = options_.tag;
+    NodeJob files(session_, dialer_, entry->node);
+    if (Status s = files.transfer(job, destination_, entry->repository); !s) {
+      entry->error = s.error().message.empty() ? "the node gave no reason" : s.error().message;
+    } else if (files.reply().snapshot.empty()) {
+      entry->error = "restic has named no snapshot";
+    }
+    entry->snapshot = files.reply().snapshot;
+    return files.reply().summary;
+  }
+
+  Session& session_;
+  const BackupDestination& destination_;
+  const BackupKey& key_;
+  Repositories& repositories_;
+  const SaveOptions& options_;
+  stream::StreamClient dialer_;
+  std::map<std::string, Error> unreachable_;  // by node: each attempt can take half a minute
+};
+
+}  // namespace
+
+Result<ClusterStorage> read_storage(Session& session, const std::string& ns, Revision at) {
+  ClusterStorage out;
+  std::vector<Object> volumes, nodes;
+  for (auto [resource, list] : {std::pair("persistentvolumeclaims", &out.claims),
+                                {"persistentvolumes", &volumes},
+                                {"nodes", &nodes},
+                                {"pods", &out.pods}}) {
+    const schema::KindInfo& kind = schema::builtin_kind("", resource);
+    auto all = inquiry::read_objects(session, {&kind, kind.namespaced ? ns : "", {}}, "", "", at);
+    if (!all) return all.error();
+    *list = *std::move(all);
+  }
+  for (const Object& volume : volumes) out.volumes.emplace(volume.name(), volume);
+  for (const Object& node : nodes) out.nodes.emplace(node.name(), node);
+  return out;
+}
+
+Result<BackupManifest> save_claims(Session& session, const BackupDestination& destination,
+                                   const BackupKey& key, Repositories& repositories,
+                                   const SaveOptions& options) {
+  auto storage = read_storage(session, "", options.at);
+  if (!storage) return storage.error();
+  BackupPlan plan = plan_backup(*storage);
+  BackupManifest out{key.id(), std::move(plan.others)};
+  ClaimSaver saver(session, destination, key, repositories, options);
+  for (const SavedClaim& entry : out.claims) saver.report(entry);
+  for (const ClaimGroup& group : plan.groups) {
+    saver.save(group, &out);
+    if (session.interrupted()) return Error(Code::kTimeout, "interrupted");
+  }
+  std::ranges::sort(out.claims, {}, [](const SavedClaim& c) { return std::tie(c.ns, c.name); });
+  return out;
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,44 @@
+// Saves and restores the files of claims, on any node, from this machine of the control plane.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "agents/machine/backups/claims.h"
+#include "agents/machine/backups/destination.h"
+#include "agents/machine/backups/manifest.h"
+#include "agents/machine/backups/repositories.h"
+#include "agents/machine/session/session.h"
+
+namespace kubus::machine {
+
+// Gets a line for each claim. `output`: see backups::Reply.
+using ClaimProgress = std::function<void(const std::string& line, const std::string& output)>;
+
+// `ns`: of the claims and Pods; "": all. `at` 0: now.
+Result<ClusterStorage> read_storage(Session& session, const std::string& ns, Revision at = {});
+
+struct SaveOptions {
+  std::string folder;  // of the repositories
+  std::string tag;     // of the snapshots
+  Revision at;         // the claims are those of this revision
+  ClaimProgress progress;
+};
+// Saves one claim after the other. The failures of single claims are in the manifest.
+Result<BackupManifest> save_claims(Session& session, const BackupDestination& destination,
+                                   const BackupKey& key, Repositories& repositories,
+                                   const SaveOptions& options);
+
+struct RestoreOptions {
+  std::string backup;                        // the archive's path, also at a remote
+  std::string ns = {}, claim = {};           // "": all claims
+  std::map<std::string, std::string> nodes;  // new ones by old ones; under "": for any
+  bool replace = false;                      // also the files of claims that have some
+  ClaimProgress progress = {};
+};
+// Continues after the failure of one claim, and returns an error at the end.
+Status restore_claims(Session& session, const RestoreOptions& options);
+
+}  // namespace kubus::machine

@@ -1,0 +1,1 @@
+component(backups DEPS kubus_base kubus_object kubus_schema_api Boost::json fmt::fmt)

@@ -1,0 +1,79 @@
+// What the machine that takes or restores a backup sends to a node, and gets back. Pure.
+//
+// A stream starts with the Job, as a line of JSON on kIn. After it, kOut has the requests of the
+// node's restic to the claim's repository and kIn their answers, in the HTTP/2 of `rclone serve
+// restic --stdio`. Each Reply is a line on kErr.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "schemas/lib/base/result.h"
+
+namespace kubus::backups {
+
+// Of a Job, and of all Replies to it.
+inline constexpr size_t kMaxLineBytes = 128 << 10;
+
+struct Job {
+  enum class Action : uint8_t {
+    // Runs the commands before a backup, and replies. Runs those after it once kIn is closed, or
+    // the stream breaks.
+    kHold,
+    kSave,
+    // kAlreadyExists: the directory has files, and `replace` isn't set; kConflict: it is in use.
+    kRestore
+  };
+  Action action = Action::kHold;
+  std::string ns;
+  std::vector<std::string> claims;  // only kHold has several
+  // ---- kSave and kRestore ----
+  std::string volume = {}, path = {};  // the PersistentVolume's name and spec.local.path
+  bool own = false;                    // kubus.io/local has provisioned it
+  int64_t bytes = 0;                   // its capacity
+  std::string password = {};           // of the repository
+  std::string tag = {};                // kSave: of the new snapshot
+  std::string snapshot = {};           // kRestore
+  bool replace = false;                // kRestore
+};
+
+struct Reply {
+  std::string snapshot = {};
+  std::string summary = {};  // for people
+  // The end of a failed command's output. It can have secrets, so only a terminal may show it.
+  std::string output = {};
+  bool held = false;  // kHold: the commands before the backup have succeeded
+};
+
+// Both end with a newline.
+std::string line_of(const Job& job);
+std::string line_of(const Reply& reply);
+// kBadRequest: the line is malformed. Errors never quote it.
+Result<Job> parse_job(std::string_view line);
+Result<Reply> parse_reply(std::string_view line);
+
+bool is_snapshot_id(std::string_view text);
+
+// Returns the variables that give restic this password, whatever else the environment has.
+std::map<std::string, std::string> restic_variables(const std::string& password);
+
+// Collects what matters of restic's output, in bounded memory. Its plain text is the same from 0.14
+// on, while the JSON of 0.14 lacks the text of errors.
+class ResticOutput {
+ public:
+  void add(std::string_view line);
+  // Files that were deleted while restic read their directory are no error.
+  Status result(int exit_code) const;
+  const std::string& snapshot() const { return snapshot_; }
+  // "3 files, 1.2 GiB, 40 MiB new"
+  std::string summary() const;
+
+ private:
+  std::string snapshot_, processed_, added_, error_, fatal_, last_;
+  bool vanished_ = false;
+};
+
+}  // namespace kubus::backups

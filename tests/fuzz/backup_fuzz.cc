@@ -1,0 +1,38 @@
+// What backups read from nodes and destinations. What passes the gate must pass it again unchanged,
+// and not depend on how it is split. Jobs, replies and manifests must survive being written again.
+#include <string>
+
+#include "agents/machine/backups/manifest.h"
+#include "agents/machine/backups/request_gate.h"
+#include "schemas/lib/base/utf8.h"
+#include "services/common/kinds/backups/job.h"
+#include "tests/fuzz/input.h"
+
+namespace {
+
+using namespace kubus;
+
+std::string through_gate(std::string_view bytes, size_t piece) {
+  machine::RequestGate gate(true);
+  std::string out;
+  for (fuzz::Input in(bytes); !in.empty() && gate.pass(in.take(piece), &out);) {
+  }
+  return out;
+}
+
+}  // namespace
+
+int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  std::string_view text = fuzz::Input(data, size).rest();
+  std::string passed = through_gate(text, size);
+  KUBUS_CHECK(passed == through_gate(text, 5) && passed == through_gate(passed, 1));
+  if (auto job = backups::parse_job(text)) KUBUS_CHECK(backups::parse_job(line_of(*job)).ok());
+  if (auto reply = backups::parse_reply(text))
+    KUBUS_CHECK(backups::parse_reply(line_of(*reply)).ok());
+  if (auto manifest = machine::parse_manifest(text))
+    KUBUS_CHECK(machine::parse_manifest(text_of_manifest(*manifest)).ok());
+  backups::ResticOutput output;
+  for (fuzz::Input lines(text); !lines.empty();) output.add(lines.line());
+  KUBUS_CHECK(valid_utf8(output.summary() + output.result(1).error().message));
+  return 0;
+}
