@@ -3,6 +3,7 @@
 
 #include <future>
 
+#include "agents/machine/containerd/containerd.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/supervisor/supervisor.h"
@@ -23,7 +24,8 @@ std::map<std::string, std::string> pod_namespaces(const Layout& layout,
                                                   const ClusterConfig& config) {
   std::string root = fmt::format("/proc/{}/root", lock_owner(layout.lock()));
   if (!config.runtime_endpoint.empty()) return namespaces_in(root + "/run/netns");
-  return namespaces_in(root + layout.containerd() + "/state/io.containerd.grpc.v1.cri/netns");
+  return namespaces_in(root + agents::containerd_state(layout.containerd()) +
+                       "/io.containerd.grpc.v1.cri/netns");
 }
 
 Status read_network(Session& session, const ClusterConfig& config, NetworkView* view) {

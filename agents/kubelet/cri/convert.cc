@@ -1,5 +1,7 @@
 #include "agents/kubelet/cri/convert.h"
 
+#include <algorithm>
+
 namespace kubus::kubelet::cri {
 namespace {
 
@@ -25,7 +27,19 @@ pb::NamespaceMode mode(bool node, pb::NamespaceMode otherwise) {
   return node ? pb::NODE : otherwise;
 }
 
+void map_ids(uint32_t root_id, pb::IDMapping* users, pb::IDMapping* groups) {
+  for (pb::IDMapping* ids : {users, groups}) {
+    ids->set_host_id(root_id);
+    ids->set_length(kIdsPerPod);
+  }
+}
+
 void fill(const Sharing& from, pb::NamespaceOption* to) {
+  if (from.root_id != 0) {
+    pb::UserNamespace* users = to->mutable_userns_options();
+    users->set_mode(pb::POD);
+    map_ids(from.root_id, users->add_uids(), users->add_gids());
+  }
   to->set_network(mode(from.host_network, pb::POD));
   to->set_ipc(mode(from.host_ipc, pb::POD));
   to->set_pid(mode(from.host_pid, from.pod_pid ? pb::POD : pb::CONTAINER));
@@ -138,7 +152,12 @@ void fill(const ContainerConfig& from, pb::ContainerConfig* to) {
     env->set_key(name);
     env->set_value(value);
   }
-  for (const Mount& mount : from.mounts) fill(mount, to->add_mounts());
+  for (const Mount& mount : from.mounts) {
+    pb::Mount* added = to->add_mounts();
+    fill(mount, added);
+    if (uint32_t root_id = from.security.sharing.root_id; root_id != 0)
+      map_ids(root_id, added->add_uid_mappings(), added->add_gid_mappings());
+  }
   for (const Device& device : from.devices) fill(device, to->add_devices());
   for (const std::string& name : from.cdi_devices) to->add_cdi_devices()->set_name(name);
   fill(from.labels, to->mutable_labels());
@@ -235,9 +254,12 @@ Usage from(const pb::ContainerStats& s) {
   return out;
 }
 
-RuntimeState from(const pb::RuntimeStatus& s) {
+RuntimeState from(const pb::StatusResponse& s) {
   RuntimeState out;
-  for (const auto& c : s.conditions()) {
+  for (const auto& h : s.runtime_handlers())
+    out.handlers.push_back({h.name(), h.features().user_namespaces()});
+  std::ranges::sort(out.handlers, {}, &RuntimeHandler::name);
+  for (const auto& c : s.status().conditions()) {
     if (c.type() == "RuntimeReady") out.runtime_ready = c.status();
     if (c.type() == "NetworkReady") out.network_ready = c.status();
     if (!c.status() && out.message.empty())

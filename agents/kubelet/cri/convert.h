@@ -20,6 +20,6 @@ ContainerStatus from(const pb::ContainerStatus& status);
 ContainerStatus from(const pb::Container& item);
 Image from(const pb::Image& image);
 Usage from(const pb::ContainerStats& stats);
-RuntimeState from(const pb::RuntimeStatus& status);
+RuntimeState from(const pb::StatusResponse& status);
 
 }  // namespace kubus::kubelet::cri

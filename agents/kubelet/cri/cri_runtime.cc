@@ -1,5 +1,6 @@
 #include "agents/kubelet/cri/cri_runtime.h"
 
+#include <algorithm>
 #include <boost/json/parse.hpp>
 
 #include "agents/kubelet/cri/calls.h"
@@ -88,7 +89,7 @@ class CriRuntime final : public Runtime {
 
   void status(Done<RuntimeState> done) override {
     unary(&RuntimeStub::PrepareAsyncStatus, pb::StatusRequest(), kQuick, "status", std::move(done),
-          [](const pb::StatusResponse& r) { return cri::from(r.status()); });
+          [](const pb::StatusResponse& r) { return cri::from(r); });
   }
 
   void set_pod_cidr(const std::string& cidr, Done<void> done) override {
@@ -171,7 +172,14 @@ class CriRuntime final : public Runtime {
       unary(&RuntimeStub::PrepareAsyncCreateContainer, request, kUsual, "create container", done,
             [](const pb::CreateContainerResponse& r) { return r.container_id(); });
     };
-    sandbox_status(sandbox_id, std::move(known));
+    if (config.security.sharing.root_id == 0) return sandbox_status(sandbox_id, std::move(known));
+    // An older runtime may have taken over the sandbox, and would ignore the user namespace.
+    status([this, sandbox_id, known](const Result<RuntimeState>& state) {
+      if (!state) return known(state.error());
+      if (std::ranges::any_of(state->handlers, &RuntimeHandler::user_namespaces))
+        return sandbox_status(sandbox_id, known);
+      known(Error(Code::kInvalid, "hostUsers: false, but the runtime has no user namespaces now"));
+    });
   }
 
   void start_container(const std::string& id, Done<void> done) override {

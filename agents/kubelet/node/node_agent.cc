@@ -123,6 +123,8 @@ void NodeAgent::on_version(Result<RuntimeVersion> version) {
 }
 
 void NodeAgent::on_runtime_status(Result<RuntimeState> state) {
+  if (state && std::exchange(report_.handlers, state->handlers) != state->handlers)
+    reconciler_.add(report_.name);
   state_ = state ? *state : RuntimeState{.message = state.error().message};
   if (std::string failure = list_failure_(); state_.runtime_ready && !failure.empty())
     state_ = {.message = std::move(failure)};

@@ -92,6 +92,16 @@ json::array images_of(std::vector<Image> images) {
   return out;
 }
 
+// The kubelet makes mounts recursively read-only itself.
+json::array handlers_of(const std::vector<RuntimeHandler>& handlers) {
+  json::array out;
+  for (const RuntimeHandler& h : handlers) {
+    json::object features{{"recursiveReadOnlyMounts", true}, {"userNamespaces", h.user_namespaces}};
+    out.push_back(json::object{{"name", h.name}, {"features", std::move(features)}});
+  }
+  return out;
+}
+
 int port_of(const std::string& endpoint) {
   size_t colon = endpoint.rfind(':');
   return colon == std::string::npos ? 0 : leading_integer<int>(endpoint.substr(colon + 1));
@@ -287,7 +297,10 @@ std::string node_status_patch(const Object& node, const NodeReport& r, int64_t n
   bool news = merge_conditions(old, &status["conditions"].as_array());
   for (const char* field : {"conditions", "addresses"}) keep_foreign_types(old, field, &status);
   keep_foreign_resources(old, &status);
+  bool has_handlers = r.handlers && (!r.handlers->empty() || old.contains("runtimeHandlers"));
+  if (has_handlers) status["runtimeHandlers"] = handlers_of(*r.handlers);
   json::object kept = as_kept(node.kind(), status);
+  news |= has_handlers && !same_part(old, kept, "runtimeHandlers");
   for (const char* field : {"capacity", "allocatable", "images", "addresses", "daemonEndpoints"})
     news |= !same_part(old, kept, field);
   const json::value *info = kept.if_contains("nodeInfo"), *old_info = old.if_contains("nodeInfo");

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <boost/json/object.hpp>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/devices/device_manager.h"
@@ -27,6 +29,7 @@ struct NodeReport {
   int64_t keep_hours = 0;         // for past logs and usage
   nodes::Labels labels = {};
   std::vector<nodes::Taint> taints = {};
+  std::optional<std::vector<RuntimeHandler>> handlers = {};  // not set: not known yet
 };
 
 // The object to register with: labels, taints and status. The store assigns the Pod network.

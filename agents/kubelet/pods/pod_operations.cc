@@ -10,6 +10,7 @@
 #include "agents/kubelet/pods/pod_options.h"
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/pods/security.h"
+#include "agents/kubelet/pods/user_namespace.h"
 #include "agents/kubelet/units.h"
 #include "agents/kubelet/volumes/views.h"
 #include "agents/kubelet/volumes/volumes.h"
@@ -77,10 +78,29 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
       if (!handler) return on_sandbox_run(uid, handler.error());
       SandboxConfig config = sandbox_config(pod, identity_, attempt);
       config.runtime_handler = *handler;
+      if (identity_.on_disk() && has_own_users(pod)) return run_with_own_users(std::move(config));
       runtime_.run_sandbox(std::move(config),
                            held([this, uid](Result<std::string> id) { on_sandbox_run(uid, id); }));
     });
   });
+}
+
+// A runtime without user namespaces would ignore the request for one, so it is asked each time.
+void PodWorkers::run_with_own_users(SandboxConfig sandbox) {
+  runtime_.status(held([this, sandbox](const Result<RuntimeState>& state) {
+    const std::string& uid = sandbox.uid;
+    Status supported =
+        state ? check_user_namespaces(state->handlers, sandbox.runtime_handler) : state.error();
+    if (!supported) return on_sandbox_run(uid, supported.error());
+    auto root_id = claim_ids(identity_.pod_dir(uid));
+    if (!root_id) return on_sandbox_run(uid, root_id.error());
+    SandboxConfig config = sandbox;
+    config.sharing.root_id = *root_id;
+    runtime_.run_sandbox(config, held([this, uid](Result<std::string> id) {
+                           if (!id) id.error().message = with_path_advice(id.error().message);
+                           on_sandbox_run(uid, id);
+                         }));
+  }));
 }
 
 void PodWorkers::on_sandbox_run(const std::string& uid, Result<std::string> id) {
@@ -313,6 +333,11 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
   if (int round = round_of(worker.desired, *observed); round > 0)
     config->annotations[kRound] = std::to_string(round);
   Status s = write_files(uid, action);
+  if (s && identity_.on_disk() && has_own_users(*worker.pod)) {
+    auto root_id = ids_of(identity_.pod_dir(uid));
+    if (root_id) config->security.sharing.root_id = *root_id;
+    if (!root_id) s = root_id.error();
+  }
   if (s && identity_.on_disk()) s = create_mount_points(config->mounts, identity_.volumes_dir(uid));
   if (s && identity_.on_disk()) s = allow_propagation(config->mounts);
   if (s) s = protect_mounts(uid, &*config);
@@ -329,9 +354,9 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
     settle(uid, container, {}, "");
   };
   const SandboxStatus* now = observed->sandbox();
-  runtime_.create_container(action.id, *config,
-                            sandbox_config(*worker.pod, identity_, now ? now->attempt : 0),
-                            held(std::move(created)));
+  SandboxConfig sandbox = sandbox_config(*worker.pod, identity_, now ? now->attempt : 0);
+  sandbox.sharing.root_id = config->security.sharing.root_id;
+  runtime_.create_container(action.id, *config, sandbox, held(std::move(created)));
 }
 
 void PodWorkers::start_container(const std::string& uid, const Action& action) {

@@ -8,6 +8,7 @@
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/disk_limits.h"
 #include "agents/kubelet/pods/pod_cgroup.h"
+#include "agents/kubelet/pods/user_namespace.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/numbers.h"
@@ -323,6 +324,7 @@ void PodWorkers::clean_up(const std::string& uid, Worker& worker, const Observed
   if (!worker.gone) return;
   if (identity_.on_disk()) {
     public_logs_.remove(uid);
+    release_ids(identity_.pod_dir(uid));
     if (Status s = remove_volumes(identity_.pod_dir(uid)); !s)
       ports_.log.warn("pod " + uid + ": " + s.error().message);
     remove_pod_cgroup(uid);

@@ -145,6 +145,7 @@ class PodWorkers {
   int64_t grace_of(const Worker& worker, const ObservedPod& observed) const;
 
   void run_sandbox(const std::string& uid, const Action& action);
+  void run_with_own_users(SandboxConfig sandbox);
   void on_sandbox_run(const std::string& uid, Result<std::string> id);
   void stop_sandbox(const std::string& uid, const Action& action);
   void remove_sandbox(const std::string& uid, const Action& action);

@@ -158,8 +158,8 @@ Status check_sysctls(const PodSpec& spec) {
 }
 
 Status check_pod(const PodSpec& spec) {
-  if (!spec.host_users().value_or(true))
-    return refused("hostUsers: false isn't supported on this node");
+  if (!spec.host_users().value_or(true) && spec.host_network().value_or(false))
+    return refused("hostUsers: false can't be combined with hostNetwork");
   if (spec.resource_claims() && spec.resource_claims()->size() > 0)
     return refused("resourceClaims aren't supported");
   const auto* s = spec.security_context();

@@ -140,7 +140,7 @@ TEST(Refusal, NamesUnsupportedFields) {
       R"("securityContext":{"sysctls":[{"name":"net/ipv4/tcp_syncookies","value":"1"}]},)")));
   for (
       auto [spec, words] : std::map<std::string, std::string>{
-          {R"("hostUsers":false,)", "hostUsers"},
+          {R"("hostUsers":false,"hostNetwork":true,)", "hostUsers"},
           {R"("resourceClaims":[{"name":"x"}],)", "resourceClaims"},
           {R"("securityContext":{"supplementalGroupsPolicy":"Strict"},)", "Strict"},
           {R"("securityContext":{"sysctls":[{"name":"kernel.msgmax","value":"1"}]},)", "msgmax"},

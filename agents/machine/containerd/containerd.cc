@@ -1,6 +1,7 @@
 #include "agents/machine/containerd/containerd.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <net/if.h>
 #include <algorithm>
@@ -9,7 +10,9 @@
 #include <string_view>
 
 #include "agents/machine/containerd/drop_ins.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/replaced.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/image/sha256.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/installation.h"
@@ -39,6 +42,29 @@ std::string path_of(const std::string& dir) {
     return fs::equivalent(path, dir, code) ? path : dir;
   }
   return dir;
+}
+
+// "containerd github.com/containerd/containerd/v2 v2.1.4 …"
+bool is_containerd_2() {
+  if (!own_bundle().empty()) return true;
+  auto ended = run_program({"containerd", "--version"});
+  if (!ended || !ended->succeeded()) return false;
+  std::vector<std::string_view> words = split_text(ended->output, ' ');
+  return words.size() > 2 && leading_integer<int>(trimmed(words[2], "v")) >= 2;
+}
+
+// The root of a user namespace must be able to enter all directories above the root file system of
+// its container, and the cluster's directory is private. So the state of a containerd that has user
+// namespaces is in /run. An existing state stays where it is: containers may use it.
+Status place_state(const std::string& dir) {
+  std::string link = dir + "/state";
+  std::error_code code;
+  if (!fs::exists(fs::symlink_status(link, code)) && ::geteuid() == 0 && is_containerd_2())
+    fs::create_directory_symlink("/run/kubus-" + short_hash(path_of(dir)), link, code);
+  std::string state = containerd_state(dir);
+  fs::create_directories(state, code);
+  if (!code && state != link) fs::permissions(state, static_cast<fs::perms>(0711), code);
+  return code ? Error(Code::kInternal, "can't create " + state + ": " + code.message()) : Status();
 }
 
 // containerd takes programs from one directory only.
@@ -105,7 +131,7 @@ Result<std::vector<DropIn>> read_drop_ins(const std::string& dir) {
 std::string config_text(const std::string& dir, bool network) {
   constexpr const char* kText = R"(version = 2
 root = "@/root"
-state = "@/state"
+state = "@STATE"
 disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapshotter.v1.zfs",
   "io.containerd.snapshotter.v1.devmapper", "io.containerd.snapshotter.v1.aufs",
   "io.containerd.tracing.processor.v1.otlp", "io.containerd.internal.v1.tracing",
@@ -150,7 +176,8 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
       BinaryName = "crun"
       Root = "@/crun"
 )";
-  std::string text = replaced(kText, "@CNI", cni_settings(network));
+  std::string text =
+      replaced(replaced(kText, "@CNI", cni_settings(network)), "@STATE", containerd_state(dir));
   return replaced(
              replaced(replaced(text, "@SOCKET", containerd_socket(dir)), "@PAUSE", kPauseImage),
              "@", dir) +
@@ -216,16 +243,23 @@ std::string containerd_socket(const std::string& dir) {
   return socket.size() <= kMaxSocketPath ? socket : "/run/kubus-" + short_hash(path) + ".sock";
 }
 
+std::string containerd_state(const std::string& dir) {
+  std::error_code code;
+  std::string target = fs::read_symlink(dir + "/state", code);
+  return target.starts_with("/run/kubus-") ? target : dir + "/state";
+}
+
 std::vector<std::string> containerd_command(const std::string& dir) {
   return {"containerd", "--config", dir + "/config.toml", "--log-level", "warn"};
 }
 
 Status prepare_containerd(const std::string& dir, bool network, int mtu) {
   std::error_code code;
-  for (const char* sub : {"/root", "/state", "/cni", "/opt", "/runc", "/crun", "/config.d"}) {
+  for (const char* sub : {"/root", "/cni", "/opt", "/runc", "/crun", "/config.d"}) {
     fs::create_directories(dir + sub, code);
     if (code) return Error(Code::kInternal, "can't create " + dir + sub + ": " + code.message());
   }
+  if (Status s = place_state(dir); !s) return s;
   // containerd starts no sandbox without this file, which a minimal system may lack.
   if (!exists("/etc/hosts")) {
     if (Status s = write_file("/etc/hosts", "127.0.0.1 localhost\n::1 localhost\n"); !s) return s;

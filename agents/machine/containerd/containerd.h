@@ -30,6 +30,8 @@ std::string cni_plugins_folder();
 // The name of the bridge that connects the Pods; up to 15 characters.
 std::string bridge_name(const std::string& dir);
 std::string containerd_socket(const std::string& dir);
+// The directory with the root file systems and namespaces of running containers.
+std::string containerd_state(const std::string& dir);
 std::vector<std::string> containerd_command(const std::string& dir);
 
 // Kills every container and shim that this containerd started, unmounts everything below `dir`, and

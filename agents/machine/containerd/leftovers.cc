@@ -215,7 +215,10 @@ Status remove_leftovers(const std::string& dir, const std::string&) {
   std::set<std::string> cgroups = cgroups_of(processes);
   for (pid_t pid : processes) kill_and_wait(pid);
   remove_cgroups(cgroups);
-  if (Status s = unmount_below(dir); !s) return s;
+  std::string state = containerd_state(dir);
+  for (const std::string& top : {dir, state}) {
+    if (Status s = unmount_below(top); !s) return s;
+  }
   remove_namespaces(namespaces);
   std::string bridge = bridge_name(dir);
   auto deleted = ::if_nametoindex(bridge.c_str()) == 0
@@ -227,6 +230,7 @@ Status remove_leftovers(const std::string& dir, const std::string&) {
   remove_rules(bridge);
   remove_traces(dir, bridge);
   std::error_code code;
+  fs::remove_all(state, code);
   for (const char* sub : {"/addresses", "/state", "/runc", "/crun"})
     fs::remove_all(dir + sub, code);
   ::unlink(containerd_socket(dir).c_str());

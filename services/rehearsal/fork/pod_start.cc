@@ -8,6 +8,7 @@
 #include "agents/kubelet/pods/pod_supply.h"
 #include "agents/kubelet/pods/security.h"
 #include "agents/kubelet/pods/status.h"
+#include "agents/kubelet/pods/user_namespace.h"
 #include "agents/kubelet/volumes/persistent_mounts.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/node_generated.h"
@@ -176,6 +177,22 @@ void run_containers(const kubelet::DesiredPod& pod, const PodRun& run, int64_t n
   }
 }
 
+// Assumes the default handler.
+Status check_users_on_node(const Object& pod, const Present& present) {
+  if (!kubelet::has_own_users(pod)) return {};
+  Object node = present.find(
+      {&schema::builtin_kind("", "nodes"), "", pod.field("spec.nodeName").value_or("")});
+  const auto* status = node ? node.as<core::v1::Node>()->status() : nullptr;
+  std::vector<kubelet::RuntimeHandler> handlers;
+  if (status != nullptr && status->runtime_handlers() != nullptr) {
+    for (const auto* h : *status->runtime_handlers()) {
+      handlers.push_back({string_of(h->name()),
+                          h->features() && h->features()->user_namespaces().value_or(false)});
+    }
+  }
+  return kubelet::check_user_namespaces(handlers, "");
+}
+
 }  // namespace
 
 std::optional<kubelet::Eviction> rejection_of(const Object& pod, const Object& node,
@@ -194,6 +211,7 @@ std::optional<kubelet::Eviction> rejection_of(const Object& pod, const Object& n
 Obstacles obstacles_of(const Object& pod, const Present& present) {
   if (Status s = kubelet::refusal_on_any_node(*pod.as<core::v1::Pod>()->spec()); !s)
     return {{.message = s.error().message}};
+  if (Status s = check_users_on_node(pod, present); !s) return {{.message = s.error().message}};
   Obstacles out;
   StartCheck check(pod, present);
   for (const core::v1::Container* c : kubelet::containers_of(pod)) {

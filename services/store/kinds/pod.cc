@@ -22,7 +22,20 @@ void note_gates(json::object& pod) {
                                {"message", "the Pod has scheduling gates"}}};
 }
 
+// Only for new Pods: earlier releases stored Pods and templates that break these rules.
+void check_own_users(const Checked& spec) {
+  constexpr const char* kWhy = "cannot be combined with hostUsers: false";
+  if (spec.flag("hostUsers", true)) return;
+  if (spec.flag("hostNetwork")) spec.forbidden("hostNetwork", kWhy);
+  for (const char* list : {"initContainers", "containers"}) {
+    spec.each(list, [&](const Checked& container, size_t) {
+      if (container.size("volumeDevices") > 0) container.forbidden("volumeDevices", kWhy);
+    });
+  }
+}
+
 void check_new_pod(const json::object& spec, FieldErrors* errors) {
+  check_own_users(Checked(spec, "spec", errors));
   if (!array_in(spec, "ephemeralContainers").empty())
     errors->forbidden("spec.ephemeralContainers", "cannot be set for a new Pod");
   if (!text_in(spec, "nodeName").empty() && !array_in(spec, "schedulingGates").empty())

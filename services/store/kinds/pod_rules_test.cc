@@ -186,6 +186,7 @@ TEST(PodRules, SecurityContexts) {
       {R"("securityContext":{"sysctls":[{"name":"a..b","value":"1"}]})",
        "securityContext.sysctls[0].name Invalid"},
       {R"("hostUsers":false,"hostPID":true)", "hostPID Forbidden"},
+      {R"("hostUsers":false,"hostNetwork":true)", "hostNetwork Forbidden"},
       {R"("os":{"name":"windows"},"securityContext":{"runAsUser":1})",
        "securityContext.runAsUser Forbidden"},
       {R"("os":{"name":"linux"},"securityContext":{"windowsOptions":{}})",
