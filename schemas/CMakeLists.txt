@@ -1,6 +1,8 @@
 flatbuffer_schema(bus OBJECT_API FILES bus/envelope.fbs bus/event.fbs bus/admission.fbs bus/heartbeat.fbs)
 flatbuffer_schema(rehearsal OBJECT_API FILES bus/rehearsal.fbs)
 target_link_libraries(kubus_schema_rehearsal PUBLIC kubus_schema_bus)
+flatbuffer_schema(audit OBJECT_API FILES bus/audit.fbs)
+target_link_libraries(kubus_schema_audit PUBLIC kubus_schema_bus)
 flatbuffer_schema(machines FILES bus/machines.fbs)
 flatbuffer_schema(members FILES bus/members.fbs bus/replication.fbs)
 # Every schema of an API group belongs to the API: a new file is found by itself.

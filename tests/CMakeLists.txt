@@ -132,6 +132,8 @@ e2e_test(e2e_operator ${CMAKE_CURRENT_SOURCE_DIR}/e2e/operator.sh SKIP DOWNLOADS
 set_tests_properties(e2e_operator PROPERTIES TIMEOUT 900) # it compiles Kubernetes' client
 e2e_test(e2e_secrets_at_rest ${CMAKE_CURRENT_SOURCE_DIR}/e2e/secrets_at_rest.sh)
 e2e_test(e2e_audit_and_purge ${CMAKE_CURRENT_SOURCE_DIR}/e2e/audit_and_purge.sh)
+e2e_test(e2e_audit_access ${CMAKE_CURRENT_SOURCE_DIR}/e2e/audit_access.sh SKIP)
+e2e_test(e2e_user_namespace ${CMAKE_CURRENT_SOURCE_DIR}/e2e/user_namespace.sh SKIP)
 e2e_test(e2e_old_changes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/old_changes.sh)
 e2e_test(e2e_neighbours ${CMAKE_CURRENT_SOURCE_DIR}/e2e/neighbours.sh SKIP)
 e2e_test(e2e_policies ${CMAKE_CURRENT_SOURCE_DIR}/e2e/policies.sh SKIP)

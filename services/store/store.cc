@@ -12,6 +12,7 @@
 #include "services/store/custom/keeper.h"
 #include "services/store/maintenance/node_ranges.h"
 #include "services/store/maintenance/own_requests.h"
+#include "services/store/operation/accesses.h"
 #include "services/store/operation/audit.h"
 #include "services/store/state/old_changes.h"
 #include "services/store/subscriptions/explainer_rights.h"
@@ -96,6 +97,7 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
                   .verifier = verifier_.get(),
                   .token_issuer = options_.token_issuer,
                   .audit = &audit_,
+                  .accesses = &accesses_,
                   .cloud_provider = options_.cloud_provider,
                   .pod_eviction_seconds = options_.pod_eviction_seconds};
   executor_ = std::make_unique<Executor>(std::move(env), subjects_, intake_->queues(), replier_,
@@ -131,9 +133,20 @@ void Store::keep_audit() {
     std::vector<AuditPut> out;
     for (AuditLog::Put& put : audit_.take_puts())
       out.push_back({std::move(put.key), std::move(put.value)});
+    accesses_.take_puts(&out);
     return out;
   };
   source.has_puts = [this] { return audit_.has_puts(); };
+  source.is_urgent = [this] { return accesses_.is_urgent(); };
+  source.on_written = [this](const Status& written) {
+    if (written) {
+      accesses_.on_written();
+      replier_.release(accesses_.durable());
+    } else {
+      replier_.drop_held(not_recorded(written.error().message));
+    }
+    replier_.flush();
+  };
   state_->set_audit_source(std::move(source));
   state_->on_purged([this](const PurgeQuery& q, const PurgeProgress& p) { note_purge(q, p); });
 }
@@ -170,7 +183,12 @@ void Store::set_duty(Duty duty) {
 
 void Store::listen() {
   audit_ = AuditLog(options_.audit);
-  state_->read_audit([this](ByteView value) { audit_.load(value); });
+  accesses_ = AccessLog(options_.accesses);
+  state_->read_audit([this](ByteView value) {
+    if (!accesses_.load(value)) audit_.load(value);
+  });
+  replier_.drop_held();
+  replier_.release(accesses_.durable());
   intake_->listen();
   stats_subscription_ =
       ports_.bus.subscribe(bus::Pattern::given(subjects_.stats("store", options_.instance).str()),
@@ -186,6 +204,9 @@ void Store::silence() {
   definition_keeper_->stop();
   node_ranges_->stop();
   intake_->silence();
+  // Their clients repeat the requests, and the next leader records them.
+  accesses_ = AccessLog(options_.accesses);
+  replier_.drop_held();
 }
 
 bool Store::create_first_objects(bool only_missing) {
@@ -218,6 +239,8 @@ void Store::serve() {
   for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))
     intake_->push_own(std::move(request));
   listen();
+  accesses_.lead(ports_.clock.wall_ns());
+  if (accesses_.is_urgent()) state_->write_audit();
   // Requests that were sent before the store listened would otherwise wait for their repetition.
   // Only once: after a reconnect, repetitions would double the requests that still wait here.
   connections_ = ports_.bus.watch_state([this, sent = false](bus::BusState state) mutable {

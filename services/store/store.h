@@ -9,6 +9,7 @@
 #include "bus/ports/ports.h"
 #include "schemas/lib/token/token.h"
 #include "services/store/allocator/allocator.h"
+#include "services/store/audit/access_log.h"
 #include "services/store/auth/authorizer.h"
 #include "services/store/executor/executor.h"
 #include "services/store/heads/heads.h"
@@ -29,6 +30,7 @@ struct StoreOptions {
   ExecutorOptions executor;
   MaintenanceOptions maintenance;
   AuditLimits audit;
+  AccessOptions accesses = {};
   Ranges ranges;
   std::string cluster_ca;   // PEM; published in every namespace
   std::string ca_key;       // PEM; signs approved CertificateSigningRequests; "" : nobody does
@@ -72,6 +74,7 @@ class Store {
   State& state() { return *state_; }
   const ExecutorStats& stats() const { return executor_->stats(); }
   const IntakeStats& intake_stats() const { return intake_->stats(); }
+  const AccessLog& accesses() const { return accesses_; }
   // As in the table StoreStatistics.
   boost::json::object statistics() const;
 
@@ -99,6 +102,7 @@ class Store {
   std::unique_ptr<token::Verifier> verifier_;
   std::unique_ptr<ClusterAllocator> allocator_;
   AuditLog audit_;
+  AccessLog accesses_;  // empty while the store follows
   std::unique_ptr<State> state_;
   Replier replier_;
   std::unique_ptr<Intake> intake_;

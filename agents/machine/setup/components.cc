@@ -128,6 +128,8 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   keep("--keep-mib", c.keep_mib);
   keep("--keep-changes-days", c.keep_changes_days);
   keep("--keep-changes-mib", c.keep_changes_mib);
+  keep("--keep-audit-mib", c.keep_audit_mib);
+  if (c.audit_access) spec.argv.emplace_back("--audit-access");
   spec.niceness = kFirst;
   for (const auto& [kind, time] : c.keep_kinds)
     spec.argv.insert(spec.argv.end(), {"--keep-kind", kind + "=" + time});

@@ -436,6 +436,11 @@ std::vector<Setting> control_plane() { return {
    "the other history (default for a new cluster: 90)", 0, 36'500},
   {"keep-changes-mib", "keepChangesMiB", field<&C::keep_changes_mib>(), kCluster, kWithRestart, "N",
    "Maximum size of these old changes in MiB (default 1024)", 1, INT32_MAX},
+  {"audit-access", "auditAccess", field<&C::audit_access>(), kCluster, kWithRestart, "on|off",
+   "Whether `kubus audit` includes reads of Secrets, exec, attach and port forwarding (default: "
+   "off)", 0, 0, {"on", "off"}},
+  {"keep-audit-mib", "keepAuditMiB", field<&C::keep_audit_mib>(), kCluster, kWithRestart, "N",
+   "Maximum size of these records in MiB (default 16)", 1, 256},
   {"keep-kind", "keepKinds", field<&C::keep_kinds>(), kCluster, kWithRestart, "KIND=TIME",
    "Shorter time for which to keep the values of one kind's past versions, such as pods=6h; can be "
    "repeated. Who changed what and when is kept as long as the other history"},

@@ -198,6 +198,7 @@ class Watcher final : public Watch,
   }
 
   // Requests the events since position_ on behalf of the client, which also authorizes the watch.
+  // By the request's API version the store's audit knows that the client gets whole objects.
   // It only requests the permission if there is a cheaper source than the kind's lane.
   void authorize_and_catch_up() {
     catching_up_ = true;

@@ -166,6 +166,12 @@ std::vector<const AuditEntry*> AuditLog::after(uint64_t sequence, size_t limit) 
   return out;
 }
 
+uint64_t AuditLog::total() const {
+  uint64_t out = dropped_;
+  for (const auto& [sequence, entry] : entries_) out += entry.count;
+  return out;
+}
+
 std::vector<AuditLog::Put> AuditLog::take_puts() {
   std::vector<Put> out;
   for (uint64_t sequence : dirty_) {

@@ -45,6 +45,8 @@ class AuditLog {
   // Returns entries after that sequence number, oldest first.
   std::vector<const AuditEntry*> after(uint64_t sequence, size_t limit) const;
   uint64_t dropped() const { return dropped_; }
+  // Counts everything that was ever noted, also what is merged or dropped.
+  uint64_t total() const;
   size_t size() const { return entries_.size(); }
   size_t bytes() const { return bytes_; }
 

@@ -1,4 +1,5 @@
 #include "services/store/check/tables.h"
+#include "services/store/audit/access_row.h"
 
 #include <algorithm>
 
@@ -416,7 +417,7 @@ class Check {
     for (at->lower_bound({}); at->valid(); at->next()) {
       ByteView value = at->value();
       bool sound = value.size() > sizeof(uint64_t);
-      if (sound) {
+      if (sound && record_of_access_row(value).empty()) {
         value = value.subspan(sizeof(uint64_t));
         flatbuffers::Verifier verifier(value.data(), value.size(), kMaxDepth, kMaxTables);
         sound = verifier.VerifyBuffer<wire::Refusal>(nullptr);

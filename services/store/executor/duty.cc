@@ -3,6 +3,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/majority.h"
+#include "services/store/audit/access_log.h"
 #include "services/store/custom/definitions.h"
 #include "services/store/executor/executor.h"
 #include "services/store/operation/access.h"
@@ -12,10 +13,11 @@ namespace {
 
 using wire::kNoMajority;
 
-// Followers keep no audit, so they get only requests that are always permitted.
-bool is_own_history_read(const Incoming& incoming) {
+// Followers keep no audit, so they get only requests that are always permitted, and need no record.
+bool is_own_history_read(const Incoming& incoming, const AccessLog* accesses) {
   const auto& operations = *incoming.request->operations();
   wire::Verb verb = operations.Get(0)->verb();
+  if (accesses != nullptr && accesses->records() && operations.Get(0)->with_secrets()) return false;
   return incoming.actor == "admin" && incoming.identity() == nullptr && operations.size() == 1 &&
          (verb == wire::Verb::Archive || verb == wire::Verb::History || verb == wire::Verb::Trace);
 }
@@ -64,7 +66,7 @@ Following Executor::following() {
 
 bool Executor::is_for_another(const Incoming& incoming) {
   if (duty_ == Duty::kLead) {
-    return pass_on_ && is_own_history_read(incoming) &&
+    return pass_on_ && is_own_history_read(incoming, env_.accesses) &&
            needed_revision(*incoming.request) <= env_.state.committed().revision() &&
            pass_on_(incoming);
   }

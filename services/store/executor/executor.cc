@@ -6,6 +6,7 @@
 #include "bus/actors.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/bus/sources.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/check.h"
@@ -19,6 +20,7 @@
 #include "services/store/executor/publish.h"
 #include "services/store/guards/rights.h"
 #include "services/store/operation/access.h"
+#include "services/store/operation/accesses.h"
 #include "services/store/operation/audit.h"
 #include "services/store/operation/open_kinds.h"
 #include "services/store/verbs/verbs.h"
@@ -57,7 +59,7 @@ Origin origin_of(const Incoming& in) {
   if (caller.identity != nullptr) out.user = text_of(caller.identity->user());
   if (in.guard) out.user = in.guard->name();
   if (caller.impersonator != nullptr)
-    out.source += ", impersonated by " + std::string(text_of(caller.impersonator->user()));
+    out.source.append(wire::kImpersonatedBy).append(text_of(caller.impersonator->user()));
   return out;
 }
 
@@ -361,9 +363,11 @@ bool Executor::run_write(Incoming incoming) {
   if (const Refusals::Told* told = refusals_.find(key)) {
     ++stats_.repeated;
     reply = recall(incoming, *told);
+    record_accesses(env_, incoming, tx_->next_revision(), &reply);
   } else if (auto past = env_.state.remembered(incoming.actor, incoming.id())) {
     ++stats_.repeated;
     reply = recall(incoming, *past);
+    record_accesses(env_, incoming, tx_->next_revision(), &reply);
   } else if (Status s = check_fence(request); !s) {
     ++stats_.fenced;
     reply = {incoming.id(), s.error(), {}};
@@ -511,6 +515,7 @@ std::optional<ReplyData> Executor::run_operations(const Incoming& incoming) {
   if (waits || request.dry_run() || (request.atomic() && reply.outcomes.back().failure))
     begin.roll_back();
   if (waits) return std::nullopt;
+  record_accesses(env_, incoming, env_.request_start, &reply);
   return reply;
 }
 

@@ -42,15 +42,6 @@ Verb authorized_as(const Scope& s) {
   return s.subresource == "log" ? Verb::Get : Verb::Create;
 }
 
-bool reads_past(const wire::Operation& op) {
-  Permission needed = wire::info(op.verb()).permission;
-  if (needed == Permission::kHistory || needed == Permission::kArchive || op.at_time() != 0)
-    return true;
-  if (op.verb() == Verb::Get)
-    return op.revision() != 0 && op.match() != wire::ListMatch::NotOlderThan;
-  return op.verb() == Verb::List && op.match() == wire::ListMatch::Exact;
-}
-
 // Of a kind whose definition was deleted, only the history is left.
 bool is_gone(const Scope& s) {
   if (!s.kind->custom || !s.kind->custom->gone || s.view().past()) return false;
@@ -91,6 +82,15 @@ Status authorize_backup_stream(const Scope& s) {
 }
 
 }  // namespace
+
+bool reads_past(const wire::Operation& op) {
+  Permission needed = wire::info(op.verb()).permission;
+  if (needed == Permission::kHistory || needed == Permission::kArchive || op.at_time() != 0)
+    return true;
+  if (op.verb() == Verb::Get)
+    return op.revision() != 0 && op.match() != wire::ListMatch::NotOlderThan;
+  return op.verb() == Verb::List && op.match() == wire::ListMatch::Exact;
+}
 
 Result<const schema::KindInfo*> kind_of(const wire::Operation& op, const schema::Registry& kinds) {
   std::string_view group = text_of(op.group()), resource = text_of(op.resource());

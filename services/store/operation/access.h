@@ -22,6 +22,7 @@ Status authorize_kept(const Scope& s, std::string_view ns);
 // Whether the operation connects to a node for a step of a backup or restore.
 bool connects_for_backup(const Scope& s);
 Caller caller_of(const Incoming& incoming);
+bool reads_past(const wire::Operation& op);
 // Whether the operation can change the state. Reviews are created, but never stored.
 bool changes_state(const wire::Operation& op, const schema::Registry& kinds);
 bool has_write(const wire::Request& request, const schema::Registry& kinds);

@@ -1,14 +1,16 @@
 #include "services/store/operation/audit.h"
 
+#include "schemas/bus/sources.h"
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/strings.h"
+#include "services/store/audit/access_log.h"
 #include "services/store/operation/access.h"
 #include "services/store/operation/scope.h"
 
 namespace kubus::store {
 namespace {
 
-constexpr size_t kMaxSource = 256, kAuditPage = 512;
+constexpr size_t kMaxSource = 256, kAuditPage = 512, kAccessPageBytes = 256 << 10;
 
 bool counts(const wire::Operation& op, Code code) {
   switch (code) {
@@ -64,6 +66,8 @@ std::string source_of(const wire::Request& request) {
   for (char& c : out) {
     if (c < ' ' || c > '~') c = '?';
   }
+  // A client must not be able to blame another user through its User-Agent.
+  for (size_t at = 0; (at = out.find(wire::kImpersonatedBy, at)) != out.npos;) out[at] = ';';
   return out;
 }
 
@@ -96,11 +100,19 @@ std::function<void(std::string)> violation_recorder(const Scope& s, std::string_
   };
 }
 
-// Oldest first, after the sequence `after`; all pages together are a few MiB.
+// Oldest first, after the sequence `after`. The head counts all refusals, so a follower can tell
+// whether there are new ones.
 Status run_audit(Scope& s) {
-  if (s.env.audit == nullptr) return Error(Code::kMethodNotAllowed, "this store records no audit");
+  if (s.env.audit == nullptr || s.env.accesses == nullptr)
+    return Error(Code::kMethodNotAllowed, "this store records no audit");
   s.out->revision = s.view().revision();
+  if (s.op.force()) {
+    s.out->created = s.env.accesses->records();
+    s.out->items = s.env.accesses->after(s.op.after(), kAccessPageBytes);
+    return {};
+  }
   s.out->count = s.env.audit->dropped();
+  s.out->head = Revision(s.env.audit->total());
   for (const AuditEntry* e : s.env.audit->after(s.op.after(), kAuditPage))
     s.out->refusals.push_back(*e);
   return {};

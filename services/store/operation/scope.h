@@ -29,6 +29,7 @@ struct Request;
 
 namespace kubus::store {
 
+class AccessLog;
 class Definitions;
 class KindForm;
 class OutlineKeeper;
@@ -52,6 +53,7 @@ struct Environment {
   const token::Verifier* verifier = nullptr;
   std::string token_issuer = {};  // in new tokens; "" : token::kIssuer
   AuditLog* audit = nullptr;
+  AccessLog* accesses = nullptr;
   bool cloud_provider = false;         // whether one describes the machines of new nodes
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
   // Returns the members that are silent, impaired or far behind. Not set in a single store.

@@ -44,6 +44,9 @@ void update_metrics(Store& store, const schema::Registry& kinds, const std::stri
   total("kubus_store_busy_seconds_total", "Time spent running requests.",
         static_cast<double>(executor.run_ns) / 1e9);
 
+  total("kubus_audit_accesses_dropped_total", "Records of accesses that gave way to newer ones.",
+        store.accesses().dropped());
+
   StateStats state = store.state().stats();
   View view = store.state().committed();
   total("kubus_store_changes_total", "Durable changes of objects.", state.changes);

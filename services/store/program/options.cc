@@ -83,6 +83,11 @@ void declare_options(Options* options) {
                 "Run as this member of a replicated store; with an empty directory, join it");
   options->text("api-down-file", "FILE", "While this file exists, the member lets another lead");
   declare_history(options);
+  options->flag("audit-access", "Record reads of Secrets, exec, attach and port forwarding");
+  options
+      ->number("keep-audit-mib", "N", "Most memory and disk space for these records, MiB",
+               static_cast<int64_t>(usual.accesses.bytes >> kMibBits))
+      .range(1, 256);
   options->number("event-ttl-minutes", "N", "Lifetime of Events in minutes", 60)
       .range(1, INT32_MAX);
   options->number("most-events", "N", "Most Events to keep",
@@ -132,6 +137,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   store.token_issuer = given.text("service-account-issuer");
   store.ingress = given.flag("ingress");
   store.pod_eviction_seconds = given.number("pod-eviction-seconds");
+  store.accesses = {given.flag("audit-access"), number("keep-audit-mib") << kMibBits};
   store.cloud_provider = given.flag("cloud-provider");
   if (given.given("own-node")) store.own_node = given.text("own-node");
   store.maintenance = {.event_ttl = std::chrono::minutes(given.number("event-ttl-minutes")),

@@ -10,6 +10,7 @@
 #include "schemas/lib/writer/packed_text.h"
 #include "services/store/errors/errors.h"
 #include "services/store/operation/access.h"
+#include "services/store/operation/accesses.h"
 #include "services/store/operation/selection.h"
 #include "services/store/reads/page_text.h"
 #include "services/store/reads/reads.h"
@@ -270,6 +271,7 @@ void ListReads::on_done(Job& job) {
   if (job.status) {
     ReplyData reply{job.incoming.id(), {}, {}};
     reply.outcomes.push_back(std::move(job.out));
+    record_accesses(env_, job.incoming, {}, &reply);
     replier_.add(job.incoming.reply_to, std::move(reply));
   } else {
     if (job.status.error().code == Code::kInternal)

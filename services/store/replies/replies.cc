@@ -1,7 +1,10 @@
 #include "services/store/replies/replies.h"
 
+#include <utility>
+
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/error_codes.h"
+#include "services/store/errors/errors.h"
 
 namespace kubus::store {
 namespace {
@@ -167,7 +170,15 @@ Buffer encode_replies(const std::vector<ReplyData>& replies) {
 }
 
 void Replier::add(const std::string& to, ReplyData reply) {
+  constexpr size_t kMaxHeldBytes = 64 << 20;
   if (to.empty()) return;
+  if (reply.record > durable_) {
+    if (held_bytes_ > kMaxHeldBytes)
+      return refuse(to, std::move(reply.id), too_busy("too many replies wait for the audit"));
+    held_bytes_ += reply.bytes();
+    held_.emplace_back(to, std::move(reply));
+    return;
+  }
   if (!warning_.empty()) {
     for (OutcomeData& outcome : reply.outcomes) outcome.warnings.push_back(warning_);
   }
@@ -178,6 +189,19 @@ void Replier::add(const std::string& to, ReplyData reply) {
 
 void Replier::refuse(const std::string& to, std::string id, Error error) {
   add(to, ReplyData{std::move(id), std::move(error), {}});
+}
+
+void Replier::release(uint64_t durable) {
+  durable_ = durable;
+  held_bytes_ = 0;
+  for (auto& [to, reply] : std::exchange(held_, {})) add(to, std::move(reply));
+}
+
+void Replier::drop_held(const std::optional<Error>& error) {
+  held_bytes_ = 0;
+  for (auto& [to, reply] : std::exchange(held_, {})) {
+    if (error) refuse(to, std::move(reply.id), *error);
+  }
 }
 
 void Replier::flush() {

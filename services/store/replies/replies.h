@@ -57,6 +57,7 @@ struct ReplyData {
   std::optional<Error> failure;
   std::vector<OutcomeData> outcomes;
   int64_t time_ms = 0;  // for requests after their deadline: the store's clock
+  uint64_t record = 0;  // of the AccessLog, which must be durable before the reply leaves
 
   size_t bytes() const;
 };
@@ -71,6 +72,10 @@ class Replier {
   // `to` must be a verified reply subject of the actor; "": nobody waits for the answer.
   void add(const std::string& to, ReplyData reply);
   void refuse(const std::string& to, std::string id, Error error);
+  // Adds the held replies whose records are durable now.
+  void release(uint64_t durable);
+  // Ends all held replies: with that error or, without one, unanswered.
+  void drop_held(const std::optional<Error>& error = {});
   // Sends all answers in order.
   void flush();
   uint64_t lost() const { return lost_; }
@@ -84,7 +89,9 @@ class Replier {
   bus::Log& log_;
   std::vector<std::pair<std::string, std::vector<ReplyData>>> waiting_;
   std::unordered_map<std::string, size_t> index_;
-  uint64_t lost_ = 0;
+  std::vector<std::pair<std::string, ReplyData>> held_;
+  size_t held_bytes_ = 0;
+  uint64_t durable_ = 0, lost_ = 0;
   std::string warning_;
 };
 

@@ -61,7 +61,8 @@ void Applier::schedule() {
   uint64_t changes =
       context_.jumps.count(context_.tables.applied().revision, context_.committed.revision.value());
   bool due = changes >= options.apply_changes || waiting_bytes_ >= options.apply_bytes ||
-             (!flushes_.empty() && (changes > 0 || audit_waits()));
+             (!flushes_.empty() && (changes > 0 || audit_waits())) ||
+             (audit_.is_urgent && audit_.is_urgent());
   if (due) return start();
   bool requested = re_encrypter_.is_active() || purger_.is_active() || compactor_.has_request();
   bool aged = compactor_.is_due() || pruner_.due() != 0;
@@ -188,6 +189,7 @@ void Applier::on_done(ApplyJob& job) {
     committed_.pop_front();
     context_.journal->shared()->release_table_write(job.number);
   }
+  if (!job.audit.empty() && audit_.on_written) audit_.on_written({});
   if (idle) recheck_in(kRecheck);  // the rest is too recent to be compacted
   schedule();
   finish_flushes();
@@ -203,6 +205,7 @@ void Applier::on_failure(ApplyJob& job) {
   failure_ = job.status.error().message;
   context_.ports.log.error("writing the tables failed: " + failure_);
   timer_ = context_.ports.clock.after(kRetry, [this] { on_timeout(); });
+  if (audit_.on_written) audit_.on_written(job.status);
   for (auto& [revision, done] : std::exchange(flushes_, {})) done(job.status);
 }
 
