@@ -7,6 +7,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/json.hpp>
 #include <cstdio>
+#include <optional>
+#include <utility>
 
 #include "cli/command/session.h"
 #include "schemas/lib/base/json_fields.h"
@@ -123,27 +125,110 @@ void explain_missing_cluster(const Verb& verb, const OptionValues& options, Erro
   }
 }
 
-// The bus dials again only after it has lost a connection.
-remote::Dial gateway_dialer(boost::asio::io_context* loop, bus::Clock* clock, const Remote* cluster,
-                            const std::vector<http::WebSocketTarget>& targets) {
-  std::vector<remote::Dial> dials;
-  dials.reserve(targets.size());
-  for (const http::WebSocketTarget& target : targets) {
-    dials.emplace_back([=](http::WebSocketDialed done) {
-      return http::dial_websocket(*loop, target, std::move(done));
+// The message of a refusal is a Status as JSON.
+Error connection_error(const remote::Context& context, const Error& error) {
+  boost::system::error_code ignored;
+  std::string why = string_in(boost::json::parse(error.message, ignored), "message");
+  if (why.empty()) why = error.message;
+  if (error.code == Code::kNotFound || error.code == Code::kForbidden)
+    why = "it isn't a Kubus cluster, or runs a release that doesn't serve `kubus`; use kubectl";
+  if (error.code == Code::kUnauthorized)
+    why = fmt::format("the credentials are invalid, expired or revoked ({})", why);
+  if (error.code != Code::kUnauthorized && !context.other_servers.empty())
+    why += fmt::format("; also tried {}", fmt::join(context.other_servers, ", "));
+  return {error.code, printable(fmt::format("can't connect to {} (context \"{}\"): {}",
+                                            context.server, context.name, why))};
+}
+
+Result<std::vector<http::WebSocketTarget>> targets_of(remote::Context context, int64_t now) {
+  // The plugin runs once, for the context's own server.
+  auto own = remote::authenticated_target_of(context, now);
+  if (!own) return own.error();
+  own->headers.emplace_back("User-Agent", fmt::format("kubus/{}", version()));
+  std::vector<http::WebSocketTarget> out{*own};
+  for (const std::string& server : context.other_servers) {
+    context.server = server;
+    auto other = remote::target_of(context);
+    if (!other) return other.error();
+    other->headers = own->headers;
+    other->certificate_pem = own->certificate_pem;
+    other->key_pem = own->key_pem;
+    out.push_back(*std::move(other));
+  }
+  return out;
+}
+
+class ClusterDial {
+ public:
+  ClusterDial(boost::asio::io_context& loop, bus::Clock& clock, remote::Context context,
+              ClusterDialed done)
+      : loop_(loop), clock_(clock), context_(std::move(context)), done_(std::move(done)) {}
+
+  void start_soon() {
+    start_ = clock_.after({}, [this] { start(); });
+  }
+
+ private:
+  using Dialed = Result<std::shared_ptr<http::WebSocket>>;
+
+  void start() {
+    int64_t now = clock_.wall_seconds();
+    bool reuses = context_.plugin && context_.plugin->has_credentials(now);
+    auto targets = targets_of(context_, now);
+    if (!targets) return finish(targets.error());
+    std::vector<remote::Dial> dials;
+    for (const http::WebSocketTarget& target : *targets) {
+      dials.emplace_back([this, target](const http::WebSocketDialed& done) {
+        return http::dial_websocket(loop_, target, [this, target, done](Dialed socket) {
+          last_ = target;
+          done(std::move(socket));
+        });
+      });
+    }
+    race_ = remote::dial_first(clock_, std::move(dials), [this, reuses](Dialed socket) {
+      if (socket) return finish(std::move(socket));
+      if (socket.error().code == Code::kUnauthorized && context_.plugin) {
+        context_.plugin->drop();
+        if (reuses) return start_soon();
+      }
+      finish(connection_error(context_, socket.error()));
     });
   }
-  enum class Link : uint8_t { kNew, kUp, kLost };
+
+  // `done_` may destroy this.
+  void finish(Dialed socket) {
+    http::WebSocketTarget target = std::move(last_);
+    std::exchange(done_, nullptr)(std::move(socket), target);
+  }
+
+  boost::asio::io_context& loop_;
+  bus::Clock& clock_;
+  remote::Context context_;
+  ClusterDialed done_;
+  http::WebSocketTarget last_;
+  std::unique_ptr<bus::Timer> start_;
+  std::shared_ptr<void> race_;
+};
+
+// The bus dials again only after it has lost a connection. A gateway also ends one when its
+// credentials expire, which deserves no warning if a plugin renews them.
+remote::Dial gateway_dialer(boost::asio::io_context* loop, bus::Clock* clock,
+                            const Remote* cluster) {
+  enum class Link : uint8_t { kNew, kUp, kRenewing, kLost };
   auto link = std::make_shared<Link>(Link::kNew);
+  auto expires = std::make_shared<std::optional<int64_t>>();  // of the connection's credentials
   return [=](const http::WebSocketDialed& done) {
-    if (*link == Link::kUp) {
+    if (*link == Link::kUp && *expires && clock->wall_seconds() >= **expires) {
+      *link = Link::kRenewing;
+    } else if (*link == Link::kUp || *link == Link::kRenewing) {
       *link = Link::kLost;
       std::fputs("Warning: the connection to the cluster was lost; connecting again\n", stderr);
     }
-    return remote::dial_first(*clock, dials, [=](Result<std::shared_ptr<http::WebSocket>> s) {
-      if (!s) return done(connection_error(cluster->context, s.error()));
-      if (std::exchange(*link, Link::kUp) == Link::kLost) std::fputs("connected again\n", stderr);
-      done(std::move(s));
+    return dial_cluster(*loop, *clock, cluster->context, [=](auto socket, const auto&) {
+      if (socket && std::exchange(*link, Link::kUp) == Link::kLost)
+        std::fputs("connected again\n", stderr);
+      if (cluster->context.plugin) *expires = cluster->context.plugin->expires();
+      done(std::move(socket));
     });
   };
 }
@@ -206,39 +291,15 @@ Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
   return status;
 }
 
-// The message of a refusal is a Status as JSON.
-Error connection_error(const remote::Context& context, const Error& error) {
-  boost::system::error_code ignored;
-  std::string why = string_in(boost::json::parse(error.message, ignored), "message");
-  if (why.empty()) why = error.message;
-  if (error.code == Code::kNotFound || error.code == Code::kForbidden)
-    why = "it isn't a Kubus cluster, or runs a release that doesn't serve `kubus`; use kubectl";
-  if (error.code == Code::kUnauthorized)
-    why = fmt::format("the credentials are invalid, expired or revoked ({})", why);
-  if (error.code != Code::kUnauthorized && !context.other_servers.empty())
-    why += fmt::format("; also tried {}", fmt::join(context.other_servers, ", "));
-  return {error.code, printable(fmt::format("can't connect to {} (context \"{}\"): {}",
-                                            context.server, context.name, why))};
-}
-
-Result<std::vector<http::WebSocketTarget>> targets_of(remote::Context context) {
-  std::vector<std::string> servers = context.other_servers;
-  servers.insert(servers.begin(), context.server);
-  std::vector<http::WebSocketTarget> out;
-  for (const std::string& server : servers) {
-    context.server = server;
-    auto target = remote::target_of(context);
-    if (!target) return target.error();
-    target->headers.emplace_back("User-Agent", fmt::format("kubus/{}", version()));
-    out.push_back(*std::move(target));
-  }
-  return out;
+std::shared_ptr<void> dial_cluster(boost::asio::io_context& loop, bus::Clock& clock,
+                                   const remote::Context& context, ClusterDialed done) {
+  auto dial = std::make_shared<ClusterDial>(loop, clock, context, std::move(done));
+  dial->start_soon();
+  return dial;
 }
 
 Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster) {
   constexpr std::chrono::seconds kRequestTimeout{30};  // for large pages on slow lines
-  auto targets = targets_of(cluster->context);
-  if (!targets) return targets.error();
   remote::GatewayBus* gateway = nullptr;
   auto opened = std::make_shared<Session*>();
   auto failed = [cluster, opened](Error error) {
@@ -248,7 +309,7 @@ Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster) {
   bus::HostOptions options{.component = "kubus", .log_level = bus::Level::kError, .workers = 1};
   options.create_bus = [&](boost::asio::io_context& loop, bus::Clock& clock) {
     auto created = std::make_unique<remote::GatewayBus>(
-        clock, remote::GatewayBusOptions{gateway_dialer(&loop, &clock, cluster, *targets), failed});
+        clock, remote::GatewayBusOptions{gateway_dialer(&loop, &clock, cluster), failed});
     gateway = created.get();
     return created;
   };

@@ -1,6 +1,7 @@
 // Chooses a verb's cluster: this machine's, or one from a kubeconfig. docs/remote.md has the rules.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -34,11 +35,13 @@ std::vector<std::string> kubeconfigs_of(const OptionValues& options);
 Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
                       const OptionValues& options, int* exit_code);
 
-// Returns the context's server and its other machines, each with the user's credentials.
-Result<std::vector<http::WebSocketTarget>> targets_of(remote::Context context);
-
-// Explains why none of them could be dialed.
-Error connection_error(const remote::Context& context, const Error& error);
+// Dials the context's server and its other machines, with the present credentials of its user. If a
+// gateway refuses those that a plugin gave earlier, runs the plugin again. Calls `done` once, after
+// this has returned, with the target that has answered. Destroying the result cancels it.
+using ClusterDialed = std::function<void(Result<std::shared_ptr<http::WebSocket>>,
+                                         const http::WebSocketTarget& target)>;
+std::shared_ptr<void> dial_cluster(boost::asio::io_context& loop, bus::Clock& clock,
+                                   const remote::Context& context, ClusterDialed done);
 
 // Connects to the gateway as the context's user. `cluster` must outlive the session.
 Result<std::unique_ptr<Session>> open_remote_session(Remote* cluster);

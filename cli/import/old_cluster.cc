@@ -3,15 +3,12 @@
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
-#include <filesystem>
 
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/options/program.h"
-#include "services/common/host/os/programs.h"
 #include "services/common/net/http/download.h"
 #include "services/common/net/reach/client.h"
-#include "services/common/net/remote/frames.h"
 #include "services/common/net/remote/kubeconfig.h"
 
 namespace kubus::cli::moving {
@@ -19,45 +16,6 @@ namespace {
 
 constexpr size_t kMaxPageBytes = size_t{512} << 20;
 constexpr int kPageItems = 200;
-
-// Returns the status of the plugin's ExecCredential.
-Result<json::value> run_plugin(const remote::Context::Entry& user) {
-  const json::value& exec = value_in(user.fields, "exec");
-  json::value info{{"apiVersion", text_in(exec, "apiVersion")},
-                   {"kind", "ExecCredential"},
-                   {"spec", json::object{{"interactive", false}}}};
-  std::map<std::string, std::string> variables{{"KUBERNETES_EXEC_INFO", json::serialize(info)}};
-  for (const json::value& entry : array_in(exec, "env"))
-    variables[string_in(entry, "name")] = text_in(entry, "value");
-  std::string command = string_in(exec, "command");
-  if (command.find('/') != std::string::npos)
-    command = std::filesystem::absolute(user.file).parent_path() / command;
-  std::vector<std::string> argv{command};
-  for (const json::value& word : array_in(exec, "args"))
-    argv.push_back(word.is_string() ? std::string(word.get_string()) : json::serialize(word));
-  auto ended = run_program(argv, Capture::kStdout, "", variables);
-  if (!ended) return ended.error();
-  auto answer = codec::parse_json(ended->output, nullptr);
-  if (ended->succeeded() && answer && !object_in(*answer, "status").empty())
-    return value_in(*answer, "status");
-  return Error(Code::kUnauthorized,
-               printable(fmt::format("{}: the plugin {} gave no credentials", user.file, command)));
-}
-
-Result<http::WebSocketTarget> credentials_of(remote::Context context) {
-  if (object_in(context.user.fields, "exec").empty()) return remote::target_of(context);
-  auto given = run_plugin(context.user);
-  if (!given) return given.error();
-  json::object& fields = context.user.fields.as_object();
-  fields.erase("exec");
-  fields["token"] = text_in(*given, "token");
-  auto target = remote::target_of(context);
-  if (target && !text_in(*given, "clientCertificateData").empty()) {
-    target->certificate_pem = text_in(*given, "clientCertificateData");
-    target->key_pem = text_in(*given, "clientKeyData");
-  }
-  return target;
-}
 
 struct Collection {
   std::string group, version, resource, kind;
@@ -69,9 +27,24 @@ struct Collection {
 
 class ClusterReader {
  public:
-  ClusterReader(Session& session, http::WebSocketTarget target,
-                std::unique_ptr<http::Downloader> client)
-      : session_(session), target_(std::move(target)), client_(std::move(client)) {}
+  ClusterReader(Session& session, remote::Context context)
+      : session_(session), context_(std::move(context)) {}
+
+  // Takes the user's present credentials: those of a plugin can expire during a long read.
+  Status authenticate() {
+    auto target =
+        remote::authenticated_target_of(context_, session_.host().ports().clock.wall_seconds());
+    if (!target) return target.error();
+    if (!client_ || target->certificate_pem != target_.certificate_pem) {
+      http::DownloadOptions options = remote::download_options_of(*target);
+      options.max_silence = std::chrono::minutes(1);
+      auto client = http::Downloader::create(session_.host().loop(), std::move(options));
+      if (!client) return client.error();
+      client_ = *std::move(client);
+    }
+    target_ = *std::move(target);
+    return {};
+  }
 
   Status read_builtin(std::initializer_list<std::string_view> resources) {
     for (std::string_view resource : resources) {
@@ -122,23 +95,24 @@ class ClusterReader {
   }
 
  private:
+  Result<http::ClientAnswer> fetch(const std::string& path) {
+    if (Status s = context_.plugin ? authenticate() : Status(); !s) return s.error();
+    http::ClientRequest request = remote::request_to(target_, "GET", path);
+    request.message.headers.insert(
+        request.message.headers.end(),
+        {{"Accept", "application/json"}, {"User-Agent", fmt::format("kubus/{}", version())}});
+    return session_.await<http::ClientAnswer>(
+        [&](auto done) { client_->fetch(std::move(request), kMaxPageBytes, std::move(done)); });
+  }
+
   Result<json::value> get(const std::string& path) {
     if (printable(path) != path || path.find(' ') != std::string::npos)
       return Error(Code::kInternal, "its API names the invalid path " + path);
-    bool is_ipv6 = target_.host.find(':') != std::string::npos;
-    http::ClientRequest request{
-        .host = target_.server_name.empty() ? target_.host : target_.server_name,
-        .port = target_.port,
-        .message = {"GET", target_.path + path, target_.headers},
-        .via_host = target_.host,
-        .repeats_headers = true};
-    request.message.headers.insert(
-        request.message.headers.end(),
-        {{"Host", (is_ipv6 ? "[" + target_.host + "]" : target_.host) + ":" + target_.port},
-         {"Accept", "application/json"},
-         {"User-Agent", fmt::format("kubus/{}", version())}});
-    auto answer = session_.await<http::ClientAnswer>(
-        [&](auto done) { client_->fetch(std::move(request), kMaxPageBytes, std::move(done)); });
+    auto answer = fetch(path);
+    if (answer && answer->status == 401 && context_.plugin && has_answered_) {
+      context_.plugin->drop();
+      answer = fetch(path);
+    }
     if (!answer) return answer.error();
     has_answered_ = true;
     auto body = codec::parse_json(answer->body, nullptr);
@@ -194,6 +168,7 @@ class ClusterReader {
   }
 
   Session& session_;
+  remote::Context context_;
   http::WebSocketTarget target_;
   std::unique_ptr<http::Downloader> client_;
   std::vector<json::value> documents_;
@@ -212,23 +187,8 @@ Result<Inventory> read_old_cluster(Session& session, OldCluster* old, Extent ext
     return Error(error.code, printable(fmt::format("can't read the old cluster at {}: {}",
                                                    context->server, error.message)));
   };
-  auto target = credentials_of(*context);
-  if (!target) return target.error();
-  target->path.resize(target->path.size() - std::string_view(remote::kPath).size());
-  using Authority = http::DownloadOptions::Authority;
-  http::DownloadOptions options;
-  options.max_silence = std::chrono::minutes(1);
-  options.authority = target->authority_pem.empty() ? Authority::kSystem : Authority::kGiven;
-  if (!target->verifies) options.authority = Authority::kAny;
-  options.rereads_files = false;
-  options.keeps_connection = true;
-  options.max_header_bytes = 256 << 10;
-  options.ca_pem = target->authority_pem;
-  options.certificate_pem = target->certificate_pem;
-  options.key_pem = target->key_pem;
-  auto client = http::Downloader::create(session.host().loop(), std::move(options));
-  if (!client) return failed(client.error());
-  ClusterReader reader(session, *std::move(target), *std::move(client));
+  ClusterReader reader(session, *context);
+  if (Status s = reader.authenticate(); !s) return s.error();
   // Pods come last, so that those which a workload has just created are among them.
   Status read =
       extent == Extent::kEverything

@@ -1,15 +1,11 @@
 #include "cli/ui/gateway_link.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdio>
 
 #include "cli/command/remote.h"
 #include "cli/ui/guard.h"
 #include "schemas/lib/base/error_codes.h"
-#include "services/common/net/remote/first_dial.h"
-#include "services/common/net/remote/frames.h"
 
 namespace kubus::cli {
 namespace {
@@ -56,7 +52,7 @@ void GatewayLink::get(const std::string& path,
     constexpr size_t kMaxBytes = 64 << 10;
     constexpr std::chrono::seconds kMaxWait{30};
     if (!connected) return done(connected.error());
-    http::ClientRequest request = request_for("GET", path);
+    http::ClientRequest request = remote::request_to(target_, "GET", path);
     request.timeout = kMaxWait;
     client_->fetch(std::move(request), kMaxBytes, done);
   });
@@ -67,7 +63,7 @@ void GatewayLink::post(const std::string& path, std::string json, std::chrono::s
   when_connected([this, path, json = std::move(json), timeout, done](const Status& connected) {
     constexpr size_t kMaxBytes = 16 << 20;
     if (!connected) return done(connected.error());
-    http::ClientRequest request = request_for("POST", path);
+    http::ClientRequest request = remote::request_to(target_, "POST", path);
     request.message.headers.emplace_back("Content-Type", "application/json");
     request.message.body = json;
     request.timeout = timeout;
@@ -76,48 +72,34 @@ void GatewayLink::post(const std::string& path, std::string json, std::chrono::s
 }
 
 void GatewayLink::when_connected(std::function<void(const Status&)> then) {
-  if (client_) return then({});
+  if (client_) {
+    renew_token();
+    return then({});
+  }
   waiting_.push_back(std::move(then));
   if (waiting_.size() > 1) return;
-  if (Status s = dial(); !s) report(s);
+  dialing_ =
+      dial_cluster(host_.loop(), host_.ports().clock, context_,
+                   [this](auto socket, const http::WebSocketTarget& target) {
+                     report(socket ? use(target, *std::move(socket)) : Status(socket.error()));
+                   });
 }
 
-// Reads the credentials again each time: a token's file may have been renewed.
-Status GatewayLink::dial() {
-  auto targets = targets_of(context_);
-  if (!targets) return targets.error();
-  using Dialed = Result<std::shared_ptr<http::WebSocket>>;
-  auto chosen = std::make_shared<http::WebSocketTarget>();
-  std::vector<remote::Dial> dials;
-  for (const http::WebSocketTarget& target : *targets) {
-    dials.emplace_back([this, target, chosen](const http::WebSocketDialed& done) {
-      return http::dial_websocket(host_.loop(), target, [=](Dialed socket) {
-        *chosen = target;
-        done(std::move(socket));
-      });
-    });
+// Running requests keep their token. After a failure, and for a new certificate, the gateway's
+// refusal leads to a new connection.
+void GatewayLink::renew_token() {
+  if (!context_.plugin) return;
+  auto fresh = remote::authenticated_target_of(context_, host_.ports().clock.wall_seconds());
+  for (auto& [name, value] : target_.headers) {
+    if (fresh && name == "Authorization") value = http::first_header(fresh->headers, name);
   }
-  dialing_ = remote::dial_first(host_.ports().clock, std::move(dials), [this, chosen](Dialed s) {
-    report(s ? use(*chosen, *std::move(s)) : Status(connection_error(context_, s.error())));
-  });
-  return {};
 }
 
 Status GatewayLink::use(const http::WebSocketTarget& target,
                         std::shared_ptr<http::WebSocket> socket) {
-  using Authority = http::DownloadOptions::Authority;
-  constexpr std::chrono::hours kMaxSilence{24};    // of a log; the socket detects a dead gateway
-  constexpr uint32_t kMaxHeaderBytes = 256 << 10;  // for the warnings about a manifest
-  http::DownloadOptions options;
+  constexpr std::chrono::hours kMaxSilence{24};  // of a log; the socket detects a dead gateway
+  http::DownloadOptions options = remote::download_options_of(target);
   options.max_silence = kMaxSilence;
-  options.max_header_bytes = kMaxHeaderBytes;
-  options.authority = target.authority_pem.empty() ? Authority::kSystem : Authority::kGiven;
-  if (!target.verifies) options.authority = Authority::kAny;
-  options.rereads_files = false;
-  options.keeps_connection = true;
-  options.ca_pem = target.authority_pem;
-  options.certificate_pem = target.certificate_pem;
-  options.key_pem = target.key_pem;
   auto client = http::Downloader::create(host_.loop(), std::move(options));
   if (!client) return client.error();
   client_ = *std::move(client);
@@ -143,25 +125,10 @@ void GatewayLink::on_lost() {
     end(passages_.begin()->first, Error(Code::kUnavailable, "the cluster's connection was lost"));
 }
 
-http::ClientRequest GatewayLink::request_for(const std::string& method,
-                                             const std::string& target) const {
-  std::string_view prefix = target_.path;
-  prefix.remove_suffix(std::string_view(remote::kPath).size());
-  http::ClientRequest out{.host = target_.server_name.empty() ? target_.host : target_.server_name,
-                          .port = target_.port,
-                          .message = {method, fmt::format("{}{}", prefix, target), target_.headers},
-                          .via_host = target_.host,
-                          .repeats_headers = true};
-  bool ipv6 = target_.host.find(':') != std::string::npos;
-  std::string host = ipv6 ? fmt::format("[{}]", target_.host) : target_.host;
-  out.message.headers.emplace_back("Host", fmt::format("{}:{}", host, target_.port));
-  return out;
-}
-
 // `passage` outlives its download, which makes no call after it is destroyed.
 void GatewayLink::send(uint64_t id, Passage* passage) {
   const http::HttpRequest& r = passage->exchange->request();
-  http::ClientRequest request = request_for(r.method, r.target);
+  http::ClientRequest request = remote::request_to(target_, r.method, r.target);
   request.message.body = r.body;
   for (const char* name : {"accept", "content-type", "last-event-id", "kubectl-session"}) {
     if (std::string value = r.header(name); !value.empty())

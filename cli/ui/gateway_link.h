@@ -39,11 +39,10 @@ class GatewayLink {
   };
 
   void when_connected(std::function<void(const Status&)> then);
-  Status dial();
+  void renew_token();
   Status use(const http::WebSocketTarget& target, std::shared_ptr<http::WebSocket> socket);
   void report(const Status& status);
   void on_lost();
-  http::ClientRequest request_for(const std::string& method, const std::string& target) const;
   void send(uint64_t id, Passage* passage);
   void end(uint64_t id, const Status& status);
 

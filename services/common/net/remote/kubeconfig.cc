@@ -100,18 +100,36 @@ Status set_server(const Context& context, http::WebSocketTarget* out) {
   return {};
 }
 
+bool has_field(const Context::Entry& entry, const char* field) {
+  return !object_in(entry.fields, field).empty() || !text_in(entry.fields, field).empty();
+}
+
+bool uses_plugin(const Context::Entry& user) {
+  for (const char* field :
+       {"token", "tokenFile", "client-certificate", "client-certificate-data"}) {
+    if (has_field(user, field)) return false;
+  }
+  return has_field(user, "exec");
+}
+
 Status check_supported(const Context& context) {
-  auto has = [](const Context::Entry& entry, const char* field) {
-    return !object_in(entry.fields, field).empty() || !text_in(entry.fields, field).empty();
-  };
-  if (has(context.cluster, "proxy-url"))
+  if (has_field(context.cluster, "proxy-url"))
     return fault_in(context.cluster.file, "kubus doesn't support proxy-url");
-  for (const char* field : {"exec", "auth-provider", "username", "as-user-extra"}) {
-    if (!has(context.user, field)) continue;
+  for (const char* field : {"auth-provider", "username", "as-user-extra"}) {
+    if (!has_field(context.user, field)) continue;
     return fault_in(context.user.file,
                     fmt::format("the user of context \"{}\" has \"{}\", which kubus doesn't "
-                                "support; use a token, a tokenFile or a client certificate",
+                                "support; use a token, a client certificate or an exec plugin",
                                 context.name, field));
+  }
+  return {};
+}
+
+Status check_headers(const Context::Entry& user, const http::Headers& headers) {
+  constexpr size_t kMaxHeaderBytes = 32 << 10;
+  for (const auto& [name, value] : headers) {
+    if (printable(value) != value || value.size() > kMaxHeaderBytes)
+      return fault_in(user.file, "a token or a name has control characters or is too long");
   }
   return {};
 }
@@ -129,12 +147,7 @@ Status set_headers(const Context::Entry& user, http::Headers* out) {
   }
   for (const boost::json::value& group : array_in(user.fields, "as-groups"))
     out->emplace_back("Impersonate-Group", group.is_string() ? group.get_string().c_str() : "");
-  constexpr size_t kMaxHeaderBytes = 32 << 10;
-  for (const auto& [name, value] : *out) {
-    if (printable(value) != value || value.size() > kMaxHeaderBytes)
-      return fault_in(user.file, "a token or a name has control characters or is too long");
-  }
-  return {};
+  return check_headers(user, *out);
 }
 
 }  // namespace
@@ -163,6 +176,7 @@ Result<Context> read_context(const std::vector<std::string>& files, const std::s
   auto user = entry_named(all.users, "user", string_in(context->fields, "user"), list);
   if (!user) return user.error();
   out.user = *std::move(user);
+  if (uses_plugin(out.user)) out.plugin = std::make_shared<ExecPlugin>();
   out.server = string_in(out.cluster.fields, "server");
   out.other_servers = other_servers_of(out);
   auto authority = pem_of(out.cluster, "certificate-authority");
@@ -199,6 +213,49 @@ Result<http::WebSocketTarget> target_of(const Context& context) {
     return fault_in(context.user.file, "client-certificate and client-key are needed together");
   out.certificate_pem = *std::move(certificate);
   out.key_pem = *std::move(key);
+  return out;
+}
+
+Result<http::WebSocketTarget> authenticated_target_of(const Context& context, int64_t now) {
+  auto target = target_of(context);
+  if (!target || !context.plugin) return target;
+  auto given = context.plugin->credentials(context, now);
+  if (!given) return given.error();
+  if (!given->token.empty())
+    target->headers.emplace_back("Authorization", fmt::format("Bearer {}", trimmed(given->token)));
+  if (Status s = check_headers(context.user, target->headers); !s) return s.error();
+  target->certificate_pem = given->certificate_pem;
+  target->key_pem = given->key_pem;
+  return target;
+}
+
+http::DownloadOptions download_options_of(const http::WebSocketTarget& target) {
+  using Authority = http::DownloadOptions::Authority;
+  constexpr uint32_t kMaxAnswerHeaderBytes = 256 << 10;  // for the warnings about a manifest
+  http::DownloadOptions options;
+  options.max_header_bytes = kMaxAnswerHeaderBytes;
+  options.authority = target.authority_pem.empty() ? Authority::kSystem : Authority::kGiven;
+  if (!target.verifies) options.authority = Authority::kAny;
+  options.rereads_files = false;
+  options.keeps_connection = true;
+  options.ca_pem = target.authority_pem;
+  options.certificate_pem = target.certificate_pem;
+  options.key_pem = target.key_pem;
+  return options;
+}
+
+http::ClientRequest request_to(const http::WebSocketTarget& target, const std::string& method,
+                               const std::string& path) {
+  std::string_view prefix = target.path;
+  prefix.remove_suffix(std::string_view(kPath).size());
+  http::ClientRequest out{.host = target.server_name.empty() ? target.host : target.server_name,
+                          .port = target.port,
+                          .message = {method, fmt::format("{}{}", prefix, path), target.headers},
+                          .via_host = target.host,
+                          .repeats_headers = true};
+  bool ipv6 = target.host.find(':') != std::string::npos;
+  std::string host = ipv6 ? fmt::format("[{}]", target.host) : target.host;
+  out.message.headers.emplace_back("Host", fmt::format("{}:{}", host, target.port));
   return out;
 }
 
