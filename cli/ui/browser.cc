@@ -12,6 +12,18 @@
 #include "services/common/host/os/programs.h"
 
 namespace kubus::cli {
+namespace {
+
+std::string for_attribute(std::string_view text) {
+  std::string out;
+  for (char c : text) {
+    bool special = std::string_view("&<>\"'").find(c) != std::string_view::npos;
+    out += special ? fmt::format("&#{};", static_cast<int>(c)) : std::string(1, c);
+  }
+  return out;
+}
+
+}  // namespace
 
 Browser::~Browser() {
   if (!file_.empty()) ::unlink(file_.c_str());
@@ -36,9 +48,9 @@ Status Browser::open(const std::string& program, const std::string& link) {
   if (file < 0) return errno_error(path);
   file_ = path;
   bool written = write_all(file, fmt::format(R"(<!doctype html><title>Kubus</title>
-<meta http-equiv="refresh" content="0;url={0}"><a href="{0}">Open the dashboard</a>
+<meta http-equiv="refresh" content="0;url={0}"><a href="{0}">Continue</a>
 )",
-                                             link));
+                                             for_attribute(link)));
   Status status = written ? Status() : errno_error(path);
   ::close(file);
   if (!status) return status;

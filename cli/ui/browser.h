@@ -16,7 +16,7 @@ class Browser {
 
   // Returns the program of BROWSER, else xdg-open on a local desktop, else "".
   static std::string program();
-  // Doesn't wait for the program. `link` must need no escaping in HTML. Call it once.
+  // Doesn't wait for the program. Call it once.
   Status open(const std::string& program, const std::string& link);
 
  private:

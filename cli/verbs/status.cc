@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
+#include "agents/machine/join/api.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
 #include "agents/machine/setup/certificates.h"
@@ -98,6 +99,16 @@ void print_notes(const Layout& layout, pid_t supervisor) {
   print(note_on_certificates(layout, ::time(nullptr)));
 }
 
+// Prints the authority that ends the gateway's chain. During a rotation that isn't the first one.
+void print_authority(const Layout& layout) {
+  std::string all = read_or_empty(layout.pki("ca.crt"));
+  std::string chain = read_or_empty(layout.pki("gateway.crt"));
+  std::string last = chain.substr(std::min(chain.rfind("-----BEGIN"), chain.size()));
+  bool ends_chain = !last.empty() && all.find(last) != std::string::npos;
+  std::printf("  authority  %s   for `kubus login --ca-hash`\n",
+              ca_hash(ends_chain ? last : all).c_str());
+}
+
 // kUnavailable: there is no majority.
 Status print_members(const Layout& layout) {
   auto machines = read_machine_list(layout);
@@ -149,6 +160,7 @@ Status run(const Invocation& call) {
   if (*plane && !(*plane)->api_address.empty())
     std::printf("             https://%s:%d   at the machine that leads\n",
                 (*plane)->api_address.c_str(), config->api_port);
+  print_authority(layout);
   std::printf("  bus        nats://%s:%d   credentials %s\n", config->listen.c_str(),
               config->bus_port, layout.credentials("admin").c_str());
   print_history(layout);

@@ -6,6 +6,7 @@
 #include "services/gateway/history/bus_questions.h"
 #include "services/gateway/history/history_api.h"
 #include "services/gateway/options.h"
+#include "services/gateway/sessions/sessions.h"
 #include "services/gateway/webhooks/caller.h"
 
 int main(int argc, char** argv) {
@@ -57,12 +58,15 @@ int main(int argc, char** argv) {
   gateway.serve_history(
       [&](std::shared_ptr<gateway::Exchange> e) { history.answer(std::move(e)); });
   dashboard::PageSession page{"gateway", credentials.cluster, ""};
-  gateway::HttpServer server(host.loop(), host.ports().log, options->http,
+  gateway::Sessions sessions(host.ports().clock, host.ports().random, gateway.https(),
+                             gateway::providers_for_sessions(gateway.id_tokens()),
                              [&](std::shared_ptr<gateway::Exchange> e) {
                                if (dashboard::is_for_page(e->request()))
                                  return dashboard::answer_page(*e, page);
                                gateway.handle(std::move(e));
                              });
+  gateway::HttpServer server(host.loop(), host.ports().log, options->http,
+                             std::bind_front(&gateway::Sessions::handle, &sessions));
   if (Status s = server.start(); !s) return program.fail(s.error());
   host.on_terminate([&] {
     gateway.end_watches();

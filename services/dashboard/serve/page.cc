@@ -98,8 +98,11 @@ void answer_page(http::Exchange& exchange, const PageSession& session) {
   if (r.path == kSessionPath) {
     boost::json::object body{
         {"mode", session.mode}, {"name", session.name}, {"namespace", session.ns}};
-    // Pods' pages run in the origin of `kubectl proxy`, and could read a stored token.
-    if (session.mode == "gateway" && is_forwarded(r)) body["sharedOrigin"] = true;
+    // A proxy that adds credentials, as `kubectl proxy` does, lets a browser open Pods' pages. They
+    // run in the proxy's origin, and could use a stored session.
+    bool has_credentials = !r.peer.user.empty() || !r.header("authorization").empty();
+    if (session.mode == "gateway" && is_forwarded(r) && has_credentials)
+      body["sharedOrigin"] = true;
     return exchange.respond(kOk, "application/json", boost::json::serialize(body),
                             std::move(headers));
   }

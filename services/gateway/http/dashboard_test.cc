@@ -49,6 +49,11 @@ TEST(Page, BehindAProxyKeepsTheRootAndStoresNoToken) {
   http::Headers forwarded{{"accept", "text/html"}, {"x-forwarded-for", "127.0.0.1"}};
   EXPECT_FALSE(is_for_page(request_with(forwarded, "/").r));
   EXPECT_THAT(page_at("/ui/session", forwarded).body, HasSubstr(R"("sharedOrigin":true)"));
+  // Without credentials of the proxy, a browser can't open a Pod's page.
+  FakeExchange anonymous = request_with(forwarded, "/ui/session");
+  anonymous.r.peer = {};
+  answer_page(anonymous, {"gateway", "a", ""});
+  EXPECT_THAT(anonymous.body, testing::Not(HasSubstr("sharedOrigin")));
 }
 
 TEST(Page, CompressesIfAcceptedAndRevalidates) {

@@ -115,8 +115,8 @@ class ProxyAnswer : public std::enable_shared_from_this<ProxyAnswer> {
     stop();
   }
 
-  // A Pod's page must not run in the gateway's origin, where the dashboard keeps a token. Behind
-  // `kubectl proxy` the origin is another, and people use such pages.
+  // A Pod's page must not run in the gateway's origin, where the dashboard keeps its session's key.
+  // Behind `kubectl proxy` the origin is another, and people use such pages.
   Headers answer_headers() {
     Headers headers = proxied_headers(parser_.answer().headers, server_.url);
     if (!dashboard::is_forwarded(exchange_->request()))

@@ -6,6 +6,7 @@
 
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
+#include "services/gateway/sessions/cookies.h"
 #include "services/gateway/streams/protocols.h"
 
 namespace kubus::gateway {
@@ -182,6 +183,8 @@ std::string aggregated_head(const HttpRequest& request, const ProxyUrl& url, std
 Headers proxied_headers(const Headers& headers, const ProxyUrl& url) {
   Headers out;
   for (const auto& [name, value] : headers) {
+    // A Pod must not end the dashboard's session.
+    if (name == "set-cookie" && value.find(kCookiePrefix) != std::string::npos) continue;
     // A Pod's service worker must not control paths outside its own, such as /ui/.
     if (!is_among(kConnectionHeaders, name) && name != "service-worker-allowed")
       out.emplace_back(name, name == "location" ? rewrite_link(value, url) : value);

@@ -20,7 +20,7 @@ function percentile(values, share) {
 
 /** Runs in the page, before its own script. */
 function prepare(secret) {
-  localStorage.setItem('kubus.token', secret);
+  if (!localStorage.getItem('kubus.key')) localStorage.setItem('kubus.token', secret); // the page moves it into cookies
   // Returns the time after the first frame in which the condition holds for <main>.
   window.drawn = (condition) =>
     new Promise((resolve, reject) => {

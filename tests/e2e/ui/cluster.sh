@@ -1,19 +1,7 @@
 # shellcheck shell=bash
-# Shared by `run` and `screenshots`: installs Playwright, runs the calling script again in namespaces of its own, and starts a
-# cluster ($cluster) with a real node and five simulated ones. Exit code 77: something that it needs is missing.
-here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+# Shared by `run` and `screenshots`: prepares the browser, and starts a cluster ($cluster) with a real node and five simulated ones.
 web=${KUBUS_BIN:?}/../images/web.tar
-[[ $EUID == 0 && -e $web && -x /usr/bin/chromium ]] && command -v npm >/dev/null ||
-  { echo "skipped: needs root, the image web.tar, Debian's chromium and npm" && exit 77; }
-if [[ ${1:-} != inside ]]; then
-  (cd "$here" && npm ci --silent --ignore-scripts --prefer-offline) || exit
-  exec unshare --net --mount "$0" inside "$@"
-fi
-shift
-source "$here/../lib.sh"
-# Chromium aborts its requests with ERR_NETWORK_CHANGED when an address comes or goes, as the link-local one of each Pod's veth would.
-[[ ! -e /proc/sys/net/ipv6 ]] || echo 1 >/proc/sys/net/ipv6/conf/default/addr_gen_mode
-make_own_network
-export PATH=$bin:$PATH KUBUS_WORK=$work
+[[ -e $web ]] || { echo "skipped: needs the image web.tar" && exit 77; }
+source "$(dirname "${BASH_SOURCE[0]}")/browser.sh"
 kubus up --name "${cluster:-dashboard}" --node server --hollow 5 --allow-subscription-addresses 127.0.0.1/32 >/dev/null
 kubus image import "$web" >/dev/null

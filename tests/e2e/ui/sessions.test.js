@@ -41,7 +41,14 @@ uiTest('the gateway logs in by token, and out with its user', async (ui) => {
   await tab.page.reload();
   await tab.shows(tab.main, 'postgres');
   await assertInNoUrl(tab, token);
-  assert.deepEqual(await tab.page.context().cookies(), []);
+  const stored = () => tab.page.evaluate(() => JSON.stringify([localStorage, sessionStorage, document.cookie]));
+  assert.ok(!(await stored()).includes(token));
+  // As earlier releases have left it.
+  await tab.page.context().clearCookies();
+  await tab.page.evaluate((old) => localStorage.setItem('kubus.token', old), token);
+  await tab.page.reload();
+  await tab.shows(tab.main, 'postgres');
+  assert.ok(!(await stored()).includes(token));
   await kubus('user', 'delete', 'frank');
   await tab.shows(tab.page.getByRole('alert'), 'revoked');
   assert.doesNotMatch(await tab.main.innerText(), /postgres/);

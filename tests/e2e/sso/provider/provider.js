@@ -86,7 +86,12 @@ function makeProvider() {
     conformIdTokenClaims: false,
     findAccount: (_ctx, id) =>
       accounts[id] && { accountId: id, claims: () => ({ sub: id, preferred_username: id, ...accounts[id] }) },
-    features: { devInteractions: { enabled: false }, rpInitiatedLogout: { enabled: false }, deviceFlow },
+    features: {
+      devInteractions: { enabled: false },
+      rpInitiatedLogout: { enabled: false },
+      revocation: { enabled: true },
+      deviceFlow,
+    },
     renderError(ctx, out) {
       ctx.type = 'json';
       ctx.body = out;

@@ -1,3 +1,4 @@
+import { usesCookies } from './session';
 import { Store } from './store';
 import type { Frame, HistoryEvent, Status } from './types';
 
@@ -22,7 +23,7 @@ export function toApiError(error: unknown): ApiError {
   return error instanceof ApiError ? error : new ApiError(-1, error instanceof Error ? error.message : String(error));
 }
 
-/** The bearer token of all requests. */
+/** The secret of all requests: the key of the session's cookies, or else a bearer token. */
 export const token = new Store('');
 /** The last token that the server answered with 401. */
 export const rejectedToken = new Store<string | undefined>(undefined);
@@ -37,24 +38,69 @@ export function queryString(params: Params = {}): string {
   return text && `?${text}`;
 }
 
+/** These need no login, and must also work after one has ended. */
+const PUBLIC = ['/ui/session', '/.well-known/kubus-login'];
+
 const unreachable = () => new ApiError(0, "The server doesn't answer.");
+
+async function errorOf(response: Response): Promise<ApiError> {
+  const status: Status | undefined = await response.json().catch(() => undefined);
+  return new ApiError(response.status, status?.message ?? `The server answered ${response.status}.`, status);
+}
+
+/** Calls a route below /ui/session/. Its new cookies arrive even if the tab is closed meanwhile. */
+export async function callSession<T>(route: string, key: string, body: object = {}): Promise<T> {
+  const init = { method: 'POST', headers: { 'Kubus-Session': key }, body: JSON.stringify(body), keepalive: true };
+  const response = await fetch(`/ui/session/${route}`, init).catch(() => {
+    throw unreachable();
+  });
+  if (!response.ok) throw await errorOf(response);
+  return bodyOf(response);
+}
+
+let renewals = 0;
+let renewing: Promise<boolean> | undefined;
+
+/** Refreshes the session's token, and returns false if the login has ended. Tabs take turns, as they share the cookies. */
+function renew(key: string): Promise<boolean> {
+  const refresh = async () => {
+    try {
+      await navigator.locks.request('kubus.session', () => callSession('refresh', key));
+      renewals++;
+      return true;
+    } catch (error) {
+      if (toApiError(error).temporary) throw error;
+      return false;
+    }
+  };
+  renewing ??= refresh().finally(() => {
+    renewing = undefined;
+  });
+  return renewing;
+}
 
 /** Sends a request to this origin in the user's name, a read twice if it gets no answer. Throws ApiError unless the status is 2xx. */
 export async function request(path: string, params?: Params, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);
-  const sent = token.get();
-  if (sent && !headers.has('Authorization')) headers.set('Authorization', `Bearer ${sent}`);
-  // Without credentials, a client certificate in the browser can't replace the token's user.
-  const options: RequestInit = { ...init, headers, credentials: 'omit', cache: 'no-store' };
+  const sent = PUBLIC.includes(path) ? '' : token.get();
+  const cookies = sent !== '' && usesCookies();
+  if (cookies) headers.set('Kubus-Session', sent);
+  else if (sent) headers.set('Authorization', `Bearer ${sent}`);
+  // Without credentials, a client certificate in the browser can't replace a bearer token's user.
+  const options: RequestInit = { ...init, headers, credentials: cookies ? 'same-origin' : 'omit', cache: 'no-store' };
   const send = () => fetch(path + queryString(params), options);
   // Chromium aborts requests when an address of its machine changes, as on a node at each start and end of a Pod.
-  const response = await (init.method ? send() : send().catch(send)).catch(() => {
-    throw unreachable();
-  });
+  const answer = () =>
+    (init.method ? send() : send().catch(send)).catch(() => {
+      throw unreachable();
+    });
+  const before = renewals;
+  let response = await answer();
+  if (response.status === 401 && cookies && renewals !== before) response = await answer();
+  if (response.status === 401 && cookies && (await renew(sent))) response = await answer();
   if (response.ok) return response;
-  if (response.status === 401 && headers.get('Authorization') === `Bearer ${sent}`) rejectedToken.set(sent);
-  const status: Status | undefined = await response.json().catch(() => undefined);
-  throw new ApiError(response.status, status?.message ?? `The server answered ${response.status}.`, status);
+  if (response.status === 401 && sent) rejectedToken.set(sent);
+  throw await errorOf(response);
 }
 
 /** Like JSON.parse, but integers that a number would round become bigints. */

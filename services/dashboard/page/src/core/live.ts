@@ -115,7 +115,9 @@ export async function follow(signal: AbortSignal): Promise<void> {
     if (signal.aborted) return;
     skip = error?.code === 410;
     failures = Date.now() - began > 5000 ? 0 : failures + 1;
-    if (error && !skip) {
+    // The gateway breaks a stream off when its token expires, and the next request renews that.
+    const heard = serverNow() - (heardAt ?? 0) < SILENCE_MS / 2;
+    if (error && !skip && !(failures === 0 && heard)) {
       frozenTime = heardAt;
       connection.set('cut');
     }

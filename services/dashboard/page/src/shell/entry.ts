@@ -1,22 +1,34 @@
 // From the page's address to the first view: the session's mode, the token, and what all views need.
 
-import { type ApiError, getHistory, getJson, postJson, rejectedToken, toApiError, token } from '../core/api';
+import {
+  type ApiError,
+  callSession,
+  getHistory,
+  getJson,
+  postJson,
+  rejectedToken,
+  toApiError,
+  token,
+} from '../core/api';
 import { discover } from '../core/kinds';
 import { extent, readExtent } from '../core/live';
 import { route, setParams } from '../core/router';
-import { type Session, session } from '../core/session';
+import { type Session, session, usesCookies } from '../core/session';
 import { Store } from '../core/store';
 import type { State } from '../core/types';
+import { finishLogin, keepToken, readIssuers } from './login';
 import { readSaved, save } from './saved';
 
 export type Stage =
-  { name: 'starting' | 'ready' } | { name: 'login'; expired?: boolean } | { name: 'failed'; error: ApiError };
+  { name: 'starting' | 'ready' } | { name: 'login'; failure?: string } | { name: 'failed'; error: ApiError };
 
 /** The namespaces for the picker. `everywhere`: the user may read across namespaces. */
 export interface NamespaceAccess {
   namespaces: string[];
   everywhere: boolean;
 }
+
+const ENDED = 'Your login has expired or was revoked. Log in again.';
 
 export const stage = new Store<Stage>({ name: 'starting' });
 export const reach = new Store<NamespaceAccess>({ namespaces: [], everywhere: true });
@@ -37,8 +49,11 @@ async function readUser(): Promise<void> {
   user.set(answer ? answer.status.userInfo : undefined);
 }
 
-/** Opens the dashboard with a token. Returns the error if that fails. */
-export async function enter(secret: string): Promise<ApiError | undefined> {
+/** The name under which the browser keeps the page's secret. */
+const slot = () => (usesCookies() ? 'key' : 'token');
+
+/** Opens the dashboard with a secret. Returns the error if that fails. */
+async function enter(secret: string): Promise<ApiError | undefined> {
   const { mode, namespace } = session.get();
   token.set(secret);
   rejectedToken.set(undefined);
@@ -52,10 +67,19 @@ export async function enter(secret: string): Promise<ApiError | undefined> {
   if (!everywhere && !route.get().params.ns) {
     setParams({ ns: namespaces.includes(namespace) ? namespace : (namespaces[0] ?? namespace) });
   }
-  if (!session.get().sharedOrigin) save('token', secret);
+  if (!session.get().sharedOrigin) save(slot(), secret);
   stage.set({ name: 'ready' });
   if (mode !== 'file') void readUser();
   return undefined;
+}
+
+/** Opens the dashboard with a pasted token. Returns the error if that fails. */
+export async function enterWithToken(text: string): Promise<ApiError | undefined> {
+  try {
+    return await enter(usesCookies() ? await keepToken(text) : text);
+  } catch (error) {
+    return toApiError(error);
+  }
 }
 
 /** Removes the one-time code of `kubus ui` from the address, and returns it. */
@@ -79,23 +103,49 @@ async function redeemCode(): Promise<void> {
   pendingCode = null;
 }
 
+async function showLogin(failure?: string): Promise<void> {
+  if (usesCookies()) await readIssuers();
+  stage.set({ name: 'login', failure });
+}
+
+/** Earlier releases kept the token itself in the storage. */
+async function moveSavedToken(): Promise<void> {
+  const old = readSaved('token');
+  if (!usesCookies() || !old) return;
+  save('key', await keepToken(old));
+  save('token', '');
+}
+
 export async function begin(): Promise<void> {
   pendingCode = takeCode() ?? pendingCode;
   try {
-    session.set(await getJson<Session>('/ui/session'));
+    const served = await getJson<Session>('/ui/session');
+    const plain = served.mode === 'gateway' && location.protocol !== 'https:';
+    session.set({ ...served, sharedOrigin: served.sharedOrigin || plain });
     await redeemCode();
+    await moveSavedToken();
   } catch (error) {
     return stage.set({ name: 'failed', error: toApiError(error) });
   }
-  const secret = readSaved('token');
-  if (!secret) return stage.set({ name: 'login' });
+  let fresh: string | undefined;
+  try {
+    fresh = usesCookies() ? await finishLogin() : undefined;
+  } catch (error) {
+    return showLogin(`The login has failed: ${toApiError(error).message}`);
+  }
+  if (fresh) save('key', fresh);
+  const secret = session.get().sharedOrigin ? '' : readSaved(slot());
+  if (!secret) return showLogin();
   const error = await enter(secret);
-  if (error) stage.set(error.code === 401 ? { name: 'login', expired: true } : { name: 'failed', error });
+  if (error?.code === 401) await showLogin(fresh ? `The cluster refuses this login. ${error.message}` : ENDED);
+  else if (error) stage.set({ name: 'failed', error });
 }
 
-/** Loads the page again, so nothing that the user has read stays in memory. */
-export function logOut(): void {
-  save('token', '');
+/** Loads the page again, so nothing that the user has read stays in memory. Without their key, cookies are useless. */
+export async function logOut(): Promise<void> {
+  const key = token.get();
+  save(slot(), '');
+  if (usesCookies()) await callSession('end', key).catch(() => {});
   location.reload();
 }
 
@@ -104,11 +154,9 @@ export function startEntry(): void {
   addEventListener('hashchange', () => location.hash.includes('code=') && location.reload());
   // A login or a logout in one tab applies to all.
   addEventListener('storage', (event) => {
-    if (event.key === 'kubus.token' && (event.newValue ?? '') !== token.get()) location.reload();
+    if (event.key === `kubus.${slot()}` && (event.newValue ?? '') !== token.get()) location.reload();
   });
   rejectedToken.subscribe(() => {
-    if (rejectedToken.get() === token.get() && stage.get().name === 'ready') {
-      stage.set({ name: 'login', expired: true });
-    }
+    if (rejectedToken.get() === token.get() && stage.get().name === 'ready') void showLogin(ENDED);
   });
 }

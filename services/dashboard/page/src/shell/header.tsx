@@ -136,7 +136,7 @@ export function AccountDialog() {
       <div className="stack">
         <p>
           You act as <strong>{safe(who?.username ?? 'an unknown user')}</strong>, by{' '}
-          {gateway ? 'a token that this browser keeps' : 'the kubeconfig of kubus ui'}.
+          {gateway ? "this browser's login" : 'the kubeconfig of kubus ui'}.
         </p>
         {who?.username === 'kubus-admin' && (
           <p className="muted">

@@ -19,3 +19,8 @@ export function save(name: string, value: string): void {
     unsaved.set(name, value);
   }
 }
+
+/** The saved half of the login: the key of the gateway's cookies, or the secret of `kubus ui`. */
+export function savedLogin(): string {
+  return readSaved('key') || readSaved('token');
+}

@@ -3,7 +3,7 @@ import { ApiError, getEvents, parseExactly, request, toApiError, token } from '.
 import { readVersions } from '../../core/kinds';
 import { subscribe } from '../../core/live';
 import { Store } from '../../core/store';
-import { readSaved } from '../../shell/saved';
+import { savedLogin } from '../../shell/saved';
 import { parseManifests, type Remark } from '../../yaml/manifests';
 import { apply, check, isSamePlan, type Outcome, type Send, type Step } from './plan';
 
@@ -39,7 +39,7 @@ const HAS_SECRET = /kind["']?\s*:\s*["']?Secret\b/;
 function saveText({ text, outcomes }: Draft): void {
   try {
     sessionStorage.removeItem(SAVED);
-    if (text && !outcomes && readSaved('token') && !HAS_SECRET.test(text)) sessionStorage.setItem(SAVED, text);
+    if (text && !outcomes && savedLogin() && !HAS_SECRET.test(text)) sessionStorage.setItem(SAVED, text);
   } catch {
     // The storage is full or forbidden.
   }
@@ -47,7 +47,7 @@ function saveText({ text, outcomes }: Draft): void {
 
 function savedText(): string {
   try {
-    if (!readSaved('token')) sessionStorage.removeItem(SAVED);
+    if (!savedLogin()) sessionStorage.removeItem(SAVED);
     return sessionStorage.getItem(SAVED) ?? '';
   } catch {
     return '';
@@ -57,7 +57,7 @@ function savedText(): string {
 export const draft = new Store<Draft>({ text: savedText() });
 draft.subscribe(() => saveText(draft.get()));
 
-let owner = readSaved('token');
+let owner = savedLogin();
 token.subscribe(() => {
   if (token.get() !== owner) draft.set({ text: '' });
   owner = token.get();
