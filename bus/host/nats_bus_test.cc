@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <cstdlib>
 #include <filesystem>
 
 #include "bus/host/loop_clock.h"
@@ -56,13 +57,14 @@ struct Client {
   std::vector<std::string> received;  // states and messages in order of arrival
   std::vector<std::unique_ptr<Subscription>> kept;
 
-  Client(const TestServer& server, const std::string& user, size_t most_waiting = 100'000)
+  Client(const TestServer& server, const std::string& user, size_t most_waiting = 100'000,
+         const std::string& ca_file = "")
       : workers(1, [this](auto f) { boost::asio::post(loop, std::move(f)); }),
         nats(
             {.servers = {server.url()},
              .user = user,
              .password = user.substr(0, 1),
-             .ca_file = "",
+             .ca_file = ca_file,
              .cert_file = "",
              .key_file = "",
              .name = user,
@@ -92,6 +94,31 @@ struct Client {
     return std::find(received.begin(), received.end(), what) != received.end();
   }
 };
+
+TEST(NatsBus, TrustsNoAuthorityOfTheSystem) {
+  std::string stem = testing::TempDir() + "bus-tls-" + std::to_string(::getpid());
+  std::filesystem::create_directory(stem);
+  for (std::string name : {"/server", "/other"}) {
+    std::string command =
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -addext "
+        "subjectAltName=IP:127.0.0.1 -subj /CN=" +
+        name.substr(1) + " -keyout " + stem + name + ".key -out " + stem + name + " 2>/dev/null";
+    ASSERT_EQ(std::system(command.c_str()), 0);
+  }
+  TestServer server(ServerConfig{.cluster = ClusterName("test"),
+                                 .cert_file = stem + "/server",
+                                 .key_file = stem + "/server.key",
+                                 .ca_file = stem + "/server",
+                                 .users = users()});
+  ::setenv("SSL_CERT_FILE", (stem + "/server").c_str(), 1);
+  Client trusting(server, "a", 100, stem + "/server"), other(server, "a", 100, stem + "/other");
+  EXPECT_TRUE(trusting.connect());
+  other.run_until([&] { return other.bus.connected() || other.log.has("SSL"); });
+  EXPECT_FALSE(other.bus.connected());
+  EXPECT_TRUE(other.log.has("SSL"));
+  ::unsetenv("SSL_CERT_FILE");
+  std::filesystem::remove_all(stem);
+}
 
 TEST(NatsBus, ConnectedMeansThatSubscriptionsAreInForce) {
   TestServer server(users());

@@ -12,6 +12,7 @@
 #include <mutex>
 #include <optional>
 
+#include "bus/nats/authorities.h"
 #include "bus/nats/gate.h"
 #include "bus/nats/inbox.h"
 #include "bus/nats/login.h"
@@ -276,13 +277,7 @@ natsStatus NatsBus::Impl::make_options(Login& login, natsOptions** out) const {
   set(natsOptions_SetMaxPendingMsgs(*out, 2'000'000));
   set(natsOptions_SetClosedCB(*out, on_nats_closed<Link>, link_number));
   set(natsOptions_SetErrorHandler(*out, on_nats_error<Link>, link_number));
-  if (!options.ca_file.empty()) {
-    set(natsOptions_SetSecure(*out, true));
-    // A path, or the certificate itself.
-    set(options.ca_file.starts_with("-----BEGIN ")
-            ? natsOptions_SetCATrustedCertificates(*out, options.ca_file.c_str())
-            : natsOptions_LoadCATrustedCertificates(*out, options.ca_file.c_str()));
-  }
+  if (!options.ca_file.empty()) set(trust_only(*out, options.ca_file));
   if (!options.cert_file.empty()) {
     set(natsOptions_LoadCertificatesChain(*out, options.cert_file.c_str(),
                                           options.key_file.c_str()));

@@ -16,6 +16,7 @@ class TestServer {
   // Starts it with these users; returns when it listens.
   explicit TestServer(std::vector<BusUser> users, ClusterName cluster = ClusterName("test"));
   explicit TestServer(ServerTickets tickets);
+  explicit TestServer(ServerConfig config);
   ~TestServer();
   TestServer(const TestServer&) = delete;
 
@@ -27,7 +28,6 @@ class TestServer {
   void reload(ServerTickets tickets);
 
  private:
-  explicit TestServer(ServerConfig config);
   void write_config();
   ServerConfig config_;
   std::string directory_;
