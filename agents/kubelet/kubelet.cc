@@ -81,6 +81,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   pods_.on_change([this](const kit::Informer::Change& c) { on_pod(c); });
   pods_.on_synced([this] { on_pods_synced(); });
   node_.on_progress([this] { workers_.retry_admissions(); });
+  node_.on_progress([this] { token_order_.on_node(node_.view({}).first); });
   protect_state();
   recall();
   pods_.start();

@@ -22,6 +22,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "services/common/host/node/node_order.h"
 #include "services/common/net/bytestream/program.h"
 
 namespace kubus::kubelet {
@@ -116,6 +117,9 @@ class Kubelet {
   LogKeeper logs_;
   OutputReporter outputs_;
   DiskWatch disk_;
+  agents::NodeOrder token_order_{
+      ports_.clock, client_, agents::kRenewTokensOrder,
+      [this](std::function<void()> done) { workers_.renew_tokens(std::move(done)); }};
   struct PodEntry {
     std::string key;
     bool deferred = false;  // its status waits for the end of operations, and a timer is set

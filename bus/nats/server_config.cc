@@ -81,6 +81,8 @@ void add_admin(const Subjects& s, Permissions* p) {
   p->subscribe.push_back(Subjects::all_replays("control").str());
   p->publish.insert(p->publish.end(), {member_command(s).str(), machine_keys(s).str()});
   p->subscribe.insert(p->subscribe.end(), {member_statuses(s).str(), machine_status(s).str()});
+  p->publish.push_back(rotation_requests(s).str());
+  p->subscribe.push_back(rotation_answers(s).str());
   p->answers = true;
 }
 
@@ -95,6 +97,8 @@ void add_member_keeper(const Subjects& s, Permissions* p) {
                                        new_leader(s).str(), member_returned(s).str()});
   p->subscribe.insert(p->subscribe.end(), {member_statuses(s).str(), machine_list(s).str(),
                                            machine_status(s).str(), machine_keys(s).str()});
+  p->publish.push_back(rotation_answers(s).str());
+  p->subscribe.push_back(rotation_requests(s).str());
 }
 
 // A replay can neither publish nor receive anything of the cluster.

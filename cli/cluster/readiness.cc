@@ -157,6 +157,7 @@ bool is_ready_node(const Object& node) {
 
 Status wait_until_ready(const Layout& layout, const ClusterConfig& config, int seconds) {
   if (seconds == 0) return {};
+  if (Status s = config.joined() ? check_authority(layout, config) : Status(); !s) return s;
   auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
   if (!session) return session.error();
   if (is_replicated(layout)) {

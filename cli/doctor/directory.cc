@@ -5,7 +5,9 @@
 
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/join/membership.h"
+#include "agents/machine/rotation/steps.h"
 #include "agents/machine/setup/certificates.h"
+#include "agents/machine/setup/signing_keys.h"
 #include "agents/machine/setup/system_checks.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
@@ -104,6 +106,11 @@ Check check_certificates(const Layout& layout, const ClusterConfig& config, int6
                            : note_on_certificates(layout, now);
   if (remedy.empty()) remedy = "`kubus up --restart` renews it, unless another CA has signed it";
   Check out{"certificates"};
+  if (!config.joined()) {
+    out.warnings = open_rotations(layout);
+    if (Status s = check_signing_keys(layout); !s)
+      out.problems.push_back({"`kubus up` would refuse the keys in pki/", s.error().message});
+  }
   int64_t first = INT64_MAX;
   for (const char* name : {"ca.crt", "gateway.crt", "admin.crt", "node.crt"}) {
     auto certificate = read_file(layout.pki(name));
@@ -142,6 +149,8 @@ Check check_backups(const Layout& layout, int64_t now) {
 Check check_connection(const Layout& layout, const ClusterConfig& config, int64_t now) {
   if (Status s = check_membership(layout, config, now); !s)
     return {"connection", {{"this machine can't be a node any more", s.error().message}}};
+  if (Status s = check_authority(layout, config); !s)
+    return {"connection", {{"this machine doesn't trust the control plane", s.error().message}}};
   auto session = open_as_node(layout, config);
   auto node = session ? (*session)->get(node_key(config.node)) : session.error();
   if (node) return {"connection", {}, "to " + config.server};

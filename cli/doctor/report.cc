@@ -9,6 +9,7 @@
 
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
+#include "agents/machine/rotation/procedure.h"
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
@@ -52,6 +53,7 @@ Check check_members(Session& session) {
   session.run_until([&] { return roster.complete(); });
   Check out{"members", member_problems(roster), std::to_string(roster.listed().size()) + " vote"};
   for (Finding& risk : member_risks(roster)) out.problems.push_back(std::move(risk));
+  for (Finding& other : find_other_keys(session)) out.problems.push_back(std::move(other));
   return out;
 }
 

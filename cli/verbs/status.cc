@@ -6,6 +6,7 @@
 #include "agents/machine/join/api.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
+#include "agents/machine/rotation/steps.h"
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/config.h"
@@ -97,6 +98,7 @@ void print_notes(const Layout& layout, pid_t supervisor) {
     print(
         "Kubus was replaced after the cluster's start; `kubus up --restart` runs the new programs");
   print(note_on_certificates(layout, ::time(nullptr)));
+  for (const Finding& open : open_rotations(layout)) print(open.what + "; " + open.remedy);
 }
 
 // Prints the authority that ends the gateway's chain. During a rotation that isn't the first one.
@@ -150,6 +152,7 @@ Status run(const Invocation& call) {
   if (config->joined()) {
     std::printf("  API        https://%s\n", config->server.c_str());
     Status running = print_components(layout);
+    if (member) member = check_authority(layout, *config);
     return member ? running : member;
   }
   std::printf("  API        https://%s:%d   kubeconfig %s\n", config->listen.c_str(),

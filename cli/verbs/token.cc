@@ -8,6 +8,7 @@
 #include "agents/machine/setup/places.h"
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/rotations.h"
 #include "bus/kit/requests.h"
 #include "cli/cluster/other_machines.h"
 #include "cli/cluster/pod_network.h"
@@ -93,6 +94,10 @@ Status create(const Invocation& call) {
   auto ca = read_file((*session)->layout().pki("ca.crt"));
   if (!ca) return ca.error();
   if (Status s = record_wireguard(**session, *config); !s) return s;
+  // The gateway's chain ends in the old CA until that is dropped.
+  auto rotation = read_rotation((*session)->layout(), kAuthority);
+  if (!rotation) return rotation.error();
+  if (rotation->needs_cross_certificate()) *ca = rotation->old_public;
   std::error_code ignored;
   std::filesystem::remove(programs_only_file((*session)->layout()), ignored);
   if (Status s = for_plane ? accept_members(**session, &*config, api_address) : Status(); !s)

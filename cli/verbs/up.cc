@@ -13,6 +13,7 @@
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/setup/queue_server.h"
+#include "agents/machine/setup/signing_keys.h"
 #include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
@@ -348,6 +349,7 @@ Status run(const Invocation& call) {
   ClusterConfig requested;
   Settings changed;
   if (config) {
+    if (Status s = config->joined() ? Status() : check_signing_keys(layout); !s) return s;
     auto taken = take_changes(call, layout, &*config, &requested);
     if (!taken) return taken.error();
     changed = *taken;

@@ -49,6 +49,8 @@ class Gateway {
   IdTokens& id_tokens() { return id_tokens_; }
   // With an issuer, its documents need no credentials: outside verifiers have none.
   void set_issuer(IssuerNames names) { issuer_ = std::move(names); }
+  // See Tokens::follow_key().
+  void follow_token_key(std::function<std::string()> read) { tokens_.follow_key(std::move(read)); }
   // Ends all watches regularly, before the server closes.
   void end_watches() { hub_.end_watches(); }
 

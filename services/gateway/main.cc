@@ -36,6 +36,8 @@ int main(int argc, char** argv) {
       });
   gateway.set_issuer(options->issuer);
   gateway.id_tokens().start(gateway.https(), read_id_token_options(*options, host.ports().log));
+  gateway.follow_token_key(
+      [file = program.values().text("service-account-key")] { return read_or_empty(file); });
   std::optional<gateway::WebhookCaller> webhooks;
   bool is_live = credentials.actor == "gateway" && !credentials.cluster.starts_with("replay.");
   if (is_live) {

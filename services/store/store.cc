@@ -72,7 +72,9 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
       audit_(options_.audit),
       state_(std::move(state)),
       replier_(ports.bus, ports.log) {
-  if (auto key = token::Verifier::from_pem(options_.token_key); signer_ && key)
+  const std::string& public_keys = options_.token_public_keys;
+  if (auto key = token::Verifier::from_pem(public_keys.empty() ? options_.token_key : public_keys);
+      signer_ && key)
     verifier_ = std::make_unique<token::Verifier>(*std::move(key));
   keep_audit();
   intake_ = std::make_unique<Intake>(
@@ -107,6 +109,7 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
   definition_keeper_ = std::make_shared<DefinitionKeeper>(ports_, *state_, *intake_);
   node_ranges_ = std::make_shared<NodeRanges>(ports_, *state_, *intake_, *allocator_);
   executor_->on_published([this](const Committed& c) { on_published(c); });
+  if (options_.read_signing_files) on_signing_files_timeout();
 }
 
 void Store::on_published(const Committed& committed) {
@@ -227,6 +230,13 @@ bool Store::create_first_objects(bool only_missing) {
   return true;
 }
 
+void Store::publish_first_objects() {
+  create_first_objects(false);
+  std::string id = ports_.random.uuid();
+  for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))
+    intake_->push_own(std::move(request));
+}
+
 void Store::serve() {
   node_ranges_->start();
   if (state_->must_jump()) {
@@ -234,10 +244,8 @@ void Store::serve() {
                                        ports_.clock.wall_seconds(), ports_.random.uuid()));
   }
   serving_ = true;
-  create_first_objects(false);
-  std::string id = ports_.random.uuid();
-  for (Payload& request : republish_authority(state_->latest(), options_.cluster_ca, id))
-    intake_->push_own(std::move(request));
+  if (options_.read_signing_files) follow_signing_files();
+  publish_first_objects();
   listen();
   accesses_.lead(ports_.clock.wall_ns());
   if (accesses_.is_urgent()) state_->write_audit();

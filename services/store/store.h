@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/json/object.hpp>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -22,6 +23,11 @@ namespace kubus::store {
 class DefinitionKeeper;
 class NodeRanges;
 
+// The options of the same names, as their files have them now.
+struct SigningFiles {
+  std::string front_proxy_ca, cluster_ca, ca_key, token_public_keys, token_key;
+};
+
 struct StoreOptions {
   ClusterName cluster;
   std::string instance = "0";  // its name among several, in the subject of its stats
@@ -37,9 +43,12 @@ struct StoreOptions {
   std::string token_key;    // PEM; signs service account tokens; "" : there are none
   std::string api_address;  // "" or loopback: Service kubernetes gets no endpoint
   int api_port = 6443;
-  std::string reserved_address = {};  // which no machine can join with; "" : none
-  bool ingress = false;               // whether Kubus' own controller serves Ingresses
-  std::string front_proxy_ca = {};    // PEM; published for aggregated servers
+  std::string reserved_address = {};   // which no machine can join with; "" : none
+  bool ingress = false;                // whether Kubus' own controller serves Ingresses
+  std::string front_proxy_ca = {};     // PEM; published for aggregated servers
+  std::string token_public_keys = {};  // PEM; verify tokens; "" : that of token_key
+  // Is called every second. The store follows a rotation, but no key that was replaced at once.
+  std::function<SigningFiles()> read_signing_files = {};
   // The node on this machine, "" for none: the agents of others need a NodeCredential. nullopt: no
   // agent does.
   std::optional<std::string> own_node = {};
@@ -72,6 +81,7 @@ class Store {
 
   DefinitionKeeper& definition_keeper() { return *definition_keeper_; }
   State& state() { return *state_; }
+  const std::string& cluster_ca() const { return options_.cluster_ca; }
   const ExecutorStats& stats() const { return executor_->stats(); }
   const IntakeStats& intake_stats() const { return intake_->stats(); }
   const AccessLog& accesses() const { return accesses_; }
@@ -82,6 +92,10 @@ class Store {
   Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> state,
         std::unique_ptr<ClusterAllocator> allocator, std::unique_ptr<token::Signer> signer);
   void serve();
+  void publish_first_objects();
+  // In signing_files.cc. Returns whether something has changed that the store publishes.
+  bool follow_signing_files();
+  void on_signing_files_timeout();
   // Returns whether any were missing, or needed a repair.
   bool create_first_objects(bool only_missing);
   void restore_first_objects(bus::Duration delay);
@@ -113,6 +127,7 @@ class Store {
   std::shared_ptr<NodeRanges> node_ranges_;
   std::unique_ptr<bus::Subscription> stats_subscription_, connections_;
   bool serving_ = false;
+  std::unique_ptr<bus::Timer> signing_files_timer_;
   std::unique_ptr<bus::Timer> restore_timer_;  // set while first objects may be missing
 };
 

@@ -90,15 +90,17 @@ void check_word(const std::string& text) {
 
 void check_members(std::string_view edits) {
   machine::PlaneMachine one{"a", "10.0.0.1", 1, 2};
-  for (Buffer bytes :
-       {machine::encode(machine::MachineStatus{one, "r", "p", "s", {1, 2}}),
-        machine::encode(machine::MachineList{1, {one, one}}, {1, 2}),
-        machine::encode(machine::KeyFile{"k", {1}}), Buffer(edits.begin(), edits.end())}) {
+  for (Buffer bytes : {machine::encode(machine::MachineStatus{one, "r", "p", "s", {1, 2}}),
+                       machine::encode(machine::MachineList{1, {one, one}}, {1, 2}),
+                       machine::encode(machine::KeyFile{"k", {1}}),
+                       machine::encode(machine::RotationMessage{"a", "s", "m", {1}}),
+                       Buffer(edits.begin(), edits.end())}) {
     if (bytes.size() != edits.size()) fuzz::edit(&bytes, edits);
     machine::decode_member_status(bytes);
     machine::decode_machine_status(bytes);
     machine::decode_proof(bytes);
     machine::decode_key_file(bytes);
+    machine::decode_rotation_message(bytes);
     bus::decode_node_heartbeat(bytes);
     if (auto list = machine::decode_machine_list(bytes)) KUBUS_CHECK(!list->machines.empty());
   }

@@ -42,6 +42,8 @@ class CsiVolumes {
   void on_pod(const Object& pod);
   // The claim has changed; `name` "" : any may have.
   void on_claim(std::string_view ns, std::string_view name);
+  // Plugins get new tokens when they next publish a volume.
+  void outdate_tokens() { tokens_.outdate_all(); }
   // The Node may have changed.
   void on_node();
 

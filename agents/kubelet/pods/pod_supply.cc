@@ -400,6 +400,26 @@ void PodSupply::drop_old() {
   refresh_soon();
 }
 
+void PodSupply::renew_tokens(std::function<void()> done) {
+  tokens_.outdate_all();
+  if (csi_) csi_->outdate_tokens();
+  for (auto& [uid, followed] : followed_) followed.stale = true;
+  refresh_soon();
+  await_tokens(std::move(done));
+}
+
+void PodSupply::await_tokens(std::function<void()> done) {
+  constexpr bus::Duration kCheckTokensEvery = std::chrono::milliseconds(200);
+  tokens_timer_ = ports_.clock.after(kCheckTokensEvery, [this, done = std::move(done)] {
+    bool waits = std::ranges::any_of(followed_, [this](const auto& entry) {
+      const auto& [uid, followed] = entry;
+      return followed.busy || (followed.trouble.empty() && tokens_.has_outdated(uid) &&
+                               exists(identity_.volumes_dir(uid)));
+    });
+    waits ? await_tokens(done) : done();
+  });
+}
+
 std::set<RefKey> PodSupply::references_of(const Object& pod) {
   std::set<RefKey> out = pull_secrets(pod);
   volume_references(pod, &out);

@@ -82,6 +82,9 @@ class PodSupply {
   void drop_reference(std::string_view resource, std::string_view ns, std::string_view name);
   // Notices may have been missed: reads all references again.
   void drop_old();
+  // Replaces all tokens, and calls `done` when the volumes have the new ones. Volumes that can't be
+  // updated for another reason don't delay that. Replaces the `done` of an earlier call.
+  void renew_tokens(std::function<void()> done);
   // All ConfigMaps, Secrets and claims that the Pod refers to.
   static std::set<RefKey> references_of(const Object& pod);
   Lookup lookup(const std::string& ns) const { return references_.lookup(ns); }
@@ -117,6 +120,7 @@ class PodSupply {
   void show_old_volumes(const Object& pod) const;
   void on_refresh_timeout();
   void refresh_soon();
+  void await_tokens(std::function<void()> done);
   void refresh(const std::string& uid);
   void read_pull_secrets(const Object& pod, std::function<void(const PullSecrets&)> done);
   std::vector<Credentials> credentials_of(const agents::ImageName& image,
@@ -149,7 +153,7 @@ class PodSupply {
   std::map<std::string, Followed> followed_;  // by uid
   // Pods from before this start of the kubelet whose volumes may lack their views, by uid.
   std::map<std::string, Object> to_adopt_;
-  std::unique_ptr<bus::Timer> refresh_timer_, soon_timer_;
+  std::unique_ptr<bus::Timer> refresh_timer_, soon_timer_, tokens_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

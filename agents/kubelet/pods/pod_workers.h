@@ -71,6 +71,8 @@ class PodWorkers {
   void drop_reference(std::string_view resource, std::string_view ns, std::string_view name);
   // Notices may have been missed: all references are read again.
   void drop_references();
+  // See PodSupply.
+  void renew_tokens(std::function<void()> done) { supply_.renew_tokens(std::move(done)); }
   // A volume of the Pod may be available or gone now, or fails for another reason.
   void retry_volumes(const std::string& uid);
   // Returns whether the first complete list of the runtime has arrived.

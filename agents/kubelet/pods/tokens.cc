@@ -1,5 +1,6 @@
 #include "agents/kubelet/pods/tokens.h"
 
+#include <algorithm>
 #include <boost/json/object.hpp>
 
 #include "agents/kubelet/units.h"
@@ -108,6 +109,9 @@ void TokenCache::on_token(const std::string& uid, const TokenKey& key,
   bool whole = bytes && codec::verify(request_kind(), {bytes->data(), bytes->size()});
   const auto* body =
       whole ? flatbuffers::GetRoot<authentication::v1::TokenRequest>(bytes->data()) : nullptr;
+  Code code = status ? Code::kInvalid : status.error().code;
+  if (code != Code::kTimeout && code != Code::kUnavailable && code != Code::kTooManyRequests)
+    token.outdated = false;
   if (!body || !body->status() || !body->status()->token()) {
     token.error = status ? "the response has no token" : status.error().message;
     return;
@@ -151,6 +155,21 @@ int64_t TokenCache::due(const std::string& pod_uid) const {
   for (const auto& [key, token] : pod->second)
     first = first == 0 ? due_of(token) : std::min(first, due_of(token));
   return first;
+}
+
+void TokenCache::outdate_all() {
+  for (auto& [uid, of_pod] : tokens_) {
+    for (auto& [key, token] : of_pod) {
+      token.due = ports_.clock.wall_ns();
+      token.outdated = true;
+    }
+  }
+}
+
+bool TokenCache::has_outdated(const std::string& pod_uid) const {
+  auto pod = tokens_.find(pod_uid);
+  return pod != tokens_.end() &&
+         std::ranges::any_of(pod->second, [](const auto& entry) { return entry.second.outdated; });
 }
 
 void TokenCache::forget(const std::string& pod_uid) {

@@ -34,11 +34,16 @@ class TokenCache {
   // The time when the first of the Pod's tokens is due for renewal; 0: it has none.
   int64_t due(const std::string& pod_uid) const;
   void forget(const std::string& pod_uid);
+  // Makes all tokens due, because another key signs now.
+  void outdate_all();
+  // Whether the Pod has such a token that the store has neither replaced nor refused.
+  bool has_outdated(const std::string& pod_uid) const;
 
  private:
   struct Token {
     std::string text, error;
     int64_t asked = 0, due = 0, ends = 0;  // unix nanoseconds
+    bool outdated = false;
   };
   int64_t due_of(const Token& token) const;
   void ask(const Object& pod, const TokenKey& key, std::function<void()> done);

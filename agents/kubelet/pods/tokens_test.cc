@@ -163,5 +163,19 @@ TEST_F(TokensTest, APodWithoutTokensNeedsNone) {
   EXPECT_EQ(tokens_.due("u2"), 0);
 }
 
+TEST_F(TokensTest, AnOutdatedTokenIsUsedUntilTheStoreReplacesIt) {
+  fetch();
+  tokens_.outdate_all();
+  store_.away = true;
+  fetch();
+  EXPECT_TRUE(tokens_.has_outdated("u1"));
+  EXPECT_EQ(*token(), "t1");
+  store_.away = false;
+  world_.run_for(seconds(11));
+  fetch();
+  EXPECT_FALSE(tokens_.has_outdated("u1"));
+  EXPECT_EQ(*token(), "t2");
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

@@ -4,6 +4,7 @@
 #include <boost/json.hpp>
 
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/rotations.h"
 #include "agents/machine/state/usual_ports.h"
 #include "bus/nats/ticket_history.h"
 #include "schemas/bus/event_generated.h"
@@ -45,6 +46,7 @@ std::string keys_in(const kit::EventView& event) {
 
 std::string obstacle_to_tickets(const Layout& layout) {
   if (read_or_empty(layout.pki("ca.key")).empty()) return "pki/ca.key is missing";
+  if (is_being_replaced(layout, kAuthority)) return "the CA is being replaced";
   if (exists(tickets_bus_config(layout))) return "";  // the server has the port
   auto config = read_config(layout);
   if (!config) return config.error().message;

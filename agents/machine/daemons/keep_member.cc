@@ -7,12 +7,12 @@
 #include "agents/machine/daemons/daemons.h"
 #include "agents/machine/members/keeper.h"
 #include "agents/machine/members/route_watch.h"
+#include "agents/machine/state/rotations.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/programs.h"
 #include "bus/host/host.h"
 #include "bus/nats/nats_bus.h"
 #include "schemas/lib/options/program.h"
-#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {
@@ -56,8 +56,6 @@ Status keep_member(const Layout& layout) {
   if (!machines) return machines.error();
   auto digest = running_digest();
   if (!digest) return digest.error();
-  auto secret = read_file(layout.pki("sa.key"));
-  if (!secret) return secret.error();
   auto credentials = bus::read_credentials(layout.credentials("supervisor"));
   if (!credentials) return credentials.error();
   bus::Host host({.component = "member", .credentials = *std::move(credentials)});
@@ -74,10 +72,10 @@ Status keep_member(const Layout& layout) {
                        .lease = lease_api_address,
                        .connect = connect,
                        .on_written = [&] { signal_supervisor(layout.lock(), SIGHUP); },
-                       .on_removed = [&] { signal_supervisor(layout.lock(), SIGTERM); }},
+                       .on_removed = [&] { signal_supervisor(layout.lock(), SIGTERM); },
+                       .secrets = [&] { return account_keys_of(layout); }},
                       {.layout = layout,
                        .cluster = config->name,
-                       .secret = *std::move(secret),
                        .plane = **plane,
                        .machines = *std::move(machines),
                        .status = {own_machine(*config, **plane), version(), *digest,

@@ -3,6 +3,7 @@
 #include "agents/machine/bus_users/keeper.h"
 #include "agents/machine/daemons/daemons.h"
 #include "agents/machine/join/range_keeper.h"
+#include "agents/machine/rotation/exchange.h"
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
@@ -24,6 +25,8 @@ Status keep_users(const Layout& layout) {
   kit::ClientOptions options{ClusterName(credentials->cluster), Actor(credentials->actor)};
   bus::Host host({.component = "users", .credentials = *std::move(credentials), .workers = 1});
   kit::Client client(host.ports(), std::move(options));
+  RotationKeeper rotations(host.ports(), client.options().cluster, layout,
+                           [&] { signal_supervisor(layout.lock(), SIGHUP); });
   std::optional<UserKeeper> keeper;
   auto start =
       host.ports().clock.after(is_replicated(layout) ? kSubscribeFirst : bus::Duration(), [&] {

@@ -1,18 +1,14 @@
 #include "agents/machine/join/api.h"
 
 #include <arpa/inet.h>
-#include <openssl/evp.h>
-#include <openssl/pem.h>
-#include <openssl/x509v3.h>
 
 #include <boost/json.hpp>
 #include <charconv>
-#include <memory>
 
 #include "agents/machine/join/https.h"
 #include "schemas/lib/base/error_codes.h"
-#include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/json_fields.h"
+#include "services/common/host/pki/bundles.h"
 
 namespace kubus::machine {
 namespace {
@@ -21,17 +17,6 @@ namespace json = boost::json;
 using boost::system::error_code;
 
 constexpr uint16_t kApiPort = 6443;
-
-std::string hash_of(X509* certificate) {
-  unsigned char* der = nullptr;
-  int size = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(certificate), &der);
-  if (size <= 0) return "";
-  unsigned char digest[EVP_MAX_MD_SIZE];
-  unsigned length = 0;
-  EVP_Digest(der, static_cast<size_t>(size), digest, &length, EVP_sha256(), nullptr);
-  OPENSSL_free(der);
-  return "sha256:" + to_hex({digest, length});
-}
 
 }  // namespace
 
@@ -49,12 +34,7 @@ Result<ClusterAddress> parse_cluster_address(const std::string& text) {
 }
 
 std::string ca_hash(const std::string& certificate_pem) {
-  std::unique_ptr<BIO, decltype(&BIO_free_all)> bio(
-      BIO_new_mem_buf(certificate_pem.data(), static_cast<int>(certificate_pem.size())),
-      BIO_free_all);
-  std::unique_ptr<X509, decltype(&X509_free)> certificate(
-      PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr), X509_free);
-  return certificate ? hash_of(certificate.get()) : "";
+  return pki::end_of(certificate_pem) == 0 ? "" : pki::key_hash(certificate_pem);
 }
 
 Result<FirstAnswer> request_first(const ClusterAddress& server, const std::string& hash,

@@ -24,6 +24,7 @@ NodeKeeper::NodeKeeper(bus::Ports ports, NodeKeeperEdges edges, NodeKeeperOption
   });
   nodes_.on_progress([this] {
     if (!upgrading_) check_order();
+    if (renewal_order_) renewal_order_->on_node(nodes_.find("", options_.node));
   });
   // On the control plane's machines the supervisor renews the certificates.
   if (!options_.joined) {
@@ -31,6 +32,11 @@ NodeKeeper::NodeKeeper(bus::Ports ports, NodeKeeperEdges edges, NodeKeeperOption
     return;
   }
   servers_.emplace(ports, client_.subjects(), edges_.disk, options_.layout);
+  renewal_order_.emplace(ports_.clock, client_, agents::kRenewCertificateOrder,
+                         [this](std::function<void()> done) {
+                           confirm_ = std::move(done);
+                           renew();
+                         });
   announce();
 }
 
@@ -46,10 +52,17 @@ void NodeKeeper::announce() {
 }
 
 void NodeKeeper::renew() {
-  auto done = [this](const Result<bool>& renewed) {
+  if (std::exchange(renewing_, true)) return;
+  auto done = [this, confirm = std::exchange(confirm_, nullptr)](const Result<bool>& renewed) {
+    renewing_ = false;
     if (!renewed) ports_.log.error("certificate not renewed: " + renewed.error().message);
     if (renewed && *renewed) ports_.log.info("certificate renewed");
-    next_ = ports_.clock.after(renewed ? kCheckEvery : kRenewAgainAfter, [this] { renew(); });
+    // A CA that expires must not keep the node from getting the next one.
+    bool follows = renewed || renewed.error().code == Code::kExpired;
+    if (confirm && follows) confirm();
+    if (!follows && !confirm_) confirm_ = confirm;
+    auto wait = confirm_ ? kRepeatAfter : renewed ? kCheckEvery : kRenewAgainAfter;
+    next_ = ports_.clock.after(wait, [this] { renew(); });
   };
   renew_membership(client_, edges_.disk, options_.layout, options_.node,
                    ports_.clock.wall_seconds(), done);

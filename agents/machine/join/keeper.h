@@ -1,12 +1,13 @@
 // Starts the upgrades that are ordered in this machine's Node. On a machine that has joined, it
-// first reports the release, and keeps the certificate and the bus servers current. Loop thread
-// only.
+// first reports the release, and keeps the CAs, the certificate and the bus servers current. Loop
+// thread only.
 #pragma once
 
 #include <optional>
 
 #include "agents/machine/join/servers.h"
 #include "bus/kit/informer.h"
+#include "services/common/host/node/node_order.h"
 
 namespace kubus::machine {
 
@@ -42,6 +43,9 @@ class NodeKeeper {
   kit::Informer nodes_;
   std::optional<ServerKeeper> servers_;
   std::unique_ptr<bus::Timer> next_, upgrading_;
+  std::optional<agents::NodeOrder> renewal_order_;
+  std::function<void()> confirm_;  // set while that order waits for a renewal to start
+  bool renewing_ = false;
 };
 
 }  // namespace kubus::machine

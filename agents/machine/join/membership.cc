@@ -3,12 +3,14 @@
 #include <boost/json.hpp>
 #include <filesystem>
 
+#include "agents/machine/join/https.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/pki/bundles.h"
 #include "services/common/host/pki/pki.h"
 
 namespace kubus::machine {
@@ -40,15 +42,25 @@ Status adopt_next_pair(const Layout& layout) {
   return Error(Code::kInternal, "cannot replace " + layout.pki("node.crt") + ": " + code.message());
 }
 
+// Returns the certificate, followed by the cross certificate if that leads to a trusted CA.
+std::string with_chain(const std::string& certificate, const Object& map, const std::string& cas) {
+  std::string own = pki::first_block_of(certificate);
+  std::string cross = pki::first_block_of(map.annotation(token::kCrossCertificate).value_or(""));
+  bool links = pki::is_signed_by(own, cross) && pki::is_signed_by_any(cross, cas);
+  return links ? own + cross : own;
+}
+
 void replace_pair(kit::Client& client, Disk& disk, const Layout& layout, const std::string& node,
+                  const std::function<std::string(const std::string&)>& chained,
                   const kit::Client::Done<bool>& done) {
   auto request = pki::make_request("system:node:" + node);
   if (!request) return done(request.error());
-  auto on_signed = [&disk, layout, key = request->key_pem, done](const Result<Object>& answer) {
+  auto on_signed = [&disk, layout, key = request->key_pem, chained,
+                    done](const Result<Object>& answer) {
     auto certificate = certificate_at(answer, "/status/certificate");
     if (!certificate) return done(certificate.error());
     Status s = disk.write(layout.pki("next.key"), key, kSecretMode);
-    if (s) s = disk.write(layout.pki("next.crt"), *certificate, kCertificateMode);
+    if (s) s = disk.write(layout.pki("next.crt"), chained(*certificate), kCertificateMode);
     if (s) s = adopt_next_pair(layout);
     done(s ? Result<bool>(true) : s.error());
   };
@@ -56,16 +68,21 @@ void replace_pair(kit::Client& client, Disk& disk, const Layout& layout, const s
   client.merge_patch(credential_key(node), json::serialize(patch), {}, on_signed);
 }
 
-Status adopt_authority(Disk& disk, const Layout& layout, const std::string& present,
-                       const Result<Object>& answer) {
-  auto ca = certificate_at(answer, "/data/ca.crt");
-  if (!ca) return ca.error();
-  if (!pki::is_signed_by(present, *ca))
+// Takes the published CAs if they have changed. Returns whether the node needs a new certificate.
+Result<bool> adopt_authorities(Disk& disk, const Layout& layout, const std::string& present,
+                               const std::string& cas, int64_t now) {
+  std::string known = read_or_empty(layout.pki("ca.crt"));
+  if (!pki::share_a_key(known, cas) && !pki::is_signed_by_any(present, cas))
     return Error(Code::kConflict, "the cluster's CA has another key; this machine must join again");
-  if (pki::end_of(present) >= pki::end_of(*ca))
+  bool ends = pki::end_of(present) <= now + kRenewNodeSeconds;
+  if (ends ? known != cas : pki::key_hashes(known) != pki::key_hashes(cas)) {
+    if (Status s = disk.write(layout.pki("ca.crt"), cas, kCertificateMode); !s) return s.error();
+  }
+  if (!pki::is_signed_by(present, cas)) return true;
+  if (ends && pki::end_of(present) >= pki::end_of(cas))
     return Error(Code::kExpired,
                  "the CA expires as early; see `kubus status` on the control plane");
-  return disk.write(layout.pki("ca.crt"), *ca, kCertificateMode);
+  return ends;
 }
 
 }  // namespace
@@ -96,18 +113,45 @@ Status check_membership(const Layout& layout, const ClusterConfig& config, int64
   return {};
 }
 
+Status check_authority(const Layout& layout, const ClusterConfig& config) {
+  std::string shown, known = read_or_empty(layout.pki("ca.crt"));
+  auto note = [&shown](const std::string& authority) {
+    shown = authority;
+    return false;
+  };
+  (void)request_https({.max_silence = std::chrono::seconds(1), .trusts = note}, config.server,
+                      "/livez");
+  if (shown.empty() || pki::share_a_key(known, shown) ||
+      !pki::are_related(pki::common_name_of(known), pki::common_name_of(shown)))
+    return {};
+  return Error(Code::kForbidden,
+               "the cluster's CA was replaced while this machine was away. Copy pki/ca.crt from a "
+               "machine of the control plane to " +
+                   layout.pki("ca.crt") + "; the running agents then connect by themselves");
+}
+
+ObjectKey authority_map() {
+  return {&schema::builtin_kind("", "configmaps"), token::kAuthorityNamespace, "kube-root-ca.crt"};
+}
+
 void renew_membership(kit::Client& client, Disk& disk, const Layout& layout,
                       const std::string& node, int64_t now, const kit::Client::Done<bool>& done) {
   if (Status s = adopt_next_pair(layout); !s) return done(s.error());
   auto present = read_file(layout.pki("node.crt"));
   if (!present) return done(present.error());
-  if (pki::end_of(*present) > now + kRenewNodeSeconds) return done(false);
-  client.get(
-      {&schema::builtin_kind("", "configmaps"), token::kAuthorityNamespace, "kube-root-ca.crt"},
-      [=, &client, &disk](const Result<Object>& answer) {
-        if (Status s = adopt_authority(disk, layout, *present, answer); !s) return done(s.error());
-        replace_pair(client, disk, layout, node, done);
-      });
+  client.get(authority_map(), [=, &client, &disk](const Result<Object>& answer) {
+    auto cas = certificate_at(answer, "/data/ca.crt");
+    auto is_due = cas ? adopt_authorities(disk, layout, *present, *cas, now) : cas.error();
+    if (!is_due) return done(is_due.error());
+    auto chained = [map = *answer, cas = *cas](const std::string& certificate) {
+      return with_chain(certificate, map, cas);
+    };
+    if (*is_due) return replace_pair(client, disk, layout, node, chained, done);
+    std::string wanted = chained(*present);
+    Status s = wanted == *present ? Status()
+                                  : disk.write(layout.pki("node.crt"), wanted, kCertificateMode);
+    done(s ? Result<bool>(false) : s.error());
+  });
 }
 
 void report_release(kit::Client& client, const std::string& node, const std::string& digest,

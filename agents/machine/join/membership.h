@@ -18,8 +18,16 @@ ObjectKey credential_key(const std::string& node);
 Status check_membership(const Layout& layout, const ClusterConfig& config,
                         int64_t now_unix_seconds);
 
-// Replaces the node's key and certificate if less than half a year remains, and takes over a
-// renewed certificate of the CA. `done` gets whether the node's is new, perhaps at once.
+// Asks the API for its CA, for up to a second. Returns an error with the remedy if this machine has
+// missed a rotation.
+Status check_authority(const Layout& layout, const ClusterConfig& config);
+
+// The ConfigMap from which nodes take the cluster's CAs.
+ObjectKey authority_map();
+
+// Follows a rotation of the CA. Replaces the node's key and certificate if another CA signs now, or
+// if less than half a year remains; then it also takes over a renewed certificate of the CA. `done`
+// gets whether the node's is new, perhaps at once.
 void renew_membership(kit::Client& client, Disk& disk, const Layout& layout,
                       const std::string& node, int64_t now_unix_seconds,
                       const kit::Client::Done<bool>& done);

@@ -6,13 +6,13 @@
 
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
+#include "agents/machine/state/rotations.h"
 #include "agents/machine/state/settings.h"
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/join.h"
 #include "services/common/host/os/files.h"
-#include "services/common/host/secrets/seal.h"
-#include "services/common/host/secrets/sha256.h"
 
 namespace kubus::machine {
 namespace {
@@ -21,7 +21,9 @@ namespace json = boost::json;
 
 constexpr const char* kLabel = "kubus.io/control-plane";
 constexpr const char* kEntry = "kubus-control-plane";
-constexpr secrets::Place kPlace{.cluster = kEntry};
+// During a rotation all files are under this entry, so programs that would ignore its record refuse
+// the token.
+constexpr const char* kRotating = "rotating";
 constexpr const char* kShared[] = {"pki/ca.key",
                                    "pki/sa.key",
                                    "pki/sa.pub",
@@ -34,21 +36,18 @@ constexpr const char* kShared[] = {"pki/ca.key",
                                    "control-plane/machines.json",
                                    "control-plane/settings.json"};
 
-secrets::Key key_from(const std::string& text) {
-  return secrets::key_of(secrets::sha256(as_bytes(text)), "");
-}
-
 Result<SharedFiles> decrypt(const Buffer& stored, const std::string& key) {
-  secrets::KeyRing ring;
-  ring.add_newest(key_from(key));
-  // open() also accepts what isn't encrypted.
-  auto header = secrets::header_of(stored);
-  auto text = secrets::open(ring, kPlace, stored);
-  if (!header || header->key_id != ring.newest().id || !text)
-    return Error(Code::kForbidden, "--key isn't the one that was printed with this token");
+  auto text = decrypt_with(key, kEntry, stored);
+  if (!text) return Error(Code::kForbidden, "--key isn't the one that was printed with this token");
   boost::system::error_code code;
-  json::value all = json::parse(as_text(*text), code);
+  json::value parsed = json::parse(*text, code);
+  const json::value& rotating = value_in(parsed, kRotating);
+  const json::value& all = rotating.is_object() ? rotating : parsed;
   SharedFiles out;
+  for (const SigningKey* rotated : kSigningKeys) {
+    std::string path = std::string("pki/") + rotated->record_file;
+    if (std::string record = string_in(all, path); !record.empty()) out[path] = record;
+  }
   for (const char* path : kShared) {
     const json::value* content = all.is_object() ? all.get_object().if_contains(path) : nullptr;
     if (content == nullptr || !content->is_string())
@@ -83,10 +82,17 @@ Result<std::string> add_shared_files(Session& session, json::object* secret) {
     if (!content) return content.error();
     files[path] = *content;
   }
+  for (const SigningKey* key : kSigningKeys) {
+    if (!is_being_replaced(session.layout(), *key)) continue;
+    auto record = read_file(session.layout().pki(key->record_file));
+    if (!record) return record.error();
+    files[std::string("pki/") + key->record_file] = *record;
+  }
+  json::object wrapped;
+  if (files.size() > std::size(kShared)) wrapped[kRotating] = files;
   std::string text = random_password();
-  secrets::Key key = key_from(text);
-  Buffer encrypted = secrets::seal(&key, kPlace, as_bytes(json::serialize(files)),
-                                   secrets::fresh_of(session.host().ports().random));
+  Buffer encrypted = encrypt_with(text, kEntry, json::serialize(wrapped.empty() ? files : wrapped),
+                                  session.host().ports().random);
   (*secret)["data"] = json::object{{kEntry, codec::base64(encrypted)}};
   secret->at("metadata").as_object()["labels"] = json::object{{kLabel, "true"}};
   return text;
@@ -110,7 +116,8 @@ Result<SharedFiles> fetch_shared_files(const JoinRequest& request, const std::st
 Status install_shared_files(const SharedFiles& files, const Layout& layout, ClusterConfig* config) {
   Layout received{layout.dir + "/pki/received"};
   for (const auto& [path, content] : files) {
-    bool adapted = path.ends_with(".json") && path != "control-plane/machines.json";
+    bool adapted = path.ends_with(".json") && !path.starts_with("pki/") &&
+                   path != "control-plane/machines.json";
     std::filesystem::path to = (adapted ? received : layout).dir + "/" + path;
     if (Status s = make_directories(to.parent_path()); !s) return s;
     if (Status s = write_file(to, content, kSecretMode); !s) return s;

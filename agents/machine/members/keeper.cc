@@ -63,7 +63,8 @@ void MemberKeeper::on_member_status() {
 
 void MemberKeeper::on_list(const bus::Message& message, bool from_peer) {
   auto list = decode_machine_list(message.payload.view());
-  if (!list || decode_proof(message.payload.view()) != proof_of(list->epoch)) return;
+  auto proof = decode_proof(message.payload.view());
+  if (!list || !proof || std::ranges::count(proofs_of(list->epoch), *proof) == 0) return;
   if (list->epoch > options_.machines.epoch)
     return leave("it was recovered or restored on " + list->machines.front().name);
   if (!from_peer && list->epoch == options_.machines.epoch) keep(*list);
@@ -82,9 +83,14 @@ bool MemberKeeper::leads() const {
   return !left_ && leader != nullptr && std::to_string(leader->id) == member_id_;
 }
 
-Buffer MemberKeeper::proof_of(uint64_t epoch) const {
-  auto digest = secrets::sha256(as_bytes(std::to_string(epoch)), as_bytes(options_.secret));
-  return {digest.begin(), digest.end()};
+std::vector<Buffer> MemberKeeper::proofs_of(uint64_t epoch) const {
+  std::vector<Buffer> out;
+  for (const std::string& secret :
+       edges_.secrets ? edges_.secrets() : std::vector<std::string>{options_.secret}) {
+    auto digest = secrets::sha256(as_bytes(std::to_string(epoch)), as_bytes(secret));
+    out.emplace_back(digest.begin(), digest.end());
+  }
+  return out;
 }
 
 void MemberKeeper::report() {
@@ -143,7 +149,8 @@ void MemberKeeper::publish_list() {
     auto known = std::ranges::find(list.machines, member.name, &PlaneMachine::name);
     (known == list.machines.end() ? list.machines.emplace_back() : *known) = status->machine;
   }
-  ports_.bus.publish(bus::machine_list(subjects_), encode(list, proof_of(list.epoch)));
+  if (std::vector<Buffer> proofs = proofs_of(list.epoch); !proofs.empty())
+    ports_.bus.publish(bus::machine_list(subjects_), encode(list, proofs.front()));
 }
 
 void MemberKeeper::keep(const MachineList& list) {

@@ -30,6 +30,9 @@ struct MemberKeeperEdges {
   std::function<std::shared_ptr<bus::Bus>(const std::string& url)> connect;
   std::function<void()> on_written;  // the components must be configured again
   std::function<void()> on_removed;  // the machine's components must stop
+  // If set, returns the secrets that count instead of the option: first the one to use, and during
+  // a rotation another to accept.
+  std::function<std::vector<std::string>()> secrets = {};
 };
 
 class MemberKeeper {
@@ -49,7 +52,7 @@ class MemberKeeper {
   void on_list(const bus::Message& message, bool from_peer);
   void on_keys(const bus::Message& message);
   bool leads() const;
-  Buffer proof_of(uint64_t epoch) const;
+  std::vector<Buffer> proofs_of(uint64_t epoch) const;
   void report();
   void share_stream_setting();
   void share_authentication();

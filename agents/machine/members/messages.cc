@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/bus/machines_generated.h"
+#include "schemas/bus/rotation_generated.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::machine {
@@ -123,6 +124,20 @@ Buffer encode(const MachineList& list, const Buffer& proof) {
 Buffer encode(const KeyFile& file) {
   FlatBufferBuilder b;
   return finish(b, wire::CreateKeyFileDirect(b, file.text.c_str(), &file.replaces));
+}
+
+std::optional<RotationMessage> decode_rotation_message(ByteView bytes) {
+  return decode<wire::RotationMessage>(bytes, [](const wire::RotationMessage& m) {
+    return RotationMessage{string_of(m.machine()), string_of(m.sender_key()),
+                           string_of(m.machine_key()),
+                           m.body() ? Buffer(m.body()->begin(), m.body()->end()) : Buffer()};
+  });
+}
+
+Buffer encode(const RotationMessage& m) {
+  FlatBufferBuilder b;
+  return finish(b, wire::CreateRotationMessageDirect(b, m.machine.c_str(), m.sender_key.c_str(),
+                                                     m.machine_key.c_str(), &m.body));
 }
 
 Buffer encode_removal(const std::string& member) {

@@ -52,15 +52,23 @@ struct KeyFile {
   std::vector<uint64_t> replaces;
 };
 
+// See schemas/bus/rotation.fbs.
+struct RotationMessage {
+  std::string machine, sender_key, machine_key = {};
+  Buffer body = {};
+};
+
 std::optional<MemberStatus> decode_member_status(ByteView bytes);
 std::optional<MachineStatus> decode_machine_status(ByteView bytes);
 std::optional<MachineList> decode_machine_list(ByteView bytes);
 std::optional<Buffer> decode_proof(ByteView machine_list);
 std::optional<KeyFile> decode_key_file(ByteView bytes);
+std::optional<RotationMessage> decode_rotation_message(ByteView bytes);
 
 Buffer encode(const MachineStatus& status);
 Buffer encode(const MachineList& list, const Buffer& proof);
 Buffer encode(const KeyFile& file);
+Buffer encode(const RotationMessage& message);
 Buffer encode_removal(const std::string& member);
 
 }  // namespace kubus::machine

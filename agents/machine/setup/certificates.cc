@@ -1,5 +1,10 @@
 #include "agents/machine/setup/certificates.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "agents/machine/setup/signing_keys.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/kubeconfig.h"
 #include "schemas/lib/base/range_list.h"
@@ -7,6 +12,7 @@
 #include "schemas/lib/validation/validation.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/pki/bundles.h"
 #include "services/common/host/pki/pki.h"
 
 namespace kubus::machine {
@@ -30,8 +36,35 @@ Result<pki::KeyPair> save_pair(const Layout& layout, const std::string& name,
   if (!made) return made;
   if (Status s = write_file(layout.pki(name + ".key"), made->key_pem, kSecretMode); !s)
     return s.error();
+  made->certificate_pem += chain_of(layout, name);
   if (Status s = write_file(layout.pki(name + ".crt"), made->certificate_pem); !s) return s.error();
   return made;
+}
+
+// The supervisor, the process `users` and commands write certificates.
+class PkiLock {
+ public:
+  explicit PkiLock(const Layout& layout)
+      : fd_(::open(layout.pki("").c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
+    if (fd_ >= 0) ::flock(fd_, LOCK_EX);
+  }
+  PkiLock(const PkiLock&) = delete;
+  ~PkiLock() {
+    if (fd_ >= 0) ::close(fd_);
+  }
+
+ private:
+  int fd_;
+};
+
+// Gives a certificate of a new CA the chain of the rotation's phase. It may be from the store, or
+// from the phase before.
+Status update_chain(const Layout& layout, const SigningKey& rotated, const std::string& name,
+                    const std::string& ca) {
+  std::string file = layout.pki(name + ".crt"), present = read_or_empty(file);
+  if (!is_being_replaced(layout, rotated) || !pki::is_signed_by(present, ca)) return {};
+  std::string wanted = pki::first_block_of(present) + chain_of(layout, name);
+  return wanted == present ? Status() : write_file(file, wanted);
 }
 
 // The key may be kept elsewhere: then it is empty. A CA without a certificate gets one for its key,
@@ -49,16 +82,22 @@ Result<pki::KeyPair> authority(const ClusterConfig& config, const Layout& layout
     return pki::KeyPair{*std::move(certificate), std::move(key)};
   }
   std::string name = "kubus-" + config.name;
+  // A rotation has given the CA another name, by which its certificates refer to it.
+  for (const char* file : {"admin.crt", "node.crt"}) {
+    std::string issuer = pki::issuer_of(read_or_empty(layout.pki(file)));
+    if (!key.empty() && pki::are_related(issuer, name)) name = issuer;
+  }
   return save_pair(
       layout, "ca",
       key.empty() ? pki::make_authority(name, now) : pki::renew_authority(name, now, key));
 }
 
-// Certificates of other authorities are their administrators' business.
+// Certificates of other authorities than a replaced one are their administrators' business.
 bool is_due(const std::string& certificate, const std::string& ca,
             const pki::CertificateRequest& request) {
   if (!pki::covers(certificate, request)) return true;
-  if (!pki::names_issuer(certificate, ca)) return false;
+  if (!pki::names_issuer(certificate, ca))
+    return pki::are_related(pki::issuer_of(certificate), pki::common_name_of(ca));
   // Earlier releases left out a common name of more than 64 characters.
   if (!pki::is_signed_by(certificate, ca) || pki::common_name_of(certificate).empty()) return true;
   int64_t end = pki::end_of(certificate);
@@ -91,6 +130,7 @@ Result<std::string> first_address(const std::string& cidr) {
 
 // The public key follows the private one. If either is missing, both are new.
 Status prepare_signing_key(const Layout& layout) {
+  if (is_being_replaced(layout, kAccountKey)) return {};
   if (exists(layout.pki("sa.pub")) && exists(layout.pki("sa.key"))) {
     auto key = read_file(layout.pki("sa.key"));
     if (!key) return key.error();
@@ -178,6 +218,8 @@ Result<bool> backdate_file(const std::string& file, const pki::KeyPair& ca, int6
     return false;
   auto valid = pki::backdate(present, ca.key_pem, now);
   if (!valid) return valid.error();
+  std::vector<std::string> blocks = pki::blocks_of(present);
+  for (size_t i = 1; i < blocks.size(); ++i) *valid += blocks[i];
   if (Status s = write_file(file, *valid); !s) return s.error();
   return true;
 }
@@ -186,17 +228,20 @@ Result<bool> backdate_file(const std::string& file, const pki::KeyPair& ca, int6
 // signs users' requests. Its key follows from the key of tokens: all machines of the control plane
 // have that one, and its holder can be any user already.
 Status update_front_proxy_pair(const Layout& layout, int64_t now) {
-  constexpr const char* kName = "kubus-front-proxy";
-  auto secret = read_file(layout.pki("sa.key"));
-  if (!secret) return secret.error();
-  auto key = pki::derive_key(*secret, kName);
-  auto ca = key ? pki::renew_authority(kName, now, *key) : key.error();
+  std::vector<std::string> keys = account_keys_of(layout);
+  if (keys.empty()) return Error(Code::kNotFound, "cannot read " + layout.pki("sa.key"));
+  auto ca = front_proxy_authority(keys.front(), now);
   if (!ca) return ca.error();
+  if (keys.size() > 1) {
+    auto other = front_proxy_authority(keys.back(), now);
+    if (!other) return other.error();
+    ca->certificate_pem += other->certificate_pem;
+  }
   for (const char* name : {"front-proxy-ca.crt", "front-proxy.crt"}) {
     if (auto done = backdate_file(layout.pki(name), *ca, now); !done) return done.error();
   }
   std::string file = layout.pki("front-proxy-ca.crt"), present = read_or_empty(file);
-  if (pki::is_signed_by(present, ca->certificate_pem) &&
+  if (pki::key_hashes(present) == pki::key_hashes(ca->certificate_pem) &&
       pki::end_of(present) >= now + kRenewSeconds) {
     ca->certificate_pem = present;
   } else if (Status s = write_file(file, ca->certificate_pem); !s) {
@@ -205,7 +250,8 @@ Status update_front_proxy_pair(const Layout& layout, int64_t now) {
   auto client =
       pair(layout, *ca, "front-proxy",
            {.common_name = "front-proxy-client", .now_unix_seconds = now, .days = kServerDays});
-  return client ? Status() : Status(client.error());
+  if (!client) return client.error();
+  return update_chain(layout, kAccountKey, "front-proxy", ca->certificate_pem);
 }
 
 // `changed`: set if the kubeconfig has one of the backdated certificates.
@@ -226,6 +272,8 @@ Status backdate_certificates(const Layout& layout, int64_t now, bool* changed) {
 
 // `only_new`: keeps the kubeconfig if the certificate stays, with what people have changed in it.
 Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bool only_new) {
+  if (Status s = check_signing_keys(layout); !s) return s;
+  if (Status s = install_rotated_keys(layout); !s) return s;
   bool is_new = false;
   if (Status s = backdate_certificates(layout, now, &is_new); !s) return s;
   auto ca = authority(config, layout, now);
@@ -239,6 +287,9 @@ Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bo
   // A cluster of an earlier version whose key is elsewhere can't have one.
   auto node = node_pair(config, layout, *ca, now);
   if (!node && node.error().code != Code::kNotFound) return node.error();
+  for (const char* name : {"gateway", "node"}) {
+    if (Status s = update_chain(layout, kAuthority, name, ca->certificate_pem); !s) return s;
+  }
   auto admin = pair(
       layout, *ca, "admin",
       {.common_name = "kubus-admin", .organizations = {"system:masters"}, .now_unix_seconds = now},
@@ -255,12 +306,14 @@ Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bo
 }  // namespace
 
 Status prepare_certificates(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  PkiLock lock(layout);
   if (Status s = update(config, layout, now, false); !s) return s;
   if (Status s = prepare_signing_key(layout); !s) return s;
   return update_front_proxy_pair(layout, now);
 }
 
 Status renew_certificates(const ClusterConfig& config, const Layout& layout, int64_t now) {
+  PkiLock lock(layout);
   if (Status s = update(config, layout, now, true); !s) return s;
   return update_front_proxy_pair(layout, now);
 }

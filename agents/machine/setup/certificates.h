@@ -9,7 +9,8 @@
 
 namespace kubus::machine {
 
-// Creates what is missing, and replaces certificates that renew_certificates() would replace.
+// Creates what is missing, and replaces certificates that renew_certificates() would replace. Both
+// complete the last step of a rotation, and return the error of check_signing_keys().
 Status prepare_certificates(const ClusterConfig& config, const Layout& layout,
                             int64_t now_unix_seconds);
 

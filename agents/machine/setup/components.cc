@@ -25,6 +25,7 @@
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
+#include "services/common/host/pki/bundles.h"
 #include "services/common/host/secrets/sha256.h"
 
 namespace kubus::machine {
@@ -103,7 +104,8 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
           {"--state", layout.store(), "--pod-cidr", c.pod_cidr, "--service-cidr", c.service_cidr,
            "--ca-file", layout.pki("ca.crt"), "--api-port", std::to_string(c.api_port),
            "--api-address", shared.empty() ? c.address : shared, "--service-account-key",
-           layout.pki("sa.key"), "--secrets-keys", layout.pki("secrets.keys")});
+           layout.pki("sa.key"), "--service-account-public-keys", layout.pki("sa.pub"),
+           "--secrets-keys", layout.pki("secrets.keys")});
   if (plane)
     spec.argv.insert(spec.argv.end(),
                      {"--member", plane->member, "--api-down-file", api_down_file(layout)});
@@ -368,7 +370,8 @@ std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout,
       out.push_back(server_for_others("nats-tickets", layout, tickets_bus_config(layout)));
       // A reload can't change the signing key.
       if (auto rules = read_ticket_rules(layout); rules && *rules)
-        out.back().environment["KUBUS_TICKETS_OF"] = (*rules)->history;
+        out.back().environment["KUBUS_TICKETS_OF"] =
+            (*rules)->history + pki::key_hash(read_or_empty(layout.pki("ca.crt")));
     }
     out.push_back(server_for_others("nats-nodes", layout, layout.nodes_bus_config()));
     if (c.stream)

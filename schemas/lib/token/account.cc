@@ -7,6 +7,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/token/person.h"
 #include "schemas/lib/token/token.h"
 
 namespace kubus::token {
@@ -35,9 +36,14 @@ bool AccountToken::is_for(const std::string& audience) const {
 
 bool AccountToken::is_held_by(const Object& found, std::string_view text) const {
   json::value value = codec::to_value(found.kind(), found.bytes());
-  return found.uid() == secret_uid && !found.terminating() &&
-         string_in(kubus::object_in(value.as_object(), "data"), "token") ==
-             codec::base64(as_bytes(text));
+  auto held = codec::from_base64(text_in(kubus::object_in(value.as_object(), "data"), "token"));
+  if (found.uid() != secret_uid || found.terminating() || !held) return false;
+  return as_text(*held) == text ||
+         found.annotation(kPreviousToken) == previous_token_digest(text, as_text(*held));
+}
+
+std::string previous_token_digest(std::string_view previous, std::string_view present) {
+  return digest_of(digest_of(previous) + digest_of(present));
 }
 
 json::object with_issuer(json::object claims, std::string_view issuer) {

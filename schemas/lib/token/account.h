@@ -20,6 +20,11 @@ inline constexpr std::string_view kAccountName = "kubernetes.io/service-account.
 inline constexpr std::string_view kAccountUid = "kubernetes.io/service-account.uid";
 // The uid of the account for which the store filled the Secret; empty until then.
 inline constexpr std::string_view kFilledFor = "kubus.io/filled-for";
+// During a rotation of the key: previous_token_digest(), so that copies of the Secret's previous
+// token work as long as the old key.
+inline constexpr std::string_view kPreviousToken = "kubus.io/previous-token";
+// Covers both tokens, so the previous one ends with any change of the present one.
+std::string previous_token_digest(std::string_view previous, std::string_view present);
 
 struct AccountToken {
   std::string ns, account, account_uid;
@@ -34,7 +39,8 @@ struct AccountToken {
   std::map<std::string, std::vector<std::string>> extra;
 
   bool is_for(const std::string& audience) const;
-  // Whether `found` is the Secret that the token is bound to, and still holds its `text`.
+  // Whether `found` is the Secret that the token is bound to, and still holds its `text`, or the
+  // token that has replaced it in a rotation.
   bool is_held_by(const Object& found, std::string_view text) const;
 };
 

@@ -14,6 +14,8 @@ inline constexpr const char* kProgramsAnnotation = "kubus.io/programs";
 inline constexpr const char* kFirstMachineAnnotation = "kubus.io/first-machine";
 // The namespace whose ConfigMap kube-root-ca.crt every node can read.
 inline constexpr const char* kAuthorityNamespace = "kube-public";
+// Its annotation during a rotation: the certificate of the new CA, signed by the old one.
+inline constexpr const char* kCrossCertificate = "kubus.io/cross-certificate";
 
 // Returns why a node of one version, such as "0.1.2", can't work with a control plane of another;
 // "" if it can. Versions that differ only in their last number are the same release.

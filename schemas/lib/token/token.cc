@@ -135,6 +135,46 @@ bool signed_by(EVP_PKEY* key, std::string_view text, std::string signature) {
   return good;
 }
 
+// Returns the first key with that algorithm that has signed the token, which has three parts.
+std::optional<size_t> signer_of(const std::vector<Key>& keys, std::string_view token,
+                                std::string_view algorithm) {
+  size_t end = token.rfind('.');
+  auto signature = decoded(token.substr(end + 1));
+  for (size_t i = 0; signature && i < keys.size(); ++i) {
+    if (algorithm_of(keys[i].get()) == algorithm &&
+        signed_by(keys[i].get(), token.substr(0, end), *signature))
+      return i;
+  }
+  return std::nullopt;
+}
+
+// Returns "" if the text isn't a token.
+std::string algorithm_in(std::string_view token) {
+  size_t first = token.find('.');
+  if (token.size() > kMaxTokenBytes || first == token.rfind('.')) return "";
+  auto header = object_in(token.substr(0, first));
+  const json::value* named = header ? header->if_contains("alg") : nullptr;
+  return named && named->is_string() ? std::string(named->get_string()) : "";
+}
+
+json::object web_key_of(EVP_PKEY* key) {
+  if (is_p256(key)) {
+    return {{"use", "sig"},
+            {"kty", "EC"},
+            {"kid", id_of(key)},
+            {"alg", "ES256"},
+            {"crv", "P-256"},
+            {"x", number_in(key, OSSL_PKEY_PARAM_EC_PUB_X, kP256Bytes)},
+            {"y", number_in(key, OSSL_PKEY_PARAM_EC_PUB_Y, kP256Bytes)}};
+  }
+  return {{"use", "sig"},
+          {"kty", "RSA"},
+          {"kid", id_of(key)},
+          {"alg", "RS256"},
+          {"n", number_in(key, OSSL_PKEY_PARAM_RSA_N)},
+          {"e", number_in(key, OSSL_PKEY_PARAM_RSA_E)}};
+}
+
 }  // namespace
 
 Result<Signer> Signer::from_pem(std::string_view pem) {
@@ -170,21 +210,23 @@ Result<Verifier> Verifier::from_pem(std::string_view pem) {
   auto key = parse_key(pem, false);
   if (!key) return key.error();
   Verifier out;
-  out.key_ = *key;
+  out.keys_.push_back(*key);
+  constexpr std::string_view kPublic = "-----BEGIN PUBLIC KEY-----";
+  for (size_t at = pem.find(kPublic); at != pem.npos; at = pem.find(kPublic, at + 1)) {
+    auto further = parse_key(pem.substr(at), false);
+    if (!further) return further.error();
+    if (EVP_PKEY_eq(further->get(), key->get()) != 1) out.keys_.push_back(*further);
+  }
+  ERR_clear_error();
   return out;
 }
 
 Result<json::object> Verifier::verify(std::string_view token, int64_t now) const {
   size_t first = token.find('.'), second = token.rfind('.');
-  if (token.size() > kMaxTokenBytes || first == std::string_view::npos || first == second)
-    return refused("is not a token of a service account");
-  auto header = object_in(token.substr(0, first));
-  const json::value* named = header ? header->if_contains("alg") : nullptr;
-  if (!named || *named != json::string(algorithm()))
-    return refused("is not a token of a service account");
-  auto signature = decoded(token.substr(second + 1));
-  if (!signature || !signed_by(key_.get(), token.substr(0, second), *signature))
-    return refused("was not signed by this cluster");
+  std::string algorithm = algorithm_in(token);
+  auto fits = [&](const Key& key) { return algorithm_of(key.get()) == algorithm; };
+  if (std::ranges::none_of(keys_, fits)) return refused("is not a token of a service account");
+  if (!signer_of(keys_, token, algorithm)) return refused("was not signed by this cluster");
   auto claims = object_in(token.substr(first + 1, second - first - 1));
   if (!claims) return refused("is malformed");
   auto ends = time_in(*claims, "exp"), begins = time_in(*claims, "nbf");
@@ -193,26 +235,14 @@ Result<json::object> Verifier::verify(std::string_view token, int64_t now) const
   return *std::move(claims);
 }
 
-std::string_view Verifier::algorithm() const {
-  return algorithm_of(key_.get());
+bool Verifier::is_of_retired_key(std::string_view token) const {
+  return keys_.size() > 1 && signer_of(keys_, token, algorithm_in(token)).value_or(0) > 0;
 }
 
-json::object Verifier::web_key() const {
-  if (is_p256(key_.get())) {
-    return {{"use", "sig"},
-            {"kty", "EC"},
-            {"kid", id_of(key_.get())},
-            {"alg", "ES256"},
-            {"crv", "P-256"},
-            {"x", number_in(key_.get(), OSSL_PKEY_PARAM_EC_PUB_X, kP256Bytes)},
-            {"y", number_in(key_.get(), OSSL_PKEY_PARAM_EC_PUB_Y, kP256Bytes)}};
-  }
-  return {{"use", "sig"},
-          {"kty", "RSA"},
-          {"kid", id_of(key_.get())},
-          {"alg", "RS256"},
-          {"n", number_in(key_.get(), OSSL_PKEY_PARAM_RSA_N)},
-          {"e", number_in(key_.get(), OSSL_PKEY_PARAM_RSA_E)}};
+json::array Verifier::web_keys() const {
+  json::array out;
+  for (const Key& key : keys_) out.push_back(web_key_of(key.get()));
+  return out;
 }
 
 }  // namespace kubus::token

@@ -3,10 +3,12 @@
 // exception leaves.
 #pragma once
 
+#include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "schemas/lib/base/result.h"
 
@@ -32,18 +34,20 @@ class Signer {
 
 class Verifier {
  public:
-  // Takes the public key, or the private one. kBadRequest as above.
+  // Takes the public key, or the private one; during a rotation two, first the one that signs.
+  // kBadRequest as above.
   static Result<Verifier> from_pem(std::string_view pem);
   // The claims of a token whose signature is good and whose time it is, with a minute's patience
   // for clocks that are ahead. kUnauthorized says what is wrong. Audience and issuer are the
   // caller's to look at.
   Result<boost::json::object> verify(std::string_view token, int64_t now_unix_seconds) const;
-  std::string_view algorithm() const;  // "ES256" or "RS256"
-  // The public key as a JSON Web Key (RFC 7517), with the id that tokens name it by.
-  boost::json::object web_key() const;
+  // Whether the token was signed by one of the keys that don't sign new ones.
+  bool is_of_retired_key(std::string_view token) const;
+  // The public keys as JSON Web Keys (RFC 7517), with the ids that tokens name them by.
+  boost::json::array web_keys() const;
 
  private:
-  std::shared_ptr<evp_pkey_st> key_;
+  std::vector<std::shared_ptr<evp_pkey_st>> keys_;
 };
 
 }  // namespace kubus::token

@@ -43,7 +43,7 @@ constexpr int64_t kNow = 1'790'000'000;
 TEST(Token, AP256KeySignsFasterAndShorter) {
   std::string pem = key_pem(EVP_EC_gen("P-256"));
   Verifier v = *Verifier::from_pem(pem);
-  json::object web_key = v.web_key();
+  json::object web_key = v.web_keys().at(0).as_object();
   for (int i = 0; i < 50; ++i) {  // one signature in 128 has a number with a leading zero
     std::string t = *Signer::from_pem(pem)->sign({{"exp", kNow + 1}, {"i", i}});
     auto claims = v.verify(t, kNow);
@@ -123,7 +123,7 @@ std::string pem_of(const json::object& key) {
 }
 
 TEST(Token, TheWebKeyVerifiesTokensElsewhere) {
-  json::object web_key = Verifier::from_pem(key())->web_key();
+  json::object web_key = Verifier::from_pem(key())->web_keys().at(0).as_object();
   std::string t = signed_token({{"exp", kNow + 1}});
   EXPECT_TRUE(Verifier::from_pem(pem_of(web_key))->verify(t, kNow));
   Buffer header = *codec::from_base64url(t.substr(0, t.find('.')));

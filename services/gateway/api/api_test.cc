@@ -300,7 +300,7 @@ TEST(Issuer, PublishesTheKeyAndWhereItIs) {
   EXPECT_EQ(document.at("jwks_uri"), "https://127.0.0.1:6443/openid/v1/jwks");
   FakeExchange keys("GET", "/openid/v1/jwks");
   ASSERT_TRUE(answer_issuer(keys, &*verifier));
-  EXPECT_EQ(json::parse(keys.body).at("keys").at(0), json::value(verifier->web_key()));
+  EXPECT_EQ(json::parse(keys.body).at("keys").at(0), verifier->web_keys().at(0));
 }
 
 TEST(Answers, AnErrorIsAStatus) {

@@ -23,8 +23,13 @@ bool is_for_document(const HttpRequest& request, std::string_view document,
 
 // The name of the default issuer resolves only inside the cluster, so its keys are where the client
 // has just reached this server.
-std::string configuration(const HttpRequest& request, std::string_view algorithm,
+std::string configuration(const HttpRequest& request, const boost::json::array& keys,
                           const IssuerNames& names) {
+  boost::json::array algorithms;
+  for (const boost::json::value& key : keys) {
+    if (algorithms.empty() || algorithms.back() != key.at("alg"))
+      algorithms.push_back(key.at("alg"));
+  }
   std::string host = request.header("host"), base(trimmed(names.issuer, "/"));
   if (base.empty()) base = host.empty() ? std::string(token::kIssuer) : "https://" + host;
   return boost::json::serialize(boost::json::object{
@@ -32,7 +37,7 @@ std::string configuration(const HttpRequest& request, std::string_view algorithm
       {"jwks_uri", names.jwks_uri.empty() ? base + kKeysPath : names.jwks_uri},
       {"response_types_supported", {"id_token"}},
       {"subject_types_supported", {"public"}},
-      {"id_token_signing_alg_values_supported", boost::json::array{algorithm}}});
+      {"id_token_signing_alg_values_supported", algorithms}});
 }
 
 }  // namespace
@@ -41,11 +46,12 @@ bool answer_issuer(Exchange& exchange, const token::Verifier* key, const IssuerN
   const HttpRequest& r = exchange.request();
   if (!key || r.method != "GET") return false;
   if (is_for_document(r, "/.well-known/openid-configuration", names.issuer)) {
-    answer_cacheable(exchange, "application/json", configuration(r, key->algorithm(), names));
+    answer_cacheable(exchange, "application/json", configuration(r, key->web_keys(), names));
     return true;
   }
   if (!is_for_document(r, kKeysPath, names.issuer)) return false;
-  boost::json::object keys{{"keys", boost::json::array{key->web_key()}}};
+  boost::json::object keys;
+  keys["keys"] = key->web_keys();
   answer_cacheable(exchange, "application/jwk-set+json", boost::json::serialize(keys));
   return true;
 }

@@ -28,15 +28,36 @@ Tokens::~Tokens() = default;
 void Tokens::authenticate(const std::string& bearer, Done done) {
   if (auto machine = token::parse_join_token(bearer))
     return authenticate_machine(*machine, std::move(done));
+  key();
   auto found = known_.find(bearer);
   if (found != known_.end() && found->second.token.expires > ports_.clock.wall_seconds() &&
       ports_.clock.now() - found->second.checked < kTrusted)
     return done(found->second.peer);
   if (found != known_.end()) known_.erase(found);
   if (id_tokens_ != nullptr && id_tokens_->authenticate(bearer, done)) return;
+  reread_key();  // another machine may sign with a key that has just arrived
   auto read_token = read(bearer);
   if (!read_token) return done(read_token.error());
   check_account(bearer, std::make_shared<Known>(*std::move(read_token)), std::move(done));
+}
+
+const token::Verifier* Tokens::key() {
+  constexpr bus::Duration kKeyTrusted = std::chrono::milliseconds(250);
+  if (read_key_ && ports_.clock.now() - key_read_ >= kKeyTrusted) reread_key();
+  return key_.get();
+}
+
+void Tokens::reread_key() {
+  if (!key_ || !read_key_) return;
+  key_read_ = ports_.clock.now();
+  std::string text = read_key_();
+  if (text == key_text_) return;
+  auto key = token::Verifier::from_pem(text);
+  if (!key) return;
+  *key_ = *std::move(key);
+  key_text_ = std::move(text);
+  known_.clear();
+  next_check_.clear();
 }
 
 void Tokens::authenticate_machine(const token::JoinToken& given, Done done) {

@@ -37,7 +37,9 @@ class Tokens {
   // store doesn't answer, only expiry ends it.
   std::shared_ptr<Exchange> guard(const std::string& bearer, std::shared_ptr<Exchange> exchange);
   std::shared_ptr<Exchange> guard_certificate(std::shared_ptr<Exchange> exchange);
-  const token::Verifier* key() const { return key_.get(); }
+  // Follows a rotation: `read` returns the keys as their file has them now.
+  void follow_key(std::function<std::string()> read) { read_key_ = std::move(read); }
+  const token::Verifier* key();
 
  private:
   struct Known {
@@ -47,6 +49,7 @@ class Tokens {
   };
 
   void authenticate_machine(const token::JoinToken& given, Done done);
+  void reread_key();
   Result<Known> read(const std::string& bearer) const;
   void check_account(const std::string& bearer, std::shared_ptr<Known> known, Done done);
   void check_pod(const std::string& bearer, std::shared_ptr<Known> known, Done done);
@@ -59,6 +62,9 @@ class Tokens {
   kit::Client& client_;
   IdTokens* id_tokens_ = nullptr;
   std::unique_ptr<token::Verifier> key_;
+  std::function<std::string()> read_key_;
+  std::string key_text_;
+  bus::Instant key_read_;
   std::map<std::string, Known> known_;              // by token
   Guards of_tokens_{ports_.clock};                  // by token
   Guards of_certificates_{ports_.clock};            // by their end, in unix seconds

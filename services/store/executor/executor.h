@@ -77,6 +77,10 @@ class Executor {
   void set_members_outdated(std::function<std::vector<std::string>(uint32_t format)> f) {
     env_.members_outdated = std::move(f);
   }
+  void set_authority(const std::string& certificates, const std::string& key) {
+    env_.cluster_ca = certificates;
+    env_.cluster_ca_key = key;
+  }
   // `f` gets each batch of this leader, after its events were published.
   void on_published(std::function<void(const Committed&)> f) { on_published_ = std::move(f); }
   // Keeps caches and refusals in step with the leader.

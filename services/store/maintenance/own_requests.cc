@@ -9,6 +9,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/machine.h"
+#include "services/common/host/pki/bundles.h"
 #include "services/common/host/pki/pki.h"
 #include "services/store/auth/default_roles.h"
 #include "services/store/kinds/kinds.h"
@@ -200,7 +201,8 @@ void ensure_extension_authentication(const View& view, const FirstObjects& optio
   Stored known = view.find(core("configmaps"), "kube-system", kName);
   json::value now = known ? codec::to_value(core("configmaps"), known.bytes.view()) : json::value();
   std::string ca = string_in(object_in(now, "data"), kProxyCa);
-  if (!pki::is_signed_by(ca, options.front_proxy_ca) ||
+  if (pki::key_hashes(ca) != pki::key_hashes(options.front_proxy_ca) ||
+      !pki::is_signed_by(ca, options.front_proxy_ca) ||
       pki::end_of(ca) < pki::end_of(options.front_proxy_ca))
     ca = options.front_proxy_ca;
   json::object wanted{{"metadata", {{"name", kName}}},

@@ -56,8 +56,7 @@ int main(int argc, char** argv) {
   auto opened =
       store::Store::open(host.ports(), options->store, *std::move(engine), *std::move(journal));
   if (!opened) return program.fail(opened.error());
-  host.on_scrape(
-      [&] { store::update_metrics(**opened, host.ports().kinds, options->store.cluster_ca); });
+  host.on_scrape([&] { store::update_metrics(**opened, host.ports().kinds); });
   host.on_terminate([&] { (*opened)->close([&](Status s) { host.stop(s ? 0 : 1); }); });
   return host.run();
 }

@@ -33,7 +33,7 @@ void update_metrics(const MemberStats& member) {
     level(kLag, kLagHelp, member.lag.contains(name) ? member.lag.at(name) : 0, {{"member", name}});
 }
 
-void update_metrics(Store& store, const schema::Registry& kinds, const std::string& cluster_ca) {
+void update_metrics(Store& store, const schema::Registry& kinds) {
   const ExecutorStats& executor = store.stats();
   for (auto [result, count] : {std::pair("read", executor.reads),
                                {"write", executor.writes},
@@ -61,9 +61,9 @@ void update_metrics(Store& store, const schema::Registry& kinds, const std::stri
     level("apiserver_storage_objects", "Stored objects.", view.count(*kind, std::nullopt),
           {{"resource", kind->qualified_resource()}});
   }
-  if (cluster_ca.empty()) return;
+  if (store.cluster_ca().empty()) return;
   level("kubus_ca_expiration_timestamp_seconds", "When the cluster's CA expires.",
-        pki::end_of(cluster_ca));
+        pki::end_of(store.cluster_ca()));
 }
 
 }  // namespace kubus::store

@@ -7,8 +7,8 @@
 
 namespace kubus::store {
 
-// Sets them to the present figures. `cluster_ca`: PEM, or "".
-void update_metrics(Store& store, const schema::Registry& kinds, const std::string& cluster_ca);
+// Sets them to the present figures.
+void update_metrics(Store& store, const schema::Registry& kinds);
 void update_metrics(const MemberStats& member);
 
 }  // namespace kubus::store

@@ -75,6 +75,8 @@ void declare_options(Options* options) {
       "service-account-key", "FILE",
       "P-256 or RSA key that signs service account tokens, PEM; without it there are no tokens");
   options->text("service-account-issuer", "URL", "Issuer in new tokens of service accounts");
+  options->text("service-account-public-keys", "FILE",
+                "Keys that verify those tokens, PEM: that key's, and during a rotation another");
   options->text("secrets-keys", "FILE",
                 "Keys that encrypt Secrets on disk; keep the file apart from the state. Without it "
                 "Secrets are stored in plain text");
@@ -107,6 +109,16 @@ std::function<Result<secrets::KeyRing>()> reader_of(const std::string& path) {
     if (!keys) return Error(keys.error().code, path + ", " + keys.error().message);
     if (keys->empty()) return Error(Code::kBadRequest, path + " has no keys");
     return keys;
+  };
+}
+
+// Reads in the opposite order of writing, so that it sees each file's change with the earlier ones.
+std::function<SigningFiles()> signing_files_of(const OptionValues& given) {
+  return [proxy = given.text("front-proxy-ca-file"), ca = given.text("ca-file"),
+          ca_key = given.text("ca-key-file"), verifying = given.text("service-account-public-keys"),
+          signing = given.text("service-account-key")] {
+    return SigningFiles{read_or_empty(proxy), read_or_empty(ca), read_or_empty(ca_key),
+                        read_or_empty(verifying), read_or_empty(signing)};
   };
 }
 
@@ -145,12 +157,14 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   for (auto [name, content] :
        {std::pair("ca-file", &store.cluster_ca), std::pair("ca-key-file", &store.ca_key),
         std::pair("front-proxy-ca-file", &store.front_proxy_ca),
+        std::pair("service-account-public-keys", &store.token_public_keys),
         std::pair("service-account-key", &store.token_key)}) {
     if (!given.has(name)) continue;
     auto text = read_file(given.text(name), Code::kBadRequest);
     if (!text) return text.error();
     *content = *std::move(text);
   }
+  store.read_signing_files = signing_files_of(given);
   StateOptions& state = store.state;
   state.cluster_id = program.credentials().cluster;
   if (given.has("secrets-keys")) state.read_keys = reader_of(given.text("secrets-keys"));

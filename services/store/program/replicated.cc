@@ -62,11 +62,11 @@ Status adopt_copy(const std::string& directory, const LogBase& base) {
 std::unique_ptr<bus::Subscription> serve_metrics(bus::Ports ports, const StoreOptions& options,
                                                  Member& member) {
   bus::Subjects subjects(options.cluster);
-  auto answer = [ports, subjects, &options, &member](const bus::Message& request) {
+  auto answer = [ports, subjects, &member](const bus::Message& request) {
     MemberStats stats = member.stats();
     if (!subjects.reply_belongs_to(request.reply, "gateway") || stats.leads != stats.has_leader)
       return;
-    update_metrics(member.store(), ports.kinds, options.cluster_ca);
+    update_metrics(member.store(), ports.kinds);
     update_metrics(stats);
     ports.bus.publish(bus::Subject::received(request.reply), as_bytes(metrics::text()));
   };

@@ -23,6 +23,19 @@ bool needs_token(const Scope& s, const json::object& secret, int64_t now) {
          known->secret_uid != kinds::text_in(kinds::object_in(secret, "metadata"), "uid");
 }
 
+// Returns the Secret's own token if the key that has signed it is being replaced; else "".
+std::string retired_token(const Scope& s, const json::object& secret, const Object& account,
+                          int64_t now) {
+  auto text = codec::from_base64(kinds::text_in(kinds::object_in(secret, "data"), "token"));
+  if (!text || s.env.verifier == nullptr || !s.env.verifier->is_of_retired_key(as_text(*text)))
+    return "";
+  auto claims = s.env.verifier->verify(as_text(*text), now);
+  if (!claims) return "";
+  auto known = token::read_account(*claims);
+  bool own = known && !known->secret.empty() && known->account_uid == account.uid();
+  return own ? std::string(as_text(*text)) : "";
+}
+
 Result<std::string> new_token(const Scope& s, const Draft& draft, const Object& account,
                               int64_t now) {
   json::object about{
@@ -65,10 +78,16 @@ Step fill_token_secret(Scope& s, Draft* draft) {
   };
   put("namespace", draft->ns);
   if (!s.env.cluster_ca.empty()) put("ca.crt", s.env.cluster_ca);
-  if (!fresh) return {};
+  std::string previous = fresh ? "" : retired_token(s, secret, account, now);
+  if (!fresh && previous.empty()) return {};
   auto text = new_token(s, *draft, account, now);
   if (!text) return text.error();
   put("token", *text);
+  // Adding `data` may have moved the metadata.
+  json::object& now_annotated =
+      kinds::make_object(kinds::make_object(secret, "metadata"), "annotations");
+  now_annotated.erase(token::kPreviousToken);
+  if (!fresh) now_annotated[token::kPreviousToken] = token::previous_token_digest(previous, *text);
   return {};
 }
 

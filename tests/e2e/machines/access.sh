@@ -53,13 +53,14 @@ say "subjects"
 credentials=$work/b/credentials/kubelet:b.json
 for subject in '>' 'kubus.>' 'kubus.default.event.>' 'kubus.default.node.a.>' 'kubus.default.head.>' 'kubus.default.api.>' \
   'kubus.default.reply.admin.>' 'kubus.default.reply.kubelet:a.>' 'kubus.default.heartbeat.>' 'kubus.default.stats.kubelet.a' '_INBOX.>' '$SYS.>' \
-  'kubus.default.member.>' 'kubus.default.member.status.*' kubus.default.machine.keys kubus.default.machine.status; do
+  'kubus.default.member.>' 'kubus.default.member.status.*' kubus.default.machine.keys kubus.default.machine.status 'kubus.default.machine.rotation.*'; do
   answer=$(nsenter --net="$lab/b.net" python3 "$(dirname "$0")/../nats.py" "$credentials" --try "$subject")
   grep -q "Permissions Violation" <<<"$answer" || { say "FAILED: subscribed to $subject: $answer"; exit 1; }
 done
 for subject in kubus.default.event._.pods.default.web kubus.default.api.admin.get._.secrets kubus.default.api.kubelet:a.get._.pods \
   kubus.default.api.proxy:b.get._.services kubus.default.reply.admin.x kubus.default.heartbeat.node.a kubus.default.node.a.run kubus.default.head._.pods \
-  kubus.default.leader kubus.default.member.command kubus.default.member.inbox.a.log kubus.default.machine.list kubus.default.machine.keys; do
+  kubus.default.leader kubus.default.member.command kubus.default.member.inbox.a.log kubus.default.machine.list kubus.default.machine.keys \
+  kubus.default.machine.rotation.{request,answer}; do
   answer=$(nsenter --net="$lab/b.net" python3 "$(dirname "$0")/../nats.py" "$credentials" --publish "$subject" x)
   grep -q "Permissions Violation" <<<"$answer" || { say "FAILED: published to $subject: $answer"; exit 1; }
 done

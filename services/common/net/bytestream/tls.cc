@@ -42,12 +42,17 @@ bool trust_authorities(SSL_CTX* context, const std::string& pem) {
 
 bool show_certificate(SSL_CTX* context, const TlsClient::Options& options) {
   std::array<char, 1> password{};
-  PemCertificate certificate = next_certificate(pem_reader(options.certificate_pem).get());
+  PemReader chain = pem_reader(options.certificate_pem);
+  PemCertificate certificate = next_certificate(chain.get());
   std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
       PEM_read_bio_PrivateKey(pem_reader(options.key_pem).get(), nullptr, nullptr, password.data()),
       &EVP_PKEY_free);
-  return certificate && key && SSL_CTX_use_certificate(context, certificate.get()) == 1 &&
-         SSL_CTX_use_PrivateKey(context, key.get()) == 1;
+  bool shown = certificate && key && SSL_CTX_use_certificate(context, certificate.get()) == 1 &&
+               SSL_CTX_use_PrivateKey(context, key.get()) == 1;
+  while (PemCertificate issuer = next_certificate(chain.get()))
+    shown = shown && SSL_CTX_add1_chain_cert(context, issuer.get()) == 1;
+  ERR_clear_error();
+  return shown;
 }
 
 class TlsSession : public std::enable_shared_from_this<TlsSession> {

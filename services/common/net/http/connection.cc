@@ -4,6 +4,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
@@ -41,6 +42,31 @@ Peer peer_of(SSL* ssl) {
   if (tm end{}; ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1)
     peer.expires = ::timegm(&end);
   return peer;
+}
+
+// Returns null if the client has no valid certificate.
+std::shared_ptr<X509> authority_of(SSL* ssl) {
+  STACK_OF(X509)* chain = SSL_get0_verified_chain(ssl);
+  if (chain == nullptr || sk_X509_num(chain) == 0) return nullptr;
+  X509* root = sk_X509_value(chain, sk_X509_num(chain) - 1);
+  X509_up_ref(root);
+  return {root, X509_free};
+}
+
+// Compares keys: a renewed certificate of a CA keeps its clients.
+bool is_trusted_by(SSL_CTX* context, const X509* authority) {
+  STACK_OF(X509_OBJECT)* all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  for (int i = 0; i < sk_X509_OBJECT_num(all); ++i) {
+    const X509* trusted = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i));
+    if (trusted && EVP_PKEY_eq(X509_get0_pubkey(trusted), X509_get0_pubkey(authority)) == 1)
+      return true;
+  }
+  return false;
+}
+
+uint64_t inode_of(int descriptor) {
+  struct stat file {};
+  return ::fstat(descriptor, &file) == 0 ? file.st_ino : 0;
 }
 
 int read_received(BIO* bio, char* out, int size) {
@@ -190,7 +216,8 @@ void Connection::note_failure(int result) {
 }
 
 void Connection::start_protocol() {
-  peer_ = peer_of(ssl_.get());
+  authority_ = authority_of(ssl_.get());
+  if (!has_lost_authority()) peer_ = peer_of(ssl_.get());
   if (!peer_.user.empty()) set_authenticated();
   ErrorCode unknown;
   auto client = socket_.remote_endpoint(unknown);
@@ -201,6 +228,13 @@ void Connection::start_protocol() {
   protocol_ = as_text(ByteView(name, size)) == "h2" ? serve_http2(*this) : serve_http1(*this);
   never_expire();
   protocol_->start();
+}
+
+bool Connection::has_lost_authority() {
+  if (!authority_ || tls_version_ == server_->tls_version) return false;
+  if (!is_trusted_by(server_->tls.native_handle(), authority_.get())) return true;
+  tls_version_ = server_->tls_version;
+  return false;
 }
 
 void Connection::set_authenticated() {
@@ -314,6 +348,8 @@ void Connection::end() {
 TlsStream Connection::release() {
   // A client that sends requests ahead without reading would miss a part of a TLS record.
   if (is_blocked()) ::shutdown(socket_.native_handle(), SHUT_RDWR);
+  released_ = socket_.native_handle();
+  released_inode_ = inode_of(released_);
   gone_ = true;
   never_expire();
   leave_anonymous();
@@ -322,6 +358,10 @@ TlsStream Connection::release() {
 
 void Connection::check(SteadyTime now) {
   if (now > deadline_) return drop();
+  if (has_lost_authority()) {
+    if (released_ >= 0 && inode_of(released_) == released_inode_) ::shutdown(released_, SHUT_RDWR);
+    return drop();
+  }
   if (protocol_ && !gone_ && !ended_) protocol_->check(now);
 }
 

@@ -37,6 +37,7 @@ struct Connections {
   HttpOptions options;
   HttpServer::Handler handler;
   boost::asio::ssl::context tls{boost::asio::ssl::context::tls_server};
+  uint64_t tls_version = 0;                   // grows when `tls` is replaced
   std::unordered_set<Connection*> all;        // also those that became WebSockets
   std::unordered_set<Connection*> anonymous;  // open, and without credentials so far
   size_t anonymous_bytes = 0;                 // of their requests
@@ -57,7 +58,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   static bool make_room(const Connections& server);
 
   void start();
-  // Ends what has waited too long for the client.
+  // Ends what has waited too long for the client, and the connection of a client whose CA is no
+  // longer trusted.
   void check(SteadyTime now);
   // Closes the connection now if it is idle, else after its present answers.
   void close();
@@ -100,6 +102,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string_view decrypt();
   void note_failure(int result);
   void start_protocol();
+  bool has_lost_authority();
   void leave_anonymous();
   void flush();
   void transmit();
@@ -120,6 +123,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   SteadyTime active_ = Clock::now();  // when it was accepted or last sent something
   size_t anonymous_bytes_ = 0;
   Peer peer_;
+  std::shared_ptr<X509> authority_;              // of the client's certificate; null without one
+  uint64_t tls_version_ = server_->tls_version;  // by which it is trusted
+  // The socket after release(). The inode tells it from a later one with the same descriptor.
+  int released_ = -1;
+  uint64_t released_inode_ = 0;
   std::string address_;
 };
 

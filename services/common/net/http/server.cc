@@ -141,6 +141,7 @@ void HttpServer::Impl::accept_later(Acceptor& acceptor, error_code why) {
 // Ends the connections of clients that are too slow. Continues while there are connections.
 void HttpServer::Impl::check_deadlines() {
   auto now = Connection::Clock::now();
+  renew_tls();
   for (const auto& connection : owned(*shared)) connection->check(now);
   checking = !shared->all.empty();
   if (!checking) return;
@@ -186,10 +187,12 @@ Status HttpServer::Impl::set_tls() {
     SSL_CTX_set_alpn_select_cb(fresh.native_handle(), select_protocol, nullptr);
   fresh.set_verify_mode(asio::ssl::verify_peer, code);
   shared->tls = std::move(fresh);
+  ++shared->tls_version;
   return {};
 }
 
-// Reads the files again if they have changed. Present connections keep their certificate.
+// Reads the files again if they have changed. Present connections keep their certificate, and end
+// if the CA of their client is gone.
 void HttpServer::Impl::renew_tls() {
   if (state_of(shared->options) == tls_files) return;
   if (Status s = set_tls(); !s) {
