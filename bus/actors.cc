@@ -13,7 +13,9 @@ namespace {
 // The first is for the dialer of services/common/net/reach.
 std::vector<Permit> gateway_permits() {
   return {{{"get"}, {"services", "nodes", "pods/proxy"}},
-          {{"patch"}, {"apiservices/status"}, "", kRegistration}};
+          {{"patch"}, {"apiservices/status"}, "", kRegistration},
+          {{"create", "patch"}, {"logins"}, "", kKubus},
+          {{"list"}, {"revocations"}, "", kKubus}};
 }
 
 std::vector<Permit> cloud_permits(const Permit& events, const Permit& elections) {
@@ -63,8 +65,8 @@ const std::vector<ActorInfo>& actors() {
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
                  {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
-                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}},
-       .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}}, .single = true},
+                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}, {kKubus, "revocations"}},
+       .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}, {{"create"}, {"revocations"}, "", kKubus}}, .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,
        .permits = cloud_permits(kEvents, kElections)},
@@ -81,7 +83,7 @@ const std::vector<ActorInfo>& actors() {
        .lanes = {kServices, kSlices, {.node = kDnsSelection}}},
       // Reports which images the node has. The kind's rules limit what it can change.
       {.name = "images", .place = kNode, .role = Role::kReader, .lanes = {{kKubus, "images"}},
-       .permits = {{{"patch"}, {"images/*"}, "", kKubus}}},
+       .permits = {{{"patch"}, {"images/*"}, "", kKubus}, {{"list"}, {"revocations"}, "", kKubus}}},
       // Also enforces NetworkPolicies.
       {.name = "proxy", .place = kNode, .role = Role::kReader,
        .lanes = {kServices, kSlices, {kNetworking, "networkpolicies"}, {kKubus, "addresssets"},

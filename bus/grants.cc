@@ -63,6 +63,8 @@ Status take_kind(std::string_view text, std::string_view resource, const schema:
   if (grant->kind == nullptr) return take_custom_kind(text, resource, kinds, grant);
   if (grant->kind->group == "kubus.io" && grant->kind->builtin_resource() == "users")
     return wrong(text, "users can be read and written by administrators only");
+  if (grant->right == Right::kWrite && grant->kind->builtin_resource() == "revocations")
+    return wrong(text, "certificates can be revoked by administrators only");
   if (grant->right == Right::kWrite && grant->kind->builtin_resource() == "serviceaccounts")
     return wrong(text, "service accounts can be written by administrators only");
   if (grant->right == Right::kWrite && grant->kind->group == "rbac.authorization.k8s.io")

@@ -4,6 +4,7 @@
 #include "agents/images/catalog.h"
 #include "agents/images/containerd_images.h"
 #include "agents/images/registry.h"
+#include "agents/images/revoked.h"
 #include "bus/host/program.h"
 #include "services/common/host/image/hosts_file.h"
 #include "services/common/host/os/files.h"
@@ -62,8 +63,10 @@ int serve(const bus::HostProgram& program) {
   agents::ContentStore content(given.text("containerd-root"));
   images::ContainerdImages local(ports.workers, content, given.text("containerd-socket"));
   std::unique_ptr<images::Registry> registry;
-  auto server = listen(host, address, certificates,
-                       [&](const auto& exchange) { registry->handle(exchange); });
+  images::RevocationGate gate(ports, {ClusterName(credentials.cluster), Actor(credentials.actor)},
+                              [&](const auto& exchange) { registry->handle(exchange); });
+  auto server =
+      listen(host, address, certificates, [&](const auto& exchange) { gate.handle(exchange); });
   if (!server) return program.fail(server.error());
   std::string own = address + ":" + std::to_string((*server)->port());
   images::Catalog catalog(

@@ -147,7 +147,9 @@ class GuardFollower {
 
   void report(const json::value& status) {
     std::string_view state = text_in(status, "state");
-    if (state == guards::kReverting) say_once(name_ + ": " + printable(text_in(status, "message")));
+    std::string_view message = text_in(status, "message");
+    if (state == guards::kReverting || message == guards::kAwaitsLogin)
+      say_once(name_ + ": " + printable(message));
     if (state != guards::kWatching) return;
     report_start(status);
     if (!text_in(status, "confirmTime").empty()) say_once("  confirmed");

@@ -12,7 +12,9 @@
 #include "bus/kit/requests.h"
 #include "cli/command/remote.h"
 #include "cli/users/bindings.h"
+#include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
@@ -20,6 +22,7 @@
 #include "schemas/lib/token/person.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/credentials/revocations.h"
 
 namespace kubus::cli {
 namespace {
@@ -116,12 +119,57 @@ Result<std::vector<std::string>> role_namespaces(const Invocation& call) {
   return std::vector<std::string>(1);
 }
 
+// Returns the time of --expires in unix seconds; 0: never.
+Result<int64_t> expiry_of(const Invocation& call, int64_t now) {
+  if (!call.options.given("expires")) return int64_t{0};
+  std::string text = call.options.text("expires");
+  std::optional<int64_t> end = codec::parse_time(text);
+  if (auto time = parse_duration(text))
+    end = now + std::chrono::ceil<std::chrono::seconds>(*time).count();
+  if (!end) {
+    return Error(Code::kBadRequest,
+                 "--expires takes a time such as 8h or 30d, or one such as 2027-03-01T00:00:00Z");
+  }
+  if (*end <= now) return Error(Code::kBadRequest, "--expires must be in the future");
+  return *end;
+}
+
+Result<json::object> person_spec(const Invocation& call, Session& session,
+                                 const std::string& token) {
+  auto groups = distinct_values(call, "group");
+  if (!groups) return groups.error();
+  auto expires = expiry_of(call, session.host().ports().clock.wall_seconds());
+  if (!expires) return expires.error();
+  json::object spec;
+  spec[*expires != 0 ? "expiringTokenDigest" : "tokenDigest"] = token::digest_of(token);
+  if (*expires == 0 && groups->empty()) return spec;
+  if (*expires != 0) spec["expires"] = codec::format_time(*expires);
+  spec["groups"] = json::array(groups->begin(), groups->end());
+  // An earlier store would drop these fields. They came with the kind Revocation.
+  auto known = session.list_all(revocations::kind(), "", "", "metadata.name=none");
+  if (known || known.error().code != Code::kNotFound) return spec;
+  return Error(Code::kUnavailable,
+               "the cluster's release has no --group and --expires; upgrade all machines of the "
+               "control plane first");
+}
+
+// ": edit in shop; groups dev,oncall; until 2027-03-01T00:00:00Z"
+std::string access_text(const std::string& roles, const json::object& spec) {
+  std::string out = roles, groups;
+  for (const json::value& group : array_in(spec, "groups"))
+    groups.append(groups.empty() ? "groups " : ",").append(group.as_string().c_str());
+  std::string end = spec.contains("expires") ? "until " + string_in(spec, "expires") : "";
+  for (const std::string& part : {groups, end}) {
+    if (!part.empty()) out.append(out.empty() ? "" : "; ").append(part);
+  }
+  return out.empty() ? "" : ": " + out;
+}
+
 Result<wire::RequestT> person_request(Session& session, const std::string& name,
-                                      const std::string& token,
+                                      const json::object& spec,
                                       const std::vector<std::string>& roles,
                                       const std::vector<std::string>& namespaces) {
-  json::value user{{"metadata", {{"name", name}}},
-                   {"spec", {{"tokenDigest", token::digest_of(token)}}}};
+  json::value user{{"metadata", {{"name", name}}}, {"spec", spec}};
   auto request = kit::create_request(schema::builtin_kind("kubus.io", "users"), "", user, {});
   if (!request) return request;
   request->atomic = true;
@@ -169,7 +217,9 @@ Status create_person(const Invocation& call, const std::string& name) {
     api->other_servers.clear();
   }
   std::string token = token::person_token(name, random_password());
-  auto request = person_request(**session, name, token, *roles, *namespaces);
+  auto spec = person_spec(call, **session, token);
+  if (!spec) return spec.error();
+  auto request = person_request(**session, name, *spec, *roles, *namespaces);
   if (!request) return request.error();
   std::string text = kubeconfig_of(*api, name, token, namespaces->front());
   // Writes the file first: the token exists nowhere else.
@@ -182,7 +232,7 @@ Status create_person(const Invocation& call, const std::string& name) {
   // Includes what was bound to the name before.
   auto bindings = all_bindings(**session);
   fmt::print(file.empty() ? stderr : stdout, "user {} created{}\n", name,
-             bindings ? ": " + roles_text(bindings_of(*bindings, name)) : "");
+             access_text(bindings ? roles_text(bindings_of(*bindings, name)) : "", *spec));
   if (!file.empty()) fmt::print("{} is the only copy of the token for {}\n", file, api->server);
   return {};
 }

@@ -4,6 +4,7 @@
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
 #include "agents/machine/session/waiting.h"
+#include "agents/machine/state/revoked.h"
 #include "agents/machine/state/usual_ports.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/order.h"
@@ -131,11 +132,17 @@ Result<std::unique_ptr<http::HttpServer>> offer(Session& session, const std::str
   const Layout& layout = session.layout();
   auto packed = pack_programs(own_installation(), layout);
   if (!packed) return packed.error();
-  auto answer = [path = kProgramsPath + order.digest,
+  auto answer = [layout, path = kProgramsPath + order.digest,
                  archive = *std::move(packed)](const std::shared_ptr<http::Exchange>& exchange) {
     const http::HttpRequest& request = exchange->request();
     if (std::ranges::count(request.peer.groups, "system:nodes") == 0)
       return exchange->respond(403, "text/plain", "only nodes can fetch the programs\n");
+    auto revoked = machine::read_revocations(layout);
+    auto certificate = revocations::certificate_in(request.peer.user, request.peer.extra);
+    if (!revoked || !certificate || revoked->covers(*certificate)) {
+      return exchange->respond(401, "text/plain",
+                               revoked ? revocations::kRefusal : revoked.error().message);
+    }
     if (request.path != path) return exchange->respond(404, "text/plain", "no such programs\n");
     exchange->respond(200, "application/x-tar", archive);
   };

@@ -1,9 +1,12 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
+#include <iterator>
 
 #include "agents/machine/bus_users/credentials.h"
 #include "agents/machine/state/passwords.h"
@@ -14,6 +17,7 @@
 #include "cli/objects/resources.h"
 #include "cli/users/bindings.h"
 #include "cli/users/person.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/table/table.h"
 #include "schemas/lib/token/person.h"
 #include "services/common/host/os/files.h"
@@ -29,6 +33,11 @@ void declare(Options* options) {
   options->list("role", "ROLE", "A person's role: view, edit, admin, cluster-admin or any other");
   options->list("namespace,n", "NAME", "Namespaces in which the roles apply, as in shop,blog");
   options->flag("all-namespaces,A", "The roles apply in the whole cluster, as without -n");
+  options->list("group", "NAME",
+                "A person's groups, to which roles can be bound, as in dev,oncall");
+  options->text("expires", "TIME",
+                "When a person's token ends: after a time such as 8h or 30d, or at one such as "
+                "2027-03-01T00:00:00Z (default: never)");
   options->text("kubeconfig", "FILE",
                 "New file for the person's kubeconfig (default: standard output)");
   options->text("server", "URL", "The API's address in that file (default: the cluster's own)");
@@ -186,14 +195,31 @@ Status create(const Invocation& call) {
                  "usage: kubus user create NAME --role ROLE, or NAME --may RIGHT…");
   }
   auto given = [&](const char* option) { return call.options.given(option); };
-  if ((given("role") || given("kubeconfig") || given("server")) &&
+  bool person = given("role") || given("group");
+  if ((person || given("expires") || given("kubeconfig") || given("server")) &&
       (given("may") || given("out") || given("local"))) {
-    return Error(
-        Code::kBadRequest,
-        "--role, --kubeconfig and --server are for a person, --may, --out and --local for a "
-        "program on the bus");
+    return Error(Code::kBadRequest,
+                 "--role, --group, --expires, --kubeconfig and --server are for a person, --may, "
+                 "--out and --local for a program on the bus");
   }
-  return given("role") ? create_person(call, call.words[1]) : create_program(call, call.words[1]);
+  return person ? create_person(call, call.words[1]) : create_program(call, call.words[1]);
+}
+
+// Adds the columns only if a person has groups or an expiry.
+void add_limits(const std::vector<Object>& all, int64_t now,
+                std::vector<std::vector<std::string>>* rows) {
+  std::vector<token::Person> people;
+  std::ranges::transform(all, std::back_inserter(people), token::Person::of);
+  auto is_plain = [](const token::Person& p) { return p.groups.empty() && p.expires == 0; };
+  if (std::ranges::all_of(people, is_plain)) return;
+  rows->front().insert(rows->front().end(), {"GROUPS", "EXPIRES"});
+  for (size_t i = 0; i < people.size(); ++i) {
+    const token::Person& p = people[i];
+    std::vector<std::string>& row = (*rows)[i + 1];
+    row.push_back(p.groups.empty() ? "<none>" : fmt::format("{}", fmt::join(p.groups, ",")));
+    row.push_back(p.expires == 0 ? "never" : codec::format_time(p.expires));
+    if (p.expired(now)) row.back() += " (expired)";
+  }
 }
 
 Status list(const Invocation& call) {
@@ -216,6 +242,7 @@ Status list(const Invocation& call) {
     std::string roles = token::is_person(user) ? roles_text(bindings_of(*bindings, row[0])) : "";
     row.push_back(roles.empty() ? "<none>" : roles);
   }
+  add_limits(page->items, (*session)->host().ports().clock.wall_seconds(), &rows);
   std::fputs(align(rows).c_str(), stdout);
   return {};
 }
@@ -257,17 +284,20 @@ extern const Verb kVerb{
     .name = "user",
     .group = VerbGroup::kIntegration,
     .summary = "Give people and programs access to the cluster",
-    .usage = {"user create NAME --role ROLE [-n NAMESPACE] [--kubeconfig FILE]",
+    .usage = {"user create NAME --role ROLE [-n NAMESPACE] [--expires TIME] [--kubeconfig FILE]",
+              "user create NAME --group GROUP [--expires TIME] [--kubeconfig FILE]",
               "user create NAME --may RIGHT… [--out FILE] [--local]", "user list",
               "user delete NAME…"},
     .details =
-        "With `--role`, the user is a person with a token for `kubus` and `kubectl`. With "
+        "With `--role` or `--group`, the user is a person with a token for `kubus` and `kubectl`. "
+        "With "
         "`--may`, it is a program on the bus, whose credentials work from any machine, with TLS: "
         "the first such user opens the port for other machines. `delete` ends either at once, with "
         "its open "
         "connections, and removes a person from all role bindings.",
     .examples = {{"kubus user create ann --role edit -n shop --kubeconfig ann.yaml"},
                  {"kubus user create bob --role view -A --kubeconfig bob.yaml"},
+                 {"kubus user create eve --group oncall --expires 30d --kubeconfig eve.yaml"},
                  {"kubus user create dashboard --may watch:pods watch:deployments/shop --out "
                   "dashboard.json"},
                  {"kubus user create guard --may admission:images --out guard.json"},

@@ -84,6 +84,7 @@ inline void conceal_values(boost::json::object* object) {
   if (boost::json::object* spec = part(object, "spec")) {
     spec->erase("passwordHash");
     spec->erase("tokenDigest");
+    spec->erase("expiringTokenDigest");
   }
   object->erase("runs");
 }

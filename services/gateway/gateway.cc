@@ -120,14 +120,12 @@ void Gateway::handle(std::shared_ptr<Exchange> exchange) {
     return answer_error(
         *exchange, Error(Code::kForbidden, "another site may not use your client certificate"));
   }
-  // A connection can outlast the certificate of its handshake.
-  if (r.peer.expires != 0 && r.peer.expires < ports_.clock.wall_seconds()) {
-    exchange->set_peer({});
-    return reject_unauthenticated(
-        *exchange, Error(Code::kUnauthorized, "Unauthorized: the client certificate has expired"));
+  if (!r.peer.user.empty()) {
+    return certificates_.authenticate(exchange, [this, exchange](auto guarded) {
+      if (!guarded) return reject_unauthenticated(*exchange, guarded.error());
+      handle_authenticated(*std::move(guarded));
+    });
   }
-  if (!r.peer.user.empty())
-    return handle_authenticated(tokens_.guard_certificate(std::move(exchange)));
   auto bearer = bearer_of(r);
   if (!bearer) return reject_unauthenticated(*exchange, bearer.error());
   if (bearer->empty()) {
@@ -169,6 +167,7 @@ void Gateway::reject_unauthenticated(Exchange& exchange, const Error& why) {
 
 void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   const HttpRequest& r = exchange->request();
+  logins_.note(r.peer);
   if (auto other = impersonated(r); !other) return answer_error(*exchange, other.error());
   if (r.path == agents::kClientAddressPath)
     return answer_json(*exchange, 200,

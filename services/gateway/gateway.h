@@ -13,8 +13,10 @@
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/openapi.h"
 #include "services/gateway/api/path.h"
+#include "services/gateway/auth/certificates.h"
 #include "services/gateway/auth/id_tokens.h"
 #include "services/gateway/auth/issuer.h"
+#include "services/gateway/auth/logins.h"
 #include "services/gateway/auth/tokens.h"
 #include "services/gateway/auth/user_tokens.h"
 #include "services/gateway/custom/custom_objects.h"
@@ -89,6 +91,8 @@ class Gateway {
   IdTokens id_tokens_{ports_, client_};
   Tokens tokens_;
   UserTokens user_tokens_;
+  Certificates certificates_{ports_, client_.options()};
+  LoginRecorder logins_{ports_, client_};
   stream::StreamDialer& dialer_;
   RemoteClients remote_clients_{ports_, client_, dialer_};
   metrics::Counter& requests_ =

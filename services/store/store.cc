@@ -9,6 +9,7 @@
 #include "bus/member_subjects.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/duration.h"
+#include "services/store/auth/credentials.h"
 #include "services/store/custom/keeper.h"
 #include "services/store/maintenance/node_ranges.h"
 #include "services/store/maintenance/own_requests.h"
@@ -41,6 +42,8 @@ Result<std::unique_ptr<Store>> Store::open(bus::Ports ports, StoreOptions option
                                            std::unique_ptr<Journal> journal) {
   auto allocator = ClusterAllocator::make(options.ranges, ports.random);
   if (!allocator) return allocator.error();
+  if (auto kept = revocations::List::parse(options.revocations); !kept)
+    return Error(Code::kBadRequest, "the file of revocations is damaged: " + kept.error().message);
   std::unique_ptr<token::Signer> signer;
   if (!options.token_key.empty()) {
     auto key = token::Signer::from_pem(options.token_key);
@@ -65,7 +68,10 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
     : ports_(ports),
       options_(std::move(options)),
       subjects_(options_.cluster),
-      roles_(ports.kinds),
+      credentials_(std::make_shared<Credentials>(
+          ports.clock, revocations::List::parse(options_.revocations).value(),
+          options_.login_groups_time)),
+      roles_(ports.kinds, credentials_.get()),
       authorizer_(with_explainers(create_authorizer(roles_, options_.own_node), roles_)),
       signer_(std::move(signer)),
       allocator_(std::move(allocator)),

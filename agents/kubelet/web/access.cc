@@ -64,6 +64,7 @@ void WebAccess::authenticate() {
     const json::value& user = status.at("user");
     http::Peer& peer = checks_.front().peer;
     peer.user = user.at("username").as_string();
+    peer.uid = text_in(user, "uid");
     for (const json::value& group : user.at("groups").as_array())
       peer.groups.emplace_back(group.as_string());
     authorize(0);
@@ -85,8 +86,14 @@ void WebAccess::authorize(size_t subresource) {
   json::object spec{{"user", check.peer.user},
                     {"groups", json::array(check.peer.groups.begin(), check.peer.groups.end())},
                     {"resourceAttributes", std::move(access)}};
+  // By these the store recognizes a revoked certificate.
+  spec["uid"] = check.peer.uid;
+  for (const auto& [key, values] : check.peer.extra)
+    make_object(spec, "extra")[key] = json::array(values.begin(), values.end());
   review("authorization.k8s.io", "subjectaccessreviews", std::move(spec),
          [this, subresource](const json::object& status) {
+           if (flag_in(status, "denied"))
+             return finish(Error(Code::kUnauthorized, string_in(status, "reason")));
            flag_in(status, "allowed") ? finish({}) : authorize(subresource + 1);
          });
 }

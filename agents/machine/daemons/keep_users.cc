@@ -1,6 +1,7 @@
 #include <signal.h>
 
 #include "agents/machine/bus_users/keeper.h"
+#include "agents/machine/bus_users/revocation_keeper.h"
 #include "agents/machine/daemons/daemons.h"
 #include "agents/machine/join/range_keeper.h"
 #include "agents/machine/rotation/exchange.h"
@@ -28,10 +29,12 @@ Status keep_users(const Layout& layout) {
   RotationKeeper rotations(host.ports(), client.options().cluster, layout,
                            [&] { signal_supervisor(layout.lock(), SIGHUP); });
   std::optional<UserKeeper> keeper;
+  std::optional<RevocationKeeper> revoked;
+  auto reload = [&] { signal_supervisor(layout.lock(), SIGHUP); };
   auto start =
       host.ports().clock.after(is_replicated(layout) ? kSubscribeFirst : bus::Duration(), [&] {
-        keeper.emplace(host.ports(), client, real_disk(), layout,
-                       [&] { signal_supervisor(layout.lock(), SIGHUP); });
+        keeper.emplace(host.ports(), client, real_disk(), layout, reload);
+        revoked.emplace(host.ports(), client, real_disk(), layout, reload);
       });
   // The process `machine` does this elsewhere. A control plane on one machine doesn't run it.
   kit::Informer cluster(host.ports(), client,

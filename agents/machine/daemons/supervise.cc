@@ -13,6 +13,7 @@
 #include "agents/machine/state/authentication.h"
 #include "agents/machine/state/claims.h"
 #include "agents/machine/state/ranges.h"
+#include "agents/machine/state/revoked.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/range_list.h"
@@ -64,6 +65,12 @@ void renew(const Layout& layout) {
   if (bus_certificates(layout) != before) ::kill(::getpid(), SIGHUP);
 }
 
+// The process `users` sends SIGHUP when it has saved a revocation.
+void replace_revoked(const Layout& layout) {
+  auto revoked = read_revocations(layout);
+  if (revoked && covers_administrator(*revoked, layout)) renew(layout);
+}
+
 // Makes this process the supervisor of the directory.
 Status enter(const Layout& layout) {
   if (Status s = take_lock(layout.lock()); !s) return s;
@@ -90,7 +97,11 @@ Status supervise(const Layout& layout, int report) {
   Supervisor supervisor({.log_directory = layout.logs(),
                          .own_log = report != 0 ? layout.logs() + "/supervisor.log" : "",
                          .status_file = layout.status(),
-                         .reload = [&] { return reload(layout, &claims); },
+                         .reload =
+                             [&] {
+                               replace_revoked(layout);
+                               return reload(layout, &claims);
+                             },
                          .daily = [layout] { renew(layout); }});
   return supervisor.run(components_of(*config, layout));
 }

@@ -7,6 +7,7 @@
 #include "agents/machine/setup/signing_keys.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/kubeconfig.h"
+#include "agents/machine/state/revoked.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/validation/validation.h"
@@ -290,10 +291,14 @@ Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bo
   for (const char* name : {"gateway", "node"}) {
     if (Status s = update_chain(layout, kAuthority, name, ca->certificate_pem); !s) return s;
   }
-  auto admin = pair(
-      layout, *ca, "admin",
-      {.common_name = "kubus-admin", .organizations = {"system:masters"}, .now_unix_seconds = now},
-      &is_new);
+  auto revoked = read_revocations(layout);
+  if (!revoked) return revoked.error();
+  auto admin = pair(layout, *ca, "admin",
+                    {.common_name = "kubus-admin",
+                     .organizations = {"system:masters"},
+                     .now_unix_seconds = now,
+                     .issued_after = revoked->issued_until("kubus-admin")},
+                    &is_new, covers_administrator(*revoked, layout));
   if (!admin) return admin.error();
   if (only_new && !is_new) return {};
   return write_file(
@@ -331,6 +336,10 @@ std::string note_on_certificates(const Layout& layout, int64_t now) {
              "; if this machine's clock is right, run `kubus up --restart`" +
              (exists(layout.pki("ca.key")) ? "" : " with pki/ca.key in place");
   }
+  if (auto revoked = read_revocations(layout);
+      revoked && !exists(layout.pki("ca.key")) && covers_administrator(*revoked, layout))
+    return "the administrator's certificate is revoked; for a new kubeconfig, put back pki/ca.key "
+           "and run `kubus up --restart`";
   if (ca && pki::end_of(*ca) < now + kRenewSeconds)
     return "the cluster's CA" + ends(*ca) +
            "; to renew it, delete pki/ca.crt and run `kubus up --restart`";

@@ -121,6 +121,9 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   if (exists(layout.pki("ca.key")))
     spec.argv.insert(spec.argv.end(), {"--ca-key-file", layout.pki("ca.key")});
   spec.argv.insert(spec.argv.end(), {"--front-proxy-ca-file", layout.pki("front-proxy-ca.crt")});
+  spec.argv.insert(spec.argv.end(), {"--revocations", layout.revocations()});
+  if (!c.login_groups_time.empty())
+    spec.argv.insert(spec.argv.end(), {"--login-groups-time", c.login_groups_time});
   auto keep = [&](const char* option, const std::optional<int64_t>& n) {
     if (n) spec.argv.insert(spec.argv.end(), {option, std::to_string(*n)});
   };

@@ -9,6 +9,7 @@
 #include "agents/machine/state/authentication.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
+#include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
@@ -84,6 +85,13 @@ Status accept_api_names(C* c) {
 Status accept_grace(C* c) {
   c->node_grace_seconds = std::max(c->node_grace_seconds, 1);
   return {};
+}
+
+Status accept_login_groups_time(C* c) {
+  const std::string& text = c->login_groups_time;
+  auto time = parse_duration(text);
+  return unless(!text.empty() && (!time || *time < std::chrono::seconds(1)),
+                "takes a time of at least a second, such as 12h or 30d, not \"" + text + "\"");
 }
 
 Status accept_proxies(C* c) {
@@ -416,6 +424,9 @@ std::vector<Setting> control_plane() { return {
    kWithRestart, "N",
    "Seconds for which Pods stay on a lost node before they are replaced, unless they have a "
    "toleration of their own. Existing Pods keep their time", 0, INT32_MAX},
+  {"login-groups-time", "loginGroupsTime", field<&C::login_groups_time>(), kCluster, kWithRestart,
+   "TIME", "How long after a person's last login the groups of an OpenID Connect provider count for "
+   "their Subscriptions and guards, such as 12h (default: 7d)", 0, 0, {}, accept_login_groups_time},
   {"queues-server", "queuesServer", field<&C::queues_server>(), kMachine, kWithRestart, "FILE",
    "nats-server 2.10 or later for Queues (default: nats-server on PATH)", 0, 0, {},
    accept_queues_server},

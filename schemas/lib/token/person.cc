@@ -3,10 +3,13 @@
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
 
+#include <algorithm>
 #include <boost/json/value.hpp>
 
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 
 namespace kubus::token {
 namespace {
@@ -14,10 +17,10 @@ namespace {
 constexpr std::string_view kPersonPrefix = "kubus~";
 constexpr size_t kMaxPersonToken = 512;
 
-std::string stored_digest(const Object& user) {
-  const boost::json::value spec = codec::part_to_value(user.kind(), user.bytes(), "spec");
-  const auto* digest = spec.is_object() ? spec.get_object().if_contains("tokenDigest") : nullptr;
-  return digest != nullptr && digest->is_string() ? std::string(digest->get_string()) : "";
+// A digest in the field for expiring tokens counts only with its time.
+std::string stored_digest(const boost::json::value& spec) {
+  return string_in(spec,
+                   value_in(spec, "expires").is_null() ? "tokenDigest" : "expiringTokenDigest");
 }
 
 }  // namespace
@@ -39,14 +42,33 @@ std::string digest_of(std::string_view token) {
   return to_hex(digest);
 }
 
-bool has_digest(const Object& user, std::string_view digest) {
-  std::string stored = stored_digest(user);
-  return !user.terminating() && !stored.empty() && stored.size() == digest.size() &&
-         CRYPTO_memcmp(stored.data(), digest.data(), stored.size()) == 0;
+Person Person::of(const Object& user) {
+  const boost::json::value spec = codec::part_to_value(user.kind(), user.bytes(), "spec");
+  Person out;
+  if (!user.terminating()) out.digest = stored_digest(spec);
+  for (const boost::json::value& group : array_in(spec, "groups"))
+    out.groups.emplace_back(group.as_string());
+  if (std::string_view end = text_in(spec, "expires"); !end.empty())
+    out.expires = std::max<int64_t>(codec::parse_time(end).value_or(0), 1);
+  return out;
+}
+
+bool Person::has_digest(std::string_view given) const {
+  return !digest.empty() && digest.size() == given.size() &&
+         CRYPTO_memcmp(digest.data(), given.data(), digest.size()) == 0;
+}
+
+Result<Person> authenticate_person(const Object& user, std::string_view digest, int64_t now) {
+  Person person = user ? Person::of(user) : Person();
+  if (!person.has_digest(digest))
+    return Error(Code::kUnauthorized, "the token is unknown, or its user was deleted");
+  if (person.expired(now))
+    return Error(Code::kUnauthorized, "the token expired at " + codec::format_time(person.expires));
+  return person;
 }
 
 bool is_person(const Object& user) {
-  return !stored_digest(user).empty();
+  return !stored_digest(codec::part_to_value(user.kind(), user.bytes(), "spec")).empty();
 }
 
 }  // namespace kubus::token

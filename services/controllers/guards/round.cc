@@ -9,9 +9,11 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/controllers/guards/sparing.h"
 #include "services/controllers/values.h"
@@ -34,6 +36,7 @@ constexpr size_t kMaxRestarts = 500;  // they share one request
 constexpr int kMaxRevertPlans = 10;   // even a status change outdates a plan
 constexpr int64_t kMaxRefusedSeconds = 300;
 constexpr int64_t kMaxRestartWaitSeconds = 30;  // for a webhook that fails the first restart
+constexpr int64_t kLoginCheckSeconds = 5;
 constexpr std::string_view kRestartManager = "kubus-guard";
 
 // The patches of an undo require a uid, or restore more than the template.
@@ -113,9 +116,12 @@ class Round {
     watch_seconds_ = number_in(object_in(whole, "spec"), "watchSeconds");
     // The cluster was off, or was restored from a backup that lacks the confirmation.
     if (now_seconds() > created_ + guards::kMaxSeconds + kMaxRefusedSeconds)
-      return fail("Error", "it couldn't act within an hour");
+      return awaits_login() ? fail("Forbidden", "its writer didn't log in again within an hour")
+                            : fail("Error", "it couldn't act within an hour");
     Result<int64_t> next = decide();
     if (next) return next;
+    if (next.error().code == Code::kForbidden && has_phrase(next.error().message, logins::kResumes))
+      return await_login();
     if (next.error().code == Code::kForbidden)
       return fail("Forbidden", "its writer has lost a right that a revert needs");
     if (next.error().code != Code::kExpired) return next;
@@ -152,6 +158,8 @@ class Round {
       return end(guards::kKept, "Confirmed", "the changes were confirmed");
     // For this read, the store checks all rights that the revert needs.
     if (auto allowed = inquiry::read_object(writer_, key_); !allowed) return allowed.error();
+    if (Status s = awaits_login() ? report("it has resumed after a login") : Status(); !s)
+      return s.error();
     if (Status s = found_.command.empty() ? investigate() : Status(); !s) return s.error();
     bool overdue = confirm_by != 0 && now >= confirm_by;
     if (Status s = state() == guards::kPending && !overdue ? begin() : Status(); !s)
@@ -224,6 +232,19 @@ class Round {
     set_state(state, message);
     if (Status s = send(ports_.cluster, status_request()); !s) return s.error();
     return 0;
+  }
+
+  Status report(std::string_view message) {
+    status_["message"] = message;
+    return send(ports_.cluster, status_request());
+  }
+
+  bool awaits_login() const { return text_in(status_, "message") == guards::kAwaitsLogin; }
+
+  // No Problem is missed meanwhile, because they are read from the history.
+  Result<int64_t> await_login() {
+    if (Status s = awaits_login() ? Status() : report(guards::kAwaitsLogin); !s) return s.error();
+    return now_seconds() + kLoginCheckSeconds;
   }
 
   Result<int64_t> fail(const char* reason, std::string_view why) {

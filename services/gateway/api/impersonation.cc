@@ -1,5 +1,8 @@
 #include "services/gateway/api/impersonation.h"
 
+#include "schemas/lib/token/certificate.h"
+#include "services/common/kinds/credentials/logins.h"
+
 namespace kubus::gateway {
 namespace {
 
@@ -12,6 +15,13 @@ Result<std::string> extra_key(std::string_view header) {
   if (!parse_target("/" + std::string(header.substr(kExtra.size())), &decoded))
     return Error(Code::kBadRequest, "the header " + std::string(header) + " is malformed");
   return decoded.path.substr(1);
+}
+
+// Only authentication sets these. Proxies pass on all extras of their users, so they are no error.
+bool describes_credential(std::string_view key, std::string_view value) {
+  return key == token::kCertificateExtra || key == logins::kIssuerExtra ||
+         key == logins::kTimeExtra ||
+         (key == token::kCredentialIdExtra && value.starts_with(token::kFingerprintPrefix));
 }
 
 }  // namespace
@@ -29,7 +39,7 @@ Result<std::optional<Peer>> impersonated(const HttpRequest& request) {
     if (!name.starts_with(kExtra)) continue;
     auto key = extra_key(name);
     if (!key) return key.error();
-    out.extra[*key].push_back(value);
+    if (!describes_credential(*key, value)) out.extra[*key].push_back(value);
   }
   if (out.user.empty())
     return Error(Code::kBadRequest, "Impersonate-User is needed to impersonate somebody");

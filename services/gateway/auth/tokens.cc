@@ -145,13 +145,6 @@ std::shared_ptr<Exchange> Tokens::guard(const std::string& bearer,
   return of_tokens_.guard(bearer, std::move(exchange));
 }
 
-std::shared_ptr<Exchange> Tokens::guard_certificate(std::shared_ptr<Exchange> exchange) {
-  int64_t end = exchange->request().peer.expires;
-  if (end == 0) return exchange;
-  sweep_later();
-  return of_certificates_.guard(std::to_string(end), std::move(exchange));
-}
-
 void Tokens::sweep_later() {
   if (!sweep_) sweep_ = ports_.clock.after(kSweepEvery, [this] { sweep(); });
 }
@@ -160,11 +153,8 @@ void Tokens::sweep() {
   sweep_.reset();
   bus::Instant now = ports_.clock.now();
   std::erase_if(next_check_, [now](const auto& entry) { return entry.second <= now; });
-  std::vector<std::string> ends = of_certificates_.keys(), bearers = of_tokens_.keys();
-  if (!ends.empty() || !bearers.empty() || !next_check_.empty()) sweep_later();
-  for (const std::string& end : ends) {
-    if (std::stoll(end) < ports_.clock.wall_seconds()) of_certificates_.end(end);
-  }
+  std::vector<std::string> bearers = of_tokens_.keys();
+  if (!bearers.empty() || !next_check_.empty()) sweep_later();
   for (const std::string& bearer : bearers) {
     if (!next_check_.emplace(bearer, now + kTrusted).second) continue;
     known_.erase(bearer);

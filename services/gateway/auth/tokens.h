@@ -1,7 +1,7 @@
 // Authenticates bearer tokens. For those of service accounts it checks the signature, the expiry,
 // and that the account and its Pod or Secret still exist; the store's answer is trusted for eight
 // seconds. Those with which machines join are compared with their Secrets. Also ends the open
-// requests of tokens and certificates that have ended. Loop thread only.
+// requests of tokens that have ended. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -32,11 +32,10 @@ class Tokens {
   // Calls `done` once, now or later. kUnauthorized: the token is invalid; kUnavailable, kTimeout:
   // the store didn't answer.
   void authenticate(const std::string& bearer, Done done);
-  // Return an exchange to use in place of the given, authenticated one, which must not be kept. It
-  // ends within ten seconds after the token or the client's certificate does: see Guards. While the
+  // Returns an exchange to use in place of the given, authenticated one, which must not be kept. It
+  // ends within ten seconds after the token does: see Guards. While the
   // store doesn't answer, only expiry ends it.
   std::shared_ptr<Exchange> guard(const std::string& bearer, std::shared_ptr<Exchange> exchange);
-  std::shared_ptr<Exchange> guard_certificate(std::shared_ptr<Exchange> exchange);
   // Follows a rotation: `read` returns the keys as their file has them now.
   void follow_key(std::function<std::string()> read) { read_key_ = std::move(read); }
   const token::Verifier* key();
@@ -67,7 +66,6 @@ class Tokens {
   bus::Instant key_read_;
   std::map<std::string, Known> known_;              // by token
   Guards of_tokens_{ports_.clock};                  // by token
-  Guards of_certificates_{ports_.clock};            // by their end, in unix seconds
   std::map<std::string, bus::Instant> next_check_;  // of tokens that had open requests in a sweep
   std::unique_ptr<bus::Timer> sweep_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

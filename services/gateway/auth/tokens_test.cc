@@ -133,20 +133,17 @@ TEST_F(TokensTest, OpenRequestsEndWithinTenSecondsAfterTheAccount) {
   EXPECT_TRUE(older_wire->finished);
 }
 
-TEST_F(TokensTest, OpenRequestsEndWhenTheirTokenOrCertificateExpires) {
+TEST_F(TokensTest, OpenRequestsEndWhenTheirTokenExpires) {
   json::object c = claims();
   auto log = std::make_shared<FakeExchange>("GET", "/log?follow=1");
-  log->set_peer({.user = "ann", .expires = c.at("exp").as_int64()});
-  auto by_certificate = tokens_.guard_certificate(log);
-  auto by_token = tokens_.guard(sign(c), std::make_shared<FakeExchange>("GET", "/log?follow=1"));
+  auto by_token = tokens_.guard(sign(c), log);
   int gone = 0;
-  by_certificate->start_stream(200, "text/plain");
-  by_certificate->on_gone([&] { ++gone; });
+  by_token->start_stream(200, "text/plain");
   by_token->on_gone([&] { ++gone; });
   cluster_.world.run_for(seconds(598));
   EXPECT_EQ(gone, 0);
   cluster_.world.run_for(seconds(12));
-  EXPECT_EQ(gone, 2);
+  EXPECT_EQ(gone, 1);
   EXPECT_FALSE(log->finished) << "a part of a log must not look complete";
 }
 

@@ -6,18 +6,28 @@
 #include "schemas/lib/token/person.h"
 
 namespace kubus::gateway {
+namespace {
+
+// An open request keeps the identity of its start, so it ends when this changes.
+std::string identity_text(const token::Person& person) {
+  std::string out = person.digest;
+  for (const std::string& group : person.groups) out.append("\n").append(group);
+  return out;
+}
+
+}  // namespace
 
 void UserTokens::authenticate(const std::string& bearer, std::shared_ptr<Exchange> exchange,
                               Done done) {
   std::string name(token::person_of(bearer)), digest = token::digest_of(bearer);
   read_user(name, [this, name, digest, exchange, done](Result<Object> user) {
     if (!user && user.error().code != Code::kNotFound) return done(user.error());
-    if (!user || !token::has_digest(*user, digest)) {
-      return done(Error(Code::kUnauthorized,
-                        "Unauthorized: the token is unknown, or its user was deleted"));
-    }
-    exchange->set_peer({name, {}, std::string(user->uid())});
-    done(open_.guard(name, exchange, digest));
+    auto person =
+        token::authenticate_person(user ? *user : Object(), digest, ports_.clock.wall_seconds());
+    if (!person) return done(Error(Code::kUnauthorized, "Unauthorized: " + person.error().message));
+    exchange->set_peer({name, person->groups, std::string(user->uid())});
+    note_expiry(name, person->expires);
+    done(open_.guard(name, exchange, identity_text(*person)));
   });
 }
 
@@ -63,9 +73,32 @@ void UserTokens::check(const std::string& name) {
       retry_ = ports_.clock.after(std::chrono::seconds(1), [this] { check_all(); });
       return;
     }
-    open_.end(name,
-              [&](const std::string& digest) { return user && token::has_digest(*user, digest); });
+    token::Person person = user ? token::Person::of(*user) : token::Person();
+    note_expiry(name, person.expires);
+    open_.end(name, [now = identity_text(person)](const std::string& was) { return was == now; });
   });
+}
+
+// The wall clock can be set meanwhile, so it is read each second. This needs no store.
+void UserTokens::note_expiry(const std::string& name, int64_t expires) {
+  if (expires == 0) {
+    expiries_.erase(name);
+    return;
+  }
+  expiries_[name] = expires;
+  if (!expiry_check_)
+    expiry_check_ = ports_.clock.after(std::chrono::seconds(1), [this] { end_expired(); });
+}
+
+void UserTokens::end_expired() {
+  expiry_check_.reset();
+  for (const auto& [name, expires] : std::exchange(expiries_, {})) {
+    if (expires <= ports_.clock.wall_seconds()) {
+      open_.end(name);
+    } else if (open_.has(name)) {
+      note_expiry(name, expires);
+    }
+  }
 }
 
 void UserTokens::check_all() {

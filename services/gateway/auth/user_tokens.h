@@ -1,9 +1,10 @@
-// Authenticates the tokens of Users, and disconnects their clients when a token ends. Each request
-// reads its User from the store, so no gateway accepts a token after its deletion. Loop thread
-// only.
+// Authenticates the tokens of Users, and disconnects their clients when a token ends or its groups
+// change. Each request reads its User from the store, so no gateway accepts a token after its
+// deletion. Loop thread only.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -30,13 +31,17 @@ class UserTokens {
   void follow(const std::string& name, Revision read_at);
   void check(const std::string& name);
   void check_all();
+  void note_expiry(const std::string& name, int64_t expires);
+  void end_expired();
 
   bus::Ports ports_;
   kit::Client& client_;
-  Guards open_{ports_.clock};        // by user, with the token's digest
+  Guards open_{ports_.clock};        // by user, with the token's digest and groups
   std::unique_ptr<kit::Feed> feed_;  // of Users; starts with the first valid token
   bool expired_ = false;             // the feed must be restarted
   std::unique_ptr<bus::Timer> retry_;
+  std::map<std::string, int64_t> expiries_;  // of users with open requests, in unix seconds
+  std::unique_ptr<bus::Timer> expiry_check_;
 };
 
 }  // namespace kubus::gateway

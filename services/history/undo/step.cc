@@ -298,6 +298,7 @@ void set_patch(const json::value& now, const json::value& target, UndoStep* step
 std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   std::string_view resource = e.builtin_resource(), subresource = text_of(e->subresource());
   bool derived = is_record(resource) || resource == "endpoints" || resource == "endpointslices";
+  if (resource == "revocations") return "a revocation is permanent";
   // People can write Leases and Events, too.
   if (direct ? is_record(resource) && resource != "leases" && resource != "events" : derived)
     return "controllers maintain it";
@@ -351,7 +352,8 @@ bool is_definition(const ObjectKey& key) {
 bool is_record(std::string_view resource) {
   return resource == "events" || resource == "leases" || resource == "problems" ||
          resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
-         resource == "loadbalanceraddresses" || resource == "customkinds" || resource == "guards";
+         resource == "loadbalanceraddresses" || resource == "customkinds" || resource == "guards" ||
+         resource == "revocations" || resource == "logins";
 }
 
 bool has_finished(const schema::KindInfo& kind, const json::value& object) {

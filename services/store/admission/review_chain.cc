@@ -56,6 +56,8 @@ bool is_exempt(const Scope& s, const Target& target) {
   // Policies do apply to webhook configurations; webhooks and subscribers don't match them.
   if (configures_admission(target.kind))
     return !target.kind.builtin_resource().ends_with("webhookconfigurations");
+  // Whoever had a stolen certificate could have left a reviewer that refuses its revocation.
+  if (target.kind.builtin_resource() == "revocations") return true;
   const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
   if (s.caller.identity != nullptr || actor == nullptr || actor->role == bus::Role::kAdmin)
     return false;

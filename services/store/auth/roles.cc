@@ -4,6 +4,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/store/auth/credentials.h"
 #include "services/store/state/batch.h"
 
 namespace kubus::store {
@@ -152,6 +153,7 @@ const std::vector<PolicyRule>* Roles::account_rules(std::string_view user, std::
 }
 
 void Roles::on_write(const schema::KindInfo& kind, Revision revision) {
+  if (credentials_ != nullptr) credentials_->on_write(kind);
   uint64_t next = revision.value();
   std::erase_if(known_, [&](const Known& k) { return k.from >= next; });
   if (kind.group != kRoleGroup) return;

@@ -158,7 +158,7 @@ Status authorize_guard(const Scope& s, const GuardWriter& writer) {
 bool may_use_last_room(const Scope& s) {
   if (s.op.verb() == wire::Verb::Delete || s.op.verb() == wire::Verb::DeleteCollection) return true;
   std::string_view actor = s.caller.actor, resource = s.kind ? s.kind->builtin_resource() : "";
-  if (actor == "store") return true;
+  if (actor == "store" || resource == "revocations") return true;
   if (actor == "controllers" && resource == "clusterproblems") return true;
   return resource == "leases" && s.caller.identity == nullptr && !bus::is_person(actor) &&
          bus::find_actor(actor) != nullptr;
@@ -336,7 +336,7 @@ bool Executor::run_request(Incoming incoming) {
 bool Executor::run_for_guard(Incoming incoming, const ObjectKey& guard) {
   bool writes = has_write(*incoming.request, env_.ports.kinds);
   View view = !writes ? env_.state.committed() : tx_ ? tx_->view() : env_.state.latest();
-  auto writer = writer_of_guard(guard, view);
+  auto writer = writer_of_guard(guard, env_.roles, view);
   if (!writer) {
     replier_.refuse(incoming.reply_to, incoming.id(), writer.error());
     return true;

@@ -140,7 +140,7 @@ Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, co
   std::string obstacle =
       obstacle_to_revert(guarded_changes(guard.request_start, last, view), others, view);
   if (!obstacle.empty()) return guard_refused(write, obstacle);
-  if (Status st = GuardWriter(status).check_revert(authorizer, roles, view); !st) {
+  if (Status st = GuardWriter(status, roles, view).check_revert(authorizer, roles, view); !st) {
     return guard_refused(
         write, fmt::format("its writer couldn't revert the changes: {}", st.error().message));
   }
@@ -179,32 +179,32 @@ Status admit_confirmation(const GuardWrite& guard, const json::object& status, b
 
 }  // namespace
 
-GuardWriter::GuardWriter(const json::object& status)
-    : writer_(object_in(status, "writer"), json::storage_ptr()),
-      identity_(writer_),
+GuardWriter::GuardWriter(const json::object& status, const Roles& roles, const View& view)
+    : writer_(object_in(status, "writer"), roles, view),
+      identity_(writer_.get()),
       first_(revision_at_key(status, "firstRevision")),
       last_(revision_at_key(status, "lastRevision")) {}
 
 std::string_view GuardWriter::name() const {
-  return text_in(writer_, "name");
+  return text_in(writer_.get(), "name");
 }
 
 Status GuardWriter::check_identity(const Roles& roles, const View& view) const {
-  return check_recorded_writer(writer_, roles, view);
+  return writer_.check(roles, view);
 }
 
 Status GuardWriter::check_revert(const Authorizer& authorizer, const Roles& roles,
                                  const View& view) const {
   for (const auto& [key, reverse] : guarded_changes(first_, last_, view)) {
     Access access = as_caller({.kind = key.kind, .ns = key.ns, .name = key.name, .past = true});
-    if (Status st = authorizer.authorize(access, view); !st) return st;
+    if (Status st = authorizer.authorize(access, view); !st) return writer_.explain(st);
     access.verb = reverse;
     access.past = false;
-    if (Status st = authorizer.authorize(access, view); !st) return st;
+    if (Status st = authorizer.authorize(access, view); !st) return writer_.explain(st);
     Object before = access.identity != nullptr ? version_before(key, first_, view) : Object();
     if (!before) continue;
     if (Status st = check_escalation(*access.identity, view.find(key), before, roles, view); !st)
-      return st;
+      return writer_.explain(st);
   }
   return {};
 }
@@ -228,12 +228,12 @@ Roles::Loan lend_rights_before(Roles& roles, std::string_view user, std::string_
 }
 
 Result<std::shared_ptr<const GuardWriter>> writer_of_guard(const ObjectKey& guard,
-                                                           const View& view) {
+                                                           const Roles& roles, const View& view) {
   bool valid = !guard.name.empty() && guard.name.size() <= kMaxName && guard.ns.size() <= kMaxNs;
   Stored found = valid ? view.find(guard) : Stored();
   if (!found) return not_found(*guard.kind, guard.name);
   json::value status = codec::part_to_value(*guard.kind, found.bytes.view(), "status");
-  return std::make_shared<const GuardWriter>(kinds::object_of(status));
+  return std::make_shared<const GuardWriter>(kinds::object_of(status), roles, view);
 }
 
 Status admit_guard(const GuardWrite& guard, const Authorizer& authorizer, const Roles& roles,

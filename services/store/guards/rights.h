@@ -19,13 +19,13 @@ namespace kubus::store {
 // The writer of a Guard, as the caller of a request that the controller sends for it.
 class GuardWriter {
  public:
-  explicit GuardWriter(const boost::json::object& status);
+  GuardWriter(const boost::json::object& status, const Roles& roles, const View& view);
 
   std::string_view name() const;
   // Returns the same access by the writer.
   Access as_caller(const Access& access) const { return identity_.as_caller(access); }
 
-  // Returns kForbidden if the writer was deleted, or may no longer be impersonated.
+  // See PresentWriter::check().
   Status check_identity(const Roles& roles, const View& view) const;
   // Returns kForbidden if the writer lacks a right that the revert needs.
   Status check_revert(const Authorizer& authorizer, const Roles& roles, const View& view) const;
@@ -33,14 +33,14 @@ class GuardWriter {
   [[nodiscard]] Roles::Loan lend_former_rights(Roles& roles, std::string_view ns) const;
 
  private:
-  boost::json::object writer_;
+  PresentWriter writer_;
   RecordedIdentity identity_;
   Revision first_, last_;
 };
 
 // Returns kNotFound if the Guard doesn't exist.
 Result<std::shared_ptr<const GuardWriter>> writer_of_guard(const ObjectKey& guard,
-                                                           const View& view);
+                                                           const Roles& roles, const View& view);
 
 struct GuardWrite {
   ObjectWrite write;

@@ -1,10 +1,11 @@
-// User: checks permissions, the password hash, and the token's digest and name.
+// User: checks permissions, the password hash, and the token's digest, name, groups and expiry.
 #include <algorithm>
 
 #include "bus/actors.h"
 #include "bus/grants.h"
 #include "bus/rehearsal_subjects.h"
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/printable.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/bcrypt.h"
 #include "services/store/kinds/kinds.h"
@@ -29,10 +30,12 @@ Status check_grants(const Context& ctx, const json::object& before, const json::
 }
 
 // A token authenticates as the User's name. Names have no colon, which excludes "system:…".
-void check_token(std::string_view name, std::string_view digest, FieldErrors* errors) {
+void check_token(std::string_view name, const char* field, std::string_view digest,
+                 FieldErrors* errors) {
   constexpr size_t kDigits = 64;
   if (!is_hex(digest, kDigits))
-    errors->invalid("spec.tokenDigest", "<digest>", "must be a SHA-256 digest in lower-case hex");
+    errors->invalid(std::string("spec.") + field, "<digest>",
+                    "must be a SHA-256 digest in lower-case hex");
   // A rehearsal writes nothing, and earlier releases permitted its name.
   auto is_named = [&](const bus::ActorInfo& actor) {
     return actor.name == name && name != bus::kRehearsalActor;
@@ -41,6 +44,34 @@ void check_token(std::string_view name, std::string_view digest, FieldErrors* er
     errors->forbidden("metadata.name",
                       "the history uses this name for the administrator or a component; choose "
                       "another one");
+  }
+}
+
+// A release without expiry must find nothing in the User that it would accept.
+void check_token_expiry(const json::object& spec, FieldErrors* errors) {
+  bool expires = !text_in(spec, "expires").empty();
+  if (!expires && !text_in(spec, "expiringTokenDigest").empty())
+    errors->required("spec.expires", "a token without an expiry has tokenDigest");
+  if (expires && text_in(spec, "expiringTokenDigest").empty())
+    errors->required("spec.expiringTokenDigest", "it takes the place of tokenDigest");
+  for (const char* field : {"tokenDigest", "passwordHash"}) {
+    if (expires && !text_in(spec, field).empty())
+      errors->forbidden(std::string("spec.") + field, "can't be combined with expires");
+  }
+}
+
+// Groups such as system:masters and system:nodes have rights that no binding shows.
+void check_user_groups(const json::array& groups, FieldErrors* errors) {
+  constexpr size_t kMaxGroups = 100, kMaxGroupBytes = 253;
+  if (groups.size() > kMaxGroups) return errors->too_many("spec.groups", groups.size(), kMaxGroups);
+  for (size_t i = 0; i < groups.size(); ++i) {
+    std::string_view group = text_of(groups[i]);
+    if (group.size() > kMaxGroupBytes) {
+      errors->too_long(indexed("spec.groups", i), kMaxGroupBytes);
+    } else if (group.empty() || group.starts_with("system:") || printable(group) != group) {
+      errors->invalid(indexed("spec.groups", i), groups[i],
+                      "must be printable text that doesn't start with \"system:\"");
+    }
   }
 }
 
@@ -62,8 +93,12 @@ class User final : public KindBehaviour {
     std::string_view hash = text_in(spec, "passwordHash");
     if (!hash.empty() && !is_bcrypt(hash))
       errors->invalid("spec.passwordHash", "<hash>", "must be a bcrypt hash");
-    if (std::string_view digest = text_in(spec, "tokenDigest"); !digest.empty())
-      check_token(text_in(object_in(object, "metadata"), "name"), digest, errors);
+    for (const char* field : {"tokenDigest", "expiringTokenDigest"}) {
+      if (std::string_view digest = text_in(spec, field); !digest.empty())
+        check_token(text_in(object_in(object, "metadata"), "name"), field, digest, errors);
+    }
+    check_token_expiry(spec, errors);
+    check_user_groups(array_in(spec, "groups"), errors);
   }
 };
 

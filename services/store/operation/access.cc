@@ -7,7 +7,9 @@
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/kept/query.h"
+#include "services/store/auth/credentials.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/provider_names.h"
 #include "services/store/errors/errors.h"
@@ -194,6 +196,10 @@ Status authorize_create(const Scope& s) {
 Status authorize(const Scope& s) {
   const wire::Identity* person = s.caller.impersonator ? s.caller.impersonator : s.caller.identity;
   if (Status st = check_provider_name(person, s.view()); !st) return st;
+  // A Guard's writer has no identity from a gateway; the executor checks its recorded credential.
+  if (person != nullptr && s.origin.actor != guards::kActor) {
+    if (Status st = s.env.roles.credentials().check(*person, s.view()); !st) return st;
+  }
   if (s.caller.impersonator != nullptr) {
     Status st =
         check_impersonation(*s.caller.impersonator, *s.caller.identity, s.env.roles, s.view());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/duration.h"
 #include "services/common/host/os/files.h"
 #include "services/history/records/retention.h"
 
@@ -63,6 +64,11 @@ void declare_options(Options* options) {
       "a NodeCredential");
   options->text("api-address", "ADDRESS", "Address at which Pods reach the gateways");
   options->text("reserved-address", "ADDRESS", "Address for which no node gets a certificate");
+  options->text("revocations", "FILE", "Revocations that count also if the state lacks them");
+  options->text("login-groups-time", "TIME",
+                "Time after a person's last login for which a provider's groups count for "
+                "Subscriptions and Guards",
+                duration_text(usual.login_groups_time));
   options->flag("ingress", "Create the classes of Kubus' own Ingress controller");
   options
       ->number("pod-eviction-seconds", "N",
@@ -150,6 +156,14 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   store.ingress = given.flag("ingress");
   store.pod_eviction_seconds = given.number("pod-eviction-seconds");
   store.accesses = {given.flag("audit-access"), number("keep-audit-mib") << kMibBits};
+  auto login_time = parse_duration(given.text("login-groups-time"));
+  if (!login_time) return Error(Code::kBadRequest, "--login-groups-time takes a time such as 12h");
+  store.login_groups_time = *login_time;
+  if (given.has("revocations") && exists(given.text("revocations"))) {
+    auto text = read_file(given.text("revocations"), Code::kBadRequest);
+    if (!text) return text.error();
+    store.revocations = *std::move(text);
+  }
   store.cloud_provider = given.flag("cloud-provider");
   if (given.given("own-node")) store.own_node = given.text("own-node");
   store.maintenance = {.event_ttl = std::chrono::minutes(given.number("event-ttl-minutes")),

@@ -15,6 +15,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/subscriptions/filter.h"
 #include "services/common/net/url/url.h"
+#include "services/store/auth/credentials.h"
 #include "services/store/errors/errors.h"
 #include "services/store/state/batch.h"
 #include "services/store/subscriptions/rights.h"
@@ -68,7 +69,9 @@ class Choosers {
     if (auto text = secret.annotation(kChosenByAnnotation)) {
       boost::system::error_code malformed;  // then the user has no name and no rights
       json::value user = json::parse(*text, malformed);
-      out_->emplace_back(user.is_object() ? user.get_object() : json::object());
+      out_->emplace_back(
+          PresentWriter(user.is_object() ? user.get_object() : json::object(), roles_, view_)
+              .get());
     }
     if (std::ranges::none_of(kRecipientKeys, [&](const char* key) { return data.contains(key); }))
       return;
@@ -217,7 +220,8 @@ Status ExplainerRights::find_readers(std::string_view actor, const View& view) c
   Access delivery{.actor = subscriptions::kActor, .kind = &kind, .ns = parts[0], .name = parts[1]};
   if (Status s = authorize_delivery(delivery, *others_, roles_, view).value_or(refused); !s)
     return s;
-  readers_.emplace_back(object_in(object_in(whole, "status"), "writer"));
+  readers_.emplace_back(
+      PresentWriter(object_in(object_in(whole, "status"), "writer"), roles_, view).get());
   return Choosers(*others_, roles_, view, &readers_).add_all(spec, parts[0]);
 }
 
@@ -227,7 +231,7 @@ Status ExplainerRights::authorize(const Access& access, const View& view) const 
   if (wire::info(access.verb).permission == wire::Permission::kAdminister ||
       wire::is_stream(access.subresource))
     return forbidden(access.actor, attributes_of(access));
-  std::tuple now(std::string(access.actor), view.revision(), view.time_ns());
+  std::tuple now(std::string(access.actor), view.revision(), roles_.credentials().now());
   if (std::exchange(found_for_, now) != now) found_ = find_readers(access.actor, view);
   if (!found_) return found_;
   for (const RecordedIdentity& reader : readers_) {

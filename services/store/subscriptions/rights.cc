@@ -9,9 +9,13 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/join.h"
+#include "schemas/lib/token/person.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/subscriptions/filter.h"
+#include "services/store/auth/credentials.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/outside.h"
 #include "services/store/errors/errors.h"
@@ -62,27 +66,63 @@ std::string uid_behind(std::string_view name, bool actor, const View& view) {
   return object.terminating() ? "" : std::string(object.uid());
 }
 
-json::object recorded(const wire::Identity& identity, const View& view) {
+// Returns the token of the User of that name; an empty one if there is none.
+token::Person person_named(std::string_view name, const View& view) {
+  static const schema::KindInfo& kUsers = schema::builtin_kind("kubus.io", "users");
+  Stored found = name.empty() || name.size() > kMaxName ? Stored() : view.find(kUsers, "", name);
+  return found ? token::Person::of(found.object(kUsers)) : token::Person();
+}
+
+// Ends the recorded uid of a user whose rights end with time. Earlier releases, which would let
+// them last, then find no such user.
+constexpr std::string_view kLimitedUid = "/limited";
+
+// `authenticated`: the identity has come from a credential, not from an impersonation.
+json::object recorded(const wire::Identity& identity, bool authenticated, const View& view) {
   Subject subject = subject_of(identity);
   json::array groups;
   for (std::string_view group : subject.groups) groups.emplace_back(group);
-  return {{"name", subject.user},
-          {"groups", std::move(groups)},
-          {"uid", uid_behind(subject.user, false, view)}};
+  json::object credential = authenticated ? credential_of(identity) : json::object();
+  std::string uid = uid_behind(subject.user, false, view);
+  if (text_in(credential, "type") == kByLogin || person_named(subject.user, view).expires != 0)
+    uid += kLimitedUid;
+  json::object out{{"name", subject.user}, {"groups", std::move(groups)}, {"uid", uid}};
+  if (!credential.empty()) out["credential"] = std::move(credential);
+  return out;
+}
+
+Status check_recorded_user(const json::object& user, int64_t now, const View& view) {
+  std::string_view name = text_in(user, "name"), uid = text_in(user, "uid");
+  if (uid.empty()) return {};
+  bool actor = flag_in(user, "actor");
+  std::string present = uid_behind(name, actor, view);
+  if (text_in(object_in(user, "credential"), "type") == kByLogin) {
+    if (present.empty()) return {};
+    return Error(Code::kForbidden, fmt::format("the name \"{}\" now belongs to a User", name));
+  }
+  if (uid.ends_with(kLimitedUid)) uid.remove_suffix(kLimitedUid.size());
+  if (uid != present || present.empty())
+    return Error(Code::kForbidden, fmt::format("the user \"{}\" was deleted", name));
+  token::Person person = actor ? token::Person() : person_named(name, view);
+  if (!person.expired(now)) return {};
+  return Error(Code::kForbidden, fmt::format("the user \"{}\" expired at {}", name,
+                                             codec::format_time(person.expires)));
 }
 
 // `secret`: one that the writer must be allowed to get; "" if none.
-Status check_writer(const json::object& writer, const json::object& spec, std::string_view ns,
+Status check_writer(const json::object& user, const json::object& spec, std::string_view ns,
                     std::string_view secret, const Authorizer& authorizer, const Roles& roles,
                     const View& view) {
-  if (Status st = check_recorded_writer(writer, roles, view); !st) return st;
-  RecordedIdentity identity(writer);
+  PresentWriter writer(user, roles, view);
+  if (Status st = writer.check(roles, view); !st) return st;
+  RecordedIdentity identity(writer.get());
   Access access = identity.as_caller({});
-  if (Status st = may_watch_all_of(access, spec, ns, authorizer, view); !st) return st;
+  if (Status st = may_watch_all_of(access, spec, ns, authorizer, view); !st)
+    return writer.explain(st);
   access.kind = &kind_of_secrets();
   access.ns = ns;
   access.name = secret;
-  return access.name.empty() ? Status() : authorizer.authorize(access, view);
+  return access.name.empty() ? Status() : writer.explain(authorizer.authorize(access, view));
 }
 
 Status check_chooser(const json::object& spec, std::string_view ns, const Authorizer& authorizer,
@@ -197,22 +237,43 @@ Access RecordedIdentity::as_caller(Access access) const {
 json::object recorded_writer(const ObjectWrite& caller, const View& view) {
   if (caller.identity == nullptr)
     return {{"name", caller.actor}, {"actor", true}, {"uid", uid_behind(caller.actor, true, view)}};
-  json::object out = recorded(*caller.identity, view);
-  if (caller.impersonator != nullptr) out["impersonator"] = recorded(*caller.impersonator, view);
+  json::object out = recorded(*caller.identity, caller.impersonator == nullptr, view);
+  if (caller.impersonator != nullptr)
+    out["impersonator"] = recorded(*caller.impersonator, true, view);
   return out;
 }
 
-Status check_recorded_writer(const json::object& writer, const Roles& roles, const View& view) {
-  const json::object& impersonator = object_in(writer, "impersonator");
-  for (const json::object* user : {&writer, &impersonator}) {
-    std::string_view name = text_in(*user, "name"), uid = text_in(*user, "uid");
-    if (!uid.empty() && uid != uid_behind(name, flag_in(*user, "actor"), view))
-      return Error(Code::kForbidden, fmt::format("the user \"{}\" was deleted", name));
+PresentWriter::PresentWriter(const json::object& user, const Roles& roles, const View& view)
+    : writer_(user, json::storage_ptr()) {
+  bool impersonated = !object_in(writer_, "impersonator").empty();
+  lapse_ = roles.credentials().narrow_groups(
+      impersonated ? &make_object(writer_, "impersonator") : &writer_, view);
+}
+
+Status PresentWriter::check(const Roles& roles, const View& view) const {
+  const json::object& impersonator = object_in(writer_, "impersonator");
+  for (const json::object* user : {&writer_, &impersonator}) {
+    if (Status st = check_recorded_user(*user, roles.credentials().now(), view); !st) return st;
   }
-  if (text_in(writer, "name").empty()) return Error(Code::kForbidden, "it has no known writer");
+  if (text_in(writer_, "name").empty()) return Error(Code::kForbidden, "it has no known writer");
+  if (roles.credentials().revoked(view).covers_writer(writer_)) {
+    std::string_view name = text_in(revocations::authenticated_part(writer_), "name");
+    return Error(Code::kForbidden,
+                 revocations::lacks_credential(writer_)
+                     ? fmt::format("a certificate of \"{}\" was revoked, and an earlier release "
+                                   "didn't record which one wrote this",
+                                   name)
+                     : fmt::format("the certificate of \"{}\" was revoked", name));
+  }
   if (impersonator.empty()) return {};
-  return check_impersonation(RecordedIdentity(impersonator).get(), RecordedIdentity(writer).get(),
-                             roles, view);
+  return explain(check_impersonation(RecordedIdentity(impersonator).get(),
+                                     RecordedIdentity(writer_).get(), roles, view));
+}
+
+Status PresentWriter::explain(Status access) const {
+  if (access || lapse_.empty() || access.error().code != Code::kForbidden) return access;
+  return Error(Code::kForbidden,
+               fmt::format("{}: {}; {}", lapse_, access.error().message, logins::kResumes));
 }
 
 std::vector<Object> stored_objects(const schema::KindInfo& kind, std::string_view ns,

@@ -5,8 +5,9 @@
 #include <flatbuffers/detached_buffer.h>
 
 #include <array>
-#include <boost/json/fwd.hpp>
+#include <boost/json/object.hpp>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "services/store/auth/authorizer.h"
@@ -31,6 +32,22 @@ class RecordedIdentity {
   bool is_actor_;
 };
 
+// A status.writer with the groups that still count.
+class PresentWriter {
+ public:
+  PresentWriter(const boost::json::object& user, const Roles& roles, const View& view);
+  const boost::json::object& get() const { return writer_; }
+  // Returns kForbidden if the user was deleted or has expired, its certificate is revoked, or it
+  // may no longer be impersonated.
+  Status check(const Roles& roles, const View& view) const;
+  // Adds to the refusal of an access that a login may cure it, if that is so.
+  Status explain(Status access) const;
+
+ private:
+  boost::json::object writer_;
+  std::string lapse_;  // why groups of a provider don't count; "": all do
+};
+
 // Returns the objects of a namespace; "": all.
 std::vector<Object> stored_objects(const schema::KindInfo& kind, std::string_view ns,
                                    const View& view);
@@ -52,9 +69,6 @@ struct ObjectWrite {
 
 // Returns the caller in the form of status.writer.
 boost::json::object recorded_writer(const ObjectWrite& caller, const View& view);
-// Returns kForbidden if that user was deleted, or may no longer be impersonated.
-Status check_recorded_writer(const boost::json::object& writer, const Roles& roles,
-                             const View& view);
 
 // Call for each create and change, after the fields have their owners. Records the writer of a
 // Subscription. Returns kForbidden if the writer lacks the Subscription's rights, or if there are

@@ -9,6 +9,7 @@
 #include "schemas/lib/token/person.h"
 #include "schemas/lib/token/token.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/store/auth/credentials.h"
 #include "services/store/verbs/verbs.h"
 
 namespace kubus::store {
@@ -69,10 +70,29 @@ Status check_access_review(const Scope& s, const json::object& spec) {
   return errors.empty() ? Status() : errors.error(s.kind->kind, "");
 }
 
+// Kubelets and aggregated servers pass on the extras of their clients. A kubelet of an earlier
+// release sends neither these nor a uid, so any revoked certificate of the name counts.
+bool is_for_revoked(const Scope& s, const json::object& spec) {
+  const revocations::List& revoked = s.env.roles.credentials().revoked(s.view());
+  const json::object& extra = object_in(spec, "extra");
+  auto first = [&](std::string_view key) {
+    const json::array& values = array_in(extra, key);
+    return values.empty() ? std::string_view() : kinds::text_of(values.front());
+  };
+  std::string_view user = text_in(spec, "user");
+  auto certificate = revocations::certificate_in(user, first(token::kCredentialIdExtra),
+                                                 first(token::kCertificateExtra));
+  if (certificate) return revoked.covers(*certificate);
+  return !s.env.authorizer.node_of(s.caller.actor).empty() && extra.empty() &&
+         text_in(spec, "uid").empty() && revoked.names(user);
+}
+
 Result<json::object> answer_access(const Scope& s, const json::object& review) {
   const json::object& spec = object_in(review, "spec");
   if (Status st = check_access_review(s, spec); !st) return st.error();
   bool self = s.kind->builtin_name() == "SelfSubjectAccessReview";
+  if (!self && is_for_revoked(s, spec))
+    return json::object{{"allowed", false}, {"denied", true}, {"reason", revocations::kRefusal}};
   std::string reason;
   bool allowed = s.env.roles.allows(self ? subject_of_caller(s) : subject_in(spec), access_in(spec),
                                     s.view(), &reason);
@@ -128,9 +148,12 @@ bool exists(const Scope& s, std::string_view resource, std::string_view ns, std:
 Result<token::AccountToken> verify_person(const Scope& s, std::string_view text) {
   const schema::KindInfo& users = schema::builtin_kind("kubus.io", "users");
   Stored user = s.find(users, "", token::person_of(text));
-  if (!user || !token::has_digest(user.object(users), token::digest_of(text)))
-    return Error(Code::kUnauthorized, "the token is unknown, or its user was deleted");
+  auto person =
+      token::authenticate_person(user ? user.object(users) : Object(), token::digest_of(text),
+                                 s.env.ports.clock.wall_seconds());
+  if (!person) return person.error();
   token::AccountToken out;
+  out.groups = person->groups;
   out.user = token::person_of(text);
   out.account_uid = user.object(users).uid();
   out.audiences = {std::string(token::kIssuer)};

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "schemas/lib/base/json_fields.h"
 #include "services/store/state/formats.h"
 
 namespace kubus::store {
@@ -15,6 +16,7 @@ namespace {
 constexpr uint16_t kFirstNewKind = 150;
 
 std::string_view upgraded_note(uint32_t format) {
+  if (format == kCredentialsFormat) return "members-know-credentials";
   return format == kGuardsFormat ? "members-know-guards" : "members-know-kinds";
 }
 
@@ -22,10 +24,29 @@ bool is_settled(const Environment& env, uint32_t format) {
   return !env.members_outdated || !env.state.latest().note(upgraded_note(format)).empty();
 }
 
+// An older member would drop these fields.
+bool is_user_with_limits(const Draft& draft) {
+  if (draft.type == ChangeType::kDeleted || draft.kind->builtin_resource() != "users") return false;
+  const json::object& spec = object_in(draft.now, "spec");
+  return !text_in(spec, "expires").empty() || !array_in(spec, "groups").empty();
+}
+
+// Returns the members whose release may be too old for the format.
+std::vector<std::string> members_too_old(const Environment& env, uint32_t format) {
+  if (!env.members_outdated) return {};
+  if (!is_settled(env, format)) return env.members_outdated(format);
+  if (format != kCredentialsFormat) return {};
+  // One may have joined or been downgraded since, and its gateway would ignore a Revocation.
+  std::vector<std::string> names = env.members_outdated(format), silent = env.members_outdated(0);
+  std::erase_if(names,
+                [&](const std::string& name) { return std::ranges::count(silent, name) > 0; });
+  return names;
+}
+
 }  // namespace
 
 void note_upgraded_members(const Environment& env, Transaction& tx) {
-  for (uint32_t format : {kKindsFormat, kGuardsFormat}) {
+  for (uint32_t format : {kKindsFormat, kGuardsFormat, kCredentialsFormat}) {
     if (tx.changes() != 0 && !is_settled(env, format) && env.members_outdated(format).empty())
       tx.put_note(upgraded_note(format), as_bytes(upgraded_note(format)));
   }
@@ -40,14 +61,16 @@ bool members_write_selections(const Environment& env) {
 
 Step check_members_know(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
-  uint32_t format = std::max(kKindsFormat, format_of_kind(kind.number));
-  if (kind.number < kFirstNewKind || is_settled(s.env, format)) return {};
-  std::vector<std::string> names = s.env.members_outdated(format);
+  bool limited = is_user_with_limits(*draft);
+  if (kind.number < kFirstNewKind && !limited) return {};
+  std::vector<std::string> names = members_too_old(
+      s.env, limited ? kCredentialsFormat : std::max(kKindsFormat, format_of_kind(kind.number)));
   if (names.empty()) return {};
   Error wait(Code::kUnavailable,
              fmt::format("{} can't be written until all machines of the control plane are "
                          "upgraded and respond; waiting for {}",
-                         kind.qualified_resource(), fmt::join(names, ", ")));
+                         limited ? "users with groups or an expiry" : kind.qualified_resource(),
+                         fmt::join(names, ", ")));
   wait.retry_after_seconds = 1;
   return wait;
 }

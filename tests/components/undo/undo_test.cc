@@ -156,6 +156,8 @@ const std::map<std::string, const char*> kExcluded = {
     {"addresssets", "a controller derives them"},
     {"loadbalanceraddresses", "a controller assigns them"},
     {"guards", "they belong to their command"},
+    {"revocations", "they are permanent"},
+    {"logins", "gateways write them"},
     {"lastoutputs", "kubelets write them"},
     {"customkinds", "the store derives them"},
     {"customresourcedefinitions", "tests/components/controllers/custom_objects_test.cc has them"},

@@ -33,7 +33,7 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
       "follow loadbalanceraddresses"}},
     {"dns", {"follow services", "follow endpointslices"}},
     {"network", {"follow nodes"}},
-    {"images", {"follow images", "patch images", "apply images"}},
+    {"images", {"follow images", "patch images", "apply images", "list revocations"}},
     {"ingress",
      {"follow services", "follow endpointslices", "follow ingresses", "follow ingressclasses",
       "follow gatewayclasses", "follow gateways", "follow httproutes", "follow referencegrants",

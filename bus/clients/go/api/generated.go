@@ -63,9 +63,11 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "images", "Image", false, "image", (*Image)(nil)},
 	{"kubus.io", "v1", "lastoutputs", "LastOutput", true, "lastoutput", (*LastOutput)(nil)},
 	{"kubus.io", "v1", "loadbalanceraddresses", "LoadBalancerAddress", false, "loadbalanceraddress lba", (*LoadBalancerAddress)(nil)},
+	{"kubus.io", "v1", "logins", "Login", false, "login", (*Login)(nil)},
 	{"kubus.io", "v1", "nodecredentials", "NodeCredential", false, "nodecredential", (*NodeCredential)(nil)},
 	{"kubus.io", "v1", "problems", "Problem", true, "problem", (*Problem)(nil)},
 	{"kubus.io", "v1", "queues", "Queue", true, "queue", (*Queue)(nil)},
+	{"kubus.io", "v1", "revocations", "Revocation", false, "revocation", (*Revocation)(nil)},
 	{"kubus.io", "v1", "subscriptions", "Subscription", true, "subscription", (*Subscription)(nil)},
 	{"kubus.io", "v1", "users", "User", false, "user", (*User)(nil)},
 	{"metrics.k8s.io", "v1beta1", "nodes", "NodeMetrics", false, "nodemetrics", (*NodeMetrics)(nil)},
@@ -101,6 +103,21 @@ type ClusterFacts struct {
 	ServiceCIDR string   `json:"serviceCIDR,omitempty" fb:"3"`
 }
 
+type Login struct {
+	TypeMeta
+	Metadata ObjectMeta `json:"metadata" fb:"0"`
+	Spec     LoginSpec  `json:"spec" fb:"1"`
+}
+
+func (o *Login) Meta() *ObjectMeta { return &o.Metadata }
+
+type LoginSpec struct {
+	Issuer string     `json:"issuer,omitempty" fb:"0"`
+	User   string     `json:"user,omitempty" fb:"1"`
+	Time   *time.Time `json:"time,omitempty" fb:"2"`
+	Groups []string   `json:"groups,omitempty" fb:"3"`
+}
+
 type NodeCredential struct {
 	TypeMeta
 	Metadata ObjectMeta           `json:"metadata" fb:"0"`
@@ -123,6 +140,21 @@ type NodeCredentialStatus struct {
 	Cluster     *ClusterFacts `json:"cluster,omitempty" fb:"1"`
 }
 
+type Revocation struct {
+	TypeMeta
+	Metadata ObjectMeta     `json:"metadata" fb:"0"`
+	Spec     RevocationSpec `json:"spec" fb:"1"`
+}
+
+func (o *Revocation) Meta() *ObjectMeta { return &o.Metadata }
+
+type RevocationSpec struct {
+	User        string     `json:"user,omitempty" fb:"0"`
+	Fingerprint string     `json:"fingerprint,omitempty" fb:"1"`
+	KeyDigest   string     `json:"keyDigest,omitempty" fb:"2"`
+	IssuedUntil *time.Time `json:"issuedUntil,omitempty" fb:"3"`
+}
+
 type User struct {
 	TypeMeta
 	Metadata ObjectMeta `json:"metadata" fb:"0"`
@@ -132,9 +164,12 @@ type User struct {
 func (o *User) Meta() *ObjectMeta { return &o.Metadata }
 
 type UserSpec struct {
-	May          []string `json:"may,omitempty" fb:"0"`
-	PasswordHash string   `json:"passwordHash,omitempty" fb:"1"`
-	TokenDigest  string   `json:"tokenDigest,omitempty" fb:"2"`
+	May                 []string   `json:"may,omitempty" fb:"0"`
+	PasswordHash        string     `json:"passwordHash,omitempty" fb:"1"`
+	TokenDigest         string     `json:"tokenDigest,omitempty" fb:"2"`
+	Groups              []string   `json:"groups,omitempty" fb:"3"`
+	Expires             *time.Time `json:"expires,omitempty" fb:"4"`
+	ExpiringTokenDigest string     `json:"expiringTokenDigest,omitempty" fb:"5"`
 }
 
 type AddressSet struct {
@@ -4194,9 +4229,10 @@ type Subscription struct {
 func (o *Subscription) Meta() *ObjectMeta { return &o.Metadata }
 
 type SubscriptionImpersonator struct {
-	Name   string   `json:"name,omitempty" fb:"0"`
-	Groups []string `json:"groups,omitempty" fb:"1"`
-	UID    string   `json:"uid,omitempty" fb:"2"`
+	Name       string            `json:"name,omitempty" fb:"0"`
+	Groups     []string          `json:"groups,omitempty" fb:"1"`
+	UID        string            `json:"uid,omitempty" fb:"2"`
+	Credential *WriterCredential `json:"credential,omitempty" fb:"3"`
 }
 
 type SubscriptionSpec struct {
@@ -4249,4 +4285,13 @@ type SubscriptionWriter struct {
 	Actor        bool                      `json:"actor,omitempty" fb:"2"`
 	UID          string                    `json:"uid,omitempty" fb:"3"`
 	Impersonator *SubscriptionImpersonator `json:"impersonator,omitempty" fb:"4"`
+	Credential   *WriterCredential         `json:"credential,omitempty" fb:"5"`
+}
+
+type WriterCredential struct {
+	Type        string     `json:"type,omitempty" fb:"0"`
+	Fingerprint string     `json:"fingerprint,omitempty" fb:"1"`
+	Certificate string     `json:"certificate,omitempty" fb:"2"`
+	Issuer      string     `json:"issuer,omitempty" fb:"3"`
+	LoginTime   *time.Time `json:"loginTime,omitempty" fb:"4"`
 }

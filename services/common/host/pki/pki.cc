@@ -13,6 +13,8 @@
 #include <ctime>
 #include <memory>
 
+#include "services/common/host/pki/identify.h"
+
 namespace kubus::pki {
 namespace {
 
@@ -69,9 +71,7 @@ void add_name(X509_NAME* name, const char* field, const std::string& value) {
 }
 
 void set_serial_and_start(X509* certificate, int64_t now) {
-  uint64_t serial = 0;
-  RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial);
-  ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), (serial >> 1) | 1);
+  set_serial(certificate, now);
   constexpr int64_t kClockSlack = 3600;  // other machines' clocks may be behind
   ASN1_TIME_set(X509_getm_notBefore(certificate), now - kClockSlack);
 }
@@ -154,6 +154,8 @@ Result<std::string> certify_key(const KeyPair& authority, EVP_PKEY* key,
   if (!ca || !ca_key) return openssl_error("the cluster's CA is unreadable");
   Certificate certificate = blank(request.common_name, request.organizations,
                                   request.now_unix_seconds, request.days, key);
+  if (request.issued_after >= request.now_unix_seconds)
+    set_serial(certificate.get(), request.issued_after + 1);
   X509_set_issuer_name(certificate.get(), X509_get_subject_name(ca.get()));
   limit_to(ca.get(), certificate.get());
   std::string names = alternative_names(request);

@@ -18,6 +18,10 @@ inline constexpr std::string_view kPending = "Pending", kWatching = "Watching",
                                   kReverting = "Reverting", kKept = "Kept", kReverted = "Reverted",
                                   kFailed = "Failed";
 
+// The message of a Guard in any state that has not ended.
+inline constexpr std::string_view kAwaitsLogin =
+    "it can't revert until its writer logs in again: the provider's groups no longer count";
+
 inline const schema::KindInfo& kind() {
   static const schema::KindInfo& kKind = schema::builtin_kind("kubus.io", "guards");
   return kKind;

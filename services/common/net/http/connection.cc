@@ -11,6 +11,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "services/common/host/pki/identify.h"
+
 namespace kubus::http {
 namespace {
 
@@ -32,11 +34,16 @@ Peer peer_of(SSL* ssl) {
   Peer peer;
   X509* certificate = SSL_get0_peer_certificate(ssl);
   if (!certificate || SSL_get_verify_result(ssl) != X509_V_OK) return peer;
+  auto known = pki::identify(certificate);
+  if (!known) return peer;
+  peer.user = known->user;
+  peer.extra[token::kCredentialIdExtra] = {std::string(token::kFingerprintPrefix) +
+                                           known->fingerprint};
+  peer.extra[token::kCertificateExtra] = {known->details()};
   X509_NAME* name = X509_get_subject_name(certificate);
   for (int i = 0; i < X509_NAME_entry_count(name); ++i) {
     X509_NAME_ENTRY* entry = X509_NAME_get_entry(name, i);
     int nid = OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry));
-    if (nid == NID_commonName) peer.user = entry_text(entry);
     if (nid == NID_organizationName) peer.groups.push_back(entry_text(entry));
   }
   if (tm end{}; ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1)

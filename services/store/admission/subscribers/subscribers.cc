@@ -82,7 +82,9 @@ void Subscribers::read(const View& view) {
 
 std::vector<const Subscriber*> Subscribers::of(const Target& target) const {
   std::vector<const Subscriber*> out;
-  if (&target.kind == &kind()) return out;
+  // These two end rights, which no subscriber may prevent.
+  std::string_view resource = target.kind.builtin_resource();
+  if (&target.kind == &kind() || resource == "revocations" || resource == "logins") return out;
   for (const Subscriber& s : all_) {
     if (s.phase.empty() && s.matches(target)) out.push_back(&s);
   }
