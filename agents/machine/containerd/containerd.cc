@@ -54,8 +54,8 @@ bool is_containerd_2() {
 }
 
 // The root of a user namespace must be able to enter all directories above the root file system of
-// its container, and the cluster's directory is private. So the state of a containerd that has user
-// namespaces is in /run. An existing state stays where it is: containers may use it.
+// its container, and the cluster's directory is often below /root. So the state of a containerd
+// that has user namespaces is in /run. An existing state stays where it is: containers may use it.
 Status place_state(const std::string& dir) {
   std::string link = dir + "/state";
   std::error_code code;
