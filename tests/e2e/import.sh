@@ -99,7 +99,7 @@ refuse "still runs statefulsets.apps/shop/db" kubus import --finish --stopped
 sed 's/"token": "/&x/' "$work/ann" >"$work/revoked"
 refuse "credentials are invalid" kubus import --finish --stopped --kubeconfig "$work/revoked"
 sed 's/printenv/"false"/' "$work/ann" >"$work/failing"
-refuse "gave no credentials" kubus import --finish --stopped --kubeconfig "$work/failing"
+refuse "failed with exit code 1" kubus import --finish --stopped --kubeconfig "$work/failing"
 sed "s|server:.*|$(grep -o 'server:.*' "$config")|" "$KUBUS_STATE/kubeconfig" >"$work/untrusted"
 refuse "TLS" kubus import --finish --stopped --kubeconfig "$work/untrusted"
 equal true value cronjob/yearly .spec.suspend
