@@ -1,6 +1,6 @@
-// Checks the HTTP/2 requests of a node's restic before rclone gets them. rclone serves any path
-// below its root, and on object stores also those with "..", so it alone wouldn't confine a node to
-// the repository of one claim. Pure.
+// Checks the HTTP/2 requests of a node's restic before rclone gets them. rclone's server is meant
+// for a client that owns the destination, and doesn't promise to confine a path with ".." to its
+// root. Pure.
 //
 // Headers are decoded and encoded again without a table, so rclone can't read them differently.
 #pragma once
