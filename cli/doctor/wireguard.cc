@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 
+#include "agents/machine/join/membership.h"
+#include "agents/machine/session/waiting.h"
 #include "cli/cluster/readiness.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/schema/registry.h"
@@ -78,11 +81,28 @@ Check check_wireguard(Session& session, const ClusterConfig& config) {
   if (config.node.empty()) return out;
   auto port =
       output_of_program({find_program("wg"), "show", layout.wireguard_interface(), "listen-port"});
-  if (!port || *port != std::to_string(config.wireguard_port)) {
+  bool has_key = std::ranges::any_of(whole->items, [&](const Object& node) {
+    return node.name() == config.node && node.annotation(agents::kWireguardKeyAnnotation);
+  });
+  if (!port || *port != std::to_string(config.wireguard_port) ||
+      (!has_key && out.problems.empty())) {
     out.problems.push_back({"this machine's tunnel is down, so its Pods are cut off",
                             fmt::format("read {}/network.log", layout.logs())});
   }
   return out;
+}
+
+void await_tunnel(const Layout& layout, const ClusterConfig& config) {
+  constexpr std::chrono::seconds kWait{15};
+  constexpr std::chrono::milliseconds kCheckEvery{300};
+  auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
+  if (!session) return;
+  Deadline deadline(**session, kWait);
+  Check check = check_wireguard(**session, config);
+  while (!check.problems.empty() && machine::pause(**session, kCheckEvery, deadline))
+    check = check_wireguard(**session, config);
+  for (const Finding& f : check.problems)
+    fmt::print("  warning    {}\n             remedy: {}\n", f.what, f.remedy);
 }
 
 }  // namespace kubus::cli

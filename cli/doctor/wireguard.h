@@ -15,4 +15,8 @@ Check judge_wireguard(const std::vector<Object>& reporters, const std::vector<Ob
 // Checks this machine's interface and the reports: all on the control plane, else its own.
 Check check_wireguard(Session& session, const ClusterConfig& config);
 
+// For a machine that has just joined: waits a while until that check passes, and else prints its
+// problems as warnings.
+void await_tunnel(const Layout& layout, const ClusterConfig& config);
+
 }  // namespace kubus::cli

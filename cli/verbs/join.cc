@@ -14,6 +14,7 @@
 #include "cli/cluster/foreground.h"
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/starting.h"
+#include "cli/doctor/wireguard.h"
 #include "schemas/lib/token/join.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
@@ -204,7 +205,10 @@ Status run(const Invocation& call) {
   if (Status s = prepare(*config, layout, ::time(nullptr)); !s) return s;
   // Again, now that the cluster's address families are known.
   if (Status s = check_ready(*config, layout); !s) return s;
-  return start_prepared(*config, layout, static_cast<int>(call.options.number("wait")));
+  auto seconds = static_cast<int>(call.options.number("wait"));
+  Status started = start_prepared(*config, layout, seconds);
+  if (started && seconds > 0 && uses_wireguard(*config)) await_tunnel(layout, *config);
+  return started;
 }
 
 }  // namespace

@@ -8,7 +8,8 @@ namespace kubus::network {
 namespace {
 
 constexpr bus::Duration kTick = std::chrono::seconds(1);
-constexpr int kTicksBetweenPokes = 5;
+constexpr int kTicksBetweenPokes = 5, kEagerTicks = 15;
+constexpr bus::Duration kKeySpreadsIn = std::chrono::milliseconds(500);
 // WireGuard answers packets within 10 seconds, and repeats its handshake after 15.
 constexpr bus::Duration kSilentAfter = std::chrono::seconds(30);
 constexpr size_t kMaxUnreached = 20;
@@ -58,7 +59,9 @@ Mesh::Mesh(bus::Ports ports, Device& device, const Cluster& cluster, const Machi
 void Mesh::tick() {
   timer_ = ports_.clock.after(kTick, [this] { tick(); });
   ensure();
-  if (++ticks_ % kTicksBetweenPokes == 0) connect();
+  if (++ticks_ % kTicksBetweenPokes == 0 ||
+      (cluster_.wireguard->tunnel_address && ticks_ < kEagerTicks))
+    connect();
 }
 
 void Mesh::prepare() {
@@ -84,12 +87,21 @@ void Mesh::ensure() {
 void Mesh::connect() {
   if (!works_ || !machines_.contains(cluster_.node)) return;
   auto state = device_.read();
-  note(state ? update_peers(*state) : Status(state.error()), &peer_trouble_);
-  if (!state) return;
+  if (!state) return note(state.error(), &peer_trouble_);
+  if (!is_too_early(*state)) note(update_peers(*state), &peer_trouble_);
   const PrivateNetwork& network = *cluster_.wireguard;
   Report report{{state->key, network.port, network.tunnel_address}};
   if (network.tunnel_address) keep_in_touch(*state, &report);
   if (std::exchange(report_, report) != report) events_.reported();
+}
+
+// The others drop a handshake until they know this machine's key. WireGuard repeats it only after
+// 5 seconds, and they can't start one with a machine behind NAT.
+bool Mesh::is_too_early(const DeviceState& state) {
+  if (!cluster_.wireguard->tunnel_address || !state.peers.empty()) return false;
+  if (machines_.at(cluster_.node).wireguard.key != state.key) return true;
+  if (!published_at_) published_at_ = ports_.clock.now();
+  return ports_.clock.now() - *published_at_ < kKeySpreadsIn;
 }
 
 // A peer's endpoint follows its packets, so it is only set when the Node's has changed.

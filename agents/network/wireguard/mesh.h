@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "agents/network/routes/plan.h"
@@ -51,6 +52,7 @@ class Mesh {
 
   void tick();
   void ensure();
+  bool is_too_early(const DeviceState& state);
   Status update_peers(const DeviceState& state);
   void keep_in_touch(const DeviceState& state, Report* report);
   void note(const Status& status, std::string* last);
@@ -63,6 +65,7 @@ class Mesh {
   DeviceSetup setup_;
   bool works_ = false;
   int64_t ticks_ = 0;
+  std::optional<bus::Instant> published_at_;
   Peers applied_;
   std::map<std::string, Heard> heard_;  // by key
   Report report_;

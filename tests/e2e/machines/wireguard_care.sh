@@ -43,9 +43,9 @@ all_reach a d
 six=$(kubus get pod "${pod[c]}" -o json | jq -r '.status.podIPs[1].ip')
 eventually 30 "from c" ask a "$six"
 eventually 30 "from c" fetch a "[$six]:8080"
-named() { (kubus doctor || true) | sed -n 's/^warning *wireguard *\(. and .\) are both.*/\1/p' | xargs printf '<%s>'; }
+named() { (kubus doctor || true) | sed -n 's/^warning *wireguard *\(. and .\) are both.*/\1/p' | xargs -d '\n' printf '<%s>'; }
 eventually 60 "<c and d><d and e>" named
-lacks "PROBLEM" kubus doctor
+eventually 30 "Pods reach" kubus doctor
 
 say "forwarded ports, metrics, Services for the API, and images from behind NAT"
 on a kubus port-forward "${pod[d]}" 18080:8080 >/dev/null &
@@ -57,12 +57,19 @@ api() { on a kubectl --kubeconfig "$work/a/kubeconfig" --cache-dir "$work/cache"
 eventually 30 '"nodeName":"d"' api nodes/d/proxy/stats/summary
 eventually 30 "from d" api "namespaces/default/pods/${pod[d]}:8080/proxy/index.html"
 eventually 60 "${pod[d]}" kubus top pods
-echo only-on-d >"$work/text"
+echo own-text >"$work/text"
 "$bin/kubus-image" --name kubus.local/own:1 --add "$(command -v busybox)=/bin/busybox" --add "$work/text=/text" -o "$work/own.tar" >/dev/null
-on d kubus image import "$work/own.tar" >/dev/null
-kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Pod, metadata: {name: own},
-  spec: {nodeName: a, restartPolicy: Never, containers: [{name: c, image: "kubus.local/own:1", command: [/bin/busybox, cat, /text]}]}}'
-eventually 60 only-on-d kubus logs own
+kubus image import "$work/own.tar" >/dev/null
+run_own() {
+  kubus apply -f - >/dev/null <<<"{apiVersion: v1, kind: Pod, metadata: {name: own-$1},
+    spec: {nodeName: $1, restartPolicy: Never, containers: [{name: c, image: 'kubus.local/own:1', command: [/bin/busybox, cat, /text]}]}}"
+  eventually 90 own-text kubus logs "own-$1"
+}
+run_own c
+offers() { kubus image list | grep own:1; }
+eventually 30 "a,c" offers
+close a "tcp dport { 4223-4227, 6443 } accept"
+run_own e
 
 say "the tunnel outlives the agents, and returns after failures"
 process=$(tunnel_process a)

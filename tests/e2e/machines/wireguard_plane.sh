@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# A replicated control plane switches to WireGuard while a node is off. A machine behind NAT then serves a webhook to each gateway, and is
+# upgraded. Needs root.
+[[ $EUID == 0 ]] || exit 77
+here=$(cd "$(dirname "$0")" && pwd)
+source "$here/../lib.sh"
+source "$here/lab.sh"
+source "$here/web.sh"
+source "$here/nat.sh"
+source "$here/plane.sh"
+
+make_plane
+make_nat r 10.77.0.9 x
+install_on x 7.3.0
+for host in a b c n; do install_on "$host" 7.3.1; done
+start_plane --schedulable --node-grace-seconds 20
+start_web a b c n
+
+say "a node that is off switches when it returns"
+on n kubus down --force >/dev/null
+eventually 60 NotReady on a kubus get node n
+expect "are cut off until then: n" on b kubus up --network wireguard
+on n kubus up >/dev/null
+eventually 30 WireGuard on n kubus status
+
+say "each gateway reaches a webhook behind NAT"
+read -ra join < <(on c kubus token create)
+expect "behind NAT" on x "${join[@]}"
+eventually 120 "[a b c n x]" in_service a
+find_pods
+all_reach a n x
+cp "$here/../extension_server.py" "$work/a/pki/front-proxy-ca.crt" "$work"
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=toys -addext subjectAltName=DNS:toys.default.svc \
+  -keyout "$work/server.key" -out "$work/server.crt" 2>/dev/null
+cat "$work"/server.{crt,key} >"$work/server.pem"
+on a kubus apply -f - >/dev/null <<YAML
+apiVersion: v1
+kind: Pod
+metadata: {name: toys, labels: {app: toys}}
+spec:
+  nodeName: x
+  terminationGracePeriodSeconds: 0
+  containers:
+  - name: c
+    image: kubus.local/web:1
+    command: [busybox, chroot, /host, /usr/bin/python3, $work/extension_server.py, $work]
+    volumeMounts: [{name: host, mountPath: /host}]
+  volumes: [{name: host, hostPath: {path: /}}]
+---
+{apiVersion: v1, kind: Service, metadata: {name: toys}, spec: {selector: {app: toys}, ports: [{port: 443, targetPort: 8443}]}}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: toys}
+webhooks:
+- name: toys.example.com
+  admissionReviewVersions: [v1]
+  sideEffects: None
+  clientConfig: {caBundle: $(base64 -w 0 "$work/server.crt"), service: {namespace: default, name: toys}}
+  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
+YAML
+try_map() { on "$1" kubectl --kubeconfig "$work/$1/kubeconfig" --cache-dir "$work/cache" create configmap refused --dry-run=server 2>&1 || true; }
+for host in a b c; do
+  eventually 60 "refused by the Pod" try_map "$host"
+  expect hello on "$host" kubus exec "${pod[x]}" -- echo hello
+done
+on a kubus delete validatingwebhookconfiguration toys >/dev/null
+
+say "an upgrade keeps its tunnel and its Pods"
+before="$(tunnel_process x) $(web_servers x)"
+on a kubus upgrade >/dev/null
+expect 7.3.1 on x kubus --version
+equal "$before" echo "$(tunnel_process x) $(web_servers x)"
+all_reach a x
+say ok
