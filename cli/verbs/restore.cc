@@ -111,11 +111,14 @@ Status check_name(const Layout& layout, const archive::FileHeader& header) {
   if (!config) {
     std::printf("start the cluster with `kubus up --name %s --state %s`\n", header.cluster.c_str(),
                 layout.dir.c_str());
+    if (header.settings.empty())
+      std::printf("this archive has no settings: give `up` the options that the cluster had\n");
+  }
+  // The file of a new machine is a copy, and that of a member may be from before an outage.
+  if (!config || is_replicated(layout)) {
     std::printf(
         "certificates that were revoked after the restored point stay revoked only if\n"
         "pki/revoked.json is up to date; check with `kubus revoke --list`\n");
-    if (header.settings.empty())
-      std::printf("this archive has no settings: give `up` the options that the cluster had\n");
   }
   return {};
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/revoked.h"
 #include "bus/kit/requests.h"
 #include "cli/command/remote.h"
 #include "cli/command/session.h"
@@ -178,25 +179,49 @@ Status create(const Invocation& call, Session& session, const Revocation& one, b
   return {};
 }
 
-// The supervisor writes it when the process `users` has saved the revocation.
-Status await_kubeconfig(Session& session, const token::Certificate& former) {
+// Returns whether this machine's files have reached a state within a minute.
+bool await_files(Session& session, const std::function<bool()>& reached) {
   constexpr int kChecks = 600;
+  for (int i = 0; i < kChecks; ++i) {
+    if (reached()) return true;
+    if (!session.run_for(std::chrono::milliseconds(100))) break;
+  }
+  return false;
+}
+
+Status await_saved(Session& session) {
+  auto stored = stored_revocations(session);
+  if (!stored) return stored.error();
+  const Layout& layout = session.layout();
+  auto has_all = [&] {
+    auto saved = machine::read_revocations(layout);
+    return saved && std::ranges::all_of(stored->items, [&](const Object& one) {
+             return saved->by_name().contains(std::string(one.name()));
+           });
+  };
+  if (await_files(session, has_all)) return {};
+  return Error(
+      Code::kTimeout,
+      fmt::format("the revocation isn't in {} yet, so a restore could lose it; see {}/users.log",
+                  layout.revocations(), layout.logs()));
+}
+
+// The supervisor writes it when the revocation is saved.
+Status await_kubeconfig(Session& session, const token::Certificate& former) {
   const Layout& layout = session.layout();
   if (!exists(layout.pki("ca.key"))) {
     return Error(Code::kUnavailable, "a new kubeconfig needs " + layout.pki("ca.key") +
                                          "; put it back and run `kubus up --restart`");
   }
-  for (int i = 0; i < kChecks; ++i) {
+  auto is_new = [&] {
     auto now = certificates_in_file(layout.kubeconfig(), read_or_empty(layout.pki("ca.crt")));
-    if (now && std::ranges::count(*now, former.key_digest, &token::Certificate::key_digest) == 0) {
-      fmt::print("{} has a new certificate; replace your copies of it\n", layout.kubeconfig());
-      return {};
-    }
-    if (!session.run_for(std::chrono::milliseconds(100))) break;
-  }
-  return Error(
-      Code::kTimeout,
-      "there is no new kubeconfig yet; see users.log and supervisor.log in " + layout.logs());
+    return now && std::ranges::count(*now, former.key_digest, &token::Certificate::key_digest) == 0;
+  };
+  if (!await_files(session, is_new))
+    return Error(Code::kTimeout,
+                 "there is no new kubeconfig yet; see " + layout.logs() + "/supervisor.log");
+  fmt::print("{} has a new certificate; replace your copies of it\n", layout.kubeconfig());
+  return {};
 }
 
 void advise_on_administrator(const Session& session, const Revocation& one) {
@@ -231,6 +256,7 @@ Status revoke(const Invocation& call, Session& session, std::vector<Revocation> 
   }
   // A certificate of the revocation's own second would be revoked too.
   if (targets.front().fingerprint.empty()) session.run_for(std::chrono::seconds(1));
+  if (Status s = call.remote == nullptr ? await_saved(session) : Status(); !s) return s;
   return own_ends ? await_kubeconfig(session, *own) : Status();
 }
 

@@ -424,9 +424,6 @@ std::vector<Setting> control_plane() { return {
    kWithRestart, "N",
    "Seconds for which Pods stay on a lost node before they are replaced, unless they have a "
    "toleration of their own. Existing Pods keep their time", 0, INT32_MAX},
-  {"login-groups-time", "loginGroupsTime", field<&C::login_groups_time>(), kCluster, kWithRestart,
-   "TIME", "How long after a person's last login the groups of an OpenID Connect provider count for "
-   "their Subscriptions and guards, such as 12h (default: 7d)", 0, 0, {}, accept_login_groups_time},
   {"queues-server", "queuesServer", field<&C::queues_server>(), kMachine, kWithRestart, "FILE",
    "nats-server 2.10 or later for Queues (default: nats-server on PATH)", 0, 0, {},
    accept_queues_server},
@@ -490,6 +487,9 @@ std::vector<Setting> authentication() { return {
    kWithRestart, "FILE",
    "Kubernetes' AuthenticationConfiguration, instead of the --oidc-… options: several providers, "
    "and rules in CEL. The cluster keeps a copy. off: none", 0, 0, {}, accept_authentication_config},
+  {"login-groups-time", "loginGroupsTime", field<&C::login_groups_time>(), kCluster, kWithRestart,
+   "TIME", "How long after a person's last login the groups of an OpenID Connect provider count for "
+   "their Subscriptions and guards, such as 12h (default: 7d)", 0, 0, {}, accept_login_groups_time},
   {"service-account-issuer", "serviceAccountIssuers", field<&C::service_account_issuers>(),
    kCluster, kWithRestart, "URL",
    "Issuer in new tokens of service accounts; present tokens stay valid. The API then serves the "

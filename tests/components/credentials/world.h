@@ -11,6 +11,7 @@
 #include "schemas/lib/token/person.h"
 #include "services/bridge/subscriptions/subscriptions.h"
 #include "services/common/kinds/credentials/logins.h"
+#include "services/common/net/oidc/claims.h"
 #include "services/controllers/testing/process.h"
 #include "services/gateway/testing/exchange.h"
 #include "tests/components/guards/commands.h"
@@ -69,8 +70,8 @@ struct CredentialWorld : GuardWorld {
   }
   gateway::Peer login(const std::string& user, std::vector<std::string> groups) {
     gateway::Peer out{user, std::move(groups)};
-    out.extra[logins::kIssuerExtra].emplace_back("https://id.example.com");
-    out.extra[logins::kTimeExtra].push_back(std::to_string(now()));
+    out.extra[oidc::kIssuerExtra].emplace_back("https://id.example.com");
+    out.extra[oidc::kLoginTimeExtra].push_back(std::to_string(now()));
     return out;
   }
 
