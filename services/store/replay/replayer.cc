@@ -55,7 +55,7 @@ Replayer::Replayer(bus::Ports ports, ReplayerOptions options, std::unique_ptr<St
       subjects_(bus::Subjects::replay(options_.name)),
       on_end_(std::move(on_end)),
       state_(std::move(state)),
-      roles_(ports.kinds),
+      roles_(ports.kinds, &credentials_),
       authorizer_(read_only(create_authorizer(roles_))),
       allocator_(std::move(allocator)),
       replier_(ports.bus, ports.log) {

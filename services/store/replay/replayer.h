@@ -13,6 +13,7 @@
 #include "services/history/replay/player.h"
 #include "services/store/allocator/allocator.h"
 #include "services/store/auth/authorizer.h"
+#include "services/store/auth/credentials.h"
 #include "services/store/executor/executor.h"
 #include "services/store/intake/intake.h"
 #include "services/store/state/state.h"
@@ -61,6 +62,7 @@ class Replayer {
   bus::Subjects subjects_;
   OnEnd on_end_;
   std::unique_ptr<State> state_;
+  Credentials credentials_{ports_.clock, {}, {}};
   Roles roles_;
   std::unique_ptr<Authorizer> authorizer_;
   std::unique_ptr<ClusterAllocator> allocator_;
