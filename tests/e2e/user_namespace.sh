@@ -60,6 +60,16 @@ other=$(root_of two)
 [[ $other != "$root" ]] || { say "FAILED: both have $root"; exit 1; }
 eventually 20 two in_pod two "busybox wget -qO - http://$(field one status.podIP)/"
 
+say "an ID outside the namespace is refused with its field"
+kubus apply -f - >/dev/null <<'YAML'
+apiVersion: v1
+kind: Pod
+metadata: {name: high}
+spec: {hostUsers: false, securityContext: {fsGroup: 65536}, containers: [{name: main, image: "kubus.local/web:1"}]}
+YAML
+eventually 60 "fsGroup or a supplemental group is 65536" field high status.containerStatuses.0.state.waiting.message
+kubus delete pod high >/dev/null
+
 say "a Pod keeps its IDs when the kubelet, its container and the cluster restart"
 kill_component kubelet
 eventually 30 "" in_pod one 'touch /scratch/end'

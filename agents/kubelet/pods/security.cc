@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <utility>
+#include <vector>
 
 #include "agents/kubelet/pods/apparmor.h"
 #include "agents/kubelet/pods/desired.h"
@@ -76,8 +78,26 @@ const core::v1::AppArmorProfile* apparmor_of(const PodSpec& spec, const Containe
   return spec.security_context()->app_armor_profile();
 }
 
+// The runtime would fail with an error that names no field.
+Status check_mapped_ids(const Security& s, const Image& image) {
+  std::vector<std::pair<const char*, int64_t>> ids = {
+      {s.run_as_user ? "runAsUser" : "the image's user",
+       s.run_as_user.value_or(image.uid.value_or(0))},
+      {"runAsGroup", s.run_as_group.value_or(0)}};
+  for (int64_t id : s.supplemental_groups) ids.emplace_back("fsGroup or a supplemental group", id);
+  for (const auto& [field, id] : ids) {
+    if (id >= kIdsPerPod)
+      return refused(std::string(field) + " is " + std::to_string(id) +
+                     ", but hostUsers: false needs IDs below " + std::to_string(kIdsPerPod));
+  }
+  return {};
+}
+
 // Rules that depend on the image's user.
 Status set_user(const PodSpec& spec, const Container& c, const Image& image, Security* out) {
+  if (!spec.host_users().value_or(true)) {
+    if (Status s = check_mapped_ids(*out, image); !s) return s;
+  }
   const auto* pod = spec.security_context();
   const auto* own = c.security_context();
   bool non_root = pod && pod->run_as_non_root().value_or(false);
