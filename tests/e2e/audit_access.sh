@@ -29,6 +29,19 @@ expect password ann get secret db -o json
 expect "get secrets/default/db" accesses --user ann
 ann patch secret db -p '{}' >/dev/null
 expect "patch secrets/default/db: the reply can show values" accesses --user ann
+# The errors of these patches quote the value. A conflict isn't even among the refusals.
+encoded=$(printf correct-horse | base64)
+patches() { accesses -o kubernetes | jq -s 'map(select(.verb == "patch")) | length'; }
+for to in finalizers uid; do
+  refuse "$encoded" ann patch secret db --type json -p '[{"op":"copy","from":"/data/password","path":"/metadata/'$to'"}]'
+done
+equal 3 patches
+kubus apply -f - >/dev/null <<'YAML'
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: reader}, rules: [{apiGroups: [""], resources: [secrets], verbs: [get]}]}
+YAML
+kubus user create eve --role reader -n default --kubeconfig "$work/eve.yaml" >/dev/null
+refuse "cannot patch" kubus --kubeconfig "$work/eve.yaml" patch secret db -p '{"type":"x"}'
+equal 3 patches
 ann get secrets -l a=b --watch --request-timeout 1s >/dev/null 2>&1 || true
 expect "list secrets/default: labels a=b" accesses --user ann --name db
 eventually 10 "watch secrets/default" accesses --user ann
@@ -59,7 +72,7 @@ expect '"requestURI":"/api/v1/namespaces/default/pods/web/exec?command=sh&comman
 equal "" comm -13 <(jq -r .auditID "$work/followed" | sort) <(jq -r .auditID <<<"$before" | sort)
 equal "" uniq -d <(jq -r .auditID "$work/followed" | sort)
 lacks '"drop"' cat "$work/followed"
-for value in correct-horse "$(printf correct-horse | base64)"; do lacks "$value" cat "$work/followed"; done
+for value in correct-horse "$encoded"; do lacks "$value" cat "$work/followed"; done
 
 kubus down >/dev/null
 expect consistent kubus store check

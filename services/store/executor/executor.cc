@@ -92,10 +92,12 @@ bool is_result_of(const Scope& s, const wire::Event& event, bool own) {
   return own || s.find(*s.kind, s.ns, s.name).revision == Revision(event.revision());
 }
 
-// Returns the outcome of a refused operation, with what its client needs to continue.
-OutcomeData refused(OutcomeData partial, Error why) {
+// Returns the outcome of a refused operation, with what its client needs to continue. By its
+// revision, record_accesses() knows that a patch has read a Secret, also in a repetition.
+OutcomeData refused(const wire::Operation& op, OutcomeData partial, Error why) {
   OutcomeData out;
-  if (why.code == Code::kConflict) out.revision = partial.revision;
+  bool patches_secret = op.verb() == wire::Verb::Patch && text_of(op.resource()) == "secrets";
+  if (why.code == Code::kConflict || patches_secret) out.revision = partial.revision;
   out.failure = std::move(why);
   out.continue_token = std::move(partial.continue_token);
   out.warnings = std::move(partial.warnings);
@@ -549,7 +551,7 @@ bool Executor::run_each(const Incoming& incoming, ReplyData* reply) {
       ++stats_.refused;
       if (env_.audit != nullptr)
         note_refusal(*env_.audit, incoming, *op, *why, env_.ports, out.audit_text);
-      out = refused(std::move(out), *why);
+      out = refused(*op, std::move(out), *why);
     } else {
       out = conversion_needed(std::move(out));
     }

@@ -37,7 +37,9 @@ bool is_on_secrets(const wire::Operation& op, const schema::Registry& kinds) {
 
 bool is_access(const Incoming& incoming, const wire::Operation& op, const OutcomeData& out,
                Revision first_change, const schema::Registry& kinds) {
-  if (out.failure) return false;
+  // A JSON patch can copy a value into a field whose error quotes it. Only a patch that was
+  // authorized and has found its object has a revision.
+  if (out.failure) return op.verb() == Verb::Patch && out.revision && is_on_secrets(op, kinds);
   std::string_view sub = text_of(op.subresource());
   switch (op.verb()) {
     case Verb::Connect:

@@ -107,6 +107,8 @@ Step run_patch(Scope& s) {
   bool owners = text.find("managedFields") != std::string_view::npos;
   auto fields = owners ? patch::FieldsForm::kShown : patch::FieldsForm::kOpaque;
   if (Step st = load(s, &draft, fields); !st) return st;
+  // From here on an error can quote the object, which the audit tells by the revision.
+  if (s.kind->confidential) s.out->revision = draft.before.revision;
   auto doc = document(s, draft, **body);
   if (!doc) return doc.error();
   if (Status st = apply_patch(s.op.patch_type(), **body, *doc, *patch); !st) return st;
