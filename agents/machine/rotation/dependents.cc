@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <boost/json.hpp>
 #include <functional>
+#include <set>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/account.h"
@@ -29,10 +31,7 @@ class DependentList {
   }
   void add(std::string_view what, const Result<kit::Page>& page, const Matches& matches,
            std::string_view remedy) {
-    if (!page) {
-      failure_ = page.error();
-      return;
-    }
+    if (!page) return fail(page.error());
     std::vector<std::string> names;
     for (const Object& o : page->items) {
       if (!matches(o, codec::to_value(o.kind(), o.bytes()))) continue;
@@ -40,6 +39,7 @@ class DependentList {
     }
     add(what, names, remedy);
   }
+  void fail(const Error& error) { failure_ = error; }
   Result<std::string> text() const { return failure_ ? Result<std::string>(*failure_) : text_; }
 
  private:
@@ -68,19 +68,38 @@ bool has_ca_since_before(const boost::json::value& pod, const std::string& time)
 
 void add_users(Session& session, const std::string& since, DependentList* out) {
   auto users = session.list_all(schema::builtin_kind("kubus.io", "users"), "", "", "");
-  auto with = [&since](const char* credential) {
-    return [&since, credential](const Object&, const boost::json::value& user) {
-      return !text_in(object_in(user, "spec"), credential).empty() &&
+  auto with = [&since](const std::vector<std::string>& credentials) {
+    return [&since, credentials](const Object&, const boost::json::value& user) {
+      auto has = [&](const auto& field) {
+        return !text_in(object_in(user, "spec"), field).empty();
+      };
+      return std::ranges::any_of(credentials, has) &&
              text_in(object_in(user, "metadata"), "creationTimestamp") < since;
     };
   };
   out->add("The kubeconfigs of these users, unless they have got the new CA", users,
-           with("tokenDigest"),
+           with({"tokenDigest", "expiringTokenDigest"}),
            "give them pki/ca.crt for `kubectl config set-cluster NAME --certificate-authority "
            "ca.crt --embed-certs`; their tokens stay valid");
   out->add("The files of these users of the bus, if they connect with TLS", users,
-           with("passwordHash"),
+           with({"passwordHash"}),
            "set caCertificate in each file to the text of pki/ca.crt, and restart its program");
+}
+
+// A login during the rotation may still have stored only the old CA, so its time doesn't matter.
+void add_logins(Session& session, const Rotation& rotation, DependentList* out) {
+  auto logins = session.list_all(schema::builtin_kind("kubus.io", "logins"), "", "", "");
+  if (!logins) return out->fail(logins.error());
+  std::set<std::string> people;
+  for (const Object& o : logins->items) {
+    boost::json::value login = codec::to_value(o.kind(), o.bytes());
+    people.insert(printable(text_in(object_in(login, "spec"), "user")));
+  }
+  out->add("The kubeconfigs of these people, if they are from `kubus login`",
+           std::vector<std::string>(people.begin(), people.end()),
+           "they run `kubus login` with --ca-file and a copy of pki/ca.crt, or after the drop "
+           "with --ca-hash " +
+               pki::key_hash(rotation.new_public));
 }
 
 void add_for_authority(Session& session, const Rotation& rotation, DependentList* out) {
@@ -95,6 +114,7 @@ void add_for_authority(Session& session, const Rotation& rotation, DependentList
            "copy " + session.layout().kubeconfig() +
                " and pki/ca.crt again, and issue new certificates");
   add_users(session, since, out);
+  add_logins(session, rotation, out);
   out->add(
       "The certificates of these CertificateSigningRequests",
       all("certificates.k8s.io", "certificatesigningrequests"),

@@ -29,6 +29,7 @@ as() {
 start_provider "$work/provider"
 kubus up --no-node --oidc-issuer-url "$issuer" --oidc-client-id kubus --oidc-ca-file "$provider_ca" --oidc-groups-claim groups \
   --oidc-groups-prefix sso: >/dev/null
+kubus user create visitor --expires 1d --role view --kubeconfig "$work/visitor.yaml" >/dev/null
 say "a person gets rights by a group, and appears by name"
 ann=$(log_in ann)
 expect "\"clientID\":\"kubus\"" api /.well-known/kubus-login
@@ -119,4 +120,10 @@ kubus down >/dev/null
 kubus restore "$work/backup" --replace >/dev/null
 expect "the restored backup sets --authentication-config, --service-account-issuer" kubus up
 expect '"username":"ann"' who "$new"
+
+say "the drop of a CA names the people whose kubeconfigs it breaks"
+kubus rotate ca >/dev/null
+refuse "  $issuer#ann" kubus rotate drop-old ca
+refuse "  visitor" kubus rotate drop-old ca
+expect "is dropped" kubus rotate drop-old ca --yes
 say ok
