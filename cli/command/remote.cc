@@ -122,7 +122,14 @@ void explain_missing_cluster(const Verb& verb, const OptionValues& options, Erro
         ". The current context \"{}\" isn't marked as a Kubus cluster; "
         "if it is one, name it with --context",
         printable(context->name));
+  } else if (works_anywhere(verb)) {
+    error->message += ", and `kubus login URL` logs in to one on another machine";
   }
+}
+
+bool is_of_login(const remote::Context& context) {
+  const boost::json::array& args = array_in(value_in(context.user.fields, "exec"), "args");
+  return !args.empty() && args.front() == boost::json::value("login-token");
 }
 
 // The message of a refusal is a Status as JSON.
@@ -136,6 +143,8 @@ Error connection_error(const remote::Context& context, const Error& error) {
     why = fmt::format("the credentials are invalid, expired or revoked ({})", why);
   if (error.code != Code::kUnauthorized && !context.other_servers.empty())
     why += fmt::format("; also tried {}", fmt::join(context.other_servers, ", "));
+  if (is_of_login(context) && why.find("certificate verify failed") != std::string::npos)
+    why += "; if the cluster has replaced its CA, run `kubus login` with the new --ca-hash";
   return {error.code, printable(fmt::format("can't connect to {} (context \"{}\"): {}",
                                             context.server, context.name, why))};
 }
@@ -250,7 +259,8 @@ std::vector<std::string> kubeconfigs_of(const OptionValues& options) {
 }
 
 Status check_cluster_options(const Verb& verb, const std::vector<std::string>& arguments) {
-  if (works_anywhere(verb)) return {};
+  // Logins are made away from the cluster, so the advice below would be wrong.
+  if (works_anywhere(verb) || verb.name == "login" || verb.name == "logout") return {};
   for (const std::string& argument : arguments) {
     if (argument == "--") break;
     std::string name = argument.substr(0, argument.find('='));

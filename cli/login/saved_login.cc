@@ -113,8 +113,10 @@ Result<SavedLogin> refresh_login(const std::string& file, SavedLogin saved) {
   } else if (fresh.error().code == Code::kUnauthorized) {
     return needs_login(saved, fresh.error().message);
   } else {
-    return Error(Code::kUnavailable, fmt::format("can't renew your login to {}: {}", saved.server,
-                                                 fresh.error().message));
+    // Only a login learns of another address or certificate authority of the provider.
+    return Error(Code::kUnavailable,
+                 fmt::format("can't renew your login to {}: {}\n  If that lasts, log in again: {}",
+                             saved.server, fresh.error().message, saved.command));
   }
   if (Status s = write_login(file, saved); !s) return s.error();
   return saved;

@@ -83,6 +83,14 @@ Result<LoginEntry> entry_for(const Invocation& call, const std::vector<std::stri
   return find_login_entry(files, context, targets::origin_of(*url) + url->target);
 }
 
+// Port 443 of a cluster's machine is closed, or belongs to its Ingresses.
+Error with_port_hint(const LoginEntry& entry, Error error) {
+  auto url = targets::parse_url(entry.server);
+  if (url && url->port == "443" && !entry.has_cluster && error.code != Code::kBadRequest)
+    error.message += "\n  This address has the port 443; a cluster's API usually has 6443.";
+  return error;
+}
+
 Result<login::Provider> choose_provider(const std::vector<login::Provider>& all,
                                         const std::string& given, const std::string& earlier) {
   auto found = std::ranges::find(all, given.empty() ? earlier : given, &login::Provider::issuer);
@@ -221,7 +229,7 @@ Status run(const Invocation& call) {
   auto contact =
       contact_cluster(entry->server, {call.options.text("ca-file"), call.options.text("ca-hash"),
                                       entry->has_cluster, entry->authority_pem});
-  if (!contact) return contact.error();
+  if (!contact) return with_port_hint(*entry, contact.error());
   entry->authority_pem = contact->authority_pem;
   if (entry->id.empty()) entry->id = new_login_id();
   auto earlier = read_login(entry->id);

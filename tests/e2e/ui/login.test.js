@@ -154,13 +154,16 @@ uiTest('a login in a browser works for kubus, kubectl and Helm, renews itself an
   laptop.expire({ idToken: last.idToken, refreshToken: last.refreshToken });
   await laptop.says(/has ended: the provider answers invalid_grant.*exit 1/s, 'kubus', 'get', 'pods');
   laptop.expire({ tokenEndpoint: 'https://127.0.0.1:6443/' });
-  await laptop.says(/can't renew your login.*exit code 75/s, 'kubus', 'get', 'pods');
+  await laptop.says(/can't renew your login.*log in again: kubus login.*exit code 75/s, 'kubus', 'get', 'pods');
   assert.match(await laptop.logIn('bob'), /logged in as bob@example.com/);
   await laptop.says(/"bob@example.com" cannot delete/, 'kubectl', 'delete', 'deployment/cart');
 });
 
 uiTest('without a desktop, a newcomer confirms the authority and enters a code', async (ui) => {
   const laptop = new Laptop(ui, 'bob');
+  await laptop.says(/no cluster in .*`kubus login URL`/, 'kubus', 'get', 'pods');
+  await laptop.says(/usually has 6443.*exit 1/s, 'kubus', 'login', '127.0.0.1');
+  await laptop.says(/^(?!.*machine of the cluster).*--server.*exit 2/s, 'kubus', 'login', '--server', SERVER);
   await laptop.says(/no terminal to ask.*exit 1/s, 'kubus', 'login', SERVER);
   await laptop.says(/another certificate authority/, 'kubus', 'login', SERVER, '--ca-hash', `sha256:${'0'.repeat(64)}`);
   await laptop.says(/can't reach.*exit 1/s, 'kubus', 'login', SERVER, '--ca-file', process.env.NODE_EXTRA_CA_CERTS);
@@ -191,6 +194,7 @@ uiTest('without a desktop, a newcomer confirms the authority and enters a code',
     laptop.kubeconfig,
     readFileSync(laptop.kubeconfig, 'utf8').replace(/(authority-data: ).*/, `$1${other}`),
   );
+  await laptop.says(/verify failed.*run `kubus login` with the new --ca-hash/, 'kubus', 'get', 'pods');
   await laptop.says(/isn't that of your last login.*exit 1/s, 'kubus', 'login');
 });
 
