@@ -1,8 +1,10 @@
 #include "cli/users/certificates.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <filesystem>
 
 #include "schemas/lib/base/hex.h"
@@ -30,18 +32,28 @@ Result<std::string> read_small_file(const std::string& file) {
   return read_file(file, Code::kBadRequest);
 }
 
+// Returns each certificate with the text up to the next.
+std::vector<std::string> pem_parts(const std::string& text) {
+  std::vector<std::string> out;
+  for (size_t at = text.find(kPemCertificate); at != text.npos;) {
+    size_t next = text.find(kPemCertificate, at + 1);
+    out.push_back(text.substr(at, next - at));
+    at = next;
+  }
+  return out;
+}
+
 // The parser's errors are left out, because they can quote a key.
 Result<std::vector<std::string>> pems_in(const std::string& file, const std::string& text) {
-  std::vector<std::string> out;
-  if (pki::identify(text)) return std::vector<std::string>{text};
+  if (pki::identify(text)) return pem_parts(text);
   auto documents = codec::parse_yaml(text);
   if (!documents || documents->empty() || array_in(documents->front().value, "users").empty())
     return Error(Code::kBadRequest, file + " is no certificate in PEM format and no kubeconfig");
-  std::string hint;
+  std::vector<std::string> out, people;
   for (const boost::json::value& entry : array_in(documents->front().value, "users")) {
     const boost::json::object& user = object_in(entry, "user");
     if (auto name = token::person_of(text_in(user, "token")); !name.empty())
-      hint = fmt::format(", but a token, which `kubus user delete {}` ends", printable(name));
+      people.push_back(printable(name));
     if (auto data = codec::from_base64(text_in(user, "client-certificate-data"));
         data && !data->empty()) {
       out.emplace_back(as_text(*data));
@@ -51,16 +63,14 @@ Result<std::vector<std::string>> pems_in(const std::string& file, const std::str
       out.push_back(*std::move(pem));
     }
   }
-  if (out.empty()) return Error(Code::kBadRequest, file + " has no client certificate" + hint);
-  return out;
-}
-
-bool is_signed_by_any(const std::string& pem, const std::string& bundle) {
-  for (size_t at = bundle.find(kPemCertificate); at != bundle.npos;
-       at = bundle.find(kPemCertificate, at + 1)) {
-    if (pki::is_signed_by(pem, bundle.substr(at))) return true;
+  std::string hint =
+      fmt::format("a token, which `kubus user delete {}` ends", fmt::join(people, " "));
+  if (out.empty()) {
+    return Error(Code::kBadRequest,
+                 file + " has no client certificate" + (people.empty() ? "" : ", but " + hint));
   }
-  return false;
+  if (!people.empty()) fmt::print(stderr, "Warning: {} also has {}\n", file, hint);
+  return out;
 }
 
 }  // namespace
@@ -71,19 +81,30 @@ Result<std::vector<token::Certificate>> certificates_in_file(const std::string& 
   if (!text) return text.error();
   auto pems = pems_in(file, *text);
   if (!pems) return pems.error();
+  const std::vector<std::string> authorities = pem_parts(authorities_pem);
   std::vector<token::Certificate> out;
+  bool has_authority = false;
   for (const std::string& pem : *pems) {
     auto one = pki::identify(pem);
     if (!one) return Error(Code::kBadRequest, file + " has a malformed certificate");
-    if (!is_signed_by_any(pem, authorities_pem)) continue;
-    if (pki::is_signed_by(pem, pem)) {
-      return Error(Code::kBadRequest,
-                   file + " has the certificate of the CA, which can be replaced but not revoked");
-    }
-    if (std::ranges::count(out, one->key_digest, &token::Certificate::key_digest) == 0)
+    auto has_signed = [&](const std::string& ca) { return pki::is_signed_by(pem, ca); };
+    // During a rotation, a chain has the new CA's key with the old one's signature.
+    auto has_same_key = [&](const std::string& ca) {
+      auto authority = pki::identify(ca);
+      return authority && authority->key_digest == one->key_digest;
+    };
+    if (std::ranges::any_of(authorities, has_same_key)) {
+      has_authority = true;
+    } else if (std::ranges::any_of(authorities, has_signed) &&
+               std::ranges::count(out, one->key_digest, &token::Certificate::key_digest) == 0) {
       out.push_back(*std::move(one));
+    }
   }
   if (!out.empty()) return out;
+  if (has_authority) {
+    return Error(Code::kBadRequest,
+                 file + " has the certificate of the CA, which can be replaced but not revoked");
+  }
   return Error(Code::kBadRequest, "this cluster's CA has signed no client certificate in " + file +
                                       "; to revoke one anyway, name it with --fingerprint");
 }

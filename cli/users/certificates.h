@@ -10,8 +10,8 @@
 
 namespace kubus::cli {
 
-// Returns the client certificates that one of `authorities_pem` has signed: the first of a PEM
-// file, or those of all users of a kubeconfig. kBadRequest says why there is none.
+// Returns the client certificates that one of `authorities_pem` has signed: all of a PEM file, or
+// those of all users of a kubeconfig, of whose tokens it warns. kBadRequest says why there is none.
 Result<std::vector<token::Certificate>> certificates_in_file(const std::string& file,
                                                              const std::string& authorities_pem);
 

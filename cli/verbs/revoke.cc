@@ -19,6 +19,7 @@
 #include "schemas/lib/token/person.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/identify.h"
+#include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/credentials/revocations.h"
 #include "services/common/kinds/guards/guards.h"
 
@@ -98,6 +99,27 @@ Result<std::vector<Revocation>> named_by(const Invocation& call, Session& sessio
   return out;
 }
 
+// Returns what else has this name in the history, and keeps its access; "" if nothing is known.
+std::string spared_by_name(Session& session, const std::string& name) {
+  if (name == "admin")
+    return fmt::format("the administrator's certificates have the name {}", kAdministrator);
+  if (name.starts_with("system:serviceaccount:"))
+    return "the tokens of a service account stay valid until you delete it";
+  auto user = session.get({&schema::builtin_kind("kubus.io", "users"), "", name});
+  if (user && token::is_person(*user)) {
+    return fmt::format("the token of the User {0} stays valid; `kubus user delete {0}` ends it",
+                       printable(name));
+  }
+  auto is_theirs = [&](const Object& login) {
+    const boost::json::value spec = codec::part_to_value(login.kind(), login.bytes(), "spec");
+    return text_in(spec, "user") == name;
+  };
+  auto known = session.list_all(logins::kind(), "", "", "");
+  if (!known || std::ranges::none_of(known->items, is_theirs)) return "";
+  return fmt::format("{} logs in at a provider, whose tokens stay valid; block the account there",
+                     printable(name));
+}
+
 Status check_target(Session& session, const Revocation& one) {
   // The machine has a password for the bus too, with which it can get another certificate.
   if (one.user.starts_with(kNodeUser)) {
@@ -110,12 +132,8 @@ Status check_target(Session& session, const Revocation& one) {
     }
   }
   if (!one.fingerprint.empty()) return {};
-  auto user = session.get({&schema::builtin_kind("kubus.io", "users"), "", one.user});
-  if (user && token::is_person(*user)) {
-    fmt::print(stderr,
-               "Warning: the token of the User {0} stays valid; `kubus user delete {0}` ends it\n",
-               printable(one.user));
-  }
+  if (std::string spared = spared_by_name(session, one.user); !spared.empty())
+    fmt::print(stderr, "Warning: {}\n", spared);
   return {};
 }
 

@@ -33,6 +33,9 @@ refuse "kubus user delete eve" kubus revoke "$work/eve.yaml"
 as root kubectl patch user eve --type merge -p '{"spec":{"expires":"2020-01-01T00:00:00Z"}}' >/dev/null
 refused eve
 expect "(expired)" kubus user list
+as root kubectl patch user eve --type json -p '[{"op":"remove","path":"/spec/expires"},
+  {"op":"move","from":"/spec/expiringTokenDigest","path":"/spec/tokenDigest"}]' >/dev/null
+accepted eve
 
 say "by file, with an open watch and a Subscription"
 refuse "name one file" kubus revoke
@@ -61,6 +64,16 @@ expect "issued so far" kubus revoke --user bob
 refused bob3
 certify bob4 bob
 accepted bob4
+
+say "all certificates of a file, and a warning of what stays valid"
+for user in kim lee; do certify $user $user; done
+cat "$work/kim.crt" "$KUBUS_STATE/pki/ca.crt" "$work/lee.crt" >"$work/bundle.pem"
+expect "of lee is revoked" kubus revoke "$work/bundle.pem"
+for user in kim lee; do refused $user; done
+as kim kubectl config set-credentials eve --token "$(as eve kubectl config view --raw -o 'jsonpath={.users[0].user.token}')" >/dev/null
+expect "kubus user delete eve" kubus revoke "$work/kim.yaml"
+expect "have the name kubus-admin" kubus revoke --user admin
+expect "stay valid" kubus revoke --user system:serviceaccount:default:default
 
 say "the administrator's"
 expect "has a new certificate" kubus revoke "$work/root.yaml"

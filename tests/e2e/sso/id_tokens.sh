@@ -42,6 +42,8 @@ eventually 20 "$issuer#ann" sh -c "'$bin/kubus' why deployment/web || true"
 expect '"groups":["sso:developers","system:authenticated"]' review "$ann"
 expect "other audiences" review "$ann" ',"audiences":["vault"]'
 expect '"code":403' api /kubus/providers -H "Authorization: Bearer $ann"
+eventually 20 sso:developers kubus get logins
+expect "whose tokens stay valid" kubus revoke --user "$issuer#ann"
 
 say "other tokens are refused, with a reason"
 expect "it expired at" who "$(with_claims '"exp":1000')"
