@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "agents/machine/join/https.h"
+#include "agents/machine/state/control_plane.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/options/program.h"
@@ -119,8 +120,17 @@ Status check_authority(const Layout& layout, const ClusterConfig& config) {
     shown = authority;
     return false;
   };
-  (void)request_https({.max_silence = std::chrono::seconds(1), .trusts = note}, config.server,
-                      "/livez");
+  std::vector<std::string> servers{config.server};
+  if (auto list = read_machine_list(layout)) {
+    for (const PlaneMachine& machine : list->machines) {
+      std::string server = machine.address + ":" + std::to_string(config.api_port);
+      if (server != config.server) servers.push_back(std::move(server));
+    }
+  }
+  for (const std::string& server : servers) {
+    (void)request_https({.max_silence = std::chrono::seconds(1), .trusts = note}, server, "/livez");
+    if (!shown.empty()) break;
+  }
   if (shown.empty() || pki::share_a_key(known, shown) ||
       !pki::are_related(pki::common_name_of(known), pki::common_name_of(shown)))
     return {};

@@ -65,7 +65,8 @@ Result<std::vector<std::string>> order_nodes(Session& session, const char* order
     busy.resize(std::min(busy.size(), kMaxNamed));
     return Error(Code::kTimeout,
                  fmt::format("node {} doesn't confirm {}. If it has older programs, run `kubus "
-                             "upgrade`; else read logs/machine.log and logs/kubelet.log there",
+                             "upgrade`; else read logs/machine.log and logs/kubelet.log there, "
+                             "or remove the node",
                              fmt::join(busy, ", "), order));
   }
 }

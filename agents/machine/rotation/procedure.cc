@@ -137,6 +137,17 @@ class RotationProcedure {
     return {};
   }
 
+  // While the old key signs, a command on another machine can put its new key in place of this one.
+  Status check_no_rival() {
+    if (Status s = ask({}, options_.timeout); !s) return s;
+    for (const auto& [name, report] : reports_) {
+      const Rotation& theirs = report.keys.at(&key_).rotation;
+      if (theirs.phase != kNone && theirs.new_public != rotation_.new_public)
+        return Error(Code::kConflict, "`kubus rotate` was also started on another machine");
+    }
+    return {};
+  }
+
   // Only the programs of a node can show that they take part: a release has several builds.
   Status probe_nodes() {
     auto absent = order_nodes(session_, agents::kRenewCertificateOrder, joined_, options_.timeout);
@@ -229,6 +240,7 @@ class RotationProcedure {
   Status introduce() {
     Status s = enter(kTrusted);
     if (s && is_authority()) s = update_nodes();
+    if (s) s = check_no_rival();
     if (!s) return s;
     show_step(
         fmt::format("the new {} is trusted: {}", key_.name, pki::key_hash(rotation_.new_public)));
@@ -277,12 +289,15 @@ class RotationProcedure {
   // service accounts. `in_order`: the same one must sign as on this machine.
   Status await_store(bool in_order) {
     constexpr auto kAskStoreEvery = std::chrono::milliseconds(100);
+    constexpr int kTriesPerSurvey = 30;
     ObjectKey map = authority_map();
     if (!is_authority()) map = {map.kind, "kube-system", "extension-apiserver-authentication"};
     MachineNames wanted = pki::key_hashes(
         read_or_empty(layout_.pki(is_authority() ? "ca.crt" : "front-proxy-ca.crt")));
     Deadline deadline(session_, options_.timeout);
+    int tries = 0;
     do {
+      if (Status s = ++tries % kTriesPerSurvey == 0 ? check_no_rival() : Status(); !s) return s;
       auto found = session_.get(map);
       if (!found) continue;
       boost::json::value value = codec::to_value(found->kind(), found->bytes());
@@ -380,9 +395,12 @@ std::vector<Finding> find_other_keys(Session& session) {
         out.push_back({fmt::format("{} hasn't finished a rotation of the {}", name, key->name),
                        "`kubus status` there names the command that continues"});
       } else if (signer != hash_of_signer(session.layout(), *key)) {
-        out.push_back(
-            {fmt::format("{} has another {} than this machine", name, key->name),
-             "remove the machine with the wrong one with `kubus node remove`, and join it again"});
+        out.push_back({fmt::format("{} has another {} than this machine", name, key->name),
+                       key == &kAccountKey
+                           ? "copy pki/sa.key and pki/sa.pub to the machine with the wrong one, "
+                             "and run `kubus up --restart` there"
+                           : "remove the machine with the wrong one with `kubus node remove`, "
+                             "and join it again"});
       }
     }
   }

@@ -64,13 +64,32 @@ on c kubus down --force >/dev/null
 refuse "no key was changed: c doesn't answer" on b kubus rotate drop-old ca --yes --timeout 3s
 on c kubus up >/dev/null
 
-step "a node misses a whole rotation"
 expect "is dropped" on b kubus rotate drop-old ca --yes
+
+step "a member has another key of service accounts"
+findings() { on a kubus doctor || true; }
+openssl x509 -in "$work/c/pki/ca.crt" -noout -pubkey >"$work/c/pki/sa.pub"
+eventually 60 "copy pki/sa.key and pki/sa.pub" findings
+refuse "c has another key" on a kubus rotate service-account-key
+cp "$work"/{a,c}/pki/sa.pub
+
+step "two commands at once"
 switch_off m
-expect "still accepted" on c kubus rotate ca
+on b kubus rotate ca >"$work/b.rotate" 2>&1 &
+on c kubus rotate ca >"$work/c.rotate" 2>&1 || true
+wait $! || true
+lacks "the store doesn't update" cat "$work"/{b,c}.rotate
+# It continues on a machine that has the key which came furthest.
+continue_rotation() { on a kubus rotate ca || on b kubus rotate ca || on c kubus rotate ca; }
+expect "still accepted" continue_rotation
+for host in b c n; do expect OK follows $host; done
+
+step "a node misses a whole rotation, and its first server is off"
 expect "  m" on b kubus rotate drop-old ca --yes
 refuse "Copy pki/ca.crt" on m kubus up
+on a kubus down --force >/dev/null
 refuse "Copy pki/ca.crt" on m kubus status
+on a kubus up >/dev/null
 cp "$work/a/pki/ca.crt" "$work/m/pki"
 eventually 30 True readiness m
 eventually 30 OK follows m
