@@ -110,6 +110,15 @@ TEST_F(Accesses, AWriteHasARecordUnlessTheHistoryHasIt) {
   EXPECT_THAT(new_lines(), ElementsAre("ann get s"));
 }
 
+TEST_F(Accesses, ARevertedPatchHasARecordIfItRan) {
+  wire::RequestT all = patch(R"({"metadata":{"labels":{"a":"b"}}})");
+  all.atomic = true;
+  all.operations.push_back(std::move(on_secret(Verb::Delete, "missing").operations[0]));
+  all.operations.push_back(std::move(patch("{}").operations[0]));
+  ASSERT_FALSE(w_.as("ann", std::move(all)));
+  EXPECT_THAT(new_lines(), ElementsAre("ann patch s"));
+}
+
 TEST_F(Accesses, ComponentsOtherKindsAndFailuresHaveNone) {
   ASSERT_TRUE(w_.get("secrets", "default", "s", "controllers"));
   ASSERT_TRUE(w_.list("configmaps", "default"));

@@ -92,12 +92,16 @@ bool is_result_of(const Scope& s, const wire::Event& event, bool own) {
   return own || s.find(*s.kind, s.ns, s.name).revision == Revision(event.revision());
 }
 
-// Returns the outcome of a refused operation, with what its client needs to continue. By its
-// revision, record_accesses() knows that a patch has read a Secret, also in a repetition.
+// If such a patch fails, its outcome keeps a revision. By that, record_accesses() knows that it has
+// read the Secret, also in a repetition.
+bool patches_secret(const wire::Operation& op) {
+  return op.verb() == wire::Verb::Patch && text_of(op.resource()) == "secrets";
+}
+
+// Returns the outcome of a refused operation, with what its client needs to continue.
 OutcomeData refused(const wire::Operation& op, OutcomeData partial, Error why) {
   OutcomeData out;
-  bool patches_secret = op.verb() == wire::Verb::Patch && text_of(op.resource()) == "secrets";
-  if (why.code == Code::kConflict || patches_secret) out.revision = partial.revision;
+  if (why.code == Code::kConflict || patches_secret(op)) out.revision = partial.revision;
   out.failure = std::move(why);
   out.continue_token = std::move(partial.continue_token);
   out.warnings = std::move(partial.warnings);
@@ -573,6 +577,9 @@ void Executor::undo_all(const wire::Request& request, size_t failed, ReplyData* 
     if (i == failed) continue;
     reply->outcomes[i] = OutcomeData();
     reply->outcomes[i].failure = why;
+    // The error can quote what an earlier patch has copied.
+    if (i < failed && patches_secret(*request.operations()->Get(static_cast<uint32_t>(i))))
+      reply->outcomes[i].revision = Revision(env_.request_start.value() - 1);
   }
 }
 
