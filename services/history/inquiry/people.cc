@@ -178,7 +178,10 @@ Routine routine_of(const kit::EventView& event) {
   if (resource == "leases" && group == "coordination.k8s.io" &&
       changes_only(event.event(), "spec.renewTime"))
     return Routine::kLeaseRenewal;
-  return changes_only(event.event(), "status") ? Routine::kStatus : Routine::kNone;
+  // Each renewed token of a person moves the time of their Login.
+  bool is_login = resource == "logins" && group == "kubus.io";
+  return changes_only(event.event(), is_login ? "spec.time" : "status") ? Routine::kStatus
+                                                                        : Routine::kNone;
 }
 
 bool is_routine(const kit::EventView& event) {

@@ -175,6 +175,13 @@ TEST_F(People, MakeNoRoutineChanges) {
   EXPECT_EQ(routine_of(event()), Routine::kLeaseRenewal);
   e.changed.emplace_back("spec.holderIdentity");
   EXPECT_FALSE(is_routine(event()));
+
+  e.group = "kubus.io";
+  e.resource = "logins";
+  e.changed = {"spec.time"};
+  EXPECT_TRUE(is_routine(event()));
+  e.changed.emplace_back("spec.groups");
+  EXPECT_FALSE(is_routine(event()));
 }
 
 }  // namespace
