@@ -43,6 +43,12 @@ bool has_view_of(const std::filesystem::path& pod_dir, const std::string& direct
   return false;
 }
 
+// restic 0.14 lacks the option. Blocks.
+bool restores_holes() {
+  auto help = output_of_program({find_program("restic"), "restore", "--help"});
+  return help && help->find("--sparse") != std::string::npos;
+}
+
 }  // namespace
 
 struct BackupService::Task {
@@ -157,8 +163,7 @@ void BackupService::hold(const TaskPtr& task) {
 }
 
 void BackupService::release(const TaskPtr& task, std::optional<HookRunner::Failure> failure) {
-  hooks_.finish([this, task, first = std::move(failure)](const auto& later) {
-    const std::optional<HookRunner::Failure>& any = first ? first : later;
+  hooks_.finish(std::move(failure), [this, task](const std::optional<HookRunner::Failure>& any) {
     if (!any) return end(task, {});
     end(task, Error(Code::kInternal, any->reason), {.output = any->output});
   });
@@ -230,14 +235,17 @@ void BackupService::restore(const TaskPtr& task) {
     on_worker([staging = *task->staging] { return staging.sync(); },
               [this, task](const Status& s) { s ? commit(task) : end_restore(task, s); });
   };
-  on_worker([staging] { return staging.prepare(); },
-            [this, task, on_fetched](const Status& prepared) {
-              if (!prepared) return end_restore(task, prepared);
-              run_restic(task, "/",
-                         {"restore", "--no-lock", "--target=" + task->staging->target(),
-                          task->job->snapshot},
-                         on_fetched);
-            });
+  auto words = std::make_shared<std::vector<std::string>>(std::vector<std::string>{
+      "restore", "--no-lock", "--target=" + staging.target(), job.snapshot});
+  on_worker(
+      [staging, words] {
+        // Without its holes, a sparse file may not fit on the disk that it came from.
+        if (restores_holes()) words->emplace_back("--sparse");
+        return staging.prepare();
+      },
+      [this, task, words, on_fetched](const Status& prepared) {
+        prepared ? run_restic(task, "/", *words, on_fetched) : end_restore(task, prepared);
+      });
 }
 
 void BackupService::commit(const TaskPtr& task) {

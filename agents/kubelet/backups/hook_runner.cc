@@ -47,6 +47,15 @@ std::optional<HookRunner::Failure> outcome_of_hook(std::string_view hook, std::s
   return out;
 }
 
+// No failure hides that of a command after the backup, since its Pod may still be frozen.
+std::optional<HookRunner::Failure> both_failures(std::optional<HookRunner::Failure> first,
+                                                 std::optional<HookRunner::Failure> second) {
+  if (!first || !second) return first ? first : second;
+  first->reason += "; " + second->reason;
+  if (first->output.empty()) first->output = std::move(second->output);
+  return first;
+}
+
 }  // namespace
 
 std::vector<Object> NodePods::users_of(const std::string& ns,
@@ -123,8 +132,8 @@ std::optional<std::vector<std::string>> HookRunner::excluded(const std::string& 
   return out;
 }
 
-void HookRunner::finish(Done done) {
-  std::optional<Failure> failure = holds_ ? disturbance() : std::nullopt;
+void HookRunner::finish(std::optional<Failure> failure, Done done) {
+  if (holds_) failure = both_failures(std::move(failure), disturbance());
   holds_ = false;
   run_after(owed_.size(), std::move(failure), std::move(done));
 }
@@ -179,7 +188,7 @@ void HookRunner::run_after(size_t left, std::optional<Failure> failure, Done don
     if (result || result.error().code == Code::kTimeout ||
         (result.error().code != Code::kUnavailable && ++ran.errors >= kMaxErrors))
       drop_owed(index);
-    run_after(index, failure || index < owed_before_ ? failure : own, done);
+    run_after(index, index < owed_before_ ? failure : both_failures(failure, own), done);
   };
   runtime_.exec(id, owed.command, owed.timeout_seconds, std::move(on_result));
 }

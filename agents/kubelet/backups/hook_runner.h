@@ -46,7 +46,8 @@ class HookRunner {
   // finish() must follow, also after a failure. Both may call back at once.
   void begin(const std::string& ns, const std::vector<std::string>& claims, Done done);
   // Runs the commands after it. Also fails if a container with commands has started meanwhile.
-  void finish(Done done);
+  // `failure` is that of begin(), to which later ones are added.
+  void finish(std::optional<Failure> failure, Done done);
   // Returns what the Pods of a claim exclude; nullopt: it isn't between begin() and finish().
   std::optional<std::vector<std::string>> excluded(const std::string& ns,
                                                    const std::string& claim) const;

@@ -63,8 +63,11 @@ class ClaimRestorer {
     if (std::string why = reason_to_leave_out(local.volume); !why.empty())
       return Error(Code::kInvalid, why);
     auto known = cluster_.node_of(*claim);
-    std::string present = known ? *known : saved.node, node = new_node_for(present);
-    if (Status s = check_target(node); !s) return s.error();
+    std::string present = known ? *known : saved.node;
+    // With a=b and b=c, a repeated command must not move the claims of a on to c.
+    bool arrived = options_.nodes.contains(saved.node) && new_node_for(saved.node) == present;
+    std::string node = arrived ? present : new_node_for(present);
+    if (Status s = check_target(present, node); !s) return s.error();
     bool moves = !known || node != present;
     if (Status s = moves ? check_move(local, present) : Status(); !s) return s.error();
 
@@ -108,9 +111,9 @@ class ClaimRestorer {
     return at == options_.nodes.end() ? node : at->second;
   }
 
-  Status check_target(const std::string& node) const {
+  Status check_target(const std::string& present, const std::string& node) const {
     Status s = cluster_.check_node(node);
-    if (!s) s.error().message += fmt::format("; name another with --node {}=NEW", node);
+    if (!s) s.error().message += fmt::format("; name another with --node {}=NEW", present);
     return s;
   }
 
@@ -126,7 +129,7 @@ class ClaimRestorer {
     if (!storage::volume_of(claim).empty())
       return Error(Code::kInvalid, "it has lost its volume; delete it and create it again");
     std::string node = new_node_for(saved.node);
-    if (Status s = check_target(node); !s) return s.error();
+    if (Status s = check_target(saved.node, node); !s) return s.error();
     boost::json::object patch;
     patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kSelectedNode] =
         node;

@@ -22,7 +22,7 @@ spec:
       labels: {app: db}
       annotations:
         backup.kubus.io/before: echo >/data/frozen; echo horse-battery; [ ! -e /data/fail ]
-        backup.kubus.io/after: '["sh", "-c", "busybox rm /data/frozen"]'
+        backup.kubus.io/after: '["sh", "-c", "busybox rm /data/frozen; [ ! -e /data/fail ]"]'
         backup.kubus.io/exclude: cache
     spec:
       terminationGracePeriodSeconds: 0
@@ -40,6 +40,7 @@ volume=$(echo "$work"/b/kubelet/volumes/pvc-*)
 listing() { (cd "$1" && find . ! -name frozen ! -name cache -printf '%p %y %m %U:%G %l\n' | sort && stat -c %h big && sha256sum big); }
 head -c 3M /dev/urandom >"$volume/big"
 ln "$volume/big" "$volume/second"
+truncate -s 16M "$volume/sparse"
 ln -s /etc/passwd "$volume/link"
 install -d -m 2750 -o 70 -g 71 "$volume/empty" "$volume/cache"
 chown 70:71 "$volume"
@@ -51,7 +52,7 @@ problems() { on a kubus get problems -n kube-system; }
 say "a command that fails is a Problem, and the one after it runs all the same"
 refuse "--volumes needs --to" on a kubus backup --volumes file.kubus
 touch "$volume/fail"
-refuse 'pvc/data-db-0 in default: FAILED: the command "before" of Pod db-0 ended with exit code 1' backup
+refuse 'pvc/data-db-0 in default: FAILED: the command "before" of Pod db-0 ended with exit code 1; the command "after"' backup
 [[ ! -e $volume/frozen ]]
 eventually 20 BackupFailed problems
 expect "exit code 1" on a kubus why configmap/manual-backup -n kube-system
@@ -89,10 +90,12 @@ refuse "in use by Pod db-0" restore --replace
 on a kubus scale statefulset/db --replicas 0 >/dev/null
 eventually_gone 60 compgen -G "$work/b/kubelet/pods/*"
 cp -a "$to" "$work/damaged"
-flip "$(find "$work/damaged" -size +1M)" 1000
+flip "$(find "$work/damaged" -size +1M -print -quit)" 1000
 refuse restic on a kubus restore "$work/damaged/${saved##*/}" --claim data-db-0 --replace
 equal later cat "$volume/later"
+refuse "the node x doesn't exist; name another with --node b=NEW" restore --replace --node x
 expect "restored on b" restore --replace
+if [[ $(restic version) != "restic 0.14."* ]]; then (($(du -k "$volume/sparse" | cut -f1) < 1024)); fi
 diff "$work/listing" <(listing "$volume")
 [[ -e $volume/frozen && ! -e $volume/cache && -e $volume.old-1/later ]]
 
@@ -110,6 +113,7 @@ on c kubus image import "$bin/../images/web.tar" >/dev/null
 refuse "--node b=NEW" on c kubus restore "$saved" --volumes
 expect "restored on c, moved from b" on c kubus restore "$saved" --volumes --node b=c
 diff "$work/listing" <(listing "$work"/c/kubelet/volumes/pvc-*)
-eventually 60 second on c kubus exec db-0 -- busybox ls /data
-expect unchanged on c kubus restore "$saved" --volumes --node b=c
+# The Pods of a removed node are collected only after up to a minute.
+eventually 120 second on c kubus exec db-0 -- busybox ls /data
+expect unchanged on c kubus restore "$saved" --volumes --node b=c --node c=x
 say passed
