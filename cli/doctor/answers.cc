@@ -15,6 +15,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/kubelet_address.h"
+#include "services/common/host/node/wireguard.h"
 
 namespace kubus::cli {
 namespace {
@@ -27,6 +28,7 @@ struct Question {
   std::future<ProbeResult> result;
   uint16_t port = 0;                          // not 0: only this port was tried
   std::shared_ptr<std::string> metrics = {};  // the answer; complete once `result` is
+  bool behind_nat = false;
 };
 
 // Returns the values of a gauge's only label for which it isn't 0, separated by commas.
@@ -108,6 +110,7 @@ class Questions {
     Probe probe{Probe::Kind::kPort, "", to.address, to.port};
     asked_.push_back({"kubelet", std::string(node.name()),
                       std::async(std::launch::async, run_probe, probe, kAnswerTimeout), to.port});
+    asked_.back().behind_nat = node.annotation(agents::kTunnelAddressAnnotation).has_value();
   }
 
   // Blocks until all have answered or timed out.
@@ -129,7 +132,8 @@ class Questions {
         check->problems.push_back(
             {fmt::format("the port {} of {} is closed: logs and commands of its Pods fail", q.port,
                          q.node),
-             "open it for this machine in that one's firewall"});
+             q.behind_nat ? "it is behind NAT, and reached through the tunnel; see `wireguard`"
+                          : "open it for this machine in that one's firewall"});
       } else if (q.node.empty()) {
         check->problems.push_back(
             {fmt::format("{} doesn't answer", q.component),

@@ -1,3 +1,4 @@
+#include <boost/json/parse.hpp>
 #include <cstdio>
 #include <filesystem>
 
@@ -15,7 +16,9 @@
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/starting.h"
 #include "cli/doctor/wireguard.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/token/join.h"
+#include "services/common/host/node/wireguard.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -125,6 +128,22 @@ Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& se
   return out;
 }
 
+// A member behind NAT would get a vote, although the others can't connect to it.
+Status check_not_behind_nat(JoinRequest request, const SharedFiles& files,
+                            const ClusterConfig& config) {
+  boost::system::error_code code;
+  boost::json::value theirs = boost::json::parse(files.at("config.json"), code);
+  if (text_in(theirs, "network") != agents::kWireguardNetwork) return {};
+  request.behind_nat.reset();
+  auto behind_nat = machine::is_behind_nat(request, config);
+  if (!behind_nat) return behind_nat.error();
+  if (!*behind_nat) return {};
+  return Error(Code::kConflict,
+               "the cluster sees this machine at another address, and a machine behind NAT can't "
+               "join the control plane. If the others do reach it at " +
+                   config.address + ", add `--behind-nat off`");
+}
+
 // Empty unless the machine joins the control plane. Changes nothing.
 Result<SharedFiles> shared_files(const Invocation& call, const JoinRequest& request,
                                  const ClusterConfig& config) {
@@ -136,7 +155,10 @@ Result<SharedFiles> shared_files(const Invocation& call, const JoinRequest& requ
     return Error(Code::kConflict, "port " + std::to_string(port) +
                                       " is in use; the API needs it on each control-plane machine");
   }
-  return fetch_shared_files(request, call.options.text("key"));
+  auto files = fetch_shared_files(request, call.options.text("key"));
+  if (!files || text_given(call, "behind-nat")) return files;
+  if (Status s = check_not_behind_nat(request, *files, config); !s) return s.error();
+  return files;
 }
 
 // Returns a warning, or "".

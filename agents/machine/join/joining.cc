@@ -60,20 +60,6 @@ Error explain(const Error& error, const ClusterConfig& config) {
                                     config.node + "` on a machine of the control plane");
 }
 
-// Returns whether to join as a machine behind NAT.
-Result<bool> is_behind_nat(const JoinRequest& request, const ClusterConfig& config) {
-  auto answer =
-      request_first(request.server, request.ca_hash, request.token, agents::kClientAddressPath, {});
-  if (answer) {
-    return request.behind_nat.value_or(string_in(answer->object, "address") !=
-                                       address_towards(request.server.host));
-  }
-  Code code = answer.error().code;
-  if (code == Code::kUnavailable || code == Code::kUnauthorized) return answer.error();
-  if (!uses_wireguard(config) && request.behind_nat != true) return false;
-  return Error(Code::kConflict, "the control plane's programs are too old for WireGuard");
-}
-
 // Chooses the address at random: the store refuses one that another node has.
 Result<FirstAnswer> create_behind_nat(const JoinRequest& request, const std::string& hash,
                                       const Access& access, ClusterConfig* config) {
@@ -176,6 +162,19 @@ Status write_access(const Layout& layout, const ClusterConfig& config, const Acc
 }
 
 }  // namespace
+
+Result<bool> is_behind_nat(const JoinRequest& request, const ClusterConfig& config) {
+  auto answer =
+      request_first(request.server, request.ca_hash, request.token, agents::kClientAddressPath, {});
+  if (answer) {
+    return request.behind_nat.value_or(string_in(answer->object, "address") !=
+                                       address_towards(request.server.host));
+  }
+  Code code = answer.error().code;
+  if (code == Code::kUnavailable || code == Code::kUnauthorized) return answer.error();
+  if (!uses_wireguard(config) && request.behind_nat != true) return false;
+  return Error(Code::kConflict, "the control plane's programs are too old for WireGuard");
+}
 
 Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterConfig* config) {
   Access access{.password = random_password()};

@@ -21,4 +21,7 @@ struct JoinRequest {
 // behind NAT gets another address. kConflict: the cluster has such a node already.
 Status join_cluster(const JoinRequest& request, const Layout& layout, ClusterConfig* config);
 
+// Returns whether to join as a machine behind NAT, provided that the cluster uses WireGuard.
+Result<bool> is_behind_nat(const JoinRequest& request, const ClusterConfig& config);
+
 }  // namespace kubus::machine

@@ -88,10 +88,12 @@ void Mesh::connect() {
   if (!works_ || !machines_.contains(cluster_.node)) return;
   auto state = device_.read();
   if (!state) return note(state.error(), &peer_trouble_);
-  if (!is_too_early(*state)) note(update_peers(*state), &peer_trouble_);
   const PrivateNetwork& network = *cluster_.wireguard;
   Report report{{state->key, network.port, network.tunnel_address}};
   if (network.tunnel_address) keep_in_touch(*state, &report);
+  // wireguard-go sends from the former address until an endpoint is set, or for 15 seconds.
+  if (report.peer.local_address != report_.peer.local_address) applied_.clear();
+  if (!is_too_early(*state)) note(update_peers(*state), &peer_trouble_);
   if (std::exchange(report_, report) != report) events_.reported();
 }
 

@@ -247,6 +247,11 @@ TEST_F(WireguardTest, AMachineBehindNatReportsWhoDoesntAnswer) {
   EXPECT_EQ(note("c", kUnreachedAnnotation), "d");
   w.world.run_for(seconds(40));
   EXPECT_EQ(note("c", kUnreachedAnnotation), "a,d");
+  // After a change of its address, it sets the endpoints again, once.
+  int changes = device.changes;
+  device.source = testing::ip("192.168.1.99");
+  w.world.run_for(seconds(20));
+  EXPECT_EQ(device.changes, changes + 1);
 }
 
 }  // namespace

@@ -23,9 +23,16 @@ expect "are cut off until then: n" on b kubus up --network wireguard
 on n kubus up >/dev/null
 eventually 30 WireGuard on n kubus status
 
-say "each gateway reaches a webhook behind NAT"
+say "a machine behind NAT is no member, and a blocked UDP port is named"
+read -ra join < <(on a kubus token create --control-plane)
+refuse "can't join the control plane" on x "${join[@]}"
+on r nft 'add table ip blocked; add chain ip blocked c { type filter hook forward priority 0; }; add rule ip blocked c udp dport 4228 drop'
 read -ra join < <(on c kubus token create)
-expect "behind NAT" on x "${join[@]}"
+expect "x, which is behind NAT, gets no answers" on x "${join[@]}"
+refuse "reached through the tunnel" on a kubus doctor
+on r nft delete table ip blocked
+
+say "each gateway reaches a webhook behind NAT"
 eventually 120 "[a b c n x]" in_service a
 find_pods
 all_reach a n x
