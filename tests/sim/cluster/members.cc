@@ -160,6 +160,7 @@ void Members::close(MemberMachine& machine) {
 
 void Members::wipe(MemberMachine& machine) {
   cluster_.process(machine.name).kill();
+  if (auto log = store::RaftLog::open(machine.log, limits_)) wiped_.insert((*log)->identity().id);
   machine.tables = std::make_shared<store::MemoryTables>();
   machine.log = std::make_shared<store::testing::MemoryDisk>();
   machine.failure.clear();
@@ -184,6 +185,7 @@ bool Members::complete() const {
   auto all = statuses_.recent(cluster_.outside("members").ports().clock.now());
   auto runs = [](const MemberMachine& m) { return m.member != nullptr; };
   auto fits = [&](const store::MemberStatus* s) {
+    if (wiped_.contains(s->id)) return false;  // its successor's first status may be delayed
     return (s->role == wire::MemberRole::Follower || s->role == wire::MemberRole::Leader) &&
            s->leader == all.front()->leader && !s->leader.empty() && s->members_settled &&
            std::ranges::count(s->members, true, &store::ListedMember::votes) == std::ssize(all);

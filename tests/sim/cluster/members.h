@@ -5,6 +5,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "services/store/engine/memory.h"
@@ -66,6 +67,7 @@ class Members {
   std::deque<MemberMachine> machines_;
   store::LogLimits limits_;
   store::Statuses statuses_;
+  std::set<uint64_t> wiped_;  // ids of members
   std::unique_ptr<bus::Subscription> subscription_;
 };
 
