@@ -177,7 +177,7 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "restore",
     .group = VerbGroup::kCluster,
-    .summary = "Restore a stopped cluster from a backup, or the files of claims in a running one",
+    .summary = "Restore a stopped cluster from a backup, or claims' files in a running one",
     .usage = {"restore FILE [--to POINT] [--replace]",
               "restore FILE --volumes [--node OLD=NEW]… [--replace]",
               "restore FILE --claim NAME [-n NAMESPACE] [--node NEW] [--replace]"},

@@ -51,7 +51,7 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "rotate",
     .group = VerbGroup::kCluster,
-    .summary = "Replace the cluster's CA or the key of service accounts, while the cluster runs",
+    .summary = "Replace the CA or the key of service accounts, while the cluster runs",
     .usage = {"rotate", "rotate ca|service-account-key",
               "rotate drop-old ca|service-account-key [--yes] [--now]"},
     .details =
