@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 #include <signal.h>
 
+#include <algorithm>
+#include <array>
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 
-#include <algorithm>
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/private_network.h"
@@ -310,8 +312,21 @@ void add_authentication(const ClusterConfig& c, const Layout& layout, ChildSpec*
   gateway->environment["KUBUS_PROVIDERS"] = to_hex(secrets::sha256(as_bytes(providers)));
 }
 
-// Before 2.9.17, a server's routes can miss a subscription that begins or ends during a reload. So
-// it reloads only for what needs that.
+// Before 2.9.17, a reload replaces a server's accounts, but leaves its links with the former ones.
+// Each then counts subscriptions by itself, so that routes miss some for good: those of nodes, and
+// those that nodes share with this machine. A version that can't be read counts as such a one.
+bool reload_breaks_routes() {
+  static const bool kBreaks = [] {
+    constexpr std::array kFirstSound{2, 9, 17};
+    std::array<int, 3> v{};
+    if (auto ended = kubus::run_program({find_program("nats-server"), "--version"}))
+      std::sscanf(ended->output.c_str(), "nats-server: v%d.%d.%d", v.data(), &v[1], &v[2]);
+    return v < kFirstSound;
+  }();
+  return kBreaks;
+}
+
+// A server with routes may have to restart to read its files, so it does only for what needs that.
 std::string routed_bus_key(const Layout& layout) {
   auto config = read_file(layout.bus_config()), certificate = read_file(layout.pki("route.crt"));
   return config && certificate ? bus::without_routes(*config) + *certificate : "";
@@ -357,6 +372,9 @@ std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout,
                  .batched = true});
   if (replicated) {
     out.back().reload_key = routed_bus_key(layout);
+    // Without a key a file is unreadable, and the server couldn't start again.
+    if (reload_breaks_routes() && !out.back().reload_key.empty())
+      out.back().reload_signal = SIGKILL;
     out.back().restarts_on_request = true;
     out.back().stop_seconds = 1;  // it has no state, but would wait for dead routes
   } else if (c.stream_deleted != 0) {

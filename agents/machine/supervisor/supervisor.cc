@@ -279,7 +279,8 @@ void Supervisor::on_reload() {
     int signal = same ? spec->reload_signal : SIGTERM;
     if (same && !spec->reload_key.empty() && spec->reload_key == child.spec.reload_key) signal = 0;
     child.spec = *spec;
-    child.replaced = child.replaced || !same;
+    // One that can't reload has SIGKILL as its signal, and hasn't failed either.
+    child.replaced = child.replaced || !same || signal == SIGKILL;
     if (child.pid != 0 && signal != 0) ::kill(child.pid, signal);
     specs.erase(spec);
   }

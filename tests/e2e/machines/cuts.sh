@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A machine of the control plane and a node are cut off together, and miss the last change. Prints how long after the cut their watches have it.
+# Then a new route must carry the subscriptions of a node, also after the users of the bus have changed.
 # CUTS: words such as follower:drop:7 or leader:down:1.5. With `drop` packets are lost, with `down` the link is down; the number is in seconds.
 # LATE_MS: the limit. The default leaves room for a busy machine; TCP alone takes 11 s after the default cut. tests/long checks the promised 2 s.
 [[ $EUID == 0 ]] && command -v kubectl >/dev/null || exit 77
@@ -55,4 +56,15 @@ for cut in ${CUTS:-follower:drop:14}; do
   ((gateway <= ${LATE_MS:-7000} && node <= ${LATE_MS:-7000})) || late=yes
 done
 [[ -z ${late:-} ]] || { say "FAILED: a watch was late"; exit 1; }
+
+step "new routes reach a node that has connected since a user of the bus was added"
+on n kubus down >/dev/null
+on a kubus user create program --may watch:configmaps >/dev/null
+for host in a b c; do eventually 60 "" grep -q user:program "$work/$host/bus/nats-server.conf"; done
+on n ip route add unreachable 10.77.0.2
+on n kubus up >/dev/null
+kubelet_from() { as_user --server "https://$1:6443" get --raw '/metrics?component=kubelet&node=n' >/dev/null; }
+eventually 60 "" kubelet_from 10.77.0.2
+KUBUS_STATE=$work/b kill_component nats-server
+eventually 30 "" kubelet_from 10.77.0.2
 step "ok"
