@@ -2,6 +2,8 @@
 #include "bus/nats/nats_bus.h"
 
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -10,6 +12,7 @@
 #include <boost/asio/post.hpp>
 #include <cstdlib>
 #include <filesystem>
+#include <thread>
 
 #include "bus/host/loop_clock.h"
 #include "bus/host/loop_socket.h"
@@ -59,9 +62,12 @@ struct Client {
 
   Client(const TestServer& server, const std::string& user, size_t most_waiting = 100'000,
          const std::string& ca_file = "")
+      : Client(server.url(), user, most_waiting, ca_file) {}
+  Client(const std::string& url, const std::string& user, size_t most_waiting,
+         const std::string& ca_file)
       : workers(1, [this](auto f) { boost::asio::post(loop, std::move(f)); }),
         nats(
-            {.servers = {server.url()},
+            {.servers = {url},
              .user = user,
              .password = user.substr(0, 1),
              .ca_file = ca_file,
@@ -95,7 +101,8 @@ struct Client {
   }
 };
 
-TEST(NatsBus, TrustsNoAuthorityOfTheSystem) {
+// Returns a new folder with the certificates "server" and "other", and their keys.
+std::string make_certificates() {
   std::string stem = testing::TempDir() + "bus-tls-" + std::to_string(::getpid());
   std::filesystem::create_directory(stem);
   for (std::string name : {"/server", "/other"}) {
@@ -103,8 +110,49 @@ TEST(NatsBus, TrustsNoAuthorityOfTheSystem) {
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -addext "
         "subjectAltName=IP:127.0.0.1 -subj /CN=" +
         name.substr(1) + " -keyout " + stem + name + ".key -out " + stem + name + " 2>/dev/null";
-    ASSERT_EQ(std::system(command.c_str()), 0);
+    EXPECT_EQ(std::system(command.c_str()), 0);
   }
+  return stem;
+}
+
+// Accepts one client, and after the handshake sends what isn't TLS.
+void break_a_login(int listener, const std::string& certificate) {
+  int client = ::accept(listener, nullptr, nullptr);
+  ::close(listener);
+  std::string text = "INFO {\"tls_required\":true,\"max_payload\":1024}\r\n";
+  EXPECT_GT(::write(client, text.data(), text.size()), 0);
+  SSL_CTX* context = SSL_CTX_new(TLS_server_method());
+  SSL_CTX_use_certificate_chain_file(context, certificate.c_str());
+  SSL_CTX_use_PrivateKey_file(context, (certificate + ".key").c_str(), SSL_FILETYPE_PEM);
+  SSL* tls = SSL_new(context);
+  SSL_set_fd(tls, client);
+  EXPECT_EQ(SSL_accept(tls), 1);
+  EXPECT_GT(SSL_read(tls, text.data(), 1), 0);
+  EXPECT_GT(::write(client, text.data(), text.size()), 0);
+  SSL_free(tls);
+  SSL_CTX_free(context);
+  ::close(client);
+}
+
+TEST(NatsBus, ALoginEndsWhenTlsFails) {
+  std::string stem = make_certificates();
+  int listener = ::socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+  socklen_t size = sizeof address;
+  auto* generic = reinterpret_cast<sockaddr*>(&address);
+  ASSERT_EQ(::bind(listener, generic, size) + ::listen(listener, 1) +
+                ::getsockname(listener, generic, &size),
+            0);
+  std::jthread server(break_a_login, listener, stem + "/server");
+  Client client("tls://127.0.0.1:" + std::to_string(ntohs(address.sin_port)), "a", 100,
+                stem + "/server");
+  EXPECT_TRUE(client.run_until([&] { return !client.log.all.empty(); }));
+  EXPECT_FALSE(client.bus.connected());
+  std::filesystem::remove_all(stem);
+}
+
+TEST(NatsBus, TrustsNoAuthorityOfTheSystem) {
+  std::string stem = make_certificates();
   TestServer server(ServerConfig{.cluster = ClusterName("test"),
                                  .cert_file = stem + "/server",
                                  .key_file = stem + "/server.key",

@@ -307,9 +307,8 @@ void NatsBus::Impl::connect() {
       "bus-connect",
       [attempt, nats_options, login, guard, prepared] {
         guard->begin();
-        attempt->status = prepared == NATS_OK
-                              ? natsConnection_Connect(&attempt->connection, nats_options.get())
-                              : prepared;
+        attempt->status =
+            prepared == NATS_OK ? log_in(nats_options.get(), &attempt->connection) : prepared;
         guard->end();
         if (attempt->status == NATS_OK) end_when_silent(attempt->connection);
       },

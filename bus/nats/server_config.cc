@@ -18,8 +18,8 @@ namespace kubus::bus {
 namespace {
 
 constexpr const char* kRoutesLine = "  routes: ";
-// Clients give up long before the timeout. The server reports it in plain text, on which libnats
-// hangs (spin_guard.h).
+// Clients give up long before the timeout. The server reports it in plain text, on which the
+// libnats of earlier releases hangs.
 constexpr const char* kTlsTimeout = ", timeout: 10";
 
 Permissions permissions_of(const Subjects& s, const BusUser& user);

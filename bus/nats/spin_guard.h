@@ -1,5 +1,5 @@
 // Detects a login that never returns. libnats 3.4 ignores errors while it waits for the
-// server's answer: if a TLS connection is reset then, it loops for ever, and nothing can stop it.
+// server's answer: after its timeout it loops until the answer comes, and nothing can stop it.
 // The process must end then; the supervisor starts it again.
 #pragma once
 
