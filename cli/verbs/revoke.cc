@@ -17,6 +17,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/token/person.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/identify.h"
 #include "services/common/kinds/credentials/logins.h"

@@ -1,5 +1,8 @@
 #include "bus/nats/tickets.h"
 
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+
 #include "bus/nats/ticket_history.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/json_fields.h"
