@@ -67,7 +67,11 @@ Result<std::string> ClusterStorage::node_of(const Object& claim) const {
     return std::string(*own);
   std::vector<std::string> fitting;
   for (const auto& entry : nodes) {
-    auto label = [&](std::string_view key) { return entry.second.label(key); };
+    // A node can give itself another's host name, and would then get that node's backups.
+    auto label = [&](std::string_view key) -> std::optional<std::string_view> {
+      if (key == storage::kHostname) return entry.first;
+      return entry.second.label(key);
+    };
     if (storage::is_reachable(volume, {entry.first, label})) fitting.push_back(entry.first);
   }
   if (fitting.size() == 1) return fitting.front();

@@ -78,6 +78,18 @@ TEST_F(Claims, EachThatIsNotSavedHasAReason) {
                                    "|the node off isn't Ready", "|the node gone doesn't exist"));
 }
 
+TEST_F(Claims, ANodeGetsNoneByTheLabelOfAnother) {
+  claim("a", R"("local":{"path":"/x"},"nodeAffinity":{"required":{"nodeSelectorTerms":[
+      {"matchExpressions":[{"key":"kubernetes.io/hostname","operator":"In","values":["n"]}]}]}})");
+  cluster_.nodes["other"] = object_of(
+      "nodes", R"({"metadata":{"name":"other","labels":{"kubernetes.io/hostname":"n"}}})");
+  EXPECT_FALSE(cluster_.node_of(cluster_.claims[0]).ok());
+  node("n", "True");
+  auto own = cluster_.node_of(cluster_.claims[0]);
+  ASSERT_TRUE(own.ok());
+  EXPECT_EQ(*own, "n");
+}
+
 TEST_F(Claims, ThoseOfAPodWithCommandsAreSavedTogether) {
   node("n", "True");
   for (const char* name : {"a", "b", "c", "d", "e", "f"}) local(name, "n");
