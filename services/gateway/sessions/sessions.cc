@@ -146,7 +146,7 @@ void Sessions::finish(const Shared& exchange, const boost::json::value& body) {
 void Sessions::refresh(const Shared& exchange) {
   boost::json::object session = SealedCookie(exchange->request(), kSessionCookie).read();
   std::string token = string_in(session, "refresh");
-  if (token.empty()) return refuse_session(*exchange, "this session can't be renewed");
+  if (token.empty()) return refuse_session(*exchange, "the login can't be renewed");
   auto known = providers_(string_in(session, "issuer"));
   if (!known) return answer_error(*exchange, known.error());
   obtain_tokens(exchange, known->provider,
