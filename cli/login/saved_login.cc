@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 #include <ctime>
 #include <filesystem>
 #include <functional>
+#include <optional>
 
 #include <tuple>
 #include <utility>
@@ -22,6 +22,7 @@
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/os/environment.h"
+#include "services/common/host/os/file_lock.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::cli {
@@ -74,21 +75,15 @@ Result<T> with_login_lock(const std::string& id,
   auto file = login_file(id);
   if (!file) return file.error();
   std::string path = *file + ".lock";
-  int lock = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, kSecretMode);
-  if (lock < 0) return errno_error("cannot open " + path);
+  std::optional<FileLock> lock(std::in_place);
+  if (!lock->take(path, O_RDWR | O_CREAT | O_NOFOLLOW)) return errno_error("cannot lock " + path);
   give_to_owner_of_folder(path);
-  while (::flock(lock, LOCK_EX) != 0) {
-    if (errno == EINTR) continue;
-    Error error = errno_error("cannot lock " + path);
-    ::close(lock);
-    return error;
-  }
   sigset_t held, before;
   sigemptyset(&held);
   for (int signal : {SIGINT, SIGTERM, SIGHUP, SIGTSTP}) sigaddset(&held, signal);
   ::sigprocmask(SIG_BLOCK, &held, &before);
   Result<T> out = change(*file);
-  ::close(lock);
+  lock.reset();  // before a pending Ctrl-Z stops this process
   ::sigprocmask(SIG_SETMASK, &before, nullptr);
   return out;
 }

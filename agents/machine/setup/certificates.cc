@@ -1,7 +1,6 @@
 #include "agents/machine/setup/certificates.h"
 
 #include <fcntl.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "agents/machine/setup/signing_keys.h"
@@ -12,6 +11,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/host/os/addresses.h"
+#include "services/common/host/os/file_lock.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/bundles.h"
 #include "services/common/host/pki/pki.h"
@@ -43,19 +43,8 @@ Result<pki::KeyPair> save_pair(const Layout& layout, const std::string& name,
 }
 
 // The supervisor, the process `users` and commands write certificates.
-class PkiLock {
- public:
-  explicit PkiLock(const Layout& layout)
-      : fd_(::open(layout.pki("").c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
-    if (fd_ >= 0) ::flock(fd_, LOCK_EX);
-  }
-  PkiLock(const PkiLock&) = delete;
-  ~PkiLock() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-
- private:
-  int fd_;
+struct PkiLock : FileLock {
+  explicit PkiLock(const Layout& layout) { take(layout.pki(""), O_RDONLY | O_DIRECTORY); }
 };
 
 // Gives a certificate of a new CA the chain of the rotation's phase. It may be from the store, or

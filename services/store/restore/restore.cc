@@ -2,12 +2,12 @@
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <filesystem>
 
+#include "services/common/host/os/file_lock.h"
 #include "services/common/host/os/files.h"
 #include "services/history/records/file/file.h"
 #include "services/store/engine/lmdb.h"
@@ -24,23 +24,6 @@ constexpr const char* kUnfinished = "/unfinished";
 Error system_error(const std::string& what) {
   return errno_error(what, Code::kUnavailable);
 }
-
-class Locked {
- public:
-  Locked() = default;
-  ~Locked() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  Locked(const Locked&) = delete;
-  // Returns false if another process has the lock, or the file cannot be opened.
-  bool take(const std::string& path, int flags) {
-    fd_ = ::open(path.c_str(), O_RDWR | O_CLOEXEC | flags, 0600);
-    return fd_ >= 0 && ::flock(fd_, LOCK_EX | LOCK_NB) == 0;
-  }
-
- private:
-  int fd_ = -1;
-};
 
 bool holds_state(const std::string& directory) {
   if (fs::exists(directory + "/tables/data.mdb")) return true;
@@ -84,7 +67,7 @@ class Restore {
                                         " has a state; --replace sets it aside "
                                         "and puts the restored one in its place");
     }
-    bool mine = present_lock_.take(directory_ + "/journal/lock", 0) || errno == ENOENT;
+    bool mine = present_lock_.try_take(directory_ + "/journal/lock", O_RDWR) || errno == ENOENT;
     return mine ? Status() : Error(Code::kConflict, "a running store uses " + directory_);
   }
 
@@ -96,7 +79,7 @@ class Restore {
       if (Status s = set_aside(); !s) return s;
     }
     if (Status s = make_durable_directory(work_); !s) return s;
-    if (!work_lock_.take(work_ + kUnfinished, O_CREAT)) {
+    if (!work_lock_.try_take(work_ + kUnfinished, O_RDWR | O_CREAT)) {
       return errno == EWOULDBLOCK ? Error(Code::kConflict, "another restore works in " + work_)
                                   : system_error("making " + work_ + kUnfinished);
     }
@@ -177,7 +160,7 @@ class Restore {
   const RestoreOptions& o_;
   std::string directory_, work_;
   bool present_ = false;
-  Locked present_lock_, work_lock_;
+  FileLock present_lock_, work_lock_;
   RestoredState out_;
 };
 
