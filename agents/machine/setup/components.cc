@@ -4,7 +4,6 @@
 #include <signal.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -317,11 +316,9 @@ void add_authentication(const ClusterConfig& c, const Layout& layout, ChildSpec*
 // those that nodes share with this machine. A version that can't be read counts as such a one.
 bool reload_breaks_routes() {
   static const bool kBreaks = [] {
-    constexpr std::array kFirstSound{2, 9, 17};
-    std::array<int, 3> v{};
-    if (auto ended = kubus::run_program({find_program("nats-server"), "--version"}))
-      std::sscanf(ended->output.c_str(), "nats-server: v%d.%d.%d", v.data(), &v[1], &v[2]);
-    return v < kFirstSound;
+    constexpr NatsVersion kFirstSound{2, 9, 17};
+    auto version = nats_server_version(find_program("nats-server"));
+    return !version || *version < kFirstSound;
   }();
   return kBreaks;
 }

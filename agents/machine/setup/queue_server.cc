@@ -1,5 +1,8 @@
 #include "agents/machine/setup/queue_server.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <cstdio>
 
 #include "bus/nats/queue_config.h"
@@ -11,7 +14,7 @@ namespace {
 
 constexpr int kDirectoryMode = 0700;
 // The first version that syncs each message to the disk.
-constexpr int kMajor = 2, kMinor = 10;
+constexpr NatsVersion kFirstThatSyncs{2, 10, 0};
 
 }  // namespace
 
@@ -30,6 +33,17 @@ Status write_queue_server_config(const ClusterConfig& config, const Layout& layo
       bus::render_queue_server_config(layout.queues(), config.address, config.queues_port));
 }
 
+Result<NatsVersion> nats_server_version(const std::string& program) {
+  auto ended = kubus::run_program({program, "--version"});
+  if (!ended) return ended.error();
+  NatsVersion out{};
+  size_t at = ended->output.find(" v");
+  if (at == std::string::npos ||
+      std::sscanf(ended->output.c_str() + at, " v%d.%d.%d", out.data(), &out[1], &out[2]) < 2)
+    return Error(Code::kInvalid, program + " isn't a nats-server");
+  return out;
+}
+
 std::string queue_server_program(const ClusterConfig& config) {
   return config.queues_server.empty() ? find_program("nats-server") : config.queues_server;
 }
@@ -37,16 +51,11 @@ std::string queue_server_program(const ClusterConfig& config) {
 std::string queue_server_problem(const ClusterConfig& config) {
   std::string program = queue_server_program(config);
   std::string remedy = "; `kubus up --restart --queues-server FILE` uses another nats-server";
-  auto ended = kubus::run_program({program, "--version"});
-  if (!ended) return ended.error().message + remedy;
-  int major = 0, minor = 0;
-  size_t number = ended->output.find(" v");
-  if (number == std::string::npos ||
-      std::sscanf(ended->output.c_str() + number, " v%d.%d", &major, &minor) != 2)
-    return program + " isn't a nats-server" + remedy;
-  if (major > kMajor || (major == kMajor && minor >= kMinor)) return "";
-  return "queues need nats-server 2.10 or later, but " + program + " is " +
-         ended->output.substr(number + 2) + remedy;
+  auto version = nats_server_version(program);
+  if (!version) return version.error().message + remedy;
+  if (*version >= kFirstThatSyncs) return "";
+  return fmt::format("queues need nats-server 2.10 or later, but {} is {}{}", program,
+                     fmt::join(*version, "."), remedy);
 }
 
 }  // namespace kubus::machine
