@@ -1,3 +1,4 @@
+#include <fmt/format.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -27,6 +28,9 @@ void declare(Options* options) {
       ->number("keep", "N", "With --to: delete all but the newest N backups of this cluster there")
       .range(1, INT32_MAX);
   options->flag("volumes", "With --to: also save the files of the local claims on all nodes");
+  options->text("claim-timeout", "DURATION",
+                "With --volumes: the longest time for the files of one claim, and for the commands "
+                "before and after them (default: 4h)");
 }
 
 void print_claim(const std::string& line, const std::string& output) {
@@ -72,17 +76,28 @@ Status stop_schedule(const Layout& layout) {
   return {};
 }
 
+Result<BackupSchedule> requested_backup(const OptionValues& options) {
+  BackupSchedule out{.destination = options.text("to"),
+                     .keep = options.number("keep"),
+                     .volumes = options.flag("volumes")};
+  for (auto [name, time] :
+       {std::pair("every", &out.every), {"claim-timeout", &out.claim_timeout}}) {
+    if (!options.given(name)) continue;
+    auto given = parse_duration(options.text(name));
+    if (!given || *given < std::chrono::seconds(1)) {
+      return Error(Code::kBadRequest, fmt::format("--{} takes a second or more, as in 6h{}", name,
+                                                  time == &out.every ? ", or off" : ""));
+    }
+    *time = std::chrono::duration_cast<std::chrono::seconds>(*given);
+  }
+  return out;
+}
+
 // A schedule begins with a backup, which proves that the destination works.
 Status save_at_destination(Session& session, const OptionValues& options) {
-  BackupSchedule schedule{.destination = options.text("to"),
-                          .keep = options.number("keep"),
-                          .volumes = options.flag("volumes")};
-  if (options.given("every")) {
-    auto every = parse_duration(options.text("every"));
-    if (!every || *every < std::chrono::seconds(1))
-      return Error(Code::kBadRequest, "--every takes a second or more, as in 6h, or off");
-    schedule.every = std::chrono::duration_cast<std::chrono::seconds>(*every);
-  }
+  auto requested = requested_backup(options);
+  if (!requested) return requested.error();
+  const BackupSchedule& schedule = *requested;
   if (Status s = check_destination(schedule.destination); !s) return s;
   const Layout& layout = session.layout();
   bus::Clock& clock = session.host().ports().clock;
@@ -120,6 +135,8 @@ Status run(const Invocation& call) {
   if (!to && options.flag("volumes"))
     return Error(Code::kBadRequest,
                  "--volumes needs --to, as in `kubus backup --volumes --to /backup`");
+  if (options.given("claim-timeout") && !options.flag("volumes"))
+    return Error(Code::kBadRequest, "--claim-timeout needs --volumes");
   if (call.words.size() != (to ? 0 : 1))
     return Error(Code::kBadRequest,
                  "name one file, as in `kubus backup monday.kubus`, or give --to");

@@ -153,13 +153,11 @@ void BackupService::hold(const TaskPtr& task) {
     });
     return;
   }
-  hooks_.begin(task->job->ns, task->job->claims,
-               [this, task](const std::optional<HookRunner::Failure>& failure) {
-                 if (failure || task->released) return release(task, failure);
-                 task->holds = true;
-                 task->client->write(stream::Channel::kErr,
-                                     backups::line_of(backups::Reply{.held = true}));
-               });
+  hooks_.begin(*task->job, [this, task](const std::optional<HookRunner::Failure>& failure) {
+    if (failure || task->released) return release(task, failure);
+    task->holds = true;
+    task->client->write(stream::Channel::kErr, backups::line_of(backups::Reply{.held = true}));
+  });
 }
 
 void BackupService::release(const TaskPtr& task, std::optional<HookRunner::Failure> failure) {
@@ -293,12 +291,15 @@ void BackupService::run_restic(const TaskPtr& task, const std::string& directory
   words.insert(words.begin(),
                {program, "--repo=rclone:kubus", "-o", "rclone.program=/bin/sh", "-o",
                 kRelayArguments, "--cache-dir=" + state_dir_ + "/backup-cache", "--cleanup-cache"});
+  bool saves = task->job->action == backups::Job::Action::kSave;
   Task* raw = task.get();  // owns both streams, and so outlives their calls
   auto restic =
       edges_.start_program({.argv = std::move(words),
                             .variables = backups::restic_variables(task->job->password),
                             .directory = directory,
                             .third_descriptor = true,
+                            // A Pod could swap a directory for a link to the node's files.
+                            .without_links = saves ? task->directory : "",
                             .on_line = [raw](std::string_view line) { raw->output.add(line); }});
   if (!restic) return done(restic.error());
   task->restic = *std::move(restic);

@@ -89,7 +89,8 @@ class NodeBackups : public ::testing::Test {
     h.ended = [c = out.get()](const stream::End& end) { c->end = end.status; };
     out->stream->listen(std::move(h));
     service_->serve(std::move(theirs));
-    Job job{action, "shop", {"data"}, "pv", volume_, true, 0, "horse", "t", "0123abcd", replace};
+    Job job{action, "shop",  {"data"}, "pv",       volume_, true,
+            0,      "horse", "t",      "0123abcd", replace, limit_seconds_};
     out->stream->write(stream::Channel::kIn, backups::line_of(job));
     pass();
     return out;
@@ -120,6 +121,7 @@ class NodeBackups : public ::testing::Test {
   FakeRuntime runtime_{host_.ports().clock};
   std::string dir_, volume_, container_ = "first";
   std::vector<Object> pods_;
+  int64_t limit_seconds_ = 0;
   stream::ProgramOptions restic_options_;
   std::unique_ptr<stream::Stream> restic_;
   std::unique_ptr<BackupService> service_;
@@ -154,6 +156,15 @@ TEST_F(NodeBackups, AfterFollowsATimeout) {
   pass(20);
   EXPECT_THAT(hold->error(), HasSubstr("didn't end within 20s"));
   EXPECT_THAT(commands(), Contains("thaw"));
+}
+
+TEST_F(NodeBackups, PodsShareTheLimitOfTheJob) {
+  pods_ = {pod_with("a", kBoth), pod_with("b", kBoth), pod_with("reader", "")};
+  limit_seconds_ = 10;
+  runtime_.hang_exec_of("freeze");
+  auto hold = send(Job::Action::kHold);
+  pass(5);
+  EXPECT_THAT(hold->error(), HasSubstr("didn't end within 5s, its share of --claim-timeout"));
 }
 
 TEST_F(NodeBackups, AFailureOfAfterFailsTheBackup) {
@@ -218,6 +229,7 @@ TEST_F(NodeBackups, ResticGetsExclusionsAndThePasswordOnlyInItsEnvironment) {
   ASSERT_TRUE(restic_) << save->error();
   EXPECT_THAT(restic_options_.argv, Contains("--exclude=" + volume_ + "/live"));
   EXPECT_THAT(restic_options_.argv, Not(Contains(HasSubstr("horse"))));
+  EXPECT_EQ(restic_options_.without_links, volume_);
   EXPECT_EQ(restic_options_.variables["RESTIC_PASSWORD"], "horse");
   EXPECT_THAT(send(Job::Action::kRestore)->error(), HasSubstr("in progress"));
   restic_options_.on_line("error: lstat pv/tmp: no such file or directory");

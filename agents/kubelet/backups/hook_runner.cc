@@ -73,15 +73,21 @@ HookRunner::HookRunner(bus::Ports ports, Runtime& runtime, const NodePods& pods,
   retry_later();
 }
 
-void HookRunner::begin(const std::string& ns, const std::vector<std::string>& claims, Done done) {
+void HookRunner::begin(const backups::Job& job, Done done) {
   busy_ = true;
-  ns_ = ns;
-  claims_ = claims;
+  ns_ = job.ns;
+  claims_ = job.claims;
   owed_before_ = owed_.size();
-  for (const Object& pod : pods_.users_of(ns, claims)) {
+  for (const Object& pod : pods_.users_of(ns_, claims_)) {
     auto hooks = backups::hooks_of(pod);
     if (!hooks) return done(Failure{hooks.error().message});
     held_.push_back({pod, *std::move(hooks)});
+  }
+  int64_t pods = std::ranges::count_if(held_, has_commands, &Held::hooks);
+  int64_t share = std::max<int64_t>(1, job.limit_seconds / std::max<int64_t>(1, pods));
+  for (Held& held : held_) {
+    held.shortened = job.limit_seconds > 0 && held.hooks.timeout_seconds > share;
+    if (held.shortened) held.hooks.timeout_seconds = share;
   }
   run_before(0, std::move(done));
 }
@@ -112,13 +118,16 @@ void HookRunner::run_before(size_t index, Done done) {
     }
   }
   if (hooks.before.empty()) return run_before(index + 1, std::move(done));
-  runtime_.exec(held.container_id, hooks.before, hooks.timeout_seconds,
-                [this, alive = std::weak_ptr(alive_), index, name, seconds = hooks.timeout_seconds,
-                 done = std::move(done)](const Result<ExecResult>& result) {
-                  if (alive.expired()) return;
-                  auto failure = outcome_of_hook("before", name, seconds, result);
-                  failure ? done(failure) : run_before(index + 1, done);
-                });
+  runtime_.exec(
+      held.container_id, hooks.before, hooks.timeout_seconds,
+      [this, alive = std::weak_ptr(alive_), index, name, seconds = hooks.timeout_seconds,
+       done = std::move(done)](const Result<ExecResult>& result) {
+        if (alive.expired()) return;
+        auto failure = outcome_of_hook("before", name, seconds, result);
+        if (failure && held_[index].shortened && !result && result.error().code == Code::kTimeout)
+          failure->reason += ", its share of --claim-timeout";
+        failure ? done(failure) : run_before(index + 1, done);
+      });
 }
 
 std::optional<std::vector<std::string>> HookRunner::excluded(const std::string& ns,

@@ -16,6 +16,7 @@
 #include "bus/ports/ports.h"
 #include "schemas/lib/object.h"
 #include "services/common/kinds/backups/hooks.h"
+#include "services/common/kinds/backups/job.h"
 
 namespace kubus::kubelet {
 
@@ -43,8 +44,9 @@ class HookRunner {
   // Whether begin() may be called.
   bool idle() const { return !busy_; }
   // Runs the commands before a backup, up to the first that fails. Once it has called back,
-  // finish() must follow, also after a failure. Both may call back at once.
-  void begin(const std::string& ns, const std::vector<std::string>& claims, Done done);
+  // finish() must follow, also after a failure. Both may call back at once. The Pods with commands
+  // get equal shares of the job's limit.
+  void begin(const backups::Job& job, Done done);
   // Runs the commands after it. Also fails if a container with commands has started meanwhile.
   // `failure` is that of begin(), to which later ones are added.
   void finish(std::optional<Failure> failure, Done done);
@@ -57,6 +59,7 @@ class HookRunner {
     Object pod;
     backups::Hooks hooks;
     std::string container_id = {};  // "": its turn hasn't come, or it has no commands
+    bool shortened = false;         // its timeout, by the job's limit
   };
   struct Owed {
     std::string uid, pod, container;

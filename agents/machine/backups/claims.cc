@@ -5,8 +5,8 @@
 
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
-#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/backups/hooks.h"
@@ -84,9 +84,7 @@ Status ClusterStorage::check_node(const std::string& name) const {
   auto at = nodes.find(name);
   if (at == nodes.end()) return Error(Code::kUnavailable, "the node " + name + " doesn't exist");
   const auto* status = at->second.as<core::v1::Node>()->status();
-  for (const auto* condition : Elements(get(status, &core::v1::NodeStatus::conditions))) {
-    if (text_of(condition->type()) == "Ready" && text_of(condition->status()) == "True") return {};
-  }
+  if (status_of_condition(status, "Ready") == "True") return {};
   return Error(Code::kUnavailable, "the node " + name + " isn't Ready");
 }
 
@@ -98,6 +96,10 @@ std::string reason_to_leave_out(const Object& volume) {
   if (spec->host_path() != nullptr) return "its volume is a hostPath";
   if (spec->local() == nullptr) return "its volume isn't local";
   return text_of(spec->volume_mode()) == "Block" ? "its volume is a block device" : "";
+}
+
+std::string unproven_node(const LocalClaim& local, const std::string& node) {
+  return is_provisioned_locally(local.volume) ? "" : node;
 }
 
 BackupPlan plan_backup(const ClusterStorage& cluster) {

@@ -33,6 +33,10 @@ std::string reason_to_leave_out(const Object& volume);
 struct LocalClaim {
   Object claim, volume;
 };
+// Returns `node` if the volume has no proof of being there, else "". A node can give itself the
+// labels that a nodeAffinity selects; only kubus.io/local records the node by its name.
+std::string unproven_node(const LocalClaim& local, const std::string& node);
+
 // Claims of one node and namespace that a Pod with commands for backups uses together.
 struct ClaimGroup {
   std::string node;

@@ -65,7 +65,14 @@ void NodeJob::on_data(stream::Channel channel, std::string_view bytes) {
 void NodeJob::abort(Error why) {
   if (end_) return;
   end_ = why;
-  stream_->end({std::move(why)});
+  if (stream_) stream_->end({std::move(why)});
+}
+
+void NodeJob::set_deadline(std::chrono::seconds time, std::string message) {
+  deadline_ = session_.host().ports().clock.after(time, [this, message = std::move(message)] {
+    late_ = !end_;
+    abort({Code::kTimeout, message});
+  });
 }
 
 Status NodeJob::await_end() {
@@ -73,7 +80,7 @@ Status NodeJob::await_end() {
     return Error(Code::kTimeout, "interrupted");
   if (*end_) return {};
   Error error(end_->error().code, short_line(end_->error().message));
-  if (opened_) return error;
+  if (opened_ || late_) return error;
   // An earlier kubelet takes the request for one about a Pod.
   if (error.code == Code::kNotFound)
     return Error(Code::kUnavailable,

@@ -3,6 +3,7 @@
 // session's loop.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,6 +24,9 @@ class NodeJob {
       : session_(session), dialer_(dialer), node_(std::move(node)) {}
   NodeJob(const NodeJob&) = delete;
 
+  // Aborts the step after that time, with this message. Replaces an earlier deadline.
+  void set_deadline(std::chrono::seconds time, std::string message);
+  void clear_deadline() { deadline_.reset(); }
   // Returns when the commands before a backup have run. release() must follow a success.
   Status hold(const backups::Job& job);
   // Returns when the commands after it have run. Also fails if the hold has ended early.
@@ -32,8 +36,8 @@ class NodeJob {
                   const std::string& repository);
 
   const backups::Reply& reply() const { return reply_; }
-  // Whether the node has accepted the stream.
-  bool reached() const { return opened_; }
+  // Whether the node has accepted the stream, and has missed no deadline.
+  bool responds() const { return opened_ && !late_; }
 
  private:
   Status connect(const backups::Job& job);
@@ -52,7 +56,8 @@ class NodeJob {
   size_t reply_bytes_ = 0;
   backups::Reply reply_;
   std::optional<Status> end_;
-  bool opened_ = false, rclone_ended_ = false;
+  std::unique_ptr<bus::Timer> deadline_;
+  bool opened_ = false, late_ = false, rclone_ended_ = false;
 };
 
 }  // namespace kubus::machine

@@ -74,10 +74,11 @@ std::string BackupKey::id() const {
   return derive("id/").substr(0, kShortHashDigits);
 }
 
-std::string BackupKey::repository_name(const Object& claim) const {
+std::string BackupKey::repository_name(const Object& claim, const std::string& node) const {
   constexpr size_t kMaxNameBytes = 100, kHashDigits = 16;
+  std::string purpose = fmt::format("claim/{}{}{}", claim.uid(), node.empty() ? "" : "/", node);
   return fmt::format("{}_{}_{}", claim.ns(), claim.name().substr(0, kMaxNameBytes),
-                     derive("claim/" + std::string(claim.uid())).substr(0, kHashDigits));
+                     derive(purpose).substr(0, kHashDigits));
 }
 
 std::string BackupKey::password(const std::string& repository) const {

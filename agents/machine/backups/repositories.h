@@ -23,8 +23,9 @@ class BackupKey {
 
   // Identifies the key without revealing it.
   std::string id() const;
-  // Returns "NAMESPACE_NAME_HASH". It differs for another claim of that name, and for another key.
-  std::string repository_name(const Object& claim) const;
+  // Returns "NAMESPACE_NAME_HASH". It differs for another claim of that name, for another key,
+  // and for another `node`.
+  std::string repository_name(const Object& claim, const std::string& node = "") const;
   // Depends only on the last part of the repository's path.
   std::string password(const std::string& repository) const;
 

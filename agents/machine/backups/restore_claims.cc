@@ -68,6 +68,7 @@ class ClaimRestorer {
     bool arrived = options_.nodes.contains(saved.node) && new_node_for(saved.node) == present;
     std::string node = arrived ? present : new_node_for(present);
     if (Status s = check_target(present, node); !s) return s.error();
+    if (Status s = check_entitled(local, saved, node); !s) return s.error();
     bool moves = !known || node != present;
     if (Status s = moves ? check_move(local, present) : Status(); !s) return s.error();
 
@@ -115,6 +116,20 @@ class ClaimRestorer {
     Status s = cluster_.check_node(node);
     if (!s) s.error().message += fmt::format("; name another with --node {}=NEW", present);
     return s;
+  }
+
+  // The node gets the repository's password, so a label of its own choice isn't enough.
+  Status check_entitled(const LocalClaim& local, const SavedClaim& saved,
+                        const std::string& node) const {
+    auto names_it = [&](const auto& entry) { return entry.second == node; };
+    if (unproven_node(local, node).empty() || node == saved.node ||
+        std::ranges::any_of(options_.nodes, names_it))
+      return {};
+    return Error(
+        Code::kConflict,
+        fmt::format("it was saved from {0}, but its volume now fits {1}; confirm that with "
+                    "--node {0}={1}, or name another node with --node {1}=NEW",
+                    saved.node, node));
   }
 
   // A claim that was created again waits for its first Pod, which must not come before the files.

@@ -1,8 +1,12 @@
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <chrono>
 #include <tuple>
 
 #include "agents/machine/backups/node_job.h"
 #include "agents/machine/backups/volumes.h"
+#include "schemas/lib/base/duration.h"
 #include "services/common/net/bytestream/client.h"
 #include "services/history/inquiry/object_reads.h"
 
@@ -24,7 +28,8 @@ class ClaimSaver {
     std::vector<SavedClaim> entries;
     for (const LocalClaim& local : group.claims) {
       entries.push_back({std::string(local.claim.ns()), std::string(local.claim.name()), group.node,
-                         options_.folder + "/" + key_.repository_name(local.claim)});
+                         options_.folder + "/" +
+                             key_.repository_name(local.claim, unproven_node(local, group.node))});
     }
     std::vector<std::string> summaries(entries.size());
     std::string output;
@@ -53,17 +58,29 @@ class ClaimSaver {
                        std::vector<std::string>* summaries, std::string* output) {
     if (auto known = unreachable_.find(group.node); known != unreachable_.end())
       return known->second;
-    backups::Job job{.ns = entries->front().ns, .claims = {}};
+    backups::Job job{
+        .ns = entries->front().ns, .claims = {}, .limit_seconds = options_.timeout.count()};
     for (const SavedClaim& entry : *entries) {
       if (Status s = repositories_.prepare(entry.repository); !s) return s;
       job.claims.push_back(entry.name);
     }
     NodeJob hold(session_, dialer_, group.node);
-    Status result = hold.hold(job);
-    if (!result && !hold.reached()) unreachable_.emplace(group.node, result.error());
+    // The node limits the commands itself, but its runtime waits two more minutes for their
+    // children.
+    constexpr std::chrono::minutes kTimeToStopCommands{3};
+    auto run_commands = [&](const auto& step) {
+      hold.set_deadline(
+          options_.timeout + kTimeToStopCommands,
+          fmt::format("the node {} hasn't ended the commands of its Pods in time", group.node));
+      Status s = step();
+      hold.clear_deadline();
+      if (!s && !hold.responds()) unreachable_.emplace(group.node, s.error());
+      return s;
+    };
+    Status result = run_commands([&] { return hold.hold(job); });
     for (size_t i = 0; result && i < entries->size() && !session_.interrupted(); ++i)
       (*summaries)[i] = save_files(group.claims[i], &(*entries)[i]);
-    if (result) result = hold.release();
+    if (result) result = run_commands([&] { return hold.release(); });
     *output = hold.reply().output;
     return result;
   }
@@ -74,6 +91,9 @@ class ClaimSaver {
     job.password = key_.password(entry->repository);
     job.tag = options_.tag;
     NodeJob files(session_, dialer_, entry->node);
+    files.set_deadline(options_.timeout,
+                       fmt::format("its files weren't saved within {}; --claim-timeout allows more",
+                                   duration_text(options_.timeout)));
     if (Status s = files.transfer(job, destination_, entry->repository); !s) {
       entry->error = s.error().message.empty() ? "the node gave no reason" : s.error().message;
     } else if (files.reply().snapshot.empty()) {
@@ -89,7 +109,7 @@ class ClaimSaver {
   Repositories& repositories_;
   const SaveOptions& options_;
   stream::StreamClient dialer_;
-  std::map<std::string, Error> unreachable_;  // by node: each attempt can take half a minute
+  std::map<std::string, Error> unreachable_;  // by node: each attempt would wait again
 };
 
 }  // namespace

@@ -20,6 +20,8 @@ Result<BackupSchedule> read_backup_schedule(const Layout& layout) {
     BackupSchedule out{std::string(v.at("destination").as_string()),
                        std::chrono::seconds(v.at("everySeconds").as_int64()),
                        v.at("keep").as_int64(), flag_in(v, "volumes")};
+    if (int64_t seconds = number_in(v, "claimTimeoutSeconds"); seconds > 0)
+      out.claim_timeout = std::chrono::seconds(seconds);
     if (out.every.count() <= 0 || out.keep < 0) return malformed;
     return out;
   } catch (const std::exception&) {
@@ -31,7 +33,10 @@ Status write_backup_schedule(const Layout& layout, const BackupSchedule& schedul
   boost::json::object o{{"destination", schedule.destination},
                         {"everySeconds", schedule.every.count()},
                         {"keep", schedule.keep}};
-  if (schedule.volumes) o["volumes"] = true;
+  if (schedule.volumes) {
+    o["volumes"] = true;
+    o["claimTimeoutSeconds"] = schedule.claim_timeout.count();
+  }
   return write_file(layout.backup_schedule(), boost::json::serialize(o) + "\n");
 }
 

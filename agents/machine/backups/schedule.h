@@ -15,6 +15,8 @@ struct BackupSchedule {
   std::chrono::seconds every{};
   int64_t keep = 0;      // backups at the destination; 0: all
   bool volumes = false;  // with the files of claims
+  // For the files of each claim, for the commands before them, and for those after them.
+  std::chrono::seconds claim_timeout = std::chrono::hours(4);
 };
 
 // kNotFound: the cluster has none; kBadRequest: the file is malformed.

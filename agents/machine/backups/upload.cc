@@ -3,8 +3,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <sys/file.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -15,6 +13,7 @@
 #include "agents/machine/backups/names.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/host/os/addresses.h"
+#include "services/common/host/os/file_lock.h"
 #include "services/common/host/os/file_system.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/secrets/sha256.h"
@@ -22,38 +21,32 @@
 namespace kubus::machine {
 namespace {
 
-// Differs from that of other clusters with the same name, and from that of a restored copy.
-Result<std::string> unique_cluster_name(Session& session) {
+// Differs from that of other clusters with the same name, and from that of a restored copy. With
+// volumes it also differs between machines with one host name, which would otherwise delete each
+// other's newest snapshots. The names of backups without volumes are released, and stay.
+Result<std::string> unique_cluster_name(Session& session, bool volumes) {
   auto system = session.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"});
   if (!system) return system.error();
-  auto id =
-      secrets::sha256(as_bytes(std::string(system->uid()) + host_name() + session.layout().dir));
+  auto config = read_config(session.layout());
+  if (!config) return config.error();
+  std::string node = volumes && config->node != host_name() ? config->node : "";
+  auto id = secrets::sha256(
+      as_bytes(std::string(system->uid()) + host_name() + session.layout().dir + node));
   return fmt::format("{}-{:02x}", session.client().options().cluster.value(),
                      fmt::join(id.begin(), id.begin() + 4, ""));
 }
 
 // One backup at a time: each deletes what it takes for the remains of earlier ones.
-class BackupTurn {
- public:
-  BackupTurn() = default;
-  BackupTurn(const BackupTurn&) = delete;
-  ~BackupTurn() { ::close(fd_); }
-
-  Status take(Session& session) {
-    constexpr std::chrono::milliseconds kPoll{100};
-    std::string path = session.layout().run() + "/backup.lock";
-    fd_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kSecretMode);
-    for (bool first = true; fd_ < 0 || ::flock(fd_, LOCK_EX | LOCK_NB) != 0; first = false) {
-      if (fd_ < 0 || errno != EWOULDBLOCK) return errno_error("cannot lock " + path);
-      if (first) std::fprintf(stderr, "waiting for another backup of this machine to end\n");
-      if (!session.run_for(kPoll)) return Error(Code::kTimeout, "interrupted");
-    }
-    return {};
+Status await_turn(Session& session, FileLock& lock) {
+  constexpr std::chrono::milliseconds kPoll{100};
+  std::string path = session.layout().run() + "/backup.lock";
+  for (bool first = true; !lock.try_take(path, O_RDWR | O_CREAT); first = false) {
+    if (errno != EWOULDBLOCK) return errno_error("cannot lock " + path);
+    if (first) std::fprintf(stderr, "waiting for another backup of this machine to end\n");
+    if (!session.run_for(kPoll)) return Error(Code::kTimeout, "interrupted");
   }
-
- private:
-  int fd_ = -1;
-};
+  return {};
+}
 
 class Upload {
  public:
@@ -71,7 +64,7 @@ class Upload {
     return Uploaded{destination_.path(name_)};
   }
 
-  Result<Uploaded> save_with_volumes(const ClaimProgress& progress) {
+  Result<Uploaded> save_with_volumes(std::chrono::seconds timeout, const ClaimProgress& progress) {
     // Before the archive, which must have it.
     auto key = BackupKey::read(session_, true);
     auto revision = key ? start_archive() : key.error();
@@ -80,7 +73,7 @@ class Upload {
     auto repositories = Repositories::list(session_, destination_, *key, folder);
     if (!repositories) return repositories.error();
     auto manifest = save_claims(session_, destination_, *key, *repositories,
-                                {folder, name_, *revision, progress});
+                                {folder, name_, *revision, timeout, progress});
     if (!manifest) return manifest.error();
     std::string name = manifest_name(name_);
     Status s = write_file(destination_.scratch(name), text_of_manifest(*manifest), kSecretMode);
@@ -200,17 +193,18 @@ Result<Uploaded> upload_backup(Session& session, const BackupSchedule& what,
                                const ClaimProgress& progress) {
   auto destination = BackupDestination::open(session, what.destination);
   if (!destination) return destination.error();
-  auto cluster = unique_cluster_name(session);
+  auto cluster = unique_cluster_name(session, what.volumes);
   if (!cluster) return cluster.error();
-  BackupTurn turn;
-  if (Status s = turn.take(session); !s) return s.error();
+  FileLock turn;
+  if (Status s = await_turn(session, turn); !s) return s.error();
   // Names have whole seconds, and a backup with volumes must neither replace another nor be
   // replaced.
   constexpr int64_t kSecondNs = 1'000'000'000;
   bus::Clock& clock = session.host().ports().clock;
   int64_t began = clock.wall_seconds();
   Upload upload(session, *destination, *std::move(cluster), what.keep);
-  auto out = what.volumes ? upload.save_with_volumes(progress) : upload.save_objects();
+  auto out =
+      what.volumes ? upload.save_with_volumes(what.claim_timeout, progress) : upload.save_objects();
   if (what.volumes && clock.wall_seconds() == began)
     session.run_for(std::chrono::nanoseconds(kSecondNs - clock.wall_ns() % kSecondNs));
   return out;

@@ -1,6 +1,7 @@
 // Saves and restores the files of claims, on any node, from this machine of the control plane.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <string>
@@ -21,9 +22,10 @@ using ClaimProgress = std::function<void(const std::string& line, const std::str
 Result<ClusterStorage> read_storage(Session& session, const std::string& ns, Revision at = {});
 
 struct SaveOptions {
-  std::string folder;  // of the repositories
-  std::string tag;     // of the snapshots
-  Revision at;         // the claims are those of this revision
+  std::string folder;            // of the repositories
+  std::string tag;               // of the snapshots
+  Revision at;                   // the claims are those of this revision
+  std::chrono::seconds timeout;  // see BackupSchedule
   ClaimProgress progress;
 };
 // Saves one claim after the other. The failures of single claims are in the manifest.

@@ -90,6 +90,17 @@ TEST_F(Claims, ANodeGetsNoneByTheLabelOfAnother) {
   EXPECT_EQ(*own, "n");
 }
 
+TEST_F(Claims, AVolumeThatLabelsSelectHasARepositoryForEachNode) {
+  claim("labelled", R"("local":{"path":"/x"})");
+  local("own", "n");
+  auto repository = [&](size_t index, const std::string& node) {
+    LocalClaim one{cluster_.claims[index], cluster_.volume_of(cluster_.claims[index])};
+    return BackupKey("key").repository_name(one.claim, unproven_node(one, node));
+  };
+  EXPECT_NE(repository(0, "n"), repository(0, "other"));
+  EXPECT_EQ(repository(1, "n"), repository(1, "other"));
+}
+
 TEST_F(Claims, ThoseOfAPodWithCommandsAreSavedTogether) {
   node("n", "True");
   for (const char* name : {"a", "b", "c", "d", "e", "f"}) local(name, "n");

@@ -21,7 +21,7 @@ spec:
     metadata:
       labels: {app: db}
       annotations:
-        backup.kubus.io/before: echo >/data/frozen; echo horse-battery; [ ! -e /data/fail ]
+        backup.kubus.io/before: echo >/data/frozen; echo horse-battery; [ ! -e /data/slow ] || exec sleep 200; [ ! -e /data/fail ]
         backup.kubus.io/after: '["sh", "-c", "busybox rm /data/frozen; [ ! -e /data/fail ]"]'
         backup.kubus.io/exclude: cache
     spec:
@@ -58,6 +58,16 @@ eventually 20 BackupFailed problems
 expect "exit code 1" on a kubus why configmap/manual-backup -n kube-system
 lacks horse-battery on a kubus get configmap manual-backup -n kube-system -o yaml
 rm "$volume/fail"
+
+say "the administrator's limit cuts a command short, and ends the wait for restic"
+refuse "--claim-timeout takes" backup --claim-timeout 0s
+touch "$volume/slow"
+refuse '"before" of Pod db-0 didn'"'"'t end within 2s, its share of --claim-timeout' backup --claim-timeout 2s
+rm "$volume/slow"
+truncate -s 1T "$volume/huge"
+refuse "its files weren't saved within 5s" backup --claim-timeout 5s
+rm "$volume/huge"
+eventually_gone 20 test -e "$volume/frozen"
 
 say "a backup that works ends the Problem, and replaces the other"
 backup --keep 1 >"$work/out"

@@ -49,7 +49,8 @@ std::string line_of(const Job& job) {
                    {"password", job.password},
                    {"tag", job.tag},
                    {"snapshot", job.snapshot},
-                   {"replace", job.replace}};
+                   {"replace", job.replace},
+                   {"limitSeconds", job.limit_seconds}};
   return json::serialize(out) + "\n";
 }
 
@@ -76,7 +77,8 @@ Result<Job> parse_job(std::string_view line) {
           .password = string_in(v, "password"),
           .tag = string_in(v, "tag"),
           .snapshot = string_in(v, "snapshot"),
-          .replace = flag_in(v, "replace")};
+          .replace = flag_in(v, "replace"),
+          .limit_seconds = number_in(v, "limitSeconds")};
   for (const json::value& claim : array_in(v, "claims")) {
     if (claim.is_string()) out.claims.emplace_back(claim.get_string());
   }

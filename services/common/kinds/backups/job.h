@@ -38,6 +38,8 @@ struct Job {
   std::string tag = {};                // kSave: of the new snapshot
   std::string snapshot = {};           // kRestore
   bool replace = false;                // kRestore
+  // kHold: for all commands before the backup, and again for those after it; 0: no limit
+  int64_t limit_seconds = 0;
 };
 
 struct Reply {
