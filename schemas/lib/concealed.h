@@ -84,7 +84,10 @@ inline void conceal_values(boost::json::object* object) {
   if (boost::json::object* spec = part(object, "spec")) {
     spec->erase("passwordHash");
     spec->erase("tokenDigest");
-    spec->erase("expiringTokenDigest");
+    // A User with an expiry is invalid without one.
+    constexpr size_t kDigestDigits = 64;
+    if (auto* digest = spec->if_contains("expiringTokenDigest"); digest && digest->is_string())
+      digest->get_string().assign(kDigestDigits, '0');
   }
   object->erase("runs");
 }

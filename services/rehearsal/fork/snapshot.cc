@@ -42,12 +42,13 @@ Error too_late() {
   return {Code::kTimeout, "the rehearsal ran out of time while it read the cluster's state"};
 }
 
-// No decision depends on Events and outputs, and there can be many.
+// No decision depends on Events and outputs, and there can be many. The real store has checked the
+// caller's credential; a fork would take an impersonated name for one of a revoked certificate.
 bool is_copied(const schema::KindInfo& kind) {
   std::string_view resource = kind.builtin_resource();
   bool lists = std::ranges::count(kind.verbs, "list") > 0;
   return kind.stored && !kind.transient && lists && resource != "events" &&
-         resource != "lastoutputs" && kind.group != "metrics.k8s.io";
+         resource != "lastoutputs" && resource != "revocations" && kind.group != "metrics.k8s.io";
 }
 
 // Without the certificate, the diagnosis would end such a Problem.
