@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
 #include <cstdio>
 #include <functional>
@@ -23,6 +24,7 @@
 #include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/credentials/revocations.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/subscriptions/filter.h"
 
 namespace kubus::cli::verb_revoke {
 namespace {
@@ -149,6 +151,22 @@ revocations::List as_list(std::vector<Revocation> targets) {
   return out;
 }
 
+// Returns why a Subscription stops although its writer isn't revoked; "" if it doesn't.
+std::string revoked_chooser(Session& session, const Object& object,
+                            const revocations::List& revoked) {
+  const boost::json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
+  std::string name = string_in(object_in(spec, "target"), "secretName");
+  if (name.empty()) return "";
+  auto secret = session.get({&schema::builtin_kind("", "secrets"), std::string(object.ns()), name});
+  if (!secret) return "";
+  boost::system::error_code ignored;
+  const boost::json::value chooser = boost::json::parse(
+      secret->annotation(subscriptions::kChosenByAnnotation).value_or(""), ignored);
+  if (!chooser.is_object() || !revoked.covers_writer(chooser.get_object())) return "";
+  return fmt::format("{} chose the recipient in the Secret {}", printable(text_in(chooser, "name")),
+                     name);
+}
+
 // Returns a line for each Subscription and running Guard that the revocations concern.
 std::string consequences(Session& session, const std::vector<Revocation>& targets) {
   revocations::List revoked = as_list(targets);
@@ -167,6 +185,8 @@ std::string consequences(Session& session, const std::vector<Revocation>& target
           fmt::format("{}/{} in {}", object.kind().singular, object.name(), object.ns());
       if (revoked.covers_writer(writer)) {
         out += fmt::format("  {} stops\n", name);
+      } else if (std::string why = revoked_chooser(session, object, revoked); !why.empty()) {
+        out += fmt::format("  {} stops: {}\n", name, why);
       } else if (targets.front().user.empty() && revocations::lacks_credential(writer)) {
         out +=
             fmt::format("  {} keeps running: no certificate is recorded for its writer {}\n", name,

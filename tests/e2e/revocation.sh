@@ -30,6 +30,8 @@ expect EXPIRES kubus user list
 refuse "in the future" kubus user create joe --group team --expires 2020-01-01T00:00:00Z
 refuse "system:" kubus user create joe --group system:masters
 refuse "kubus user delete eve" kubus revoke "$work/eve.yaml"
+as root kubectl get user eve -o json | jq '.metadata = {name: "joe"}' >"$work/joe.json"
+expect "+ user/joe" kubus plan -f "$work/joe.json"
 as root kubectl patch user eve --type merge -p '{"spec":{"expires":"2020-01-01T00:00:00Z"}}' >/dev/null
 refused eve
 expect "(expired)" kubus user list
@@ -46,7 +48,13 @@ as bob1 kubectl create -f - >/dev/null <<<'{apiVersion: kubus.io/v1, kind: Subsc
 as bob1 kubectl get configmaps --watch >"$work/watch" 2>&1 &
 watch=$!
 eventually 30 kube-root-ca.crt cat "$work/watch"
-expect "subscription/s in default stops" kubus revoke "$work/bob1.yaml"
+as root kubectl create secret generic hook --from-literal url=https://192.0.2.1/a >/dev/null
+as root kubectl create -f - >/dev/null <<<'{apiVersion: kubus.io/v1, kind: Subscription, metadata: {name: t},
+  spec: {kinds: [services], names: [none], target: {type: Webhook, secretName: hook}}}'
+as bob1 kubectl patch secret hook -p '{"stringData":{"url":"https://192.0.2.1/b"}}' >/dev/null
+kubus revoke "$work/bob1.yaml" >"$work/revoked"
+expect "subscription/s in default stops" cat "$work/revoked"
+expect "subscription/t in default stops: bob chose the recipient in the Secret hook" cat "$work/revoked"
 refused bob1
 accepted bob2
 eventually_gone 30 kill -0 $watch
@@ -64,6 +72,10 @@ expect "issued so far" kubus revoke --user bob
 refused bob3
 certify bob4 bob
 accepted bob4
+cp "$work/root.yaml" "$work/as-bob.yaml"
+as as-bob kubectl config set "users.$(as root kubectl config view -o 'jsonpath={.users[0].name}').act-as" bob >/dev/null
+as root kubectl create rolebinding bob --clusterrole edit --user bob >/dev/null
+expect "configmap/planned" as as-bob kubus plan -f - <<<'{apiVersion: v1, kind: ConfigMap, metadata: {name: planned}}'
 
 say "all certificates of a file, and a warning of what stays valid"
 for user in kim lee; do certify $user $user; done

@@ -108,7 +108,8 @@ std::string Credentials::narrow_groups(json::object* user, const View& view) con
   static const schema::KindInfo& kUsers = schema::builtin_kind("kubus.io", "users");
   std::string_view type = text_in(object_in(*user, "credential"), "type");
   if (type == kByLogin) return narrow_by_login(user, view);
-  if (type != kByToken) return "";
+  // The store of an earlier release drops the credential when it rewrites a status.
+  if (type.empty() ? !text_in(*user, "uid").ends_with(kLimitedUid) : type != kByToken) return "";
   // The names of service accounts and of tokens for machines are no names of Users.
   json::value spec = stored_spec(kUsers, text_in(*user, "name"), view);
   if (!spec.is_null()) keep_groups(array_in(spec, "groups"), user);

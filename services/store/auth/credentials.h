@@ -22,6 +22,10 @@ namespace kubus::store {
 inline constexpr std::string_view kByCertificate = "Certificate", kByToken = "Token",
                                   kByLogin = "Login";
 
+// Ends the recorded uid of a user whose rights end with time, or with a group. Earlier releases,
+// which would let them last, then find no such user.
+inline constexpr std::string_view kLimitedUid = "/limited";
+
 // Returns the credential in the form of a WriterCredential. It is empty if a gateway of an earlier
 // release has sent the identity of a certificate.
 boost::json::object credential_of(const wire::Identity& identity);

@@ -73,10 +73,6 @@ token::Person person_named(std::string_view name, const View& view) {
   return found ? token::Person::of(found.object(kUsers)) : token::Person();
 }
 
-// Ends the recorded uid of a user whose rights end with time. Earlier releases, which would let
-// them last, then find no such user.
-constexpr std::string_view kLimitedUid = "/limited";
-
 // `authenticated`: the identity has come from a credential, not from an impersonation.
 json::object recorded(const wire::Identity& identity, bool authenticated, const View& view) {
   Subject subject = subject_of(identity);
@@ -84,7 +80,8 @@ json::object recorded(const wire::Identity& identity, bool authenticated, const 
   for (std::string_view group : subject.groups) groups.emplace_back(group);
   json::object credential = authenticated ? credential_of(identity) : json::object();
   std::string uid = uid_behind(subject.user, false, view);
-  if (text_in(credential, "type") == kByLogin || person_named(subject.user, view).expires != 0)
+  token::Person person = person_named(subject.user, view);
+  if (text_in(credential, "type") == kByLogin || person.expires != 0 || !person.groups.empty())
     uid += kLimitedUid;
   json::object out{{"name", subject.user}, {"groups", std::move(groups)}, {"uid", uid}};
   if (!credential.empty()) out["credential"] = std::move(credential);

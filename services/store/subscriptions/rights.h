@@ -10,14 +10,14 @@
 #include <string>
 #include <vector>
 
+#include "services/common/kinds/subscriptions/filter.h"
 #include "services/store/auth/authorizer.h"
 
 namespace kubus::store {
 
 // Credentials select the recipient too: many services have one address for all their customers.
 inline constexpr std::array kRecipientKeys = {"url", "token", "username", "password"};
-// On a Secret: who last changed these keys while a Subscription used it. Only the store writes it.
-inline constexpr std::string_view kChosenByAnnotation = "kubus.io/recipient-chosen-by";
+using subscriptions::kChosenByAnnotation;
 
 // A user or an actor in the form of status.writer.
 class RecordedIdentity {

@@ -63,6 +63,15 @@ TEST_F(People, ALostGroupEndsWatchesAndSubscriptions) {
   EXPECT_THAT(refusal("s"), HasSubstr("cannot watch"));
 }
 
+TEST_F(People, WithGroupsWriteNoSubscriptionThatAReleaseWithoutGroupsWouldRun) {
+  ASSERT_TRUE(create_user(
+      fmt::format(R"("tokenDigest":"{}","groups":["team"])", token::digest_of(eve.uid))));
+  subscribe(eve, "s");
+  EXPECT_EQ(refusal("s"), "");
+  EXPECT_NE(get("subscriptions", "shop", "s").text("status.writer.uid"),
+            get("users", "", "eve").text("metadata.uid"));
+}
+
 TEST_F(People, HaveNothingThatAReleaseWithoutExpiryWouldAccept) {
   std::string digest = token::digest_of(eve.uid);
   for (const std::string& spec :

@@ -17,6 +17,9 @@ inline constexpr std::string_view kActor = "subscriptions";
 inline constexpr std::string_view kTestAnnotation = "kubus.io/test";
 // A new value makes its author the writer, like a change of the spec.
 inline constexpr std::string_view kAdoptAnnotation = "kubus.io/adopt";
+// On a Secret: who last changed the recipient in it while a Subscription used it, in the form of
+// status.writer. Only the store writes it.
+inline constexpr std::string_view kChosenByAnnotation = "kubus.io/recipient-chosen-by";
 // On a Problem: the reason and the impact with which it opened. Only the store writes them. Without
 // them, the spec hasn't changed since an earlier release ran the store.
 inline constexpr std::string_view kFirstReasonAnnotation = "kubus.io/first-reason",
