@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "agents/machine/join/plane_token.h"
 #include "agents/machine/session/waiting.h"
 #include "agents/machine/setup/private_network.h"
 #include "bus/kit/requests.h"
@@ -94,7 +95,10 @@ Status switch_network(const Layout& layout, const std::string& network, int seco
     config->plain_network = network;
     if (Status s = write_config(layout, *config); !s) return s;
   }
-  if (Status s = record_network(**session, wireguard); !s || seconds == 0) return s;
+  Status s = record_network(**session, wireguard);
+  // A joining member learns from its token whether to check for NAT.
+  if (s && wireguard && !uses_wireguard(*config)) s = delete_plane_tokens(**session);
+  if (!s || seconds == 0) return s;
   Deadline deadline(**session, std::chrono::seconds(seconds));
   auto left = unswitched_nodes(**session, *config, wireguard);
   while (left && !left->ready.empty()) {

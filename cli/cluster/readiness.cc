@@ -10,6 +10,7 @@
 #include "agents/machine/setup/places.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
+#include "bus/kit/requests.h"
 #include "cli/command/session.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
@@ -84,6 +85,7 @@ class Readiness {
       std::printf("  nodes      %d simulated nodes\n", config_.hollow);
     }
     if (config_.node.empty()) return {};
+    if (Status s = end_access_of_namesake(); !s) return s;
     // The user can install a plugin only after this has returned.
     bool needs_plugin = false;
     Status s = wait_for({nodes, "", config_.node}, [&](const Object& node) {
@@ -104,6 +106,19 @@ class Readiness {
   }
 
  private:
+  // A restored state can have a machine that had joined under this one's name. It could still act
+  // as this node, and with WireGuard the store would accept only its address.
+  Status end_access_of_namesake() {
+    if (config_.joined() || is_replicated(session_.layout())) return {};
+    auto former = session_.get(credential_key(config_.node));
+    if (!former) return {};
+    auto deleted = session_.call(kit::delete_request(former->key(), std::nullopt, {}));
+    if (!deleted) return deleted.error();
+    std::printf("  note       the machine that had joined as %s has lost its access\n",
+                config_.node.c_str());
+    return {};
+  }
+
   // Looks from time to time for reasons to give up.
   void check() {
     if (Status member = check_not_removed(session_.layout()); !member) {

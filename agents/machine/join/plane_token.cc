@@ -143,8 +143,9 @@ Status delete_plane_tokens(Session& session) {
     if (!token) continue;
     auto answer = session.call(kit::delete_request(secret.key(), std::nullopt, {}));
     if (!answer) return answer.error();
-    std::printf("control-plane token %s deleted: its keys would be out of date\n",
-                token->id.c_str());
+    std::printf(
+        "control-plane token %s deleted: the keys and settings in it would be out of date\n",
+        token->id.c_str());
   }
   return {};
 }

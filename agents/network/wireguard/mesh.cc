@@ -1,5 +1,6 @@
 #include "agents/network/wireguard/mesh.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "agents/network/wireguard/guard.h"
@@ -140,6 +141,7 @@ void Mesh::keep_in_touch(const DeviceState& state, Report* report) {
     if (std::exchange(heard.bytes, bytes) != bytes && bytes != 0) heard.at = now;
   }
   size_t unreached = 0;
+  std::optional<bus::Instant> last_sign;  // of the machines that aren't behind NAT
   for (const auto& [name, machine] : machines_) {
     if (name == cluster_.node || machine.wireguard.key.empty()) continue;
     device_.poke(machine.pods.first);
@@ -148,7 +150,12 @@ void Mesh::keep_in_touch(const DeviceState& state, Report* report) {
     const std::optional<bus::Instant>& at = heard_[machine.wireguard.key].at;
     if ((!at || now - *at > kSilentAfter) && unreached++ < kMaxUnreached)
       report->unreached += (report->unreached.empty() ? "" : ",") + name;
+    if (machine.wireguard.tunnel_address) continue;
+    if (!expects_answers_since_) expects_answers_since_ = now;
+    last_sign = std::max({last_sign, at, expects_answers_since_});
   }
+  if (last_sign && now - *last_sign > kSilentAfter)
+    report->unreached.insert(0, agents::kTunnelBlocked);
 }
 
 void Mesh::note(const Status& status, std::string* last) {

@@ -68,6 +68,7 @@ class Mesh {
   std::optional<bus::Instant> published_at_;
   Peers applied_;
   std::map<std::string, Heard> heard_;  // by key
+  std::optional<bus::Instant> expects_answers_since_;
   Report report_;
   std::string device_trouble_, peer_trouble_;  // the last logged failures
   std::unique_ptr<bus::Timer> timer_;

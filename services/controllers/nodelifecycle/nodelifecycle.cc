@@ -254,12 +254,12 @@ void NodeLifecycle::request_permit(kit::Pass& pass, const Object& node) {
 
 bool NodeLifecycle::report_reach(kit::Pass& pass, const Object& node) {
   Reach verdict = reachability_ ? reachability_->verdict(node.name()) : Reach::kUndecided;
-  bool unreachable = verdict == Reach::kUnreachable;
-  if (verdict == Reach::kUndecided || unreachable == is_unreachable(node)) return false;
-  ReachChange change = reach_change(node, unreachable, ports_.clock.wall_seconds());
-  recorder_.record(unreachable ? kit::Recorder::Type::kWarning : kit::Recorder::Type::kNormal, node,
-                   change.reason, change.message, "", pass.cause());
-  pass.merge_patch(node.key(), std::move(change.status_patch), "status", node.uid(),
+  auto change = reach_change(node, verdict, ports_.clock.wall_seconds());
+  if (!change) return false;
+  recorder_.record(
+      change->unreachable ? kit::Recorder::Type::kWarning : kit::Recorder::Type::kNormal, node,
+      change->reason, change->message, "", pass.cause());
+  pass.merge_patch(node.key(), std::move(change->status_patch), "status", node.uid(),
                    node.revision());
   return true;
 }

@@ -180,6 +180,22 @@ TEST_F(NodeLifecycleTest, ConditionsAndCordonsBecomeTaints) {
   EXPECT_THAT(taints("n0"), IsEmpty());
 }
 
+TEST_F(NodeLifecycleTest, ANodeWithABlockedTunnelGetsNeitherRequestsNorPods) {
+  start();
+  auto report = [&](const std::string& unreached) {
+    c.put("nodes", "",
+          R"({"metadata":{"name":"n0","annotations":{"kubus.io/wireguard-unreached":")" +
+              unreached + R"("}},"status":{"conditions":[{"type":"Ready","status":"True"}]}})");
+    c.world.run_for(seconds(1));
+  };
+  report("a,b");
+  EXPECT_EQ(condition("nodes", "", "n0", "MachineUnreachable"), "");
+  EXPECT_THAT(taints("n0"), IsEmpty());
+  report("*,a,b");
+  EXPECT_EQ(condition("nodes", "", "n0", "MachineUnreachable"), "True");
+  EXPECT_THAT(taints("n0"), UnorderedElementsAre("network-unavailable:NoSchedule"));
+}
+
 TEST_F(NodeLifecycleTest, HandlesANodeThatIsSilentForAWhile) {
   nodes(3);
   start();

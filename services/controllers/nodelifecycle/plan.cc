@@ -11,6 +11,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/kubelet_address.h"
+#include "services/common/host/node/wireguard.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::nodelifecycle {
@@ -102,7 +103,8 @@ std::vector<TaintKey> wanted_taints(const Object& node, bool unschedulable, bool
     if (evict && !ready.empty()) out.push_back({key, kNoExecute});
   }
   for (const Pressure& p : kPressures) {
-    if (condition_of(node, p.condition) == "True") out.push_back({p.taint, kNoSchedule});
+    bool blocked = p.condition == "NetworkUnavailable" && agents::is_tunnel_blocked(node);
+    if (blocked || condition_of(node, p.condition) == "True") out.push_back({p.taint, kNoSchedule});
   }
   if (unschedulable) out.push_back({kUnschedulable, kNoSchedule});
   return out;
@@ -161,9 +163,20 @@ Reachability::Facts facts_of(const Object& node) {
           .given_up = condition_of(node, "Ready") == "Unknown"};
 }
 
-ReachChange reach_change(const Object& node, bool unreachable, int64_t now) {
-  ReachChange out{"MachineReachable", "The machine answers again: Services use its Pods", ""};
-  if (unreachable) {
+std::optional<ReachChange> reach_change(const Object& node, Reach verdict, int64_t now) {
+  // Its heartbeats don't take the tunnel, and so prove nothing about its Pods.
+  bool blocked = verdict != Reach::kUnreachable && agents::is_tunnel_blocked(node);
+  bool unreachable = blocked || verdict == Reach::kUnreachable;
+  if (!blocked && (verdict == Reach::kUndecided || unreachable == is_unreachable(node)))
+    return std::nullopt;
+  ReachChange out{unreachable, "MachineReachable",
+                  "The machine answers again: Services use its Pods", ""};
+  if (blocked) {
+    out.reason = "TunnelBlocked";
+    out.message =
+        "It is behind NAT, and no machine answers in its WireGuard tunnel: Services avoid its "
+        "Pods. Check that its network lets UDP pass";
+  } else if (unreachable) {
     out.reason = kMachineUnreachable;
     out.message = "The kubelet's heartbeats have stopped, and " + facts_of(node).target.address +
                   " answers no probe: Services avoid its Pods";
@@ -176,6 +189,8 @@ ReachChange reach_change(const Object& node, bool unreachable, int64_t now) {
   json::object status = part_of(node, "status");
   json::array list = array_in(status, "conditions");
   if (json::object* known = find_condition(list, kMachineUnreachable)) {
+    if (blocked && is_unreachable(node) && text_in(*known, "reason") == out.reason)
+      return std::nullopt;
     *known = std::move(condition);
   } else {
     list.push_back(std::move(condition));

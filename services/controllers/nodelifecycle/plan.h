@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -35,9 +36,11 @@ bool is_unreachable(const Object& node);
 Reachability::Facts facts_of(const Object& node);
 // A change of that condition.
 struct ReachChange {
+  bool unreachable = false;
   std::string reason, message, status_patch;
 };
-ReachChange reach_change(const Object& node, bool unreachable, int64_t now);
+// A machine behind NAT whose tunnel is blocked is unreachable too. nullopt: the condition stays.
+std::optional<ReachChange> reach_change(const Object& node, Reach verdict, int64_t now);
 
 // The status of a condition; "" : the node lacks it.
 std::string_view condition_of(const Object& node, std::string_view type);

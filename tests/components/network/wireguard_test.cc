@@ -246,12 +246,29 @@ TEST_F(WireguardTest, AMachineBehindNatReportsWhoDoesntAnswer) {
   w.world.run_for(seconds(10));
   EXPECT_EQ(note("c", kUnreachedAnnotation), "d");
   w.world.run_for(seconds(40));
-  EXPECT_EQ(note("c", kUnreachedAnnotation), "a,d");
+  EXPECT_EQ(note("c", kUnreachedAnnotation), "*,a,d");
   // After a change of its address, it sets the endpoints again, once.
   int changes = device.changes;
   device.source = testing::ip("192.168.1.99");
   w.world.run_for(seconds(20));
   EXPECT_EQ(device.changes, changes + 1);
+}
+
+TEST_F(WireguardTest, OnlySilenceOfAllMachinesOutsideOfNatMeansABlockedTunnel) {
+  ASSERT_TRUE(set_network("wireguard"));
+  ASSERT_TRUE(join("c", "198.19.0.3"));
+  ASSERT_TRUE(join("d", "198.19.0.4"));
+  ASSERT_TRUE(publish("a", 'A'));
+  ASSERT_TRUE(publish("d", 'D', "198.19.0.4"));
+  start("c", true, testing::ip("198.19.0.3"));
+  w.world.run_for(seconds(20));
+  EXPECT_EQ(note("c", kUnreachedAnnotation), "a,d") << "the first handshake may take that long";
+  device.state.received[key_of('D')] = 92;
+  w.world.run_for(seconds(20));
+  EXPECT_EQ(note("c", kUnreachedAnnotation), "*,a");
+  device.state.received[key_of('A')] = 92;
+  w.world.run_for(seconds(6));
+  EXPECT_EQ(note("c", kUnreachedAnnotation), "");
 }
 
 }  // namespace

@@ -19,17 +19,22 @@ start_web a b c n
 say "a node that is off switches when it returns"
 on n kubus down --force >/dev/null
 eventually 60 NotReady on a kubus get node n
+read -ra earlier < <(on a kubus token create --control-plane)
 expect "are cut off until then: n" on b kubus up --network wireguard
 on n kubus up >/dev/null
 eventually 30 WireGuard on n kubus status
 
 say "a machine behind NAT is no member, and a blocked UDP port is named"
+refuse "token" on x "${earlier[@]}"
 read -ra join < <(on a kubus token create --control-plane)
 refuse "can't join the control plane" on x "${join[@]}"
 on r nft 'add table ip blocked; add chain ip blocked c { type filter hook forward priority 0; }; add rule ip blocked c udp dport 4228 drop'
 read -ra join < <(on c kubus token create)
 expect "x, which is behind NAT, gets no answers" on x "${join[@]}"
 refuse "reached through the tunnel" on a kubus doctor
+eventually 60 "no machine answers in its WireGuard tunnel" on a kubus why node/x
+expect network-unavailable on a kubus describe node/x
+expect "[a b c n]" in_service a
 on r nft delete table ip blocked
 
 say "each gateway reaches a webhook behind NAT"
@@ -79,4 +84,16 @@ on a kubus upgrade >/dev/null
 expect 7.3.1 on x kubus --version
 equal "$before" echo "$(tunnel_process x) $(web_servers x)"
 all_reach a x
+
+say "a restore on a new machine that takes the name of a joined one"
+on a kubus backup "$work/all.kubus" >/dev/null
+for host in x n c b a; do on "$host" kubus down --force >/dev/null; done
+install_on user 7.3.1
+mkdir -p "$work/user"
+cp -r "$work/a/pki" "$work/user"
+on user kubus restore "$work/all.kubus" >/dev/null
+on user kubus up --node x --address 10.77.0.5 >/dev/null
+eventually 60 10.77.0.5 on user kubus get node x -o wide
+has_new_key() { on user kubus get node x -o yaml | grep -F "$(on user wg show "$(tunnel user)" public-key)"; }
+eventually 60 wireguard-key has_new_key
 say ok

@@ -40,6 +40,11 @@ inline constexpr const char* kTunnelAddressAnnotation = "kubus.io/wireguard-addr
 inline constexpr const char* kLocalAddressAnnotation = "kubus.io/wireguard-local-address";
 // The nodes from which a machine behind NAT gets no answers, separated by commas.
 inline constexpr const char* kUnreachedAnnotation = "kubus.io/wireguard-unreached";
+// Starts that list once all machines that aren't behind NAT have been silent for a while.
+inline constexpr std::string_view kTunnelBlocked = "*,";
+inline bool is_tunnel_blocked(const Object& node) {
+  return node.annotation(kUnreachedAnnotation).value_or("").starts_with(kTunnelBlocked);
+}
 // Those that the other machines need, in alphabetical order.
 inline constexpr const char* kPeerAnnotations[] = {kTunnelAddressAnnotation,
                                                    kWireguardKeyAnnotation, kLocalAddressAnnotation,
