@@ -73,6 +73,20 @@ eventually 60 "copy pki/sa.key and pki/sa.pub" findings
 refuse "c has another key" on a kubus rotate service-account-key
 cp "$work"/{a,c}/pki/sa.pub
 
+step "the CA of routes is replaced by hand, as the manual says"
+cp "$work/c/pki/route.crt" "$work/former-route.crt"
+rm "$work"/a/pki/routes-ca.{crt,key}
+on a kubus up --restart --wait 0 >/dev/null
+for host in b c; do
+  cp "$work"/a/pki/routes-ca.{crt,key} "$work/$host/pki"
+  on $host kubus up --restart --wait 0 >/dev/null
+done
+for host in a b c; do
+  expect OK openssl verify -CAfile "$work/a/pki/routes-ca.crt" "$work/$host/pki/route.crt"
+  eventually 60 2 followers $host
+done
+refuse "verification failed" openssl verify -CAfile "$work/a/pki/routes-ca.crt" "$work/former-route.crt"
+
 step "two commands at once"
 switch_off m
 on b kubus rotate ca >"$work/b.rotate" 2>&1 &
