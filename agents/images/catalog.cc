@@ -91,7 +91,8 @@ std::vector<std::string> Catalog::sources_of(const std::string& repository) cons
   for (const auto& [key, image] : images_.all()) {
     if (image.terminating() || agents::repository_of(name_of(image)) != repository) continue;
     for (const auto& [node, address] : offers_of(image)) {
-      if (node != options_.node) found.insert(address);
+      // A former node may have had this address.
+      if (node != options_.node && address != options_.address) found.insert(address);
     }
   }
   std::vector<std::string> out(found.begin(), found.end());

@@ -100,6 +100,12 @@ TEST_F(CatalogTest, AContainerdThatStartsLaterIsReportedOnlyIfItStaysAway) {
   EXPECT_THAT(c.host("a").complaints(), ElementsAre(testing::HasSubstr("no containerd")));
 }
 
+TEST_F(CatalogTest, ANodeIsNeverItsOwnSource) {
+  put("sha256:1", "", R"("former":"10.0.0.2:1")");
+  EXPECT_THAT(a.catalog.sources_of("kubus.local/web"), ElementsAre("10.0.0.2:1"));
+  EXPECT_THAT(b.catalog.sources_of("kubus.local/web"), IsEmpty());
+}
+
 TEST_F(CatalogTest, NodesOfferWhatTheyHave) {
   a.local.import(kName, "sha256:1");
   put("sha256:1");

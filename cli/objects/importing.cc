@@ -32,14 +32,32 @@ Status register_image(Session& session, const agents::NamedImage& image, int64_t
   return answer ? Status() : Status(answer.error());
 }
 
+// Returns the patch for an import of the same image on a node that doesn't offer it, as after a
+// restore on new machines; "" if the node does. Only a change makes its agent check at once.
+std::string patch_for_new_source(Session& session, const Object& image, const std::string& node) {
+  std::vector<std::string> sources = nodes_with(image);
+  if (std::ranges::count(sources, node) > 0) return "";
+  json::object removed;
+  for (const std::string& source : sources) {
+    auto found = session.get({&schema::builtin_kind("", "nodes"), "", source});
+    if (!found && found.error().code == Code::kNotFound) removed[source] = nullptr;
+  }
+  json::object patch;
+  patch["metadata"].emplace_object()["annotations"].emplace_object()["kubus.io/imported-again"] =
+      std::to_string(image.revision().value());
+  patch["spec"].emplace_object()["nodes"] = std::move(removed);
+  return json::serialize(patch);
+}
+
 // Registers the image. The nodes replace an earlier one of this name.
-Status offer(Session& session, const agents::NamedImage& image, int64_t bytes) {
+Status offer(Session& session, const agents::NamedImage& image, int64_t bytes,
+             const std::string& node) {
   ObjectKey key = image_key(image.name);
   auto change = [&](const Object& known) -> Result<std::string> {
     // Some node hasn't removed the earlier image yet. It will replace it instead.
     if (known.terminating()) return std::string(R"({"metadata":{"finalizers":null}})");
     if (text_of(known.as<images::v1::Image>()->spec()->digest()) == image.digest)
-      return std::string();
+      return patch_for_new_source(session, known, node);
     return json::serialize(
         json::object{{"spec", {{"digest", image.digest}, {"size", bytes}, {"nodes", nullptr}}}});
   };
@@ -57,7 +75,7 @@ Status offer(Session& session, const agents::NamedImage& image, int64_t bytes) {
 // Returns when this machine offers the image to the other nodes.
 Status offer_here(Session& session, const agents::NamedImage& image, const std::string& node) {
   agents::ContentStore content(session.layout().containerd() + "/root");
-  Status s = offer(session, image, content.contents_of(image.digest).bytes);
+  Status s = offer(session, image, content.contents_of(image.digest).bytes, node);
   if (!s) return s;
   Deadline deadline(session, kOfferTimeout);
   s = await_object(session, image_key(image.name), deadline, [&](const Object& now) {

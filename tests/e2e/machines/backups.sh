@@ -65,7 +65,7 @@ touch "$volume/slow"
 refuse '"before" of Pod db-0 didn'"'"'t end within 2s, its share of --claim-timeout' backup --claim-timeout 2s
 rm "$volume/slow"
 truncate -s 1T "$volume/huge"
-refuse "its files weren't saved within 5s" backup --claim-timeout 5s
+refuse "its files weren't saved within 10s" backup --claim-timeout 10s
 rm "$volume/huge"
 eventually_gone 20 test -e "$volume/frozen"
 
@@ -120,6 +120,8 @@ expect "--volumes" on c kubus restore "$saved"
 on c kubus up --address 10.77.0.3 --schedulable >/dev/null
 for host in a b; do on c kubus node remove "$host" --lost >/dev/null; done
 on c kubus image import "$bin/../images/web.tar" >/dev/null
+sources() { on c kubus get images -o json | jq -c '[.items[].spec.nodes | keys[]]'; }
+eventually 30 '["c"]' sources
 refuse "--node b=NEW" on c kubus restore "$saved" --volumes
 expect "restored on c, moved from b" on c kubus restore "$saved" --volumes --node b=c
 diff "$work/listing" <(listing "$work"/c/kubelet/volumes/pvc-*)
