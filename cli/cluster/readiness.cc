@@ -111,7 +111,7 @@ class Readiness {
   Status end_access_of_namesake() {
     if (config_.joined() || is_replicated(session_.layout())) return {};
     auto former = session_.get(credential_key(config_.node));
-    if (!former) return {};
+    if (!former) return former.error().code == Code::kNotFound ? Status() : former.error();
     auto deleted = session_.call(kit::delete_request(former->key(), std::nullopt, {}));
     if (!deleted) return deleted.error();
     std::printf("  note       the machine that had joined as %s has lost its access\n",

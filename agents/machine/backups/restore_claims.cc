@@ -68,7 +68,15 @@ class ClaimRestorer {
     bool arrived = options_.nodes.contains(saved.node) && new_node_for(saved.node) == present;
     std::string node = arrived ? present : new_node_for(present);
     if (Status s = check_target(present, node); !s) return s.error();
-    if (Status s = check_entitled(local, saved, node); !s) return s.error();
+    if (Status s = node == present ? check_entitled(local, saved, node) : Status(); !s)
+      return s.error();
+    if (!known && node == present && !options_.replace) {
+      return Error(
+          Code::kConflict,
+          fmt::format(
+              "{}; correct the labels of the nodes, or bind the volume to {} with --replace",
+              known.error().message, node));
+    }
     bool moves = !known || node != present;
     if (Status s = moves ? check_move(local, present) : Status(); !s) return s.error();
 
@@ -88,8 +96,10 @@ class ClaimRestorer {
     // Only now, so that no Pod gets there before the files.
     if (Status s = moves ? move(local, present, node) : Status(); !s) return s.error();
     const std::string& note = files.reply().summary;
-    return fmt::format("restored on {}{}{}{}", node, moves ? ", moved from " + present : "",
-                       note.empty() ? "" : "; ", note);
+    std::string change = node != present ? ", moved from " + present
+                         : moves         ? ", which its volume now names"
+                                         : "";
+    return fmt::format("restored on {}{}{}{}", node, change, note.empty() ? "" : "; ", note);
   }
 
  private:
@@ -121,9 +131,8 @@ class ClaimRestorer {
   // The node gets the repository's password, so a label of its own choice isn't enough.
   Status check_entitled(const LocalClaim& local, const SavedClaim& saved,
                         const std::string& node) const {
-    auto names_it = [&](const auto& entry) { return entry.second == node; };
     if (unproven_node(local, node).empty() || node == saved.node ||
-        std::ranges::any_of(options_.nodes, names_it))
+        node == new_node_for(saved.node))
       return {};
     return Error(
         Code::kConflict,

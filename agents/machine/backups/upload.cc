@@ -87,7 +87,9 @@ class Upload {
 
  private:
   static void warn_unless(const Status& s) {
-    if (!s) std::fprintf(stderr, "Warning: older backups remain: %s\n", s.error().message.c_str());
+    if (!s)
+      std::fprintf(stderr, "Warning: old backups, or some of their data, remain: %s\n",
+                   s.error().message.c_str());
   }
 
   Status rclone(std::vector<std::string> words) const {

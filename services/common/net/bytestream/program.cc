@@ -32,13 +32,15 @@ struct Spawned {
 
 // Gives this process a view of the directory in which no path leads through a symbolic link.
 bool hide_links(const char* directory) {
-  constexpr unsigned long kNoSymlinks = 256;  // MS_NOSYMFOLLOW, which older headers lack
+  mount_attr all{};
+  all.attr_set = MOUNT_ATTR_RDONLY | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSYMFOLLOW;
+  // Linux before 5.14 can change only the top mount. In a container, flags can't be taken away.
+  constexpr unsigned long kTopFlags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOSYMFOLLOW;
   return ::unshare(CLONE_NEWNS) == 0 &&
          ::mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
          ::mount(directory, directory, nullptr, MS_BIND | MS_REC, nullptr) == 0 &&
-         ::mount(nullptr, directory, nullptr,
-                 MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC | kNoSymlinks,
-                 nullptr) == 0;
+         (::mount_setattr(AT_FDCWD, directory, AT_RECURSIVE, &all, sizeof(all)) == 0 ||
+          ::mount(nullptr, directory, nullptr, MS_REMOUNT | MS_BIND | kTopFlags, nullptr) == 0);
 }
 
 // Calls only functions that are safe between fork and exec in a process with threads.

@@ -26,7 +26,7 @@ struct ProgramOptions {
   // False: the stream is its standard input and output. True: it is a socket at descriptor 3.
   bool third_descriptor = false;
   // A directory that it can only read, and where it can open no devices and follow no symbolic
-  // links; Linux before 5.10 follows them all the same. Needs root. "": none.
+  // links. That takes Linux 5.10, and 5.14 for mounts below it. Needs root. "": none.
   std::string without_links = {};
   // Gets the lines of the outputs that aren't the stream, cut at 4 KiB. It must not destroy the
   // stream.
