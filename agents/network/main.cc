@@ -71,6 +71,8 @@ int serve(const bus::HostProgram& program, const network::Cluster& cluster) {
   auto kernel = network::Netlink::open(cluster);
   if (!kernel) return program.fail(kernel.error());
   if (Status s = (*kernel)->watch(host.loop()); !s) return program.fail(s.error());
+  const std::string blocked_path = given.text("state") + "/blocked";
+  auto was_blocked = agents::read_kept_file(blocked_path, kMaxKept);
   network::Network network(
       host.ports(), **kernel,
       {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
@@ -78,7 +80,10 @@ int serve(const bus::HostProgram& program, const network::Cluster& cluster) {
        .kept = kept_machines(given),
        .keep = [ports = host.ports(),
                 path](const network::Machines& now) { keep(ports, path, network::to_text(now)); },
-       .device = device ? &*device : nullptr});
+       .device = device ? &*device : nullptr,
+       .was_blocked = was_blocked && *was_blocked == "yes",
+       .keep_blocked = [ports = host.ports(), blocked_path](
+                           bool blocked) { keep(ports, blocked_path, blocked ? "yes" : "no"); }});
   return host.run();
 }
 

@@ -51,7 +51,8 @@ Network::Network(bus::Ports ports, Kernel& kernel, NetworkOptions options)
                   MeshEvents{[this] {
                                if (!machines_.empty()) arm_all();
                              },
-                             [this] { publish(); }});
+                             [this] { publish(); }},
+                  options_.was_blocked);
   }
   kernel_.on_change([this] { arm_all(); });
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
@@ -117,6 +118,9 @@ void Network::update() {
 void Network::publish() {
   auto self = machines_.find(options_.cluster.node);
   if (self == machines_.end() || (mesh_ && mesh_->report().peer.key.empty())) return;
+  bool blocked = mesh_ && mesh_->blocked();
+  if (std::exchange(options_.was_blocked, blocked) != blocked && options_.keep_blocked)
+    options_.keep_blocked(blocked);
   reporter_.set(mesh_ ? mesh_->report() : Report(), self->second.wireguard);
 }
 

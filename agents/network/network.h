@@ -23,6 +23,10 @@ struct NetworkOptions {
   // Called after changes; in a large cluster up to some seconds later. May be empty.
   std::function<void(const Machines&)> keep;
   Device* device = nullptr;  // set with `cluster.wireguard`
+  // Whether the tunnel was blocked in an earlier run, and what keeps that for the next. May be
+  // empty.
+  bool was_blocked = false;
+  std::function<void(bool)> keep_blocked = {};
 };
 
 class Network {

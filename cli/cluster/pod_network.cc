@@ -35,6 +35,15 @@ Status write_network(Session& session, const Object& cluster, const char* value,
   return error;
 }
 
+// A joining member learns from its token whether to check for NAT. Tokens stay if the store would
+// refuse the switch.
+Status end_plain_tokens(Session& session) {
+  auto cluster = get_cluster_namespace(session);
+  if (!cluster) return cluster.error();
+  Status allowed = write_network(session, *cluster, agents::kWireguardNetwork, true);
+  return allowed ? delete_plane_tokens(session) : allowed;
+}
+
 struct Unswitched {
   std::vector<std::string> ready, away;
 };
@@ -95,10 +104,9 @@ Status switch_network(const Layout& layout, const std::string& network, int seco
     config->plain_network = network;
     if (Status s = write_config(layout, *config); !s) return s;
   }
-  Status s = record_network(**session, wireguard);
-  // A joining member learns from its token whether to check for NAT.
-  if (s && wireguard && !uses_wireguard(*config)) s = delete_plane_tokens(**session);
-  if (!s || seconds == 0) return s;
+  if (Status s = wireguard && !uses_wireguard(*config) ? end_plain_tokens(**session) : Status(); !s)
+    return s;
+  if (Status s = record_network(**session, wireguard); !s || seconds == 0) return s;
   Deadline deadline(**session, std::chrono::seconds(seconds));
   auto left = unswitched_nodes(**session, *config, wireguard);
   while (left && !left->ready.empty()) {

@@ -1,6 +1,5 @@
 #include "agents/network/wireguard/mesh.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "agents/network/wireguard/guard.h"
@@ -47,12 +46,17 @@ Peers peers_of(const Cluster& cluster, const Machines& machines) {
 }
 
 Mesh::Mesh(bus::Ports ports, Device& device, const Cluster& cluster, const Machines& machines,
-           MeshEvents events)
+           MeshEvents events, bool was_blocked)
     : ports_(ports),
       device_(device),
       cluster_(cluster),
       machines_(machines),
-      events_(std::move(events)) {
+      events_(std::move(events)),
+      blocked_(was_blocked) {
+  bus_state_ = ports_.bus.watch_state([this](bus::BusState state) {
+    if (state == bus::BusState::kConnected) expects_answers_since_ = ports_.clock.now();
+    if (state == bus::BusState::kDisconnected) expects_answers_since_.reset();
+  });
   prepare();
   timer_ = ports_.clock.after(kTick, [this] { tick(); });
 }
@@ -137,25 +141,27 @@ void Mesh::keep_in_touch(const DeviceState& state, Report* report) {
   bus::Instant now = ports_.clock.now();
   std::erase_if(heard_, [&](const auto& h) { return !state.received.contains(h.first); });
   for (const auto& [key, bytes] : state.received) {
-    Heard& heard = heard_[key];
+    // The interface outlives the agent, so bytes that it has at first may be old.
+    Heard& heard = heard_.try_emplace(key, Heard{blocked_ ? bytes : 0}).first->second;
     if (std::exchange(heard.bytes, bytes) != bytes && bytes != 0) heard.at = now;
   }
   size_t unreached = 0;
-  std::optional<bus::Instant> last_sign;  // of the machines that aren't behind NAT
+  // Of the machines that aren't behind NAT: whether one is expected to answer, and none does.
+  std::optional<bool> all_silent;
   for (const auto& [name, machine] : machines_) {
     if (name == cluster_.node || machine.wireguard.key.empty()) continue;
     device_.poke(machine.pods.first);
     if (!report->peer.local_address && !machine.wireguard.tunnel_address)
       report->peer.local_address = device_.source_towards(machine.address);
     const std::optional<bus::Instant>& at = heard_[machine.wireguard.key].at;
-    if ((!at || now - *at > kSilentAfter) && unreached++ < kMaxUnreached)
+    bool silent = !at || now - *at > kSilentAfter;
+    if (silent && unreached++ < kMaxUnreached)
       report->unreached += (report->unreached.empty() ? "" : ",") + name;
-    if (machine.wireguard.tunnel_address) continue;
-    if (!expects_answers_since_) expects_answers_since_ = now;
-    last_sign = std::max({last_sign, at, expects_answers_since_});
+    if (!machine.wireguard.tunnel_address) all_silent = all_silent.value_or(true) && silent;
   }
-  if (last_sign && now - *last_sign > kSilentAfter)
-    report->unreached.insert(0, agents::kTunnelBlocked);
+  bool overdue = expects_answers_since_ && now - *expects_answers_since_ > kSilentAfter;
+  blocked_ = all_silent == true && (blocked_ || overdue);
+  if (blocked_) report->unreached.insert(0, agents::kTunnelBlocked);
 }
 
 void Mesh::note(const Status& status, std::string* last) {

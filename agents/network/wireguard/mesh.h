@@ -32,9 +32,10 @@ struct MeshEvents {
 
 class Mesh {
  public:
-  // `cluster` and `machines` outlive the object. `cluster.wireguard` is set.
+  // `cluster` and `machines` outlive the object. `cluster.wireguard` is set. `was_blocked`: an
+  // earlier run has reported kTunnelBlocked, which then holds until a machine answers.
   Mesh(bus::Ports ports, Device& device, const Cluster& cluster, const Machines& machines,
-       MeshEvents events);
+       MeshEvents events, bool was_blocked = false);
   Mesh(const Mesh&) = delete;
 
   // After a change of the machines, call the first before the routes change and the second after.
@@ -43,6 +44,7 @@ class Mesh {
 
   // Has no key until the interface has worked.
   const Report& report() const { return report_; }
+  bool blocked() const { return blocked_; }
 
  private:
   struct Heard {
@@ -63,12 +65,14 @@ class Mesh {
   const Machines& machines_;
   MeshEvents events_;
   DeviceSetup setup_;
-  bool works_ = false;
+  bool works_ = false, blocked_ = false;
   int64_t ticks_ = 0;
   std::optional<bus::Instant> published_at_;
   Peers applied_;
   std::map<std::string, Heard> heard_;  // by key
+  // Not set without the bus: then the others may be down, and take a while to answer again.
   std::optional<bus::Instant> expects_answers_since_;
+  std::unique_ptr<bus::Subscription> bus_state_;
   Report report_;
   std::string device_trouble_, peer_trouble_;  // the last logged failures
   std::unique_ptr<bus::Timer> timer_;

@@ -194,6 +194,12 @@ TEST_F(NodeLifecycleTest, ANodeWithABlockedTunnelGetsNeitherRequestsNorPods) {
   report("*,a,b");
   EXPECT_EQ(condition("nodes", "", "n0", "MachineUnreachable"), "True");
   EXPECT_THAT(taints("n0"), UnorderedElementsAre("network-unavailable:NoSchedule"));
+  json::value node = c.get("nodes", "", "n0");
+  node.at("metadata").as_object().erase("annotations");
+  c.put("nodes", "", json::serialize(node));
+  c.world.run_for(seconds(1));
+  EXPECT_EQ(condition("nodes", "", "n0", "MachineUnreachable"), "False");
+  EXPECT_THAT(taints("n0"), IsEmpty());
 }
 
 TEST_F(NodeLifecycleTest, HandlesANodeThatIsSilentForAWhile) {

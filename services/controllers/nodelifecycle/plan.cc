@@ -21,7 +21,8 @@ namespace json = boost::json;
 
 constexpr std::string_view kNoSchedule = "NoSchedule", kNoExecute = "NoExecute";
 constexpr std::string_view kUnschedulable = "node.kubernetes.io/unschedulable";
-constexpr std::string_view kMachineUnreachable = "MachineUnreachable";
+constexpr std::string_view kMachineUnreachable = "MachineUnreachable",
+                           kBlockedReason = "TunnelBlocked";
 // The conditions that a kubelet reports.
 constexpr std::array<std::string_view, 4> kKubeletConditions = {"Ready", "MemoryPressure",
                                                                 "DiskPressure", "PIDPressure"};
@@ -67,6 +68,12 @@ json::object* find_condition(json::array& list, std::string_view type) {
     if (v.is_object() && text_in(v.get_object(), "type") == type) return &v.get_object();
   }
   return nullptr;
+}
+
+bool is_marked_as_blocked(const Object& node) {
+  if (!is_unreachable(node)) return false;
+  json::array list = array_in(part_of(node, "status"), "conditions");
+  return text_in(*find_condition(list, kMachineUnreachable), "reason") == kBlockedReason;
 }
 
 // "" : they are Unknown already.
@@ -167,15 +174,17 @@ std::optional<ReachChange> reach_change(const Object& node, Reach verdict, int64
   // Its heartbeats don't take the tunnel, and so prove nothing about its Pods.
   bool blocked = verdict != Reach::kUnreachable && agents::is_tunnel_blocked(node);
   bool unreachable = blocked || verdict == Reach::kUnreachable;
-  if (!blocked && (verdict == Reach::kUndecided || unreachable == is_unreachable(node)))
+  bool was_blocked = is_marked_as_blocked(node);
+  if (blocked == was_blocked &&
+      (blocked || verdict == Reach::kUndecided || unreachable == is_unreachable(node)))
     return std::nullopt;
   ReachChange out{unreachable, "MachineReachable",
                   "The machine answers again: Services use its Pods", ""};
   if (blocked) {
-    out.reason = "TunnelBlocked";
+    out.reason = kBlockedReason;
     out.message =
         "It is behind NAT, and no machine answers in its WireGuard tunnel: Services avoid its "
-        "Pods. Check that its network lets UDP pass";
+        "Pods. `kubus doctor` names the UDP ports that it must reach";
   } else if (unreachable) {
     out.reason = kMachineUnreachable;
     out.message = "The kubelet's heartbeats have stopped, and " + facts_of(node).target.address +
@@ -189,8 +198,6 @@ std::optional<ReachChange> reach_change(const Object& node, Reach verdict, int64
   json::object status = part_of(node, "status");
   json::array list = array_in(status, "conditions");
   if (json::object* known = find_condition(list, kMachineUnreachable)) {
-    if (blocked && is_unreachable(node) && text_in(*known, "reason") == out.reason)
-      return std::nullopt;
     *known = std::move(condition);
   } else {
     list.push_back(std::move(condition));

@@ -269,6 +269,12 @@ TEST_F(WireguardTest, OnlySilenceOfAllMachinesOutsideOfNatMeansABlockedTunnel) {
   device.state.received[key_of('A')] = 92;
   w.world.run_for(seconds(6));
   EXPECT_EQ(note("c", kUnreachedAnnotation), "");
+  // After an outage of the control plane, the tunnel gets its time again.
+  w.host("agent").cut(true);
+  w.world.run_for(seconds(120));
+  w.host("agent").cut(false);
+  w.world.run_for(seconds(20));
+  EXPECT_EQ(note("c", kUnreachedAnnotation), "a,d");
 }
 
 }  // namespace

@@ -35,6 +35,10 @@ refuse "reached through the tunnel" on a kubus doctor
 eventually 60 "no machine answers in its WireGuard tunnel" on a kubus why node/x
 expect network-unavailable on a kubus describe node/x
 expect "[a b c n]" in_service a
+on x kubus up --restart >/dev/null
+reported() { on a kubus get node x -o json | jq -r '.metadata.annotations["kubus.io/wireguard-unreached"]'; }
+eventually 30 "*,a" reported
+lacks MachineReachable on a kubus describe node/x
 on r nft delete table ip blocked
 
 say "each gateway reaches a webhook behind NAT"
