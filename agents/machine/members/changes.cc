@@ -1,6 +1,9 @@
 #include "agents/machine/members/changes.h"
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <cstdio>
 #include <filesystem>
 
 #include "agents/machine/members/api_address.h"
@@ -8,7 +11,9 @@
 #include "agents/machine/state/passwords.h"
 #include "agents/machine/upgrade/programs.h"
 #include "agents/machine/upgrade/restart.h"
+#include "bus/kit/requests.h"
 #include "bus/member_subjects.h"
+#include "schemas/lib/token/join.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 
@@ -19,6 +24,30 @@ constexpr auto kPatience = std::chrono::seconds(30);
 constexpr auto kRepeatEvery = std::chrono::milliseconds(100);
 // Routes to machines that run are open by then, and an election is over.
 constexpr auto kNoMajorityAfter = std::chrono::seconds(3);
+
+// Tokens name the bus servers of the time of their creation, which may all be gone by now.
+Status update_servers_of_tokens(Session& session, const std::string& removed) {
+  auto list = read_machine_list(session.layout());
+  if (!list) return list.error();
+  std::erase_if(list->machines, [&](const PlaneMachine& one) { return one.name == removed; });
+  const std::vector<std::string> servers = list->nodes_urls();
+  auto page = session.list_all(schema::builtin_kind("", "secrets"), "kube-system", "",
+                               "type=bootstrap.kubernetes.io/token");
+  if (!page) return page.error();
+  for (const Object& secret : page->items) {
+    auto token = token::read_join_token(secret);
+    boost::system::error_code ignored;
+    boost::json::value facts =
+        token ? boost::json::parse(token->cluster, ignored) : boost::json::value();
+    if (!facts.is_object() || servers.empty()) continue;
+    facts.get_object()["bus"] = boost::json::array(servers.begin(), servers.end());
+    token->cluster = boost::json::serialize(facts);
+    auto answer = session.call(kit::merge_patch_request(
+        secret.key(), boost::json::serialize(token::secret_of(*token)), {}));
+    if (!answer && answer.error().code != Code::kNotFound) return answer.error();
+  }
+  return {};
+}
 
 Status restart(Session& session) {
   return restart_components(session, own_installation(), runs_as_service(session.layout()));
@@ -131,6 +160,9 @@ Result<bool> remove_member(Session& session, const std::string& name) {
   while (was_listed && !roster.is_silent(name)) {
     if (!pause(session, kRepeatEvery, deadline)) break;
   }
+  if (Status s = was_listed ? update_servers_of_tokens(session, name) : Status(); !s)
+    std::fprintf(stderr, "Warning: tokens may still lead to %s: %s\n", name.c_str(),
+                 s.error().message.c_str());
   return was_listed;
 }
 

@@ -50,8 +50,8 @@ expect removed on b kubus node remove a
 stop_writes
 refuse "no longer part of the control plane" on a kubus up
 refuse "not found" on b kubus get node a
-read -ra join_node < <(on c kubus token create)
-expect "a is Ready" on a "${join_node[@]}"
+# The token is from the time when a was the only machine of the control plane.
+expect "a is Ready" on a "${join_node[@]/10.77.0.1/10.77.0.3}"
 
 step "a restore"
 for host in b c; do on $host kubus down --force >/dev/null; done
