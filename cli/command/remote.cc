@@ -143,8 +143,11 @@ Error connection_error(const remote::Context& context, const Error& error) {
     why = fmt::format("the credentials are invalid, expired or revoked ({})", why);
   if (error.code != Code::kUnauthorized && !context.other_servers.empty())
     why += fmt::format("; also tried {}", fmt::join(context.other_servers, ", "));
-  if (is_of_login(context) && why.find("certificate verify failed") != std::string::npos)
-    why += "; if the cluster has replaced its CA, run `kubus login` with the new --ca-hash";
+  if (why.find("certificate verify failed") != std::string::npos) {
+    why += is_of_login(context)
+               ? "; if the cluster has replaced its CA, run `kubus login` with the new --ca-hash"
+               : "; if the cluster has replaced its CA, the kubeconfig needs the new pki/ca.crt";
+  }
   return {error.code, printable(fmt::format("can't connect to {} (context \"{}\"): {}",
                                             context.server, context.name, why))};
 }

@@ -62,7 +62,8 @@ Result<std::vector<std::string>> rights_of(const Invocation& call) {
   }
   if (out.empty())
     return Error(Code::kBadRequest,
-                 "name a person's role with --role, or a program's rights with --may");
+                 "name a person's role with --role or groups with --group, or a program's rights "
+                 "with --may");
   for (const std::string& text : out) {
     if (bus::parse_grant(text, call.kinds)) continue;
     if (auto grant = bus::parse_grant(text, cluster_kinds(call)); !grant) return grant.error();

@@ -132,7 +132,7 @@ void add_for_authority(Session& session, const Rotation& rotation, DependentList
         return token && !token->expired(now);
       },
       "after the drop, use --ca-hash " + pki::key_hash(rotation.new_public) +
-          ", or create a new token");
+          ", or create a new token. If a key has leaked, delete them");
   out->add(
       "These Pods, if they use the API and have read ca.crt only at their start, as most client "
       "libraries do",
