@@ -48,6 +48,7 @@ refuse 'a message has no "txet"' subscribe pods --json "$to/json" --template <(e
 expect "type: NATS" subscribe pods --nats pods --dry-run -o yaml
 equal "" k get subscriptions -o name
 eventually 30 "[]" alerts
+eventually 30 "" bash -c 'exec 3<>/dev/tcp/192.0.2.20/8000'
 refuse "the target answers 404" subscribe nodes --name probe --otlp "$to/gone" --test
 
 say "The machine's addresses are refused, also after DNS and redirects"
