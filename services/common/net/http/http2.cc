@@ -19,7 +19,7 @@ constexpr uint32_t kStreamWindowBytes = 1 << 20, kConnectionWindowBytes = 8 << 2
 constexpr size_t kFrameHeadBytes = 9;
 // Enough for the largest headers in frames of 16 KiB.
 constexpr size_t kMaxContinuations = 128;
-constexpr size_t kMaxAnswerHeaderBytes = 512 << 10;
+constexpr size_t kMaxSentHeaderBytes = 512 << 10;
 // Frames that wait for a client that sends without reading.
 constexpr size_t kMaxUnsentFrames = 10'000;
 // Streams that a client may cancel: at once, and then in each second.
@@ -191,7 +191,7 @@ void Http2::start() {
   nghttp2_option_set_no_closed_streams(option, 1);
   nghttp2_option_set_max_continuations(option, kMaxContinuations);
   nghttp2_option_set_stream_reset_rate_limit(option, kResetBurst, kResetsPerSecond);
-  nghttp2_option_set_max_send_header_block_length(option, kMaxAnswerHeaderBytes);
+  nghttp2_option_set_max_send_header_block_length(option, kMaxSentHeaderBytes);
   nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(option, 1);
   int failed = nghttp2_session_server_new2(&session_, callbacks(), this, option);
   nghttp2_option_del(option);
