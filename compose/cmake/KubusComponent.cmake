@@ -44,8 +44,7 @@ function(component NAME)
     batch_tests(batches ${NAME} ${C_TESTS})
     add_executable(${lib}_test ${batches})
     target_link_libraries(${lib}_test PRIVATE ${lib} ${C_TEST_DEPS} GTest::gmock GTest::gtest_main)
-    target_compile_options(${lib}_test PRIVATE ${KUBUS_TEST_OPTIONS})
-    target_precompile_headers(${lib}_test REUSE_FROM kubus_test_headers)
+    compile_as_test(${lib}_test)
     set_target_properties(${lib}_test PROPERTIES UNITY_BUILD OFF)
     set_property(GLOBAL APPEND PROPERTY KUBUS_TESTS ${lib}_test)
     add_test(NAME ${NAME} COMMAND ${lib}_test --gtest_brief=1)
@@ -53,6 +52,15 @@ function(component NAME)
   endif()
   list(TRANSFORM C_TESTS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ OUTPUT_VARIABLE named)
   set_property(GLOBAL APPEND PROPERTY KUBUS_TESTS_NAMED ${named})
+endfunction()
+
+# compile_as_test(TARGET…): compiles without optimization, for targets that spend their time in the product's code.
+function(compile_as_test)
+  foreach(target ${ARGN})
+    target_link_libraries(${target} PRIVATE GTest::gmock) # for the macros of the precompiled header
+    target_compile_options(${target} PRIVATE ${KUBUS_TEST_OPTIONS})
+    set_target_properties(${target} PROPERTIES PRECOMPILE_HEADERS_REUSE_FROM kubus_test_headers)
+  endforeach()
 endfunction()
 
 # test_tool(NAME SOURCE…): a program that tests or benchmarks run.

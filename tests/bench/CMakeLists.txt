@@ -1,3 +1,5 @@
+# These need optimization, which costs minutes. `tests/run long checks` builds them, and so does the target `benchmarks`.
+set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL TRUE)
 find_package(Protobuf REQUIRED)
 find_grpc(grpc++)
 find_program(KUBUS_GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)

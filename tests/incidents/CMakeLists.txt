@@ -1,6 +1,6 @@
-optimize_less()
 component(incidents
   DEPS kubus_bus_sim kubus_controllers kubus_explanation kubus_kubelet kubus_options kubus_pki kubus_rehearsal_report kubus_scheduler kubus_store_replay_testing ${KUBUS_RE2_LIBRARY})
+compile_as_test(kubus_incidents kubus-incidents)
 use_tcmalloc(kubus-incidents)
 # One round; `tests/run long simulator` has more.
 add_test(NAME incidents COMMAND kubus-incidents --round 1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

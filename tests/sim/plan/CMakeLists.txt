@@ -1,4 +1,3 @@
-optimize_less()
 component(plan_judge PROGRAM kubus-plan-judge DEPS kubus_sim kubus_rehearsal_report)
 use_tcmalloc(kubus-plan-judge)
 use_tcmalloc(kubus_plan_judge_test)
