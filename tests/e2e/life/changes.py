@@ -1,0 +1,65 @@
+"""The procedures that change the application's objects: releases, guards, deletions and undo."""
+import backups
+import restores
+from cluster import Cluster, Deletion
+from database import CLAIM, POD, WORKLOAD, manifests
+from lab import Failure, Result, wait_for
+
+PRUNE = "--prune -l app=shop"
+REVERTED = 3  # the exit code of a guarded command
+
+
+def restart_pod(c: Cluster) -> None:
+    c.kubus(f"delete pod {POD} -n shop --ignore-not-found")
+
+
+def release_and_undo(c: Cluster) -> None:
+    c.apply(manifests(release=str(c.random.getrandbits(32))), PRUNE)
+    c.kubus(f"rollout status {WORKLOAD} -n shop --timeout 90s")
+    c.kubus(f"undo {WORKLOAD} -n shop --yes")
+    c.kubus(f"rollout status {WORKLOAD} -n shop --timeout 90s")
+
+
+def guarded_bad_release(c: Cluster) -> None:
+    """The release crashes, and has another name for the claim, so --prune would delete the database's claim."""
+    result = c.apply(manifests(claim="renamed", crashes=True), f"{PRUNE} --guard 2m", check=False)
+    if result.code != REVERTED:
+        raise Failure(f"outcome 4: the guard doesn't revert a release that crashes: {result.text}")
+    restart_pod(c)  # a StatefulSet doesn't replace a Pod that was never ready
+    c.check_rows()
+    c.kubus("delete pvc renamed -n shop --ignore-not-found")
+
+
+def deleted(c: Cluster, target: str, result: Result) -> None:
+    announced = any(line.startswith("Data: ") and f"pvc/{CLAIM}" in line for line in result.text.splitlines())
+    c.deletion = Deletion(target, c.lab.now(), announced)
+    wait_for("the claim isn't deleted", lambda: CLAIM not in c.names("pvc -A"))
+
+
+def delete_claim(c: Cluster) -> None:
+    deleted(c, f"pvc/{CLAIM} -n shop", c.kubus(f"delete {WORKLOAD} pvc/{CLAIM} -n shop"))
+
+
+def delete_namespace(c: Cluster) -> None:
+    deleted(c, "namespace/shop", c.kubus("delete namespace shop"))
+
+
+def prune_claim(c: Cluster) -> None:
+    deleted(c, f"pvc/{CLAIM} -n shop", c.apply(manifests(with_database=False), PRUNE))
+
+
+def undo_deletion(c: Cluster) -> None:
+    """All rows must return, unless the files have expired and the deletion has announced that."""
+    assert c.deletion
+    expired, announced = c.files_expired(), c.deletion.announced
+    c.kubus(f"undo {c.deletion.target} --yes", check=False)  # it ends with 1 if files can't return
+    c.deletion = None
+    if c.writer.required() - c.rows():
+        if not expired:
+            raise Failure("outcome 1: the files of the deleted claim are gone before the time for which they are kept")
+        if not announced:
+            raise Failure("outcome 1: the files of the deleted claim are gone, and no command has announced that")
+        c.writer.accept_loss(frozenset())
+        c.check_rows()
+        if candidates := backups.restorable(c):
+            restores.claim_to(c, candidates[-1], restores.volume_machine(c))

@@ -1,0 +1,118 @@
+"""The application: PostgreSQL with the manual's recipe for backups, and a writer that records each acknowledged row."""
+import hashlib
+import itertools
+import json
+import os
+import re
+import socket
+import struct
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from lab import HERE, Failure
+
+ROOT = HERE.parents[2]
+CLAIM, POD, WORKLOAD, NODE_PORT = "orders", "postgres-0", "statefulset/postgres", 30432
+READ_ROWS = "select id from orders"
+
+
+def build_image() -> Path:
+    """Returns the archive of the example's PostgreSQL. It trusts all clients, which keeps `query` short, and has a small log."""
+    start = (ROOT / "compose/examples/vote/start-postgres").read_text()
+    start = start.replace("scram-sha-256", "trust").replace("initdb ", "initdb --wal-segsize 1 ")
+    cache = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "kubus-life")
+    archive = cache / f"postgres-{hashlib.sha256(start.encode()).hexdigest()[:12]}.tar"
+    if not archive.exists():
+        cache.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=cache) as folder:
+            script, built = Path(folder, "start"), Path(folder, "image.tar")
+            script.write_text(start)
+            script.chmod(0o755)
+            without = [word for name in ("libllvm*", "libz3*", "perl*", "libperl*", "locales") for word in ("--without", name)]
+            subprocess.run([ROOT / "compose/images/from-packages", *without, "postgresql", "dash", "coreutils", "base-files", "--",
+                            "--name", "kubus.local/postgres:1", "--add", f"{script}=/start", "--entrypoint", "/start", "-o", built], check=True)
+            built.rename(archive)
+    return archive
+
+
+def manifests(release: str = "0", claim: str = CLAIM, crashes: bool = False, with_database: bool = True) -> str:
+    """Returns the application's objects. The StatefulSet is the manual's recipe, with the other fields added."""
+    recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/backups.md").read_text(), re.S | re.M)[0]
+    container = {
+        "name": "postgres", "image": "kubus.local/postgres:1", "imagePullPolicy": "Never", "command": ["false" if crashes else "/start"],
+        "env": [{"name": "PGDATA", "value": "/data/postgres"}, {"name": "RELEASE", "value": release},
+                {"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "postgres", "key": "password"}}}],
+        "readinessProbe": {"tcpSocket": {"port": 5432}, "periodSeconds": 1}, "volumeMounts": [{"name": "data", "mountPath": "/data"}]}
+
+    def head(version: str, kind: str, name: str) -> str:
+        return f"---\napiVersion: {version}\nkind: {kind}\nmetadata: {{name: {name}, namespace: shop, labels: {{app: shop}}}}\n"
+
+    text = head("v1", "Secret", "postgres") + "stringData: {password: change-me}\n" + head("v1", "Service", "postgres")
+    text += f"spec: {{type: NodePort, selector: {{app: postgres}}, ports: [{{port: 5432, nodePort: {NODE_PORT}}}]}}\n"
+    if not with_database:
+        return text
+    text += head("v1", "PersistentVolumeClaim", claim) + "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}\n"
+    text += head("apps/v1", "StatefulSet", "postgres") + recipe.replace("    metadata:\n", "    metadata:\n      labels: {app: postgres}\n")
+    return text + f"""\
+      terminationGracePeriodSeconds: 5
+      securityContext: {{runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}}
+      containers: [{json.dumps(container)}]
+      volumes: [{{name: data, persistentVolumeClaim: {{claimName: {claim}}}}}]
+  selector: {{matchLabels: {{app: postgres}}}}
+"""
+
+
+def query(address: str, sql: str) -> list[str]:
+    """Returns the first column of the result, once the server has committed the statements."""
+    with socket.create_connection((address, NODE_PORT), timeout=1) as connection, connection.makefile("rb") as replies:
+        connection.settimeout(5)
+
+        def exchange(kind: bytes, body: bytes) -> list[str]:
+            connection.sendall(kind + struct.pack("!I", len(body) + 4) + body)
+            rows: list[str] = []
+            while len(header := replies.read(5)) == 5:
+                content = replies.read(struct.unpack("!I", header[1:])[0] - 4)
+                if header[:1] == b"Z":
+                    return rows
+                if header[:1] == b"E":
+                    raise Failure(content.replace(b"\0", b" ").decode())
+                if header[:1] == b"D":
+                    rows.append(content[6:].decode())
+            raise Failure("PostgreSQL closed the connection")
+
+        exchange(b"", b"\0\3\0\0user\0vote\0database\0postgres\0\0")
+        return exchange(b"Q", sql.encode() + b"\0")
+
+
+class Writer:
+    """Inserts rows during the entire life, and computes which of them must exist."""
+
+    def __init__(self, now: Callable[[], float], address: Callable[[], str]):
+        self.now, self.address = now, address
+        self.error = ""
+        self.acknowledged: list[tuple[float, int]] = []
+        self.losses: list[tuple[float, frozenset[int]]] = [(0, frozenset())]  # the time of each accepted loss, and the rows that it left
+        threading.Thread(target=self.write, daemon=True).start()
+
+    def write(self) -> None:
+        for row in itertools.count():
+            try:
+                query(self.address(), f"create table if not exists orders (id int); insert into orders values ({row})")
+                self.acknowledged.append((self.now(), row))
+            except (Failure, OSError) as error:
+                self.error = str(error)  # the row may exist or not
+            time.sleep(0.1)
+
+    def required(self, at: float | None = None) -> frozenset[int]:
+        """Returns the rows that the database must have at that time; by default now."""
+        until = self.now() if at is None else at
+        since, left = [loss for loss in self.losses if loss[0] <= until][-1]
+        return left | {row for when, row in self.acknowledged if since < when < until}
+
+    def accept_loss(self, left: frozenset[int]) -> None:
+        """Requires only these rows, and later ones. Each caller must state why outcome 1 permits the loss."""
+        self.losses.append((self.now(), left))

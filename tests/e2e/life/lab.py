@@ -1,0 +1,163 @@
+"""Machines made of namespaces, their network, and their clock. The test's own network namespace is the switch."""
+import contextlib
+import glob
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TypeVar
+
+HERE = Path(__file__).resolve().parent
+DAY = 86400
+T = TypeVar("T")
+
+
+class Failure(Exception):
+    """An outcome is wrong, or a command of the manual has failed."""
+
+
+def wait_for(what: str, condition: Callable[[], T], seconds: float = 120) -> T:
+    """Returns the first true result of the condition. A Failure or an error of the network counts as false."""
+    deadline, reason = time.monotonic() + seconds, ""
+    while time.monotonic() < deadline:
+        try:
+            if result := condition():
+                return result
+        except (Failure, OSError) as error:
+            reason = f": {error}"
+        time.sleep(0.2)
+    raise Failure(f"{what} within {seconds} s{reason}")
+
+
+def host(*words: object) -> None:
+    subprocess.run([str(word) for word in words], check=True)
+
+
+def cgroups(name: str) -> dict[Path, Path]:
+    """Returns the directory of that name below this process's cgroup, by the mount point of each hierarchy of cgroups v1."""
+    found = {}
+    for line in Path("/proc/self/cgroup").read_text().splitlines():
+        _, controllers, path = line.split(":", 2)
+        point = Path("/sys/fs/cgroup", controllers.removeprefix("name=") or "unified")
+        if point.is_dir():
+            found[point] = point / path.lstrip("/") / name
+    return found
+
+
+@dataclass
+class Result:
+    code: int
+    out: str
+    text: str  # standard error, then standard output
+
+
+class Lab:
+    def __init__(self, work: Path, programs: Path, days_behind: int):
+        self.work, self.programs, self.days_behind = work, programs, days_behind
+        self.disk = work / "disk"  # on each machine, its own disk
+        self.nas = work / "nas"  # a file server, which each machine mounts at `share`
+        self.share = self.disk / "share"
+        self.machines: list[Machine] = []
+        self.began = time.monotonic()
+        # In memory, so steps don't wait for fsync, and the files end with the test's namespaces.
+        host("mount", "-t", "tmpfs", "-o", "size=12g,mode=755", "life", work)
+        for folder in (self.disk, self.nas, work / "disks"):
+            folder.mkdir()
+        host("mount", "-t", "tmpfs", "-o", "size=2g,mode=755", "nas", self.nas)
+        host("ip", "link", "set", "lo", "up")
+        host("ip", "link", "add", "name", "lan", "up", "type", "bridge")
+        host("ip", "link", "set", "lan", "address", "02:00:00:00:00:fe")
+        host("ip", "address", "add", "10.77.0.254/24", "dev", "lan")
+        self.transcript = (work / "commands.log").open("w", buffering=1)
+        threading.Thread(target=self.slow_down_spinning_threads, daemon=True).start()
+
+    def now(self) -> float:
+        return time.time() - self.days_behind * DAY
+
+    def clock_variables(self) -> dict[str, str]:
+        """A life starts in the past and catches up, because a clock that is ahead blocks gRPC: see `shifted` in machines/lab.sh."""
+        if not self.days_behind:
+            return {}
+        # The library's variant for threads has a lock, with which a slowed thread would block all others. This one is safe as long as
+        # it reads the offset only once.
+        return {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0], "FAKETIME": f"-{self.days_behind}d", "FAKETIME_CACHE_DURATION": "1000000",
+                "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
+
+    def slow_down_spinning_threads(self) -> None:
+        """While the clock is behind, gRPC's waits end at once, and its timer threads in each kubelet would take the CPU from all others."""
+        while self.days_behind:
+            for name in glob.glob("/proc/[0-9]*/task/*/comm"):
+                with contextlib.suppress(OSError):  # it has ended
+                    if Path(name).read_text().strip() in ("timer_manager", "grpc_global_tim"):
+                        os.setpriority(os.PRIO_PROCESS, int(Path(name).parent.name), 19)
+            time.sleep(1)
+
+    def note(self, text: str) -> None:
+        self.transcript.write(f"[{time.monotonic() - self.began:6.1f}] {text.rstrip()}\n")
+
+    def new_machine(self) -> "Machine":
+        machine = Machine(self, len(self.machines) + 1)
+        self.machines.append(machine)
+        machine.power_on()
+        return machine
+
+
+class Machine:
+    """Has its own network, host name, processes, /run and disk."""
+
+    def __init__(self, lab: Lab, number: int):
+        self.lab, self.number, self.name, self.address = lab, number, f"m{number}", f"10.77.0.{number}"
+        self.disk = lab.work / "disks" / self.name
+        self.state = self.disk / "state"  # as the test sees it
+        self.disk.mkdir()
+
+    def power_on(self) -> None:
+        groups = [path for pair in cgroups(f"{self.lab.work.name}/{self.name}").items() for path in pair]
+        self.holder = subprocess.Popen(["unshare", "--net", "--mount", "--uts", "--ipc", "--pid", "--fork", "--mount-proc", HERE / "boot",
+                                        self.lab.work, self.name, *groups], stdout=subprocess.PIPE, stderr=self.lab.transcript)
+        if not self.holder.stdout or not self.holder.stdout.readline():
+            raise Failure(f"{self.name} doesn't boot")
+        self.init = int(subprocess.check_output(["pgrep", "--parent", str(self.holder.pid)]))
+        host("ip", "link", "add", "name", self.name, "master", "lan", "up", "type", "veth",
+             "peer", "name", "eth0", "address", f"02:00:00:00:00:{self.number:02x}", "netns", self.init)
+        self.run("sh", "-ec", f"ip address add {self.address}/24 dev eth0; ip link set eth0 up; ip route add default via 10.77.0.254", quiet=True)
+
+    def power_off(self) -> None:
+        """The cable goes first, so other machines get no last packets."""
+        self.lab.note(f"{self.name} loses power")
+        host("ip", "link", "delete", self.name)
+        os.kill(self.init, signal.SIGKILL)
+        self.holder.wait()
+
+    def destroy(self) -> None:
+        self.power_off()
+        shutil.rmtree(self.disk)
+
+    def run(self, *words: object, check: bool = True, stdin: str = "", quiet: bool = False) -> Result:
+        """Runs a command on the machine. `quiet` omits it from the transcript, for commands that only poll."""
+        lab, command = self.lab, [str(word) for word in words]
+        variables = {"PATH": f"{lab.programs}:{os.environ['PATH']}", "HOME": lab.disk, "KUBUS_STATE": lab.disk / "state",
+                     "KUBECONFIG": lab.disk / "state/kubeconfig", "KUBUS_SERVICE": "off", **lab.clock_variables()}
+        title = f"{self.name}$ {' '.join(command)}"
+        if not quiet:
+            lab.note(title)
+        # Files, because a daemon that inherits a pipe would keep it open.
+        with tempfile.TemporaryFile("w+", errors="replace") as out, tempfile.TemporaryFile("w+", errors="replace") as err:
+            code = subprocess.run(["nsenter", "--target", str(self.init), "--net", "--mount", "--uts", "--ipc", "--pid", "timeout", "--foreground",
+                                   "--kill-after=10", "240", "env", "-i", *(f"{key}={value}" for key, value in variables.items()), *command],
+                                  input=stdin, text=True, stdout=out, stderr=err).returncode
+            out.seek(0)
+            err.seek(0)
+            printed = out.read()
+            result = Result(code, printed, err.read() + printed)
+        if not quiet:
+            lab.note(f"exit code {code}\n{result.text}")
+        if check and code:
+            raise Failure(f"{title} ended with {code}: {result.text.strip()}")
+        return result

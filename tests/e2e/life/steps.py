@@ -1,0 +1,84 @@
+"""The table of all steps. A new command of Kubus needs a function, and a row here."""
+from collections.abc import Callable
+from typing import NamedTuple
+
+import backups
+import changes
+import credentials
+import destination
+import machines
+import restores
+from cluster import Cluster
+
+
+class Step(NamedTuple):
+    run: Callable[[Cluster], object]
+    possible: Callable[[Cluster], object]
+    weight: int = 2
+
+
+def always(_: Cluster) -> bool:
+    return True
+
+
+def serving(c: Cluster) -> bool:
+    return c.deletion is None
+
+
+def backed_up(c: Cluster) -> bool:
+    return bool(backups.restorable(c))
+
+
+def rotate_ca(c: Cluster) -> None:
+    credentials.end(c, credentials.administrator(c, "rotate ca", "rotate drop-old ca --yes"))
+    c.save_keys()  # the manual requests that after each drop and revocation
+
+
+def rotate_service_account_key(c: Cluster) -> None:
+    credentials.end(c, credentials.service_account(c, "rotate service-account-key", "rotate drop-old service-account-key --yes --now"))
+    c.save_keys()
+
+
+def revoke(c: Cluster) -> None:
+    (c.lab.work / "leaked.yaml").write_bytes((c.first.state / "kubeconfig").read_bytes())
+    credentials.end(c, credentials.administrator(c, f"revoke {c.lab.work}/leaked.yaml"))
+    c.save_keys()
+
+
+STEPS = {
+    "backup": Step(destination.backup, always, 3),
+    "backup-keep": Step(destination.backup_and_rotate, serving),
+    "backup-objects": Step(destination.backup_objects, always),
+    "schedule": Step(destination.schedule, lambda c: serving(c) and not c.scheduled, 4),
+    "destination-full": Step(destination.full, serving, 1),
+    "destination-gone": Step(destination.gone, serving, 1),
+    "destination-damaged": Step(destination.damaged, serving, 1),
+    "restore-claim": Step(restores.one_claim, lambda c: serving(c) and backed_up(c), 3),
+    "go-back": Step(restores.go_back, restores.same_volume, 4),
+    "go-back-with-files": Step(restores.go_back_with_files, backed_up, 3),
+    "go-back-days-later": Step(restores.go_back_days_later, lambda c: backed_up(c) and c.days),
+    "new-machines": Step(restores.new_machines, backed_up),
+    "trial": Step(restores.trial, lambda c: backed_up(c) and "--trial" in c.help),
+    "release-and-undo": Step(changes.release_and_undo, serving, 1),
+    "guard": Step(changes.guarded_bad_release, serving),
+    "delete-claim": Step(changes.delete_claim, serving, 1),
+    "delete-namespace": Step(changes.delete_namespace, serving, 1),
+    "prune-claim": Step(changes.prune_claim, serving, 1),
+    "undo-deletion": Step(changes.undo_deletion, lambda c: c.deletion, 16),
+    "join": Step(machines.join, lambda c: len(c.workers) < 2, 3),
+    "drain": Step(machines.drain, serving, 1),
+    "remove-machine": Step(machines.remove, lambda c: serving(c) and c.workers),
+    "lose-machine": Step(machines.lose, lambda c: serving(c) and c.workers and backed_up(c)),
+    "down-up": Step(machines.down_and_up, always, 1),
+    "days": Step(machines.days, lambda c: c.days, 3),
+    "power-cut": Step(machines.power_cut, always),
+    "power-cut-in-backup": Step(machines.power_cut_in_backup, serving, 1),
+    "rotate-secrets": Step(lambda c: c.kubus("secrets rotate"), always),
+    "rotate-ca": Step(rotate_ca, always, 1),
+    "rotate-service-account-key": Step(rotate_service_account_key, always, 1),
+    "replace-backup-key": Step(destination.replace_key, lambda c: serving(c) and backed_up(c) and "--replace-key" in c.help, 1),
+    "revoke": Step(revoke, always, 1),
+    "delete-user": Step(lambda c: credentials.end_and_replace(c, credentials.user), always),
+    "delete-token": Step(lambda c: credentials.end_and_replace(c, credentials.join_token), always, 1),
+}
+STEPS_WITH_DAYS = ("days", "go-back-days-later")
