@@ -17,6 +17,7 @@ from typing import NoReturn
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("KUBUS_BIN", ROOT / "build/release/bin")).absolute()
 START_PATIENCE_S = 300
+OLDEST_ETCD = (3, 6)
 
 
 @dataclass
@@ -33,6 +34,13 @@ def output(*argv: object, cwd: pathlib.Path | None = None) -> str:
     if done.returncode:
         raise SystemExit(f"{' '.join(map(str, argv))}\n{done.stdout}{done.stderr}")
     return done.stdout
+
+
+def require_current_etcd() -> None:
+    """Refuses an etcd on PATH that is older than the one that Kubernetes ships with: it would flatter each ratio."""
+    found = re.search(r"etcd Version: (\d+)\.(\d+)", output("etcd", "--version"))
+    if not found or (int(found[1]), int(found[2])) < OLDEST_ETCD:
+        raise SystemExit("the comparison needs etcd {}.{} or later; `tests/tools etcd` builds it".format(*OLDEST_ETCD))
 
 
 def start_kubus(stack: contextlib.ExitStack, folder: pathlib.Path, *options: object) -> ControlPlane:
@@ -85,6 +93,7 @@ def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, *control
         "users": [{"name": "peer", "user": {"client-certificate": "admin.crt", "client-key": "admin.key"}}]}))
     serving = ("--bind-address=127.0.0.1", "--tls-cert-file=ca.crt", "--tls-private-key-file=ca.key")
     began = time.monotonic()
+    require_current_etcd()
     start("etcd", "--data-dir=etcd", f"--listen-client-urls={etcd}", f"--advertise-client-urls={etcd}",
           "--listen-peer-urls=http://127.0.0.1:2380", "--quota-backend-bytes=8000000000")
     start("kube-apiserver", *serving, f"--etcd-servers={etcd}", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",

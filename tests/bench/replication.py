@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator
 from types import ModuleType
 
 import members
+import planes
 from members import BOTH, STORE, Figures, Members
 
 FILLED = 100_000  # objects before the first measurement of speed
@@ -71,6 +72,8 @@ def etcd_leader(ports: list[int]) -> int | None:
 @contextlib.contextmanager
 def running_etcd(directory: str) -> Iterator[dict[int, int]]:
     """Runs three members of etcd with the stores' priority. Yields their process ids by client port."""
+    planes.install("etcd")
+    planes.require_current_etcd()
     ports = members.free_ports(2 * len(members.NAMES))
     peers = {name: f"http://127.0.0.1:{port}" for name, port in zip(members.NAMES, ports[len(members.NAMES):])}
     processes = {port: subprocess.Popen(
