@@ -61,12 +61,12 @@ const std::vector<ActorInfo>& actors() {
       // Reads the snapshot of a plan. It also lists confidential kinds, without their values.
       {.name = "rehearsal", .place = kControlPlane, .role = Role::kReader, .reach = Reach::kRead,
        .single = true},
-      // Configures the bus servers, and runs the components that objects need.
+      // Configures the bus servers, runs the components that objects need, and notes ended credentials.
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
                  {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
-                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}, {kKubus, "revocations"}},
-       .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}, {{"create"}, {"revocations"}, "", kKubus}}, .single = true},
+                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}, {kKubus, "revocations"}, {"", "secrets", "kube-system"}},
+       .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}, {{"read"}, {"secrets"}, "kube-system"}, {{"create"}, {"revocations"}, "", kKubus}}, .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,
        .permits = cloud_permits(kEvents, kElections)},

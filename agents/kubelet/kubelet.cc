@@ -37,6 +37,7 @@ Identity identity_of(const KubeletOptions& o) {
   out.runtime_socket = o.runtime_socket;
   out.log_root = o.log_root;
   out.images = o.images;
+  out.trial = o.trial;
   out.max_pods = o.node.machine.max_pods;
   return out;
 }
@@ -71,7 +72,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
            [this](Revision seen) { return node_.view(seen); }, csi_.get(), &keeper_},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
-      volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir),
+      volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir, &pods_),
       logs_(
           ports, runtime, [this] { return workers_.logs(); }, options_.logs),
       outputs_(ports, client_),

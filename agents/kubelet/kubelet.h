@@ -51,6 +51,7 @@ struct KubeletOptions {
   ImageOptions images = {};
   uint64_t keep_bytes = KeepLimits().bytes;  // for past logs and usage
   stream::StartProgram start_program = {};   // null: the node takes no part in backups
+  bool trial = false;                        // see Identity
 };
 
 class WebAccess;

@@ -181,6 +181,7 @@ void declare_options(kubus::Options* options) {
   options->flag(
       "own-runtime",
       "The runtime is Kubus' containerd: the node is Ready only after a sandbox has started");
+  options->flag("trial", "Run no Pod that could reach the machine or volumes elsewhere");
   options->text("key-file", "FILE",
                 "Key that encrypts the node's copies of Secrets and tokens, created if missing "
                 "(default: kubelet.key beside the credentials)",
@@ -238,6 +239,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   if (!out.kubelet.log_root.empty() && !out.kubelet.log_root.starts_with('/'))
     return Error(Code::kBadRequest, "--log-root must be an absolute path");
   out.kubelet.may_mount = true;
+  out.kubelet.trial = given.flag("trial");
   out.kubelet.key_file = given.text("key-file");
   out.kubelet.runtime_socket = out.endpoint.substr(kUnix.size());
   out.kubelet.state_dir = std::filesystem::absolute(state).string();

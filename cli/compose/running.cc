@@ -12,6 +12,7 @@
 #include "cli/compose/service.h"
 #include "cli/objects/applying.h"
 #include "cli/objects/command_group.h"
+#include "cli/objects/data_losses.h"
 #include "cli/objects/resources.h"
 #include "cli/objects/rollouts.h"
 #include "schemas/lib/base/json_fields.h"
@@ -197,6 +198,7 @@ Result<std::vector<Object>> objects_of(Session& session, const schema::KindInfo&
 }
 
 Status remove(Session& session, const Object& object) {
+  if (Status s = announce_data_losses(session, {{object.key()}}); !s) return s;
   auto answer = call_in_command(session, kit::delete_request(object.key(), std::nullopt, {}));
   if (!answer && answer.error().code != Code::kNotFound) return answer.error();
   std::printf("%s deleted\n", display_name(object.kind(), object.name()).c_str());

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "agents/machine/backups/ledger.h"
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/rotation/steps.h"
@@ -14,6 +15,7 @@
 #include "agents/machine/upgrade/order.h"
 #include "bus/host/host.h"
 #include "cli/doctor/checks.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
@@ -130,7 +132,7 @@ Check check_certificates(const Layout& layout, const ClusterConfig& config, int6
   return out;
 }
 
-Check check_backups(const Layout& layout, int64_t now) {
+Check check_schedule(const Layout& layout, int64_t now) {
   const std::string command = "`kubus backup --to DESTINATION --every 6h`";
   auto schedule = read_backup_schedule(layout);
   if (!schedule && schedule.error().code == Code::kNotFound)
@@ -144,6 +146,18 @@ Check check_backups(const Layout& layout, int64_t now) {
       "backups",
       {{state + "; the next one " + (last.error.empty() ? "is overdue" : "failed: " + last.error),
         "check " + schedule->destination + ", and read " + layout.logs() + "/backups.log"}}};
+}
+
+Check check_backups(const Layout& layout, int64_t now) {
+  Check out = check_schedule(layout, now);
+  for (const auto& [destination, ledger] : read_ledgers(layout)) {
+    if (!ledger.problem.empty())
+      out.problems.push_back(
+          {printable(ledger.problem),
+           "check the destination, take a backup, and run `kubus backup --verify " + destination +
+               "`"});
+  }
+  return out;
 }
 
 Check check_connection(const Layout& layout, const ClusterConfig& config, int64_t now) {

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "agents/machine/backups/ledger.h"
+#include "agents/machine/backups/saved_keys.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
 #include "agents/machine/rotation/procedure.h"
@@ -19,6 +21,7 @@
 #include "cli/doctor/wireguard.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/storage.h"
 
@@ -113,6 +116,18 @@ void report_volumes(Session& session, const ClusterConfig& config, DoctorReport*
   add_to_report(out, report);
 }
 
+// Only a machine that takes backups has a ledger.
+void report_saved_keys(Session& session, DoctorReport* report) {
+  if (read_ledgers(session.layout()).empty() && !exists(session.layout().backup_schedule())) return;
+  auto saved = are_keys_saved(session);
+  if (!saved) return;
+  Check out{"keys", {}, "saved"};
+  if (!*saved)
+    out.warnings.push_back(
+        {std::string(kKeysNotSaved) + ", and the backups need them", kHowToSaveKeys});
+  add_to_report(out, report);
+}
+
 }  // namespace
 
 DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
@@ -151,6 +166,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   std::vector<Check> checks = check_objects(**session);
   for (const Check& check : checks) add_to_report(check, &out);
   if (checks.back().subject != "store") check_node();
+  report_saved_keys(**session, &out);
   if (auto providers = check_providers(layout, config)) add_to_report(*providers, &out);
   auto writes = check_writes(**session);
   if (writes) add_to_report(*writes, &out);

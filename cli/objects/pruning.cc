@@ -62,8 +62,49 @@ void warn_of_spared(const Object& object, std::string_view why) {
              object.ns().empty() ? "" : " -n ", object.ns(), printable(why));
 }
 
-// Returns whether -l selects the object, only this manager applies it, it has no owner, and it
-// isn't terminating. Warns if another manager is the only obstacle.
+// The annotations or labels with which deployment tools are told not to delete an object.
+constexpr std::pair<const char*, const char*> kMarksToKeep[] = {
+    {"helm.sh/resource-policy", "keep"},
+    {"argocd.argoproj.io/sync-options", "prune=false"},
+    {"argocd.argoproj.io/sync-options", "prune=confirm"},
+    {"argocd.argoproj.io/sync-options", "delete=false"},
+    {"kustomize.toolkit.fluxcd.io/prune", "disabled"},
+    {"cli-utils.sigs.k8s.io/on-remove", "keep"},
+    {"client.lifecycle.config.k8s.io/deletion", "detach"},
+    {"kapp.k14s.io/delete-strategy", "orphan"}};
+
+// Returns the key of such a mark of the object; "" if it has none.
+std::string_view mark_to_keep(const Object& object) {
+  for (auto [key, wanted] : kMarksToKeep) {
+    for (std::optional<std::string_view> values : {object.annotation(key), object.label(key)}) {
+      for (std::string_view value : split_text(values.value_or(""), ',')) {
+        if (to_lower(trimmed(value)) == wanted) return key;
+      }
+    }
+  }
+  return "";
+}
+
+// Drops the deletions that would take a marked claim with them, such as that of its namespace.
+Status spare_marked_data(Session& session, std::vector<ApplyStep>* deletions) {
+  auto losses = inquiry::data_losses(session, proposals_of(*deletions));
+  if (!losses) return losses.error();
+  for (const inquiry::DataLoss& loss : *losses) {
+    auto holder = session.get(loss.holder);
+    if (!holder || mark_to_keep(*holder).empty()) continue;
+    std::erase_if(*deletions, [&](const ApplyStep& step) {
+      if (std::ranges::count(loss.causes, step.manifest.key) == 0) return false;
+      warn_of_spared(step.before, fmt::format("{} would be deleted with it, and has the mark {}",
+                                              display_name(holder->kind(), holder->name()),
+                                              mark_to_keep(*holder)));
+      return true;
+    });
+  }
+  return {};
+}
+
+// Returns whether -l selects the object, only this manager applies it, it has no owner and no mark
+// to keep it, and it isn't terminating. Warns if another manager or a mark is the only obstacle.
 bool is_prunable(const Object& object, const Invocation& call) {
   boost::json::value metadata = codec::part_to_value(object.kind(), object.bytes(), "metadata");
   if (object.terminating() || !array_in(metadata, "ownerReferences").empty()) return false;
@@ -87,7 +128,10 @@ bool is_prunable(const Object& object, const Invocation& call) {
   }
   if (applied && other)
     warn_of_spared(object, fmt::format("the manager \"{}\" applies it too", *other));
-  return applied && !other;
+  if (!applied || other) return false;
+  std::string_view mark = mark_to_keep(object);
+  if (!mark.empty()) warn_of_spared(object, fmt::format("it has the mark {}", mark));
+  return mark.empty();
 }
 
 }  // namespace
@@ -155,7 +199,42 @@ Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& 
       }
     }
   }
+  if (Status s = spare_marked_data(session, &out); !s) return s.error();
   return out;
+}
+
+std::vector<inquiry::ProposedWrite> proposals_of(const std::vector<ApplyStep>& steps) {
+  std::vector<inquiry::ProposedWrite> out;
+  for (const ApplyStep& step : steps) {
+    if (step.prunes) out.push_back({step.manifest.key});
+    if (!step.prunes && step.before) out.push_back({step.manifest.key, step.manifest.value});
+  }
+  return out;
+}
+
+bool would_change_anything(Session& session, const std::vector<ApplyStep>& steps) {
+  return std::ranges::any_of(steps, [&](const ApplyStep& step) {
+    if (step.prunes || !step.before) return true;
+    auto outcome = send_step(session, step, true);
+    return !outcome || std::string_view(outcome->verdict) != "unchanged";
+  });
+}
+
+Result<std::vector<ApplyStep>> take_deletions_of_data(Session& session,
+                                                      std::vector<ApplyStep>* steps) {
+  auto losses = inquiry::data_losses(session, proposals_of(*steps));
+  if (!losses) return losses.error();
+  std::set<ObjectKey> causes;
+  for (const inquiry::DataLoss& loss : *losses)
+    causes.insert(loss.causes.begin(), loss.causes.end());
+  auto taken = std::ranges::stable_partition(*steps, [&](const ApplyStep& step) {
+    return !step.prunes || !causes.contains(step.manifest.key);
+  });
+  std::vector<ApplyStep> out(taken.begin(), taken.end());
+  steps->erase(taken.begin(), taken.end());
+  if (out.empty() || would_change_anything(session, *steps)) return out;
+  std::ranges::move(out, std::back_inserter(*steps));
+  return std::vector<ApplyStep>();
 }
 
 Result<bool> send_deletion(Session& session, const Invocation& call, ApplyStep step) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "cli/objects/applying.h"
+#include "services/history/inquiry/data_loss.h"
 
 namespace kubus::selectors {
 class LabelSelector;
@@ -18,9 +19,20 @@ Status check_prune_options(const Invocation& call, const selectors::LabelSelecto
 
 // Returns the deletions of --prune; none without that option. It searches the namespaces of the
 // manifests that -l selects, and keeps the objects, namespaces and definitions of all manifests.
-// Warns of objects that it spares because another manager applies them too.
+// Warns of objects that it spares because another manager applies them too, or because they
+// or their claims are marked to be kept.
 Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& call,
                                             const std::vector<Manifest>& manifests);
+
+// Returns what the steps do to existing objects, for inquiry::data_losses().
+std::vector<inquiry::ProposedWrite> proposals_of(const std::vector<ApplyStep>& steps);
+// Moves out the deletions that a Guard couldn't revert entirely, because they delete a claim, a
+// volume or a Queue.
+// Takes none if the other steps change nothing: a Guard then has only these to watch.
+Result<std::vector<ApplyStep>> take_deletions_of_data(Session& session,
+                                                      std::vector<ApplyStep>* steps);
+// Asks by dry runs. A step that would be refused counts as a change.
+bool would_change_anything(Session& session, const std::vector<ApplyStep>& steps);
 
 // Sends one of these deletions. If the object has changed since, it is deleted only if --prune
 // would still select it. Returns false if it is spared or gone.

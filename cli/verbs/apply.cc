@@ -4,12 +4,14 @@
 
 #include "cli/objects/applying.h"
 #include "cli/objects/changes.h"
+#include "cli/objects/data_losses.h"
 #include "cli/objects/dependent_steps.h"
 #include "cli/objects/guarding.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
 #include "schemas/lib/base/printable.h"
+#include "services/common/kinds/guards/guards.h"
 
 namespace kubus::cli::verb_apply {
 namespace {
@@ -102,18 +104,63 @@ Error with_advice_to_upgrade(Session& session, const ObjectKey& guard, const Err
                "plane to use --guard or --confirm\n  nothing was applied");
 }
 
+Status prune(Session& session, const Invocation& call, const std::vector<ApplyStep>& deletions,
+             Report* report) {
+  if (!report->is_dry_run()) Report::announce(deletions);
+  if (Status s = announce_data_losses(session, proposals_of(deletions)); !s) return s;
+  for (const ApplyStep& step : deletions) {
+    auto deleted = send_deletion(session, call, step);
+    if (!deleted) return refusal_of(step.manifest, deleted.error());
+    if (*deleted) report->accepted(step, {"pruned", {}});
+  }
+  return {};
+}
+
+// A claim that is terminating can't return, and its files would go with the next Pod. So such
+// deletions follow only once the Guard has kept the other changes.
+Status prune_after_guard(Session& session, const Invocation& call,
+                         const std::vector<Manifest>& manifests, const ObjectKey& guard,
+                         const std::vector<ApplyStep>& postponed, Report* report) {
+  if (postponed.empty()) return {};
+  const char* why = call.exit_code == 0 ? "the Guard still runs; repeat the command afterwards"
+                                        : "the Guard hasn't kept the changes";
+  if (auto ended = session.get(guard); ended && ended->field("status.state") == guards::kKept) {
+    // Up to an hour has passed, in which somebody may have taken the changes back.
+    auto steps = steps_of(session, call, manifests);
+    if (!steps) return steps.error();
+    auto due = std::ranges::stable_partition(*steps, [&](const ApplyStep& step) {
+      return std::ranges::none_of(postponed, [&](const ApplyStep& one) {
+        return step.prunes && one.before.uid() == step.before.uid();
+      });
+    });
+    if (!would_change_anything(session, {steps->begin(), due.begin()}))
+      return prune(session, call, {due.begin(), due.end()}, report);
+    why = "the objects have changed since the command began";
+  }
+  std::fflush(stdout);
+  for (const ApplyStep& step : postponed) {
+    fmt::print(stderr, "Warning: --prune keeps {}, whose data couldn't return: {}\n",
+               printable(display_name(*step.manifest.key.kind, step.manifest.key.name)), why);
+  }
+  return {};
+}
+
 // Sets `outdated` if nothing was applied because an object to prune has changed.
 Status try_atomically(Session& session, const Invocation& call,
                       const std::vector<Manifest>& manifests, GuardTimes times, Report* report,
                       bool* outdated) {
   auto steps = steps_of(session, call, manifests);
   if (!steps) return Error(steps.error().code, steps.error().message + "\n  nothing was applied");
+  auto postponed = times && !report->is_dry_run() ? take_deletions_of_data(session, &*steps)
+                                                  : std::vector<ApplyStep>();
+  if (!postponed) return postponed.error();
   wire::RequestT request = transaction_of(session, *steps);
   request.dry_run = report->is_dry_run();
   for (const auto& op : request.operations) op->return_object = report->needs_objects();
   auto guard = times ? add_guard(session, call, times, *steps, &request) : ObjectKey();
   if (!guard) return guard.error();
   if (!request.dry_run) Report::announce(*steps);
+  if (Status s = announce_data_losses(session, proposals_of(*steps)); !s) return s;
   auto answer = send_steps(session, *steps, std::move(request));
   *outdated = !answer && answer.error().code == Code::kConflict;
   if (!answer)
@@ -130,6 +177,7 @@ Status try_atomically(Session& session, const Invocation& call,
       report->finish(static_cast<size_t>(std::ranges::count(*steps, false, &ApplyStep::prunes)));
   if (!times || report->is_dry_run()) return printed;
   Status followed = follow_guard(session, call, times, *guard);
+  if (followed) followed = prune_after_guard(session, call, manifests, *guard, *postponed, report);
   return followed && call.exit_code == 0 ? printed : followed;
 }
 
@@ -148,7 +196,8 @@ void send_each(Session& session, const Invocation& call, const std::vector<Manif
                Report* report) {
   for (const Manifest& manifest : manifests) {
     auto step = step_of(session, manifest, apply_options_of(call));
-    auto outcome = step ? send_step(session, *step, false) : step.error();
+    Status ready = step ? announce_data_losses(session, proposals_of({*step})) : step.error();
+    auto outcome = ready ? send_step(session, *step, false) : ready.error();
     if (outcome) {
       report->accepted(*step, *std::move(outcome));
     } else {
@@ -175,17 +224,6 @@ void try_each(Session& session, const Invocation& call, const std::vector<Manife
       report->refused(manifests[i], outcome.error());
     }
   }
-}
-
-Status prune(Session& session, const Invocation& call, const std::vector<ApplyStep>& deletions,
-             Report* report) {
-  if (!report->is_dry_run()) Report::announce(deletions);
-  for (const ApplyStep& step : deletions) {
-    auto deleted = send_deletion(session, call, step);
-    if (!deleted) return refusal_of(step.manifest, deleted.error());
-    if (*deleted) report->accepted(step, {"pruned", {}});
-  }
-  return {};
 }
 
 // Applies every manifest, so that one refusal doesn't hide the next.

@@ -5,11 +5,17 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "agents/machine/backups/keys.h"
 #include "agents/machine/backups/names.h"
+#include "agents/machine/backups/omissions.h"
 #include "agents/machine/backups/report.h"
+#include "agents/machine/backups/saved_keys.h"
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/backups/upload.h"
+#include "agents/machine/backups/verify.h"
+#include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
+#include "cli/cluster/backup_arguments.h"
 #include "cli/history/export.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/printable.h"
@@ -31,6 +37,11 @@ void declare(Options* options) {
   options->text("claim-timeout", "DURATION",
                 "With --volumes: the longest time for the files of one claim, and for the commands "
                 "before and after them (default: 4h)");
+  options->text("save-keys", "FOLDER", "Copy the keys that all backups need to this folder");
+  options->flag("replace-key", "Encrypt the files of claims in later backups with a new key");
+  options->text("verify", "BACKUP",
+                "Prove that this backup, or the newest one at this destination, can be restored");
+  options->text("keys", "FOLDER", "With --verify: the saved keys (default: those of the cluster)");
 }
 
 void print_claim(const std::string& line, const std::string& output) {
@@ -107,6 +118,8 @@ Status save_at_destination(Session& session, const OptionValues& options) {
     warn_about_report(
         report_single_backup(layout, saved ? saved->failures : saved.error().message));
   if (!saved) return saved.error();
+  if (!saved->problem.empty())
+    std::fprintf(stderr, "Warning: %s\n", printable(saved->problem).c_str());
   if (!saved->failures.empty()) {
     return Error(Code::kInternal, saved->path + " lacks the files of the claims that have FAILED" +
                                       (options.given("every") ? "; the schedule wasn't set" : ""));
@@ -125,7 +138,48 @@ Status save_at_destination(Session& session, const OptionValues& options) {
   return {};
 }
 
-Status run(const Invocation& call) {
+Status verify(const Invocation& call) {
+  Layout layout = layout_of(call.options.text("state"));
+  auto keys = keys_option(call, layout);
+  if (!keys) return keys.error();
+  auto backup =
+      verify_backup(layout, {backup_path(call.options.text("verify")), *keys, print_claim});
+  if (!backup) return backup.error();
+  std::printf("%s can be restored with the keys in %s\n", printable(*backup).c_str(),
+              keys->c_str());
+  if (!call.options.given("keys")) {
+    std::printf("these keys would be lost with this machine; check your copy with --keys FOLDER\n");
+  } else if (lock_owner(layout.lock()) != 0) {
+    (void)accept_saved_keys(layout, *keys);  // they may be another cluster's
+  }
+  return {};
+}
+
+Status change_keys(const Invocation& call) {
+  auto session = open_session(call);
+  if (!session) return session.error();
+  if (call.options.flag("replace-key")) {
+    // First, so that an interruption can't leave a new key that counts as saved.
+    if (Status s = forget_saved_keys((*session)->layout()); !s) return s;
+    if (auto keys = settle_backup_keys(**session, true); !keys) return keys.error();
+    std::printf(
+        "later backups have a new key, and the next one saves all files again. The old key still "
+        "opens the earlier backups\n");
+  }
+  if (!call.options.given("save-keys")) {
+    std::printf("%s: %s\n", kKeysNotSaved, kHowToSaveKeys);
+    return {};
+  }
+  std::error_code ignored;
+  std::string folder = std::filesystem::absolute(call.options.text("save-keys"), ignored);
+  if (Status s = save_keys(**session, folder); !s) return s;
+  std::printf(
+      "saved the keys in %s; keep that folder off this machine and apart from the backups\n",
+      folder.c_str());
+  return {};
+}
+
+Status back_up(const Invocation& call) {
   const OptionValues& options = call.options;
   bool to = options.given("to");
   if (options.text("every") == "off" && !to && call.words.empty())
@@ -147,9 +201,33 @@ Status run(const Invocation& call) {
                                                  .with_secrets = true,
                                                  .progress = print_progress});
   if (!saved) return saved;
-  std::printf("also keep a copy of %s: it has the certificates and the keys that decrypt Secrets\n",
-              session->get()->layout().pki("").c_str());
+  auto omissions = omissions_of_backup(**session, options.flag("volumes"));
+  for (const std::string& line :
+       omissions ? *omissions
+                 : std::vector{"what it lacks is unknown: " + omissions.error().message})
+    std::printf("%s\n", line.c_str());
   return {};
+}
+
+Status run(const Invocation& call) {
+  const OptionValues& options = call.options;
+  bool verifies = options.given("verify"),
+       for_keys = options.given("save-keys") || options.flag("replace-key");
+  bool saves = !call.words.empty() || options.flag("volumes");
+  for (const char* option : {"to", "every", "keep", "claim-timeout"})
+    saves |= options.given(option);
+  if (int{verifies} + int{for_keys} + int{saves} > 1)
+    return Error(Code::kBadRequest,
+                 "a backup, --verify and the options for keys each need a command of their own");
+  if (options.given("keys") && !verifies) return Error(Code::kBadRequest, "--keys needs --verify");
+  for (const char* option : {"verify", "keys", "save-keys"}) {
+    if (options.given(option) && options.text(option).empty())
+      return Error(Code::kBadRequest, fmt::format("--{} needs a path", option));
+  }
+  if (is_trial(layout_of(options.text("state"))))
+    return Error(Code::kForbidden,
+                 "a trial saves and deletes no backups; name the real cluster with --state");
+  return verifies ? verify(call) : for_keys ? change_keys(call) : back_up(call);
 }
 
 }  // namespace
@@ -159,9 +237,12 @@ extern const Verb kVerb{
     .group = VerbGroup::kCluster,
     .summary = "Save all objects, their history and the files of claims, once or regularly",
     .usage = {"backup FILE", "backup --to DESTINATION [--volumes] [--every DURATION] [--keep N]",
-              "backup --every off"},
+              "backup --every off", "backup [--replace-key] --save-keys FOLDER",
+              "backup --verify BACKUP|DESTINATION [--keys FOLDER]"},
     .examples = {{"kubus backup /backup/monday.kubus"},
                  {"kubus backup --to offsite:bucket/kubus --volumes --every 6h --keep 28"},
+                 {"kubus backup --save-keys /media/stick/kubus-keys"},
+                 {"kubus backup --verify offsite:bucket/kubus --keys /media/stick/kubus-keys"},
                  {"kubus down && kubus restore /backup/monday.kubus --replace && kubus up"}},
     .declare = declare,
     .run = run,

@@ -4,6 +4,7 @@
 #include "cli/command/session.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
+#include "cli/objects/data_losses.h"
 #include "cli/objects/manifests.h"
 #include "schemas/bus/envelope_generated.h"
 
@@ -81,6 +82,12 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   auto keys = targets(call, **session);
   if (!keys) return keys.error();
+  std::vector<inquiry::ProposedWrite> deletions;
+  for (const ObjectKey& key : *keys)
+    deletions.push_back({.key = key, .orphans = *how == wire::Propagation::Orphan});
+  if (Status s = is_client_dry_run(call) ? Status() : announce_data_losses(**session, deletions);
+      !s)
+    return s;
   // Waits afterwards: one object may wait for the deletion of another, as a claim for its Pod.
   std::vector<std::pair<ObjectKey, std::string>> terminating;
   for (const ObjectKey& key : *keys) {

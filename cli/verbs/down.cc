@@ -2,6 +2,7 @@
 
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/state/config.h"
+#include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/stop_pods.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
@@ -26,7 +27,7 @@ Status run(const Invocation& call) {
   auto config = read_config(layout);
   if (!config) return config.error();
   std::optional<StopRequest> request(layout.kubelet());
-  if (!call.options.flag("force")) {
+  if (!call.options.flag("force") && !is_trial(layout)) {
     if (Status s = stop_pods(layout, call.options.number("grace-period"), &*request); !s)
       std::fprintf(stderr, "warning: %s; the Pods are killed\n", s.error().message.c_str());
   }
@@ -40,6 +41,11 @@ Status run(const Invocation& call) {
   end_protection(layout);
   if (!node) return node;
   if (!services) return services;
+  if (is_trial(layout)) {
+    std::printf("the trial has ended; delete %s, which has a copy of the data and of the keys\n",
+                layout.dir.c_str());
+    return {};
+  }
   std::printf(pid ? "stopped; `kubus up` starts it again with all its data\n"
                   : "was not running\n");
   if (!config->node.empty() && !config->runtime_endpoint.empty())

@@ -51,11 +51,25 @@ Status recover(Session& session, bool confirmed) {
   return delete_plane_tokens(session);
 }
 
+Status set_api_address(Session& session, const std::string& word) {
+  // They would give new members the old address.
+  if (Status s = delete_plane_tokens(session); !s) return s;
+  if (Status s = change_api_address(session, word == "off" ? "" : word); !s) return s;
+  std::printf(
+      "this machine and its kubeconfig now use %s; repeat the command on each other member, and "
+      "change the other kubeconfigs\n",
+      word == "off" ? "no shared address" : word.c_str());
+  return {};
+}
+
 Status run(const Invocation& call) {
   std::string what = call.words.empty() ? "list" : call.words[0];
-  bool valid = what == "remove" ? call.words.size() == 2
-                                : call.words.size() <= 1 && (what == "list" || what == "recover");
-  if (!valid) return Error(Code::kBadRequest, "usage: kubus member list, remove NAME or recover");
+  bool valid = what == "remove" || what == "api-address"
+                   ? call.words.size() == 2
+                   : call.words.size() <= 1 && (what == "list" || what == "recover");
+  if (!valid)
+    return Error(Code::kBadRequest,
+                 "usage: kubus member list, remove NAME, api-address ADDRESS or recover");
   auto session = open_session(call);
   if (!session) return session.error();
   if (!is_replicated((*session)->layout())) {
@@ -65,6 +79,7 @@ Status run(const Invocation& call) {
   }
   if (what == "list") return list(**session);
   if (what == "remove") return remove(**session, call.words[1]);
+  if (what == "api-address") return set_api_address(**session, call.words[1]);
   return recover(**session, call.options.flag("yes"));
 }
 
@@ -74,10 +89,12 @@ extern const Verb kVerb{
     .name = "member",
     .group = VerbGroup::kNodes,
     .summary = "List or remove the machines of the control plane, or recover from their loss",
-    .usage = {"member [list]", "member remove NAME", "member recover --yes"},
+    .usage = {"member [list]", "member remove NAME", "member api-address ADDRESS|off",
+              "member recover --yes"},
     .details =
         "A machine whose member is removed stops its components. `member recover` restores "
-        "changes after the majority is lost for good: this machine becomes the only member.",
+        "changes after the majority is lost for good: this machine becomes the only member. "
+        "`member api-address` changes the shared address of the API; run it on each member.",
     .examples = {{"kubus member list"}, {"kubus member remove m3"}, {"kubus member recover --yes"}},
     .declare = declare,
     .run = run,

@@ -5,6 +5,7 @@
 #include "bus/kit/requests.h"
 #include "cli/command/verb.h"
 #include "cli/objects/command_group.h"
+#include "cli/objects/data_losses.h"
 #include "cli/objects/draining.h"
 
 namespace kubus::cli::verb_node {
@@ -32,6 +33,9 @@ Status drain_if_ready(Session& session, const std::string& name, const Invocatio
 Status remove(Session& session, const std::string& name, const Invocation& call) {
   bool replicated = is_replicated(session.layout());
   if (Status s = replicated ? check_removable(session.layout(), name) : Status(); !s) return s;
+  if (Status s = announce_data_losses(session, {{{&schema::builtin_kind("", "nodes"), "", name}}});
+      !s)
+    return s;
   if (Status s = drain_if_ready(session, name, call); !s) return s;
   auto member = replicated ? remove_member(session, name) : Result<bool>(false);
   if (!member) return member.error();

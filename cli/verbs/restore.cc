@@ -4,10 +4,16 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "agents/machine/backups/machine_facts.h"
 #include "agents/machine/backups/names.h"
+#include "agents/machine/backups/saved_keys.h"
 #include "agents/machine/backups/volumes.h"
+#include "agents/machine/bus_users/ended_keeper.h"
 #include "agents/machine/state/config.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/trial.h"
+#include "cli/cluster/backup_arguments.h"
+#include "cli/cluster/trial.h"
 #include "cli/command/session.h"
 #include "cli/history/arguments.h"
 #include "cli/history/store_program.h"
@@ -32,10 +38,18 @@ void declare(Options* options) {
   options->text("namespace,n", "NAME", "With --claim: its namespace", "default");
   options->list("node", "OLD=NEW",
                 "Move the claims of the node OLD to the node NEW; NEW alone: of all other nodes");
+  options->text("keys", "FOLDER", "The keys that `kubus backup --save-keys` has saved");
+  options->flag("without-secrets",
+                "Restore although a key is lost; the Secrets that need it are empty");
+  options->flag("partial", "With --claim: if some files can't be restored, take the others");
+  options->flag("trial", "Run the backup as a trial, which has no effect outside itself");
+  options->list("allow", "RANGE", "With --trial: IPv4 addresses outside that Pods may reach");
+  options->list("image", "FILE", "With --trial: import this archive of images");
 }
 
-bool is_at_remote(const std::string& backup) {
-  return !backup.starts_with('/') && !exists(backup) && check_destination(backup);
+void print_line(const std::string& line, const std::string&) {
+  std::printf("%s\n", line.c_str());
+  std::fflush(stdout);
 }
 
 Result<RestoreOptions> claim_options(const Invocation& call) {
@@ -45,18 +59,13 @@ Result<RestoreOptions> claim_options(const Invocation& call) {
                  "files can be restored only as they were saved: leave out --to");
   if (options.given("claim") && options.text("claim").empty())
     return Error(Code::kBadRequest, "--claim needs a name");
-  std::error_code ignored;
-  const std::string& backup = call.words[0];
-  RestoreOptions out{
-      .backup = is_at_remote(backup) ? backup : std::filesystem::absolute(backup, ignored).string(),
-      .ns = options.text("namespace"),
-      .claim = options.text("claim"),
-      .nodes = {},
-      .replace = options.flag("replace"),
-      .progress = [](const std::string& line, const std::string&) {
-        std::printf("%s\n", line.c_str());
-        std::fflush(stdout);
-      }};
+  RestoreOptions out{.backup = backup_path(call.words[0]),
+                     .ns = options.text("namespace"),
+                     .claim = options.text("claim"),
+                     .nodes = {},
+                     .replace = options.flag("replace"),
+                     .progress = print_line,
+                     .partial = options.flag("partial")};
   for (const std::string& pair : options.list("node")) {
     size_t equals = pair.find('=');
     std::string from = equals == std::string::npos ? "" : pair.substr(0, equals);
@@ -65,6 +74,46 @@ Result<RestoreOptions> claim_options(const Invocation& call) {
       return Error(Code::kBadRequest, "--node takes OLD=NEW, once for each old node");
   }
   return out;
+}
+
+// A directory without a cluster gets all of --keys. A cluster keeps its own, which may be newer.
+Status take_keys(const Invocation& call, const Layout& layout) {
+  if (!call.options.given("keys")) return {};
+  auto keys = find_saved_keys(call.options.text("keys"));
+  if (!keys) return keys.error();
+  return exists(layout.config()) ? add_earlier_keys(*keys, layout.pki(""))
+                                 : copy_keys(*keys, layout.pki(""));
+}
+
+Status prepare_keys(const Invocation& call, const Layout& layout,
+                    const archive::FileHeader& header) {
+  if (Status s = take_keys(call, layout); !s) return s;
+  if (!exists(layout.pki("secrets.keys")) && !call.options.flag("without-secrets")) {
+    std::fprintf(stderr,
+                 "Warning: %s is missing. If the backup has Secrets, copy the cluster's pki/ there "
+                 "before `kubus up`, or restore with --keys\n",
+                 layout.pki("secrets.keys").c_str());
+  }
+  auto notes = exists(layout.config()) ? std::vector<std::string>()
+                                       : reject_dropped_keys(layout, header.settings);
+  if (!notes) return notes.error();
+  for (const std::string& note : *notes) std::fprintf(stderr, "Warning: %s\n", note.c_str());
+  return forget_present_credentials(layout);
+}
+
+Status restore_as_trial(const Invocation& call) {
+  const OptionValues& options = call.options;
+  if (options.given("to") || options.given("claim") || options.given("node") ||
+      options.flag("without-secrets"))
+    return Error(Code::kBadRequest,
+                 "--trial restores a whole backup on one node: leave out --to, --claim, --node and "
+                 "--without-secrets");
+  Layout live = layout_of("");
+  auto keys = keys_option(call, live);
+  if (!keys) return keys.error();
+  return run_trial(layout_of(options.given("state") ? options.text("state") : live.dir + "-trial"),
+                   {backup_path(call.words[0]), *keys, options.list("allow"), options.list("image"),
+                    options.flag("replace"), print_line});
 }
 
 Status restore_files(const Invocation& call) {
@@ -76,6 +125,8 @@ Status restore_files(const Invocation& call) {
                  "files are restored in the running cluster. On new machines, first run `kubus "
                  "restore BACKUP` and `kubus up`, and join the nodes");
   }
+  if (Status s = take_keys(call, layout); !s) return s;
+  options->trial = is_trial(layout);
   auto session = open_session(call);
   return session ? restore_claims(**session, *options) : session.error();
 }
@@ -123,16 +174,7 @@ Status check_name(const Layout& layout, const archive::FileHeader& header) {
   return {};
 }
 
-Status run(const Invocation& call) {
-  if (call.words.size() != 1)
-    return Error(Code::kBadRequest, "name one file, as in `kubus restore monday.kubus`");
-  if (call.options.flag("volumes") && call.options.given("claim"))
-    return Error(Code::kBadRequest, "give --volumes for all claims, or --claim for one");
-  if (call.options.given("namespace") && !call.options.given("claim"))
-    return Error(Code::kBadRequest, "--namespace needs --claim");
-  if (call.options.flag("volumes") || call.options.given("claim")) return restore_files(call);
-  if (call.options.given("node"))
-    return Error(Code::kBadRequest, "--node needs --volumes or --claim");
+Status restore_objects(const Invocation& call) {
   const std::string& backup = call.words[0];
   Layout layout = layout_of(call.options.text("state"));
   auto local = is_at_remote(backup) ? download(layout, backup) : backup;
@@ -147,12 +189,7 @@ Status run(const Invocation& call) {
   if (Status s = require_stopped(layout); !s) return s;
   if (Status s = check_name(layout, header); !s) return s;
   if (Status s = make_directories(layout.dir); !s) return s;
-  if (!exists(layout.pki("secrets.keys"))) {
-    std::fprintf(stderr,
-                 "Warning: %s is missing. If the backup has Secrets, copy the cluster's pki/ there "
-                 "before `kubus up`\n",
-                 layout.pki("secrets.keys").c_str());
-  }
+  if (Status s = prepare_keys(call, layout, header); !s) return s;
   if (is_replicated(layout)) {
     if (Status s = write_file(PlaneFiles(layout).restored(), ""); !s) return s;
     std::printf(
@@ -169,7 +206,26 @@ Status run(const Invocation& call) {
     options.insert(options.end(), {"--to-revision", std::to_string(to->revision)});
   if (to->time_ns != 0) options.insert(options.end(), {"--to-time", std::to_string(to->time_ns)});
   if (call.options.flag("replace")) options.emplace_back("--replace");
+  if (call.options.flag("without-secrets")) options.emplace_back("--without-secrets");
   return exec_store(layout, options);
+}
+
+Status run(const Invocation& call) {
+  const OptionValues& options = call.options;
+  if (call.words.size() != 1)
+    return Error(Code::kBadRequest, "name one file, as in `kubus restore monday.kubus`");
+  if (options.flag("volumes") && options.given("claim"))
+    return Error(Code::kBadRequest, "give --volumes for all claims, or --claim for one");
+  if (options.given("namespace") && !options.given("claim"))
+    return Error(Code::kBadRequest, "--namespace needs --claim");
+  if (options.flag("partial") && !options.given("claim"))
+    return Error(Code::kBadRequest, "--partial needs --claim");
+  if (options.flag("trial")) return restore_as_trial(call);
+  if (options.given("allow") || options.given("image"))
+    return Error(Code::kBadRequest, "--allow and --image need --trial");
+  if (options.flag("volumes") || options.given("claim")) return restore_files(call);
+  if (options.given("node")) return Error(Code::kBadRequest, "--node needs --volumes or --claim");
+  return restore_objects(call);
 }
 
 }  // namespace
@@ -177,14 +233,16 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "restore",
     .group = VerbGroup::kCluster,
-    .summary = "Restore a stopped cluster from a backup, or claims' files in a running one",
-    .usage = {"restore FILE [--to POINT] [--replace]",
+    .summary = "Restore a stopped cluster from a backup, or claims' files; or try a backup",
+    .usage = {"restore FILE [--keys FOLDER] [--to POINT] [--replace]",
+              "restore FILE|DESTINATION --trial [--keys FOLDER] [--allow RANGE]… [--image FILE]…",
               "restore FILE --volumes [--node OLD=NEW]… [--replace]",
               "restore FILE --claim NAME [-n NAMESPACE] [--node NEW] [--replace]"},
     .details =
         "FILE can also be REMOTE:PATH of rclone. The files of claims need a backup that was taken "
-        "with `--volumes`, at its destination.",
-    .examples = {{"kubus restore monday.kubus --state /srv/other"},
+        "with `--volumes`, at its destination. The state directory of a trial is that of the "
+        "cluster with `-trial` at its end, unless --state names another.",
+    .examples = {{"kubus restore offsite:kubus --trial --keys /media/stick/kubus-keys"},
                  {"kubus restore monday.kubus --to 2026-11-30T09:15:00Z --replace"},
                  {"kubus restore offsite:kubus/default-5c1e07aa-20261130T091500Z.kubus --volumes "
                   "--node old=new"}},

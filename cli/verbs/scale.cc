@@ -1,8 +1,10 @@
+#include <boost/json/parse.hpp>
 #include <cstdio>
 
 #include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
+#include "cli/objects/data_losses.h"
 
 namespace kubus::cli::verb_scale {
 namespace {
@@ -19,6 +21,7 @@ Status scale(Session& session, const ObjectKey& key, const OptionValues& options
   if (key.kind->subresource("scale") == nullptr)
     return Error(Code::kBadRequest, name + " can't be scaled");
   std::string patch = R"({"spec":{"replicas":)" + std::to_string(options.number("replicas")) + "}}";
+  if (Status s = announce_data_losses(session, {{key, boost::json::parse(patch)}}); !s) return s;
   Status done = retry_on_conflict([&]() -> Status {
     kit::WriteOptions write;
     write.subresource = "scale";

@@ -1,5 +1,6 @@
 #include <cstdio>
 
+#include "agents/machine/backups/saved_keys.h"
 #include "agents/machine/join/plane_token.h"
 #include "agents/machine/members/keys.h"
 #include "bus/kit/requests.h"
@@ -74,6 +75,7 @@ Status rotate(Session& session, bool drop) {
   if (Status s = delete_plane_tokens(session); !s) return s;
   if (Status s = add_key(session, key); !s) return s;
   std::printf("added key %s to %s\n", id.c_str(), session.layout().pki("secrets.keys").c_str());
+  std::printf("later backups need it: %s\n", kHowToSaveKeys);
   if (Status s = wait_until_done(session); !s) return s;
   if (drop) return drop_old(session);
   std::printf("`kubus secrets drop-old` deletes the old keys\n");

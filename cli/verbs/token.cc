@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <filesystem>
@@ -15,7 +16,12 @@
 #include "cli/cluster/pod_ranges.h"
 #include "cli/command/session.h"
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/object_meta.h"
 #include "schemas/lib/token/join.h"
 #include "services/common/host/node/wireguard.h"
 #include "services/common/host/os/addresses.h"
@@ -79,6 +85,30 @@ Status record_wireguard(Session& session, const ClusterConfig& config) {
                                                             : record_network(session, true);
 }
 
+// On a single machine nothing has to tie a Pod to its host paths. A claim does that by itself.
+void warn_of_host_paths(Session& session) {
+  auto nodes = session.list_all(schema::builtin_kind("", "nodes"), "", "", "");
+  if (!nodes || nodes->items.size() != 1) return;
+  auto pods = session.list_all(schema::builtin_kind("", "pods"), "", "", "");
+  for (const Object& pod : pods ? pods->items : std::vector<Object>()) {
+    const json::value spec = codec::part_to_value(pod.kind(), pod.bytes(), "spec");
+    const auto* owner = controller_reference(pod);
+    auto is_host_path = [](const json::value& volume) {
+      return !value_in(volume, "hostPath").is_null();
+    };
+    if (owner == nullptr || text_of(owner->kind()) == "DaemonSet" ||
+        std::ranges::none_of(array_in(spec, "volumes"), is_host_path) ||
+        !value_in(value_in(spec, "nodeSelector"), "kubernetes.io/hostname").is_null())
+      continue;
+    std::fprintf(
+        stderr,
+        "Warning: Pod %s has files in a hostPath of this machine, and its successor may start on "
+        "another one. Give its template the nodeSelector kubernetes.io/hostname: %s\n",
+        printable(std::string(pod.ns()) + "/" + std::string(pod.name())).c_str(),
+        std::string(nodes->items[0].name()).c_str());
+  }
+}
+
 Status create(const Invocation& call) {
   auto ttl = parse_duration(call.options.text("ttl"));
   if (!ttl || ttl->count() <= 0)
@@ -94,6 +124,7 @@ Status create(const Invocation& call) {
   auto ca = read_file((*session)->layout().pki("ca.crt"));
   if (!ca) return ca.error();
   if (Status s = record_wireguard(**session, *config); !s) return s;
+  warn_of_host_paths(**session);
   // The gateway's chain ends in the old CA until that is dropped.
   auto rotation = read_rotation((*session)->layout(), kAuthority);
   if (!rotation) return rotation.error();

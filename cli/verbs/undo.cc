@@ -186,7 +186,9 @@ extern const Verb kVerb{
     .details =
         "Reverts all changes of the command that made this revision, such as one `kubus apply` or "
         "`kubectl delete -f`. An object or `last` selects the latest change by a person, which can "
-        "be an undo. Changes nothing if somebody changed the same fields since. A deleted "
+        "be an undo; for a program, its own latest change. Changes nothing if somebody changed the "
+        "same fields since, or if somebody else has edited an object that would be deleted. A "
+        "deleted "
         "Namespace "
         "returns with its content, and another object with its dependents and rollout history. "
         "Values of Secrets are restored, but never shown.\n\n"

@@ -19,8 +19,10 @@
 #include "agents/machine/state/passwords.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
+#include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
+#include "cli/cluster/after_restore.h"
 #include "cli/cluster/foreground.h"
 #include "cli/cluster/node_options.h"
 #include "cli/cluster/other_machines.h"
@@ -260,7 +262,8 @@ Status create(const Invocation& call, const Layout& layout) {
     if (!has_history && !config->keep_changes_days) config->keep_changes_days = kNewKeepChangesDays;
     if (!has_history && !call.options.given("load-balancer-on-nodes"))
       config->load_balancer_on_nodes = config->cloud_provider.empty();
-    Status s = start(call, layout, *config);
+    Status s = take_back_api_address(layout, &*config, &claims);
+    if (s) s = start(call, layout, *config);
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;
     std::printf("%s\ntrying other ports\n", s.error().message.c_str());
     if (Status stopped = stop_supervisor(lock_owner(layout.lock())); !stopped) return stopped;
@@ -333,10 +336,8 @@ Result<Settings> take_changes(const Invocation& call, const Layout& layout, Clus
   return taken;
 }
 
-Status run(const Invocation& call) {
-  prepare_own_process();
+Status start_or_await(const Invocation& call, const Layout& layout) {
   double began = now_seconds();
-  Layout layout = layout_of(call.options.text("state"));
   if (take_over_start(layout)) {
     auto prepared = read_config(layout);
     return prepared ? start_prepared(*prepared, layout, 0) : Status(prepared.error());
@@ -382,6 +383,22 @@ Status run(const Invocation& call) {
   std::printf("ready after %.1f s\n", now_seconds() - began);
   if (!config || !config->joined())
     std::printf("  export KUBECONFIG=%s\n", layout.kubeconfig().c_str());
+  return {};
+}
+
+Status run(const Invocation& call) {
+  prepare_own_process();
+  Layout layout = layout_of(call.options.text("state"));
+  if (is_trial(layout))
+    return Error(
+        Code::kConflict,
+        layout.dir +
+            " is a trial, which starts only with `kubus restore BACKUP --trial --replace`");
+  bool restored = exists(layout.restored_settings());
+  Status s = start_or_await(call, layout);
+  if (!s || !restored || call.options.number("wait") == 0) return s;
+  if (Status listed = print_restored_state(layout); !listed)
+    note("the restored volumes and credentials can't be listed: " + listed.error().message);
   return {};
 }
 

@@ -44,6 +44,10 @@ Result<std::unique_ptr<Store>> Store::open(bus::Ports ports, StoreOptions option
   if (!allocator) return allocator.error();
   if (auto kept = revocations::List::parse(options.revocations); !kept)
     return Error(Code::kBadRequest, "the file of revocations is damaged: " + kept.error().message);
+  if (auto ended = credentials::EndedList::parse(options.ended_credentials); !ended) {
+    return Error(Code::kBadRequest,
+                 "pki/ended.json is damaged: " + ended.error().message + "; repair or delete it");
+  }
   std::unique_ptr<token::Signer> signer;
   if (!options.token_key.empty()) {
     auto key = token::Signer::from_pem(options.token_key);
@@ -248,6 +252,9 @@ void Store::serve() {
   if (state_->must_jump()) {
     intake_->push_own(announce_restore(state_->latest().revision(), state_->stats().lost_journal,
                                        ports_.clock.wall_seconds(), ports_.random.uuid()));
+    auto ended = credentials::EndedList::parse(options_.ended_credentials);
+    for (Payload& request : remove_ended(state_->latest(), *ended, ports_.random.uuid()))
+      intake_->push_own(std::move(request));
   }
   serving_ = true;
   if (options_.read_signing_files) follow_signing_files();

@@ -57,6 +57,8 @@ struct StoreOptions {
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
   // The text of pki/revoked.json. Its revocations count also if the state lacks them.
   std::string revocations = {};
+  // The text of pki/ended.json. A restored state loses these credentials before it serves.
+  std::string ended_credentials = {};
   // For which a provider's groups count for Subscriptions and Guards after the last login.
   bus::Duration login_groups_time = std::chrono::hours(7 * 24);
 };

@@ -6,6 +6,7 @@
 #include "agents/machine/backups/request_gate.h"
 #include "schemas/lib/base/utf8.h"
 #include "services/common/kinds/backups/job.h"
+#include "services/common/kinds/credentials/ended.h"
 #include "tests/fuzz/input.h"
 
 namespace {
@@ -31,6 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KUBUS_CHECK(backups::parse_reply(line_of(*reply)).ok());
   if (auto manifest = machine::parse_manifest(text))
     KUBUS_CHECK(machine::parse_manifest(text_of_manifest(*manifest)).ok());
+  if (auto ended = credentials::EndedList::parse(text))
+    KUBUS_CHECK(credentials::EndedList::parse(ended->text()).ok());
   backups::ResticOutput output;
   for (fuzz::Input lines(text); !lines.empty();) output.add(lines.line());
   KUBUS_CHECK(valid_utf8(output.summary() + output.result(1).error().message));

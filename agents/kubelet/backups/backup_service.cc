@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "agents/kubelet/backups/staging.h"
+#include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/persistent.h"
-#include "services/common/host/node/pod_directories.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/system/distribution.h"
@@ -32,17 +32,6 @@ std::string literal_pattern(std::string_view path) {
   return out;
 }
 
-// Whether the directory is among the views of a Pod's volumes.
-bool has_view_of(const std::filesystem::path& pod_dir, const std::string& directory) {
-  std::error_code code, ignored;
-  std::filesystem::directory_iterator at(pod_dir / "volumes" / agents::kLocalVolumesDirectory,
-                                         code);
-  for (; !code && at != std::filesystem::directory_iterator(); at.increment(code)) {
-    if (std::filesystem::equivalent(at->path(), directory, ignored)) return true;
-  }
-  return false;
-}
-
 // restic 0.14 lacks the option. Blocks.
 bool restores_holes() {
   auto help = output_of_program({find_program("restic"), "restore", "--help"});
@@ -59,6 +48,7 @@ struct BackupService::Task {
   std::string directory;
   std::optional<Staging> staging;
   backups::ResticOutput output;
+  std::string failure;  // of the first file that a partial restore lacks
   std::function<void(const Status&)> on_restic_end;
   std::unique_ptr<bus::Timer> timer;
   bool gone = false;      // the client
@@ -229,12 +219,20 @@ void BackupService::restore(const TaskPtr& task) {
   if (Status s = staging.check(job.replace); !s) return end(task, s);
   if (Status s = check_unused(*task); !s) return end(task, s);
   auto on_fetched = [this, task](const Status& fetched) {
-    if (!fetched) return end_restore(task, fetched);
+    bool some_returned = task->output.has_failed_files();
+    if (!fetched && some_returned && !task->job->partial) {
+      return end_restore(task,
+                         Error(fetched.error().code,
+                               "some files can't be restored, and --partial restores the others: " +
+                                   fetched.error().message));
+    }
+    if (!fetched && !some_returned) return end_restore(task, fetched);
+    if (!fetched) task->failure = fetched.error().message;
     on_worker([staging = *task->staging] { return staging.sync(); },
               [this, task](const Status& s) { s ? commit(task) : end_restore(task, s); });
   };
   auto words = std::make_shared<std::vector<std::string>>(std::vector<std::string>{
-      "restore", "--no-lock", "--target=" + staging.target(), job.snapshot});
+      "restore", "--no-lock", std::string("--target=") + Staging::kTarget, job.snapshot});
   on_worker(
       [staging, words] {
         // Without its holes, a sparse file may not fit on the disk that it came from.
@@ -242,7 +240,8 @@ void BackupService::restore(const TaskPtr& task) {
         return staging.prepare();
       },
       [this, task, words, on_fetched](const Status& prepared) {
-        prepared ? run_restic(task, "/", *words, on_fetched) : end_restore(task, prepared);
+        prepared ? run_restic(task, task->staging->working_directory(), *words, on_fetched)
+                 : end_restore(task, prepared);
       });
 }
 
@@ -253,7 +252,11 @@ void BackupService::commit(const TaskPtr& task) {
   if (!former) return end_restore(task, former.error());
   ports_.log.info(
       fmt::format("restored {} from the snapshot {}", task->directory, task->job->snapshot));
-  end_restore(task, {}, {.summary = former->empty() ? "" : "its former files are in " + *former});
+  std::vector<std::string> notes;
+  if (!former->empty()) notes.push_back("its former files are in " + *former);
+  if (!task->failure.empty())
+    notes.push_back("some files are missing or damaged: " + task->failure);
+  end_restore(task, {}, {.summary = fmt::to_string(fmt::join(notes, "; "))});
 }
 
 void BackupService::end_restore(const TaskPtr& task, Status status, backups::Reply reply) {

@@ -40,13 +40,13 @@ bool rename_as(const std::string& from, const std::string& to, unsigned flags) {
 
 }  // namespace
 
-// Quotas follow a directory's name, so the target has that of the volume.
+// Quotas follow a directory's name, so the working directory has that of the volume.
 Staging::Staging(std::string directory, int64_t quota_bytes)
     : directory_(std::move(directory)),
       quota_bytes_(quota_bytes),
       mount_point_(is_mount_root(directory_)),
       root_(directory_ + (mount_point_ ? "/" : "") + kRestoringName),
-      target_(root_ + "/files" + directory_.substr(directory_.rfind('/'))) {}
+      work_(root_ + "/files" + directory_.substr(directory_.rfind('/'))) {}
 
 bool Staging::has_files() const {
   if (!exists(directory_)) return false;
@@ -70,23 +70,23 @@ Status Staging::prepare() const {
   if (Status s = exists(root_) ? remove_outside_mounts(root_) : Status(); !s) return s;
   std::error_code ignored;
   std::filesystem::create_directories(std::filesystem::path(root_).parent_path(), ignored);
-  for (const std::string& path : {root_, root_ + "/files", target_}) {
+  for (const std::string& path : {root_, root_ + "/files", work_}) {
     if (::mkdir(path.c_str(), 0700) != 0) return errno_error(path);
   }
   // Until the end, the former files count too.
-  if (quota_bytes_ > 0) limit_size(target_, 0);
-  return {};
+  if (quota_bytes_ > 0) limit_size(work_, 0);
+  return ::mkdir(target().c_str(), 0700) == 0 ? Status() : errno_error(target());
 }
 
 Status Staging::sync() const {
-  return sync_file_system(target_);
+  return sync_file_system(target());
 }
 
 Result<std::string> Staging::commit(bool replace) const {
   if (Status s = check(replace); !s) return s.error();
-  auto names = entries_in(target_, 2);
+  auto names = entries_in(target(), 2);
   if (!names) return names.error();
-  std::string restored = names->size() == 1 ? target_ + "/" + names->front() : "";
+  std::string restored = names->size() == 1 ? target() + "/" + names->front() : "";
   struct stat found {};
   if (::lstat(restored.c_str(), &found) != 0 || !S_ISDIR(found.st_mode))
     return Error(Code::kInvalid, "the snapshot isn't that of one directory");

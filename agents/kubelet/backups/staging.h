@@ -19,7 +19,11 @@ class Staging {
 
   const std::string& directory() const { return directory_; }
   // Where the snapshot goes. Its only entry is the directory that was saved.
-  const std::string& target() const { return target_; }
+  std::string target() const { return work_ + "/t"; }
+  // The same place for a program that runs in working_directory(). restic opens each file by its
+  // absolute path, and a longer prefix would make paths too long that it has saved.
+  static constexpr const char* kTarget = "/proc/self/cwd/t";
+  const std::string& working_directory() const { return work_; }
 
   // kAlreadyExists: the directory has files, and `replace` isn't set.
   Status check(bool replace) const;
@@ -42,7 +46,7 @@ class Staging {
   std::string directory_;
   int64_t quota_bytes_;
   bool mount_point_;
-  std::string root_, target_;  // the second is in the first
+  std::string root_, work_;  // the second is in the first
 };
 
 }  // namespace kubus::kubelet

@@ -33,6 +33,8 @@ struct Identity {
   std::string log_root = {};  // see PublicLogs
   ImageOptions images = {};
   int max_pods = 0;
+  bool trial =
+      false;  // Pods get nothing of the machine or of other servers: see refusal_in_trial()
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.
   Labels labels() const { return {{kCluster, cluster}, {kNode, node}}; }

@@ -10,6 +10,7 @@
 #include "agents/kubelet/pods/pod_options.h"
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/pods/security.h"
+#include "agents/kubelet/pods/trial.h"
 #include "agents/kubelet/pods/user_namespace.h"
 #include "agents/kubelet/units.h"
 #include "agents/kubelet/volumes/views.h"
@@ -61,6 +62,8 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   worker.memory.sandbox_busy = true;
   ++starting_;
   if (Status s = identity_.on_disk() ? refusal_of(*worker.pod) : Status(); !s)
+    return on_sandbox_run(uid, s.error());
+  if (Status s = identity_.trial ? refusal_in_trial(*worker.pod) : Status(); !s)
     return on_sandbox_run(uid, s.error());
   auto hostname = hostname_of(*worker.pod, identity_.dns);
   if (!hostname) return on_sandbox_run(uid, hostname.error());

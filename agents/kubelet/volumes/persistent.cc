@@ -85,6 +85,10 @@ std::string own_directory(const std::string& state_dir, std::string_view name,
   if (path.parent_path().filename() == "volumes" && fs::exists(here, code) &&
       (here == named || !fs::exists(path, code) || fs::equivalent(path, here, code)))
     return here.string();
+  // A backup that is restored beside its cluster names that cluster's directories.
+  bool of_other_cluster = path.parent_path().filename() == "volumes" &&
+                          fs::exists(path.parent_path() / "../../config.json", code);
+  if (of_other_cluster) return here.string();
   if (fs::exists(path, code)) return "";
   return path.filename() == name || fs::exists(named, code) ? named.string() : "";
 }
@@ -165,15 +169,6 @@ void unmount_persistent(const std::string& dir) {
     ::rmdir(entry.path().c_str());
   }
   ::rmdir(dir.c_str());
-}
-
-Status delete_own(const std::string& directory) {
-  if (directory.empty()) return {};
-  limit_size(directory, 0);
-  std::error_code code;
-  fs::remove_all(directory, code);
-  if (!code) return {};
-  return Error(Code::kInternal, "can't delete " + directory + ": " + code.message());
 }
 
 }  // namespace kubus::kubelet

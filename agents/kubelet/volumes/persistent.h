@@ -33,6 +33,7 @@ bool is_block(const Object& volume);
 bool is_own(const Object& volume);
 // Returns the directory of such a volume in `state_dir`, which may have moved since spec.local.path
 // was written. "" : that path names another directory, which the node neither creates nor deletes.
+// A path in another cluster's state directory stands for the same name in this one.
 std::string own_directory(const std::string& state_dir, const Object& volume);
 // The same for a volume's name and spec.local.path.
 std::string own_directory(const std::string& state_dir, std::string_view name,
@@ -60,7 +61,5 @@ Status make_available(const PersistentSource& source, const std::optional<Volume
 
 // Unmounts what is mounted in `dir`, and removes the mount points.
 void unmount_persistent(const std::string& dir);
-// Deletes the directory of a kubus.io/local volume with all data.
-Status delete_own(const std::string& directory);
 
 }  // namespace kubus::kubelet

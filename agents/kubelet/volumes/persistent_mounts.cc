@@ -7,6 +7,7 @@
 
 #include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/csi/requests.h"
+#include "agents/kubelet/pods/trial.h"
 #include "agents/kubelet/volumes/host_path.h"
 #include "agents/kubelet/volumes/views.h"
 #include "agents/kubelet/volumes/volumes.h"
@@ -114,6 +115,8 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
                           Error(Code::kNotFound, "persistentvolume \"" + name + "\" not found"));
     if (Status s = check_volume_mode(request->pod, volume, is_block(found)); !s)
       return about_volume(volume, s.error());
+    if (identity_.trial && (!is_own(found) || own_directory(identity_.state_dir, found).empty()))
+      return about_volume(volume, refused_in_trial("a volume whose files it hasn't restored"));
     if (storage::csi_handle_of(found)) {
       request->of_plugins.emplace_back(volume, found);
       continue;

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "agents/kubelet/testing.h"
+#include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/persistent_mounts.h"
 #include "services/common/kinds/storage/directories.h"
 
@@ -58,7 +59,7 @@ struct PersistentData : ::testing::Test {
   std::string dir;
 };
 
-TEST_F(PersistentData, OwnDirectoriesAreCreatedOnceAndDeleted) {
+TEST_F(PersistentData, OwnDirectoriesAreCreatedOnce) {
   PersistentSource own{.kind = Kind::kOwn, .path = dir + "/volumes/pv"};
   ASSERT_TRUE(make_available(own, {}));
   std::ofstream(own.path + "/file") << "data";
@@ -70,9 +71,22 @@ TEST_F(PersistentData, OwnDirectoriesAreCreatedOnceAndDeleted) {
   struct stat info {};
   ASSERT_EQ(::stat((own.path + "/file").c_str(), &info), 0);
   EXPECT_EQ(info.st_mode & 0060, 0060u);
-  ASSERT_TRUE(delete_own(own.path));
-  EXPECT_FALSE(fs::exists(own.path));
-  EXPECT_TRUE(delete_own(own.path)) << "a volume that no Pod has used";
+}
+
+TEST_F(PersistentData, FilesStayForTheWaitingTimeAfterTheirLastUseAndAfterARestore) {
+  std::string files = dir + "/volumes/pv";
+  fs::create_directories(files);
+  std::ofstream(dir + "/volumes-in-use.json") << R"({"pv":1000})";
+  auto seconds_left = [&](int64_t now, int64_t restored_at) {
+    return *delete_volume_files({.state_dir = dir, .finished_pods = {}, .now = now},
+                                {files, 100, restored_at});
+  };
+  EXPECT_EQ(seconds_left(1030, 0), 70);
+  EXPECT_EQ(seconds_left(5000, 4990), 90);
+  EXPECT_TRUE(fs::exists(files));
+  EXPECT_EQ(seconds_left(5090, 4990), 0);
+  EXPECT_FALSE(fs::exists(files));
+  EXPECT_EQ(seconds_left(5090, 5090), 0) << "a volume that no Pod has used";
 }
 
 TEST_F(PersistentData, AVolumeUnderANewNameHasTheDirectoryInItsPath) {

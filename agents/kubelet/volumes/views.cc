@@ -45,7 +45,8 @@ bool mount_copy(const std::string& from, const std::string& to, int scope, uint6
   return done;
 }
 
-// Unlike fs::equivalent(), this doesn't wait for an NFS server.
+}  // namespace
+
 bool is_same_directory(const std::string& one, const std::string& other) {
   struct statx a {};
   struct statx b {};
@@ -54,8 +55,6 @@ bool is_same_directory(const std::string& one, const std::string& other) {
          a.stx_ino == b.stx_ino && a.stx_dev_major == b.stx_dev_major &&
          a.stx_dev_minor == b.stx_dev_minor;
 }
-
-}  // namespace
 
 Status mount_read_only(const std::string& from, const std::string& to) {
   if (Status s = create_target(from, to); !s) return s;

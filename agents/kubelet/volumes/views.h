@@ -7,6 +7,9 @@
 
 namespace kubus::kubelet {
 
+// Unlike std::filesystem::equivalent(), this doesn't wait for an NFS server.
+bool is_same_directory(const std::string& one, const std::string& other);
+
 // Mounts `from` at `to`, which is created, so that neither it nor the mounts below it can be
 // written through `to`. Does nothing if something is mounted there already.
 Status mount_read_only(const std::string& from, const std::string& to);

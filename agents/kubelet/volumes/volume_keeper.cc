@@ -9,6 +9,8 @@
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/backups/restores.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/storage.h"
@@ -31,11 +33,13 @@ bool keeps_data(const Object& volume) {
 }  // namespace
 
 VolumeKeeper::VolumeKeeper(bus::Ports ports, kit::Client& client, kit::Recorder& recorder,
-                           const std::string& node, std::string state_dir)
+                           const std::string& node, std::string state_dir,
+                           const kit::Informer* pods)
     : ports_(ports),
       client_(client),
       recorder_(recorder),
       state_dir_(std::move(state_dir)),
+      pods_(pods),
       volumes_(ports, client,
                {.kind = &schema::builtin_kind("", "persistentvolumes"),
                 .label_selector = std::string(storage::kHostname) + "=" + node,
@@ -43,6 +47,30 @@ VolumeKeeper::VolumeKeeper(bus::Ports ports, kit::Client& client, kit::Recorder&
       reconciler_(ports, client, {.name = "volumes"}, {&volumes_},
                   [this](kit::Pass& pass) { reconcile(pass); }) {
   volumes_.on_change([this](const kit::Informer::Change& c) { on_volume(c); });
+}
+
+void VolumeKeeper::start() {
+  volumes_.start();
+  if (!state_dir_.empty()) watch_use();
+}
+
+VolumeUsers VolumeKeeper::users() const {
+  VolumeUsers out{state_dir_, {}, ports_.clock.wall_seconds()};
+  if (pods_ == nullptr) return out;
+  for (const auto& [key, pod] : pods_->all()) {
+    if (pods::is_finished(pod)) out.finished_pods.emplace(pod.uid());
+  }
+  return out;
+}
+
+// It needs no control plane: a machine that is cut off is the reason for the record.
+void VolumeKeeper::watch_use() {
+  constexpr std::chrono::minutes kRecordEvery{5};
+  use_timer_ = ports_.clock.after(kRecordEvery, [this] {
+    ports_.workers.run(
+        kWorkers, [users = users()] { (void)record_volume_use(users); }, [] {});
+    watch_use();
+  });
 }
 
 void VolumeKeeper::on_volume(const kit::Informer::Change& c) {
@@ -100,7 +128,7 @@ void VolumeKeeper::reconcile(kit::Pass& pass) {
     return;
   if (!state_dir_.empty() && !keeps_data(volume)) {
     auto [at, fresh] = deletions_.try_emplace(std::string(volume.uid()), Deletion::kRunning);
-    if (fresh || at->second == Deletion::kFailed) return remove(volume);
+    if (fresh || at->second == Deletion::kPostponed) return remove(volume);
     if (at->second == Deletion::kRunning) return;
   }
   auto patch = storage::patch_removing_finalizer(volume, storage::kDirectoryFinalizer);
@@ -151,16 +179,52 @@ void VolumeKeeper::create(const Object& volume, const PersistentSource& source) 
 
 void VolumeKeeper::remove(const Object& volume) {
   deletions_[std::string(volume.uid())] = Deletion::kRunning;
-  auto result = std::make_shared<Status>();
+  client_.get(backups::system_namespace(),
+              [this, volume, alive = std::weak_ptr(alive_)](const Result<Object>& system) {
+                if (alive.expired()) return;
+                if (!system && system.error().code != Code::kNotFound)
+                  return end_deletion(volume, kRetryDirectory);
+                delete_files(volume, system ? backups::restored_at(*system) : 0);
+              });
+}
+
+void VolumeKeeper::delete_files(const Object& volume, int64_t restored_at) {
+  constexpr int64_t kNoticeableSeconds = 60;
+  auto waiting = leading_integer<int64_t>(volume.annotation(storage::kWaitingSeconds).value_or(""));
+  // The request may have been taken back after the backup, by the policy Retain.
+  if (waiting == 0 && volume.meta().deletion_timestamp().value_or(0) < restored_at &&
+      restored_at <= ports_.clock.wall_seconds()) {
+    recorder_.warning(
+        volume, "FilesLeft",
+        "its deletion began before a restore, so its files stay; `kubus doctor` names them");
+    return end_deletion(volume, {});
+  }
+  auto left = std::make_shared<Result<int64_t>>(0);
   ports_.workers.run(
-      kWorkers, [result, dir = own_directory(state_dir_, volume)] { *result = delete_own(dir); },
-      [this, volume, result, alive = std::weak_ptr(alive_)] {
+      kWorkers,
+      [left, users = users(), volume, waiting, restored_at] {
+        *left = delete_volume_files(users,
+                                    {own_directory(users.state_dir, volume), waiting, restored_at});
+      },
+      [this, volume, left, alive = std::weak_ptr(alive_)] {
         if (alive.expired()) return;
-        deletions_[std::string(volume.uid())] = *result ? Deletion::kDone : Deletion::kFailed;
-        if (!*result) recorder_.warning(volume, "VolumeFailedDelete", result->error().message);
-        reconciler_.add(std::string(volume.name()), {},
-                        *result ? bus::Duration(0) : kRetryDirectory);
+        if (!*left) recorder_.warning(volume, "VolumeFailedDelete", left->error().message);
+        if (*left && **left > kNoticeableSeconds) {
+          recorder_.warning(volume, "FilesKept",
+                            "its node has seen the files in use, and keeps them until " +
+                                codec::format_time(ports_.clock.wall_seconds() + **left) +
+                                "; the policy Retain keeps them for good");
+        }
+        end_deletion(volume, *left ? std::chrono::seconds(**left) : kRetryDirectory);
       });
+}
+
+// `retry_after` 0: the files are dealt with.
+void VolumeKeeper::end_deletion(const Object& volume, bus::Duration retry_after) {
+  auto at = deletions_.find(std::string(volume.uid()));
+  if (at == deletions_.end()) return;
+  at->second = retry_after == bus::Duration() ? Deletion::kDone : Deletion::kPostponed;
+  reconciler_.add(std::string(volume.name()), {}, retry_after);
 }
 
 }  // namespace kubus::kubelet

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
@@ -20,32 +21,38 @@ class VolumeKeeper {
  public:
   // `state_dir` "" : the node has no disk, and there are no directories. The others outlive it.
   VolumeKeeper(bus::Ports ports, kit::Client& client, kit::Recorder& recorder,
-               const std::string& node, std::string state_dir);
-  void start() { volumes_.start(); }
+               const std::string& node, std::string state_dir, const kit::Informer* pods = nullptr);
+  void start();
   // Starts deleting the volume that has been kept longest after its claim, unless a deletion is in
   // progress. Returns false if no space is about to become free: nothing is kept, or the control
   // plane doesn't agree in time. Without it, the files may be in use again.
   bool drop_kept();
 
  private:
-  enum class Deletion : uint8_t { kRunning, kDone, kFailed };
+  enum class Deletion : uint8_t { kRunning, kDone, kPostponed };
 
   void on_volume(const kit::Informer::Change& change);
   void reconcile(kit::Pass& pass);
   void record_directory(kit::Pass& pass, const Object& volume);
   void create(const Object& volume, const PersistentSource& source);
   void remove(const Object& volume);
+  void delete_files(const Object& volume, int64_t restored_at);
+  void end_deletion(const Object& volume, bus::Duration retry_after);
+  void watch_use();
+  VolumeUsers users() const;
 
   bus::Ports ports_;
   kit::Client& client_;
   kit::Recorder& recorder_;
   std::string state_dir_;
+  const kit::Informer* pods_;  // of this node; null: none has finished
   kit::Informer volumes_;
   kit::Reconciler reconciler_;
   std::map<std::string, Deletion> deletions_;  // by uid
   std::map<std::string, bool> creations_;      // by uid: whether it is done
   std::string dropping_;                       // the volume that drop_kept() chose last
   bus::Instant dropping_since_;
+  std::unique_ptr<bus::Timer> use_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -3,6 +3,7 @@
 #include <boost/json/serialize.hpp>
 #include <optional>
 
+#include "agents/machine/backups/machine_facts.h"
 #include "agents/machine/state/settings.h"
 
 namespace kubus::machine {
@@ -20,8 +21,11 @@ Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& op
   if (!config && config.error().code != Code::kNotFound) return config.error();
   fetch.create = [&](archive::FileHeader header) {
     if (options.time_ns != 0) header.time_ns = options.time_ns;
-    if (options.with_secrets && config && !config->joined() && config->name == header.cluster)
-      header.settings = boost::json::serialize(settings_as_json(*config, true));
+    if (options.with_secrets && config && !config->joined() && config->name == header.cluster) {
+      boost::json::object settings = settings_as_json(*config, true);
+      add_machine_facts(session.layout(), *config, options.with_volumes, &settings);
+      header.settings = boost::json::serialize(settings);
+    }
     return archive::FileWriter::create(options.path, header);
   };
   std::optional<archive::Fetch> running;

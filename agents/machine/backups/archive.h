@@ -18,6 +18,7 @@ struct ExportOptions {
   std::vector<std::string> masked = {};  // RESOURCE[.GROUP][/NAME]:PATH
   std::function<void(Revision at, Revision last)> progress = {};
   std::map<uint64_t, Buffer> disclosed = {};  // see archive::FetchOptions
+  bool with_volumes = false;                  // a manifest of claims will lie beside it
 };
 
 // Writes the objects that existed at `from` and all later changes up to `to`, and verifies their

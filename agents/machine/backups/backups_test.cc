@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
+#include <set>
 
+#include "agents/machine/backups/ledger.h"
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/schedule.h"
 
@@ -36,6 +38,20 @@ TEST(Backups, OnlyEarlierOnesOfTheSameClusterAreOutdated) {
   EXPECT_EQ(outdated_backups(files, at(5), 2), (Files{at(3) + kIncomplete, at(2), at(1)}));
   EXPECT_EQ(outdated_backups(files, at(5), 0), Files{at(3) + kIncomplete});
   EXPECT_EQ(outdated_backups(files, at(1), 1), Files{});
+}
+
+TEST(Backups, ReadEachShareOfTheDataWithinFourWeeksAtAnyInterval) {
+  for (int64_t interval : {1, 3, 7, 28, 40}) {
+    int64_t day = 20'000, read_until = 0;
+    due_shares(day, &read_until);
+    EXPECT_TRUE(due_shares(day, &read_until).empty()) << "a second backup on that day";
+    std::multiset<int64_t> read;
+    while (day < 20'000 + kDataShares) {
+      for (int64_t share : due_shares(day += interval, &read_until)) read.insert(share);
+    }
+    for (int64_t share = 1; share <= kDataShares; ++share)
+      EXPECT_TRUE(read.contains(share)) << share << " at an interval of " << interval;
+  }
 }
 
 TEST(Backups, AreDueAfterTheIntervalAndSoonAfterAFailure) {

@@ -143,14 +143,15 @@ backups::Job job_for(backups::Job::Action action, const LocalClaim& local) {
           .bytes = storage::capacity_of(local.volume).units()};
 }
 
-boost::json::object moved_volume(const Object& volume, const Object& node) {
+boost::json::object moved_volume(const Object& volume, const Object& node, bool adopt) {
   namespace json = boost::json;
   json::object out = codec::to_value(volume.kind(), volume.bytes()).as_object();
   out.erase("status");
   json::object& meta = make_object(out, "metadata");
   for (const char* key : {"uid", "resourceVersion", "creationTimestamp", "managedFields"})
     meta.erase(key);
-  bool own = is_provisioned_locally(volume);
+  bool own = adopt || is_provisioned_locally(volume);
+  if (adopt) make_object(meta, "annotations")[storage::kProvisionedBy] = storage::kLocalProvisioner;
   if (own || volume.label(storage::kHostname))
     make_object(meta, "labels")[storage::kHostname] = node.name();
   if (own) make_object(meta, "annotations")[storage::kDirectoryCreated] = "yes";

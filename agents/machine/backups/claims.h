@@ -52,6 +52,7 @@ BackupPlan plan_backup(const ClusterStorage& storage);
 backups::Job job_for(backups::Job::Action action, const LocalClaim& local);
 
 // Returns a local volume as it must be created again to be on that node, still bound to its claim.
-boost::json::object moved_volume(const Object& volume, const Object& node);
+// `adopt`: also one of the type `local` becomes a directory of kubus.io/local there.
+boost::json::object moved_volume(const Object& volume, const Object& node, bool adopt = false);
 
 }  // namespace kubus::machine

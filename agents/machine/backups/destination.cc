@@ -1,8 +1,14 @@
 #include "agents/machine/backups/destination.h"
 
-#include <chrono>
+#include <cstdio>
+#include <filesystem>
 
+#include "agents/machine/backups/helper.h"
 #include "agents/machine/backups/names.h"
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/system/distribution.h"
 
@@ -14,7 +20,14 @@ Result<BackupDestination> BackupDestination::open(Session& session, const std::s
   out.program_ = find_program("rclone");
   if (out.program_.empty())
     return Error(Code::kUnavailable, "rclone is not installed; " + how_to_install("rclone"));
-  out.scratch_ = session.layout().run() + "/backup-" + session.host().ports().random.uuid();
+  // A backup can also be verified on a machine without a cluster.
+  const Layout& layout = session.layout();
+  std::error_code ignored;
+  bool has_state = exists(layout.run());
+  out.scratch_ =
+      (has_state ? layout.run() : std::filesystem::temp_directory_path(ignored).string()) +
+      "/backup-" + session.host().ports().random.uuid();
+  out.cache_ = has_state ? layout.dir + "/backup-cache" : out.scratch("cache");
   auto directory = TemporaryDirectory::create(out.scratch_);
   if (!directory) return directory.error();
   out.directory_ = *std::move(directory);
@@ -30,17 +43,45 @@ std::vector<std::string> BackupDestination::command(std::vector<std::string> wor
   return words;
 }
 
-Result<std::vector<std::string>> BackupDestination::run(std::vector<std::string> words) const {
-  constexpr std::chrono::milliseconds kExitPoll{5};
-  auto process = ChildProcess::start(command(std::move(words)), scratch("rclone.log"));
-  if (!process) return process.error();
+Result<std::vector<std::string>> BackupDestination::run(std::vector<std::string> words,
+                                                        bool private_files) const {
+  constexpr int kNoDirectory = 3, kNoFile = 4;  // exit codes of rclone
+  std::string log = scratch("rclone.log");
+  std::remove(log.c_str());
+  // A server can take long to move or delete, without a sign of progress.
+  bool transfers = words.front() != "moveto" && words.front() != "purge";
+  words.insert(words.begin(), "--log-file=" + log);
   std::vector<std::string> lines;
-  while (auto line = (*process)->line()) lines.push_back(*std::move(line));
-  while ((*process)->runs()) {
-    if (!session_.run_for(kExitPoll)) return Error(Code::kTimeout, "interrupted");
+  auto code = run_helper(session_,
+                         {.argv = command(std::move(words)),
+                          .on_line = [&](std::string_view line) { lines.emplace_back(line); },
+                          .private_files = private_files},
+                         transfers);
+  if (!code) return code.error();
+  if (*code == 0) return lines;
+  std::ranges::copy(read_lines(log), std::back_inserter(lines));
+  return Error(*code == kNoDirectory || *code == kNoFile ? Code::kNotFound : Code::kUnavailable,
+               "rclone: " + (lines.empty() ? "exit code " + std::to_string(*code)
+                                           : printable(lines.back())));
+}
+
+Result<std::map<std::string, int64_t>> BackupDestination::files() const {
+  auto lines = run({"lsf", "--files-only", "--format=sp", root_});
+  if (!lines && lines.error().code != Code::kNotFound) return lines.error();
+  std::map<std::string, int64_t> out;
+  for (std::string_view line : lines ? *lines : std::vector<std::string>()) {
+    auto size = leading_integer<int64_t>(take_until(&line, ';'));
+    out.emplace(line, size);
   }
-  if ((*process)->exit_code() == 0) return lines;
-  return Error(Code::kUnavailable, "rclone: " + (*process)->last_error());
+  return out;
+}
+
+Result<std::string> BackupDestination::download(const std::string& name) const {
+  auto copied = run({"copyto", path(name), scratch(name)});
+  // On an object store, copying a missing file succeeds.
+  if (copied && exists(scratch(name))) return scratch(name);
+  if (!copied && copied.error().code != Code::kNotFound) return copied.error();
+  return Error(Code::kNotFound, path(name) + " doesn't exist");
 }
 
 }  // namespace kubus::machine

@@ -58,6 +58,14 @@ std::string backup_name(std::string_view cluster, int64_t unix_seconds) {
   return std::string(cluster) + "-" + time + ".kubus";
 }
 
+bool is_archive_name(std::string_view file) {
+  return file.ends_with(kArchiveSuffix);
+}
+
+bool is_backup_of_cluster(const std::string& file, const std::string& saved) {
+  return is_of_cluster(file, saved, kArchiveSuffix) || is_of_cluster(file, saved, kManifestSuffix);
+}
+
 std::vector<std::string> outdated_backups(std::vector<std::string> files, const std::string& saved,
                                           int64_t keep) {
   const std::string complete(kArchiveSuffix);

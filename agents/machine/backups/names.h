@@ -21,6 +21,9 @@ std::pair<std::string, std::string> split_path(const std::string& path);
 
 // "CLUSTER-20261130T091500Z.kubus"
 std::string backup_name(std::string_view cluster, int64_t unix_seconds);
+bool is_archive_name(std::string_view file);
+// Whether the file is a complete archive or a manifest of the cluster that has saved `saved`.
+bool is_backup_of_cluster(const std::string& file, const std::string& saved);
 // Returns the files to delete once `saved` is complete: earlier backups of its cluster that are
 // incomplete, and the oldest of them, so that `keep` remain with it (0: all).
 std::vector<std::string> outdated_backups(std::vector<std::string> files, const std::string& saved,

@@ -104,21 +104,39 @@ Status NodeJob::release() {
 
 Status NodeJob::serve(const BackupDestination& destination, const std::string& repository,
                       bool writes) {
+  gate_.emplace(writes);
+  auto on_stall = [this] {
+    stalled_ = true;
+    abort(stalled_destination());
+  };
   auto rclone = stream::start_program(
       session_.host().loop(),
       {.argv = destination.command(
            {"serve", "restic", "--stdio", "--append-only", destination.path(repository)}),
        .directory = ".",
-       .on_line = [this](std::string_view line) {
-         if (line.find("NOTICE") == line.npos) rclone_error_ = short_line(line);
-       }});
+       .on_line =
+           [this](std::string_view line) {
+             // The first error is the cause. restic then repeats its request, which fails
+             // otherwise.
+             if (rclone_error_.empty() && line.find("NOTICE") == line.npos)
+               rclone_error_ = short_line(line);
+           },
+       .on_started =
+           [&](int pid) {
+             watch_.emplace(
+                 session_.host().ports().clock, pid, [this] { return gate_->has_open_requests(); },
+                 on_stall);
+           }});
   if (!rclone) return rclone.error();
   rclone_ = *std::move(rclone);
-  gate_.emplace(writes);
   requests_.emplace(*stream_, *rclone_, stream::Channel::kIn);
   answers_.emplace(*rclone_, *stream_, stream::Channel::kIn);
   stream::Stream::Handlers h;
-  h.data = [this](stream::Channel, std::string_view bytes) { answers_->pass(bytes, bytes.size()); };
+  h.data = [this](stream::Channel, std::string_view bytes) {
+    gate_->note_answer(bytes);
+    watch_->note_progress();
+    answers_->pass(bytes, bytes.size());
+  };
   h.room = [this] { requests_->on_room(); };
   h.ended = [this](const stream::End&) {
     rclone_ended_ = true;
@@ -136,7 +154,8 @@ Status NodeJob::transfer(const backups::Job& job, const BackupDestination& desti
     return s;
   Status result = await_end();
   if (result) return {};
-  if (!rclone_error_.empty()) result.error().message += " (rclone: " + rclone_error_ + ")";
+  if (!rclone_error_.empty() && !stalled_ && !late_)
+    result.error().message = "rclone: " + rclone_error_ + " (then " + result.error().message + ")";
   // Unless it is killed, rclone deletes a file that it hasn't received entirely.
   rclone_->close(stream::Channel::kIn);
   bool late = false;

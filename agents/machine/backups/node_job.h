@@ -9,6 +9,7 @@
 #include <string>
 
 #include "agents/machine/backups/destination.h"
+#include "agents/machine/backups/helper.h"
 #include "agents/machine/backups/request_gate.h"
 #include "agents/machine/session/session.h"
 #include "services/common/kinds/backups/job.h"
@@ -38,6 +39,8 @@ class NodeJob {
   const backups::Reply& reply() const { return reply_; }
   // Whether the node has accepted the stream, and has missed no deadline.
   bool responds() const { return opened_ && !late_; }
+  // Whether a transfer has ended because requests got no answer.
+  bool has_stalled() const { return stalled_; }
 
  private:
   Status connect(const backups::Job& job);
@@ -52,12 +55,13 @@ class NodeJob {
   std::unique_ptr<stream::Stream> stream_, rclone_;
   std::optional<stream::Forwarder> requests_, answers_;
   std::optional<RequestGate> gate_;
+  std::optional<StallWatch> watch_;
   std::string line_, rclone_error_;
   size_t reply_bytes_ = 0;
   backups::Reply reply_;
   std::optional<Status> end_;
   std::unique_ptr<bus::Timer> deadline_;
-  bool opened_ = false, late_ = false, rclone_ended_ = false;
+  bool opened_ = false, late_ = false, rclone_ended_ = false, stalled_ = false;
 };
 
 }  // namespace kubus::machine

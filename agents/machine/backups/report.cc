@@ -3,31 +3,39 @@
 #include <boost/json/serialize.hpp>
 #include <set>
 
+#include "agents/machine/backups/ledger.h"
 #include "agents/machine/state/control_plane.h"
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/backups/restores.h"
 
 namespace kubus::machine {
 namespace {
 
-constexpr const char *kScheduleReport = "scheduled-backups", *kSingleReport = "manual-backup";
+constexpr const char *kScheduleReport = "scheduled-backups", *kSingleReport = "manual-backup",
+                     *kDamageReport = "damaged-backups";
 
 ObjectKey report_key(const std::string& name) {
   return {&schema::builtin_kind("", "configmaps"), backups::kReportNamespace, name};
 }
 
 // The only machine's report has no suffix, so the machine that replaces it takes the report over.
-std::string own_report_name(const Layout& layout) {
+std::string own_report_name(const Layout& layout, const char* report = kScheduleReport) {
   auto plane = read_control_plane(layout);
-  return plane && *plane ? kScheduleReport + ("-" + (*plane)->member) : kScheduleReport;
+  return plane && *plane ? report + ("-" + (*plane)->member) : report;
+}
+
+std::string text_for_report(const std::string& error) {
+  constexpr size_t kMaxBytes = 2000;
+  return clipped_to_bytes(printable(error), kMaxBytes);
 }
 
 void add_failure(const std::string& error, int64_t time, boost::json::object* annotations) {
-  constexpr size_t kMaxBytes = 2000;
-  (*annotations)[backups::kError] = clipped_to_bytes(printable(error), kMaxBytes);
+  (*annotations)[backups::kError] = text_for_report(error);
   (*annotations)[backups::kFailedAt] = codec::format_time(time);
 }
 
@@ -106,6 +114,30 @@ Status report_single_backup(const Layout& layout, const std::string& error) {
   boost::json::object annotations;
   add_failure(error, (*session)->host().ports().clock.wall_seconds(), &annotations);
   return apply_report(**session, kSingleReport, std::move(annotations));
+}
+
+Status report_damage(const Layout& layout) {
+  auto session = open_as_cluster(layout);
+  if (!session) return session.error();
+  std::string own = own_report_name(layout, kDamageReport), text;
+  for (const auto& [destination, ledger] : read_ledgers(layout)) {
+    if (!ledger.problem.empty()) text += (text.empty() ? "" : "; ") + ledger.problem;
+  }
+  if (!text.empty())
+    return apply_report(**session, own, {{backups::kDamage, text_for_report(text)}});
+  // One without a suffix is from before the control plane was replicated.
+  return delete_reports(
+      **session, [&](const std::string& name) { return name == own || name == kDamageReport; });
+}
+
+Status annotate_system(const Layout& layout, boost::json::object annotations) {
+  auto session = open_as_cluster(layout);
+  if (!session) return session.error();
+  boost::json::object patch;
+  make_object(patch, "metadata")["annotations"] = std::move(annotations);
+  auto answer = (*session)->call(
+      kit::merge_patch_request(backups::system_namespace(), boost::json::serialize(patch), {}));
+  return answer ? Status() : answer.error();
 }
 
 }  // namespace kubus::machine

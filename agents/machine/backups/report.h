@@ -1,7 +1,9 @@
 // Records the results of backups in the cluster, where the diagnosis turns them into Problems: a
-// ConfigMap for each machine with a schedule, and one while the last backup by hand has failed.
+// ConfigMap for each machine with a schedule, one while the last backup by hand has failed, and one
+// for each machine that has found damage at a destination.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <memory>
 #include <string>
 
@@ -21,5 +23,9 @@ Status report_schedule(const Layout& layout, const BackupSchedule& schedule,
 Status withdraw_reports(const Layout& layout);
 // For a backup with volumes outside a schedule. `error` "": it has worked.
 Status report_single_backup(const Layout& layout, const std::string& error);
+// Reports the problems in this machine's ledgers, or that there are none.
+Status report_damage(const Layout& layout);
+// Merges these annotations into those of the namespace kube-system.
+Status annotate_system(const Layout& layout, boost::json::object annotations);
 
 }  // namespace kubus::machine

@@ -1,62 +1,65 @@
 // The repositories of restic at a destination: one for each claim, with a password of its own.
 #pragma once
 
+#include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "agents/machine/backups/destination.h"
+#include "agents/machine/backups/keys.h"
+#include "agents/machine/backups/manifest.h"
 #include "agents/machine/session/session.h"
-#include "schemas/lib/object.h"
 
 namespace kubus::machine {
-
-// The secret from which all passwords derive. It is in a Secret of kube-system, so every machine of
-// the control plane has it, and so has every backup, encrypted.
-class BackupKey {
- public:
-  static constexpr const char* kSecretName = "kubus-backup-key";
-
-  explicit BackupKey(std::string secret) : secret_(std::move(secret)) {}
-  // kNotFound: the cluster has none, and `create` isn't set.
-  static Result<BackupKey> read(Session& session, bool create);
-
-  // Identifies the key without revealing it.
-  std::string id() const;
-  // Returns "NAMESPACE_NAME_HASH". It differs for another claim of that name, for another key,
-  // and for another `node`.
-  std::string repository_name(const Object& claim, const std::string& node = "") const;
-  // Depends only on the last part of the repository's path.
-  std::string password(const std::string& repository) const;
-
- private:
-  std::string derive(const std::string& purpose) const;
-  std::string secret_;
-};
 
 // Manages them with this machine's restic. Repositories are named by their paths from the
 // destination.
 class Repositories {
  public:
-  // Lists those in `folder`. The destination must exist. All three references outlive it.
+  // Lists those in `folder`. Both references outlive it.
   static Result<Repositories> list(Session& session, const BackupDestination& destination,
-                                   const BackupKey& key, const std::string& folder);
+                                   const std::string& folder);
 
+  // Returns the repository for a claim's next snapshot: `first`, or after damage "FIRST.2" and so
+  // on. A new one needs no repair, whatever the damage was, and leaves the old one as it is.
+  std::string successor(const std::string& first,
+                        const std::map<std::string, std::string>& damaged) const;
   // Creates it if needed, and removes the locks of processes that have ended.
-  Status prepare(const std::string& repository);
-  // Deletes the snapshots without one of these tags, and their data; without tags, the repository.
-  Status keep_only(const std::string& repository, const std::vector<std::string>& tags);
+  Status prepare(const std::string& repository, const BackupKey& key);
+  // Deletes the snapshots without one of these tags, and their data.
+  Status keep_only(const std::string& repository, const BackupKey& key,
+                   const std::vector<std::string>& tags);
+  Status remove(const std::string& repository);
   std::vector<std::string> all() const;
 
+  // ---- These return kInvalid for damage. Any other error says nothing about the repository. ----
+  // Checks that the listing had the claim's snapshot.
+  Status check_listed(const SavedClaim& claim) const;
+  // Checks that all snapshots are complete. `reading`: an option with which restic also reads
+  // data; "": none.
+  Status check(const std::string& repository, const BackupKey& key,
+               const std::string& reading) const;
+
+  // Returns the size of the claim's files.
+  Result<uint64_t> restored_bytes(const SavedClaim& claim, const BackupKey& key) const;
+
  private:
-  Repositories(Session& session, const BackupDestination& destination, const BackupKey& key)
-      : session_(session), destination_(destination), key_(key) {}
-  Status run_restic(const std::string& repository, std::vector<std::string> words) const;
+  struct Listed {
+    bool has_config = false, locked = false;
+    std::set<std::string> snapshots = {};
+  };
+
+  Repositories(Session& session, const BackupDestination& destination)
+      : session_(session), destination_(destination) {}
+  // kInternal: restic has failed. Returns its last line.
+  Result<std::string> run_restic(const std::string& repository, const BackupKey& key,
+                                 std::vector<std::string> words) const;
 
   Session& session_;
   const BackupDestination& destination_;
-  const BackupKey& key_;
-  std::map<std::string, bool> locked_;  // by each repository that exists
+  std::map<std::string, Listed> listed_;
 };
 
 }  // namespace kubus::machine

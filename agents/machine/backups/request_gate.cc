@@ -21,6 +21,16 @@ uint8_t byte_at(std::string_view bytes, size_t at) {
   return static_cast<uint8_t>(bytes[at]);
 }
 
+size_t length_of_frame(std::string_view header) {
+  return byte_at(header, 0) << 16 | byte_at(header, 1) << 8 | byte_at(header, 2);
+}
+
+uint32_t stream_of_frame(std::string_view header) {
+  uint32_t out = 0;
+  for (size_t at = kFlagsAt + 1; at < kFrameHeaderBytes; ++at) out = out << 8 | byte_at(header, at);
+  return out;
+}
+
 // Appends a string of HPACK, without Huffman's code.
 void append_hpack_string(std::string_view text, std::string* out) {
   constexpr size_t kPrefix = 127, kMore = 128;
@@ -80,9 +90,32 @@ Status RequestGate::pass(std::string_view bytes, std::string* out) {
   return Error(Code::kForbidden, "the node has sent a request that isn't one of restic's");
 }
 
+void RequestGate::note_answer(std::string_view bytes) {
+  while (!bytes.empty()) {
+    size_t count = std::min(
+        bytes.size(), answer_rest_ > 0 ? answer_rest_ : kFrameHeaderBytes - answer_header_.size());
+    if (answer_rest_ > 0)
+      answer_rest_ -= count;
+    else
+      answer_header_.append(bytes.substr(0, count));
+    bytes.remove_prefix(count);
+    if (answer_header_.size() < kFrameHeaderBytes) continue;
+    std::string header = std::exchange(answer_header_, {});
+    answer_rest_ = length_of_frame(header);
+    uint8_t type = byte_at(header, kTypeAt);
+    bool ends = (type == NGHTTP2_DATA || type == NGHTTP2_HEADERS) &&
+                (byte_at(header, kFlagsAt) & NGHTTP2_FLAG_END_STREAM) != 0;
+    if (ends || type == NGHTTP2_RST_STREAM) open_.erase(stream_of_frame(header));
+  }
+}
+
 bool RequestGate::on_frame(std::string* out) {
-  size_t length = byte_at(frame_, 0) << 16 | byte_at(frame_, 1) << 8 | byte_at(frame_, 2);
+  constexpr size_t kMaxOpenRequests = 1000;  // restic has a handful
+  size_t length = length_of_frame(frame_);
   uint8_t type = byte_at(frame_, kTypeAt), flags = byte_at(frame_, kFlagsAt);
+  if (type == NGHTTP2_HEADERS && open_.size() < kMaxOpenRequests)
+    open_.insert(stream_of_frame(frame_));
+  if (type == NGHTTP2_RST_STREAM) open_.erase(stream_of_frame(frame_));
   if ((type == NGHTTP2_CONTINUATION) == first_.empty() || type == NGHTTP2_PUSH_PROMISE)
     return false;
   if (type != NGHTTP2_HEADERS && type != NGHTTP2_CONTINUATION) {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,10 @@ class RequestGate {
   // Takes the next bytes of the client, and appends what the server may get. kForbidden ends the
   // connection: every later call returns it too.
   Status pass(std::string_view bytes, std::string* out);
+  // Takes the next bytes of the server.
+  void note_answer(std::string_view bytes);
+  // Whether the client waits for an answer.
+  bool has_open_requests() const { return !open_.empty(); }
 
  private:
   bool on_frame(std::string* out);
@@ -38,6 +43,9 @@ class RequestGate {
   size_t frame_size_;          // what `frame_` must reach
   std::string frame_;          // a frame's header, and its payload if that has headers
   std::string first_, block_;  // of unfinished headers: the first frame's header, and the fragments
+  std::set<uint32_t> open_;    // the streams of requests without a complete answer
+  std::string answer_header_;  // the start of the server's next frame
+  size_t answer_rest_ = 0;     // of the payload of its present one
 };
 
 }  // namespace kubus::machine

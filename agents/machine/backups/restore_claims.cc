@@ -6,44 +6,18 @@
 
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/node_job.h"
+#include "agents/machine/backups/retention.h"
 #include "agents/machine/backups/volumes.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/client.h"
 
 namespace kubus::machine {
 namespace {
-
-Result<BackupManifest> fetch_manifest(const BackupDestination& destination,
-                                      const std::string& archive) {
-  std::string name = manifest_name(archive), file = destination.scratch("manifest.json");
-  auto fetched = destination.run({"copyto", destination.path(name), file});
-  // On an object store, copying a missing file succeeds.
-  auto text = fetched ? read_file(file) : fetched.error();
-  if (!text) {
-    return Error(
-        Code::kNotFound,
-        fmt::format("can't read {}, which `kubus backup --volumes` writes beside the "
-                    "archive{}",
-                    destination.path(name), fetched ? "" : ": " + fetched.error().message));
-  }
-  auto manifest = parse_manifest(*text);
-  if (!manifest) manifest.error().message.insert(0, destination.path(name) + ": ");
-  return manifest;
-}
-
-Result<BackupKey> key_of_backup(Session& session, const BackupManifest& manifest) {
-  auto key = BackupKey::read(session, false);
-  if (key ? key->id() == manifest.key_id : key.error().code != Code::kNotFound) return key;
-  return Error(Code::kConflict,
-               fmt::format("this cluster lacks the key of the backup's files, which is the "
-                           "backup's Secret {} in kube-system. Restore the objects first, or undo "
-                           "the Secret's deletion",
-                           BackupKey::kSecretName));
-}
 
 class ClaimRestorer {
  public:
@@ -77,15 +51,17 @@ class ClaimRestorer {
               "{}; correct the labels of the nodes, or bind the volume to {} with --replace",
               known.error().message, node));
     }
-    bool moves = !known || node != present;
+    bool moves = !known || node != present || options_.trial;
     if (Status s = moves ? check_move(local, present) : Status(); !s) return s.error();
 
-    boost::json::object moved = moved_volume(local.volume, cluster_.nodes.at(node));
+    boost::json::object moved = moved_volume(local.volume, cluster_.nodes.at(node), options_.trial);
     backups::Job job = job_for(backups::Job::Action::kRestore, local);
     if (moves) job.path = moved.at("spec").at("local").at("path").as_string();
     job.password = key_.password(saved.repository);
     job.snapshot = saved.snapshot;
     job.replace = options_.replace;
+    job.partial = options_.partial;
+    job.own |= options_.trial;
     NodeJob files(session_, dialer_, node);
     if (Status s = files.transfer(job, destination_, saved.repository); !s) {
       if (s.error().code != Code::kAlreadyExists) return s.error();
@@ -195,12 +171,21 @@ class ClaimRestorer {
     same.uid = volume.uid();
     wire::RequestT request =
         kit::merge_patch_request(volume.key(), R"({"metadata":{"finalizers":null}})", same);
-    auto create =
-        kit::create_request(volume.kind(), "", moved_volume(volume, cluster_.nodes.at(node)), {});
+    auto create = kit::create_request(
+        volume.kind(), "", moved_volume(volume, cluster_.nodes.at(node), options_.trial), {});
     if (!create) return create.error();
     request.operations.push_back(
         std::move(kit::delete_request(volume.key(), std::nullopt, same).operations[0]));
     request.operations.push_back(std::move(create->operations[0]));
+    // The taint that Kubus has added by itself would keep the claim's Pods from their files.
+    const Object& target = cluster_.nodes.at(node);
+    if (target.annotation(control_plane::kTainted) == "true" &&
+        control_plane::effect_of_taint(target) == "NoSchedule") {
+      boost::json::object patch;
+      make_object(patch, "spec")["taints"] = control_plane::taints_with(target, "PreferNoSchedule");
+      request.operations.push_back(std::move(
+          kit::merge_patch_request(target.key(), boost::json::serialize(patch), {}).operations[0]));
+    }
     request.atomic = true;
     auto answer = session_.call(std::move(request));
     return answer ? Status() : answer.error();
@@ -230,12 +215,43 @@ Result<std::string> restore_entry(ClaimRestorer& restorer, const SavedClaim& sav
 
 }  // namespace
 
+Result<BackupManifest> fetch_manifest(const BackupDestination& destination,
+                                      const std::string& archive) {
+  std::string name = manifest_name(archive);
+  auto file = destination.download(name);
+  if (!file && file.error().code != Code::kNotFound) return file.error();
+  if (!file) {
+    return Error(
+        Code::kNotFound,
+        fmt::format("can't read {}, which `kubus backup --volumes` writes beside the archive",
+                    destination.path(name)));
+  }
+  auto manifest = parse_manifest(read_or_empty(*file));
+  if (!manifest) manifest.error().message.insert(0, destination.path(name) + ": ");
+  return manifest;
+}
+
+Result<BackupKey> key_of_backup(Session& session, const BackupDestination& destination,
+                                const std::string& archive, const BackupManifest& manifest) {
+  auto keys = known_backup_keys(session);
+  if (keys && find_backup_key(*keys, manifest.key_id) == nullptr) {
+    auto file = destination.download(archive);
+    keys = file ? backup_keys_from(session.layout().pki(""), *file) : file.error();
+  }
+  if (!keys) return keys.error();
+  if (const BackupKey* key = find_backup_key(*keys, manifest.key_id)) return *key;
+  return Error(Code::kConflict,
+               "this cluster lacks the key of the backup's files, and can't decrypt the backup's "
+               "Secrets, which have it. Name the saved keys with --keys");
+}
+
 Status restore_claims(Session& session, const RestoreOptions& options) {
   auto [root, archive] = split_path(options.backup);
   auto destination = BackupDestination::open(session, root);
   if (!destination) return destination.error();
   auto manifest = fetch_manifest(*destination, archive);
   if (!manifest) return manifest.error();
+  if (Status s = hold_backup(session, archive); !s) return s;
   bool alone = !options.claim.empty();
   std::erase_if(manifest->claims, [&](const SavedClaim& saved) {
     return alone && (saved.ns != options.ns || saved.name != options.claim);
@@ -244,7 +260,7 @@ Status restore_claims(Session& session, const RestoreOptions& options) {
     return Error(Code::kNotFound,
                  "the backup has no " + SavedClaim{options.ns, options.claim}.title());
   }
-  auto key = key_of_backup(session, *manifest);
+  auto key = key_of_backup(session, *destination, archive, *manifest);
   if (!key) return key.error();
   ClaimRestorer restorer(session, *destination, *key, options);
   size_t failed = 0;

@@ -27,9 +27,10 @@ class ClaimSaver {
   void save(const ClaimGroup& group, BackupManifest* manifest) {
     std::vector<SavedClaim> entries;
     for (const LocalClaim& local : group.claims) {
+      std::string first = options_.folder + "/" +
+                          key_.repository_name(local.claim, unproven_node(local, group.node));
       entries.push_back({std::string(local.claim.ns()), std::string(local.claim.name()), group.node,
-                         options_.folder + "/" +
-                             key_.repository_name(local.claim, unproven_node(local, group.node))});
+                         repositories_.successor(first, options_.damaged)});
     }
     std::vector<std::string> summaries(entries.size());
     std::string output;
@@ -42,6 +43,14 @@ class ClaimSaver {
       report(entry, summaries[i], i + 1 == entries.size() ? output : "");
       manifest->claims.push_back(std::move(entry));
     }
+  }
+
+  // After a stall, the next application is frozen only if the destination answers: a node can
+  // cause one too.
+  Status check_destination() {
+    if (!std::exchange(stalled_, false)) return {};
+    auto answers = destination_.files();
+    return answers ? Status() : answers.error();
   }
 
   void report(const SavedClaim& entry, const std::string& summary = "",
@@ -61,7 +70,7 @@ class ClaimSaver {
     backups::Job job{
         .ns = entries->front().ns, .claims = {}, .limit_seconds = options_.timeout.count()};
     for (const SavedClaim& entry : *entries) {
-      if (Status s = repositories_.prepare(entry.repository); !s) return s;
+      if (Status s = repositories_.prepare(entry.repository, key_); !s) return s;
       job.claims.push_back(entry.name);
     }
     NodeJob hold(session_, dialer_, group.node);
@@ -78,8 +87,13 @@ class ClaimSaver {
       return s;
     };
     Status result = run_commands([&] { return hold.hold(job); });
-    for (size_t i = 0; result && i < entries->size() && !session_.interrupted(); ++i)
-      (*summaries)[i] = save_files(group.claims[i], &(*entries)[i]);
+    for (size_t i = 0; result && i < entries->size() && !session_.interrupted(); ++i) {
+      // The application may be frozen, and each further claim would wait as long.
+      if (stalled_)
+        (*entries)[i].error = stalled_destination().message;
+      else
+        (*summaries)[i] = save_files(group.claims[i], &(*entries)[i]);
+    }
     if (result) result = run_commands([&] { return hold.release(); });
     *output = hold.reply().output;
     return result;
@@ -99,6 +113,7 @@ class ClaimSaver {
     } else if (files.reply().snapshot.empty()) {
       entry->error = "restic has named no snapshot";
     }
+    stalled_ = files.has_stalled();
     entry->snapshot = files.reply().snapshot;
     return files.reply().summary;
   }
@@ -110,6 +125,7 @@ class ClaimSaver {
   const SaveOptions& options_;
   stream::StreamClient dialer_;
   std::map<std::string, Error> unreachable_;  // by node: each attempt would wait again
+  bool stalled_ = false;
 };
 
 }  // namespace
@@ -143,6 +159,7 @@ Result<BackupManifest> save_claims(Session& session, const BackupDestination& de
   for (const ClaimGroup& group : plan.groups) {
     saver.save(group, &out);
     if (session.interrupted()) return Error(Code::kTimeout, "interrupted");
+    if (Status s = saver.check_destination(); !s) return s.error();
   }
   std::ranges::sort(out.claims, {}, [](const SavedClaim& c) { return std::tie(c.ns, c.name); });
   return out;

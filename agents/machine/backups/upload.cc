@@ -7,13 +7,14 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
-#include <set>
 
 #include "agents/machine/backups/archive.h"
+#include "agents/machine/backups/inspection.h"
 #include "agents/machine/backups/names.h"
+#include "agents/machine/backups/report.h"
+#include "agents/machine/backups/retention.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/host/os/addresses.h"
-#include "services/common/host/os/file_lock.h"
 #include "services/common/host/os/file_system.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/secrets/sha256.h"
@@ -36,7 +37,194 @@ Result<std::string> unique_cluster_name(Session& session, bool volumes) {
                      fmt::join(id.begin(), id.begin() + 4, ""));
 }
 
-// One backup at a time: each deletes what it takes for the remains of earlier ones.
+// The steps of one backup:
+//  1. Check the earlier backups, so that a damaged repository gets no further snapshot.
+//  2. Copy the archive under a temporary name, and save the claims.
+//  3. Check the repositories. A claim whose repository doesn't pass has failed.
+//  4. Write the manifest, and give the archive its name.
+//  5. Delete old backups, unless this one has found damage.
+class Upload {
+ public:
+  Upload(Session& session, const BackupDestination& destination, std::string cluster,
+         const BackupSchedule& what, const ClaimProgress& progress)
+      : session_(session),
+        destination_(destination),
+        what_(what),
+        progress_(progress),
+        cluster_(std::move(cluster)),
+        name_(backup_name(cluster_, session.host().ports().clock.wall_seconds())),
+        ledger_(read_ledger(session.layout(), what.destination)),
+        read_until_day_(day_in_ledger()),
+        inspection_(destination, &ledger_, due_shares(last_day_before_next(), &read_until_day_)) {}
+
+  Result<Uploaded> run() {
+    auto files = destination_.files();
+    Status s = files ? inspection_.check_archives(*files) : files.error();
+    if (!s) return s.error();
+    for (const auto& [name, size] : *files) earlier_.push_back(name);
+    auto failures = what_.volumes ? save_with_volumes() : save_objects();
+    if (failures) update_ledger();
+    // Only a backup with volumes repairs a repository.
+    bool repairs =
+        failures && (what_.volumes || std::ranges::all_of(ledger_.damaged, [](const auto& damage) {
+                       return is_archive_name(damage.first);
+                     }));
+    if (repairs || !inspection_.problem().empty()) ledger_.problem = inspection_.problem();
+    warn_unless(write_ledger(session_.layout(), what_.destination, ledger_),
+                "the ledger wasn't written");
+    warn_unless(report_damage(session_.layout()), "Problems may be out of date");
+    if (!failures) return failures.error();
+    return Uploaded{destination_.path(name_), *failures, ledger_.problem};
+  }
+
+ private:
+  // Each backup reads ahead for the days until the next one, so no share waits longer than its
+  // turn.
+  int64_t last_day_before_next() const {
+    constexpr int64_t kDay = 24 * 3600;
+    return session_.host().ports().clock.wall_seconds() / kDay + what_.every.count() / kDay;
+  }
+
+  int64_t& day_in_ledger() {
+    return what_.volumes ? ledger_.files_read_until_day : ledger_.read_until_day;
+  }
+
+  Retention retention() const {
+    return {session_, destination_, ledger_, cluster_, name_, what_.keep};
+  }
+
+  // These two return the claims that have failed.
+  Result<std::string> save_objects() {
+    if (auto revision = start_archive(); !revision) return revision.error();
+    if (Status s = finish_archive(); !s) return s.error();
+    if (!inspection_.has_found_damage())
+      warn_unless(delete_old_archives(retention(), earlier_, true), kOldRemain);
+    return std::string();
+  }
+
+  Result<std::string> save_with_volumes() {
+    // Before the archive, which must have them.
+    auto keys = settle_backup_keys(session_);
+    auto revision = keys ? start_archive() : keys.error();
+    if (!revision) return revision.error();
+    std::string folder = repositories_folder(cluster_);
+    auto repositories = Repositories::list(session_, destination_, folder);
+    if (!repositories) return repositories.error();
+    std::vector<std::string> archives = sort_backup_files(earlier_, name_).with_volumes;
+    auto manifests = inspection_.read_manifests(archives);
+    if (!manifests) return manifests.error();
+    inspection_.check_snapshots(*repositories, *manifests);
+    if (!manifests->empty() &&
+        find_backup_key(*keys, manifests->rbegin()->second.key_id) == nullptr)
+      progress_(
+          "the cluster has lost the key of the earlier backups' files, so this one has another; "
+          "each backup has its own key among its Secrets",
+          "");
+    auto manifest =
+        save_claims(session_, destination_, keys->front(), *repositories,
+                    {folder, name_, *revision, what_.claim_timeout, progress_, ledger_.damaged});
+    if (!manifest) return manifest.error();
+    Status s = check_claims(*repositories, keys->front(), &*manifest);
+    if (s) s = inspection_.check_earlier(*repositories, *keys, *manifests);
+    if (s) s = write_manifest(*manifest);
+    if (s) s = finish_archive();
+    if (!s) return s.error();
+    // Without its manifest, nobody knows which snapshots a backup needs.
+    bool knows_all = manifests->size() == archives.size();
+    (*manifests)[name_] = *manifest;
+    if (!inspection_.has_found_damage()) {
+      s = delete_old_archives(retention(), earlier_, false);
+      if (s && !knows_all) s = Error(Code::kInvalid, "delete those whose manifest is damaged");
+      warn_unless(s ? delete_old_volumes(retention(), *manifests, *keys, *repositories) : s,
+                  kOldRemain);
+    }
+    known_repositories_ = repositories->all();
+    for (const auto& [archive, each] : *manifests) {
+      for (const SavedClaim& claim : each.claims) known_repositories_.push_back(claim.repository);
+    }
+    return manifest->failures();
+  }
+
+  Status check_claims(const Repositories& repositories, const BackupKey& key,
+                      BackupManifest* manifest) {
+    const BackupManifest unchecked = *manifest;
+    if (Status s = inspection_.check_new(repositories, key, manifest); !s) return s;
+    for (size_t i = 0; i < unchecked.claims.size(); ++i) {
+      const SavedClaim& claim = manifest->claims[i];
+      if (claim.error != unchecked.claims[i].error)
+        progress_(claim.title() + ": FAILED: " + claim.error, "");
+    }
+    return {};
+  }
+
+  // While the earlier backups are missing, the ledger keeps them: a share may return.
+  void update_ledger() {
+    auto files = destination_.files();
+    if (inspection_.has_lost_all() || !files) return;
+    day_in_ledger() = read_until_day_;
+    std::erase_if(ledger_.damaged, [&](const auto& damage) {
+      if (is_archive_name(damage.first)) return !files->contains(damage.first);
+      return what_.volumes && !inspection_.has_found_damage() &&
+             std::ranges::count(known_repositories_, damage.first) == 0;
+    });
+    std::erase_if(*files,
+                  [&](const auto& file) { return !is_backup_of_cluster(file.first, name_); });
+    ledger_.files = *std::move(files);
+  }
+
+  static void warn_unless(const Status& s, const char* consequence) {
+    if (!s) std::fprintf(stderr, "Warning: %s: %s\n", consequence, s.error().message.c_str());
+  }
+
+  Status copy(const std::string& from, const std::string& to) const {
+    auto copied = destination_.run({"copyto", destination_.scratch(from), destination_.path(to)},
+                                   /*private_files=*/true);
+    return copied ? Status() : copied.error();
+  }
+
+  // Returns the revision of its objects.
+  Result<Revision> start_archive() const {
+    auto fetched = fetch_archive(
+        session_,
+        {.path = destination_.scratch(name_), .with_secrets = true, .with_volumes = what_.volumes});
+    if (!fetched) return fetched.error();
+    if (Status s = copy(name_, name_ + kIncomplete); !s) return s.error();
+    return fetched->last;
+  }
+
+  Status write_manifest(const BackupManifest& manifest) const {
+    std::string name = manifest_name(name_);
+    Status s = write_file(destination_.scratch(name), text_of_manifest(manifest), kSecretMode);
+    return s ? copy(name, name) : s;
+  }
+
+  // rclone syncs nothing, and a power cut must not take back what was reported as saved.
+  Status finish_archive() const {
+    auto sync = [this] {
+      return destination_.is_local() ? sync_file_system(destination_.root()) : Status();
+    };
+    std::string path = destination_.path(name_);
+    if (Status s = sync(); !s) return s;
+    auto moved = destination_.run({"moveto", path + kIncomplete, path});
+    return moved ? sync() : moved.error();
+  }
+
+  static constexpr const char* kOldRemain = "old backups, or some of their data, remain";
+
+  Session& session_;
+  const BackupDestination& destination_;
+  const BackupSchedule& what_;
+  const ClaimProgress& progress_;
+  std::string cluster_, name_;
+  BackupLedger ledger_;
+  int64_t read_until_day_;  // once this backup has read its shares
+  Inspection inspection_;
+  std::vector<std::string> earlier_;             // the files at the destination before this backup
+  std::vector<std::string> known_repositories_;  // that exist, or that a backup needs
+};
+
+}  // namespace
+
 Status await_turn(Session& session, FileLock& lock) {
   constexpr std::chrono::milliseconds kPoll{100};
   std::string path = session.layout().run() + "/backup.lock";
@@ -47,149 +235,6 @@ Status await_turn(Session& session, FileLock& lock) {
   }
   return {};
 }
-
-class Upload {
- public:
-  Upload(Session& session, const BackupDestination& destination, std::string cluster, int64_t keep)
-      : session_(session),
-        destination_(destination),
-        cluster_(std::move(cluster)),
-        name_(backup_name(cluster_, session.host().ports().clock.wall_seconds())),
-        keep_(keep) {}
-
-  Result<Uploaded> save_objects() {
-    if (auto revision = start_archive(); !revision) return revision.error();
-    if (Status s = finish_archive(); !s) return s.error();
-    warn_unless(delete_outdated(nullptr));
-    return Uploaded{destination_.path(name_)};
-  }
-
-  Result<Uploaded> save_with_volumes(std::chrono::seconds timeout, const ClaimProgress& progress) {
-    // Before the archive, which must have it.
-    auto key = BackupKey::read(session_, true);
-    auto revision = key ? start_archive() : key.error();
-    if (!revision) return revision.error();
-    std::string folder = repositories_folder(cluster_);
-    auto repositories = Repositories::list(session_, destination_, *key, folder);
-    if (!repositories) return repositories.error();
-    auto manifest = save_claims(session_, destination_, *key, *repositories,
-                                {folder, name_, *revision, timeout, progress});
-    if (!manifest) return manifest.error();
-    std::string name = manifest_name(name_);
-    Status s = write_file(destination_.scratch(name), text_of_manifest(*manifest), kSecretMode);
-    if (s) s = copy(name, name);
-    if (s && destination_.is_local()) s = sync_file_system(destination_.root());
-    if (s) s = finish_archive();
-    if (!s) return s.error();
-    warn_unless(delete_outdated(&*repositories));
-    return Uploaded{destination_.path(name_), manifest->failures()};
-  }
-
- private:
-  static void warn_unless(const Status& s) {
-    if (!s)
-      std::fprintf(stderr, "Warning: old backups, or some of their data, remain: %s\n",
-                   s.error().message.c_str());
-  }
-
-  Status rclone(std::vector<std::string> words) const {
-    auto lines = destination_.run(std::move(words));
-    return lines ? Status() : lines.error();
-  }
-
-  // --metadata keeps the file private where the destination has modes.
-  Status copy(const std::string& from, const std::string& to) const {
-    return rclone({"copyto", "--metadata", destination_.scratch(from), destination_.path(to)});
-  }
-
-  // Returns the revision of its objects.
-  Result<Revision> start_archive() const {
-    auto fetched =
-        fetch_archive(session_, {.path = destination_.scratch(name_), .with_secrets = true});
-    if (!fetched) return fetched.error();
-    if (Status s = copy(name_, name_ + kIncomplete); !s) return s.error();
-    return fetched->last;
-  }
-
-  Status finish_archive() const {
-    std::string path = destination_.path(name_);
-    return rclone({"moveto", path + kIncomplete, path});
-  }
-
-  Status delete_files(const std::vector<std::string>& names) const {
-    for (const std::string& name : names) {
-      if (Status s = rclone({"deletefile", destination_.path(name)}); !s) return s;
-    }
-    return {};
-  }
-
-  // Backups with and without volumes are counted apart. `repositories` null: this one has none.
-  Status delete_outdated(Repositories* repositories) const {
-    auto listed = destination_.run({"lsf", "--files-only", destination_.root()});
-    if (!listed) return listed.error();
-    BackupFiles files = sort_backup_files(*listed, name_);
-    Status s = delete_files(outdated_backups(files.others, name_, repositories ? 0 : keep_));
-    if (s) s = delete_files(files.stray_manifests);
-    if (!s || repositories == nullptr || keep_ == 0 || std::ssize(files.with_volumes) <= keep_)
-      return s;
-    auto manifests = read_manifests(files.with_volumes);
-    return manifests ? delete_with_volumes(*std::move(manifests), *repositories)
-                     : manifests.error();
-  }
-
-  Result<std::map<std::string, BackupManifest>> read_manifests(
-      const std::vector<std::string>& archives) const {
-    std::string folder = destination_.scratch("manifests");
-    // Only the ID, because the cluster's name can have the characters of patterns.
-    std::string pattern = manifest_name("/*" + cluster_.substr(cluster_.rfind('-')) + "-*");
-    Status s =
-        rclone({"copy", "--max-depth=1", "--include=" + pattern, destination_.root(), folder});
-    if (!s) return s.error();
-    std::map<std::string, BackupManifest> out;
-    for (const std::string& archive : archives) {
-      std::string name = manifest_name(archive);
-      auto manifest = parse_manifest(read_or_empty(folder + "/" + name));
-      if (!manifest) return Error(Code::kBadRequest, name + ": " + manifest.error().message);
-      out.emplace(archive, *std::move(manifest));
-    }
-    return out;
-  }
-
-  // The archives go first, so none remains without its files.
-  Status delete_with_volumes(std::map<std::string, BackupManifest> manifests,
-                             Repositories& repositories) const {
-    std::vector<std::string> outdated = outdated_volume_backups(manifests, name_, keep_);
-    if (outdated.empty()) return {};
-    std::set<std::string> affected;
-    for (const std::string& archive : outdated) {
-      if (Status s = delete_files({archive, manifest_name(archive)}); !s) return s;
-      for (const SavedClaim& claim : manifests.at(archive).claims)
-        affected.insert(claim.repository);
-      manifests.erase(archive);
-    }
-    std::map<std::string, std::vector<std::string>> tags;  // by repository
-    for (const auto& [archive, manifest] : manifests) {
-      for (const SavedClaim& claim : manifest.claims) {
-        if (!claim.snapshot.empty()) tags[claim.repository].push_back(archive);
-      }
-    }
-    Status first;
-    for (const std::string& repository : repositories.all()) {
-      if (tags.contains(repository) && !affected.contains(repository)) continue;
-      if (Status s = repositories.keep_only(repository, tags[repository]); !s && first)
-        first = Error(s.error().code, repository + ": " + s.error().message);
-      if (session_.interrupted()) break;
-    }
-    return first;
-  }
-
-  Session& session_;
-  const BackupDestination& destination_;
-  std::string cluster_, name_;
-  int64_t keep_;
-};
-
-}  // namespace
 
 Result<Uploaded> upload_backup(Session& session, const BackupSchedule& what,
                                const ClaimProgress& progress) {
@@ -204,9 +249,7 @@ Result<Uploaded> upload_backup(Session& session, const BackupSchedule& what,
   constexpr int64_t kSecondNs = 1'000'000'000;
   bus::Clock& clock = session.host().ports().clock;
   int64_t began = clock.wall_seconds();
-  Upload upload(session, *destination, *std::move(cluster), what.keep);
-  auto out =
-      what.volumes ? upload.save_with_volumes(what.claim_timeout, progress) : upload.save_objects();
+  auto out = Upload(session, *destination, *std::move(cluster), what, progress).run();
   if (what.volumes && clock.wall_seconds() == began)
     session.run_for(std::chrono::nanoseconds(kSecondNs - clock.wall_ns() % kSecondNs));
   return out;

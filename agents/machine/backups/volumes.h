@@ -27,6 +27,7 @@ struct SaveOptions {
   Revision at;                   // the claims are those of this revision
   std::chrono::seconds timeout;  // see BackupSchedule
   ClaimProgress progress;
+  std::map<std::string, std::string> damaged = {};  // see BackupLedger
 };
 // Saves one claim after the other. The failures of single claims are in the manifest.
 Result<BackupManifest> save_claims(Session& session, const BackupDestination& destination,
@@ -39,7 +40,15 @@ struct RestoreOptions {
   std::map<std::string, std::string> nodes;  // new ones by old ones; under "": for any
   bool replace = false;                      // also the files of claims that have some
   ClaimProgress progress = {};
+  bool partial = false;  // see backups::Job
+  bool trial = false;    // each volume becomes a directory of this cluster
 };
+// Returns the manifest beside an archive. kNotFound: there is none.
+Result<BackupManifest> fetch_manifest(const BackupDestination& destination,
+                                      const std::string& archive);
+// Returns the key of its files: from the cluster, from pki/, or from the archive itself.
+Result<BackupKey> key_of_backup(Session& session, const BackupDestination& destination,
+                                const std::string& archive, const BackupManifest& manifest);
 // Continues after the failure of one claim, and returns an error at the end.
 Status restore_claims(Session& session, const RestoreOptions& options);
 

@@ -12,6 +12,8 @@ Status supervise(const Layout& layout, int report);
 Status keep_backups(const Layout& layout);
 Status keep_machine(const Layout& layout);
 Status keep_member(const Layout& layout);
+// In a trial: connects its containerd to registries, as a SOCKS 5 proxy.
+Status keep_pulls(const Layout& layout);
 Status keep_users(const Layout& layout);
 Status upgrade_machine(const Layout& layout);
 

@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <optional>
 
+#include "agents/machine/backups/omissions.h"
 #include "agents/machine/backups/report.h"
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/backups/upload.h"
@@ -23,6 +24,10 @@ LastBackup attempt(Session& session, const BackupSchedule& schedule, const LastB
   };
   auto saved = upload_backup(session, schedule, log);
   std::string error = saved ? saved->failures : saved.error().message;
+  if (auto lines = saved ? omissions_of_backup(session, schedule.volumes) : saved.error()) {
+    for (const std::string& line : *lines) log(line);
+  }
+  if (saved && !saved->problem.empty()) log("problem: " + saved->problem);
   if (saved) log((error.empty() ? "saved " : "saved without some claims: ") + saved->path);
   if (error.empty()) return {now, now, "", session.host().ports().clock.wall_seconds() - now};
   log("failed: " + error);

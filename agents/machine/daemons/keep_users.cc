@@ -1,5 +1,6 @@
 #include <signal.h>
 
+#include "agents/machine/bus_users/ended_keeper.h"
 #include "agents/machine/bus_users/keeper.h"
 #include "agents/machine/bus_users/revocation_keeper.h"
 #include "agents/machine/daemons/daemons.h"
@@ -30,11 +31,13 @@ Status keep_users(const Layout& layout) {
                            [&] { signal_supervisor(layout.lock(), SIGHUP); });
   std::optional<UserKeeper> keeper;
   std::optional<RevocationKeeper> revoked;
+  std::optional<EndedKeeper> ended;
   auto reload = [&] { signal_supervisor(layout.lock(), SIGHUP); };
   auto start =
       host.ports().clock.after(is_replicated(layout) ? kSubscribeFirst : bus::Duration(), [&] {
         keeper.emplace(host.ports(), client, real_disk(), layout, reload);
         revoked.emplace(host.ports(), client, real_disk(), layout, reload);
+        ended.emplace(host.ports(), client, layout);
       });
   // The process `machine` does this elsewhere. A control plane on one machine doesn't run it.
   kit::Informer cluster(host.ports(), client,

@@ -14,9 +14,11 @@
 #include "agents/machine/state/claims.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/revoked.h"
+#include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/range_list.h"
+#include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine {
@@ -85,10 +87,13 @@ Status enter(const Layout& layout) {
 
 Status supervise(const Layout& layout, int report) {
   auto config = read_config(layout);
+  // Only the trial's own network has its address.
+  if (config && is_trial(layout) && free_port(config->address, 0) == 0)
+    config = Error(Code::kForbidden, "a trial runs only in its own network");
   Status entered = config ? enter(layout) : Status(config.error());
   report_start(report, entered);
   if (!entered) return entered;
-  if (!config->node.empty() && is_default_cluster(layout)) {
+  if (!config->node.empty() && is_default_cluster(layout) && !is_trial(layout)) {
     if (Status s = take_usual_paths(layout); !s)
       std::fprintf(stderr, "not for log collectors or plugins: %s\n", s.error().message.c_str());
   }

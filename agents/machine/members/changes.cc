@@ -80,29 +80,50 @@ bool majority_responds(const Roster& roster) {
 
 }  // namespace
 
-Status replicate(Session& session, const ClusterConfig& config, const std::string& api_address) {
-  const Layout& layout = session.layout();
+Status prepare_first_member(const Layout& layout, const ClusterConfig& config,
+                            const std::string& api_address) {
   if (Status s = check_replicable(config, layout); !s) return s;
-  auto present = read_control_plane(layout);
-  if (!present) return present.error();
-  if (*present) {
-    if (!api_address.empty() && api_address != (*present)->api_address)
-      return Error(Code::kBadRequest, "only the first control-plane token can set --api-address");
-    // The first token's restart has failed.
-    return exists(PlaneFiles(layout).machines()) ? Status() : restart(session);
-  }
-  if (Status s = api_address.empty() ? Status() : check_api_address(api_address); !s)
-    return Error(Code::kBadRequest, "--api-address: " + s.error().message);
   ControlPlane plane{.member = config.node.empty() ? host_name() : config.node,
                      .route_port = choose_route_port(config.address),
                      .first_node = config.node,
                      .api_address = api_address,
                      .ingress = config.ingress,
                      .peer_password = random_password()};
-  if (Status s = write_config(layout, config); !s) return s;
   if (Status s = make_directories(PlaneFiles(layout).dir); !s) return s;
   if (Status s = write_file(PlaneFiles(layout).found(), ""); !s) return s;
-  if (Status s = write_control_plane(layout, plane); !s) return s;
+  return write_control_plane(layout, plane);
+}
+
+Status replicate(Session& session, const ClusterConfig& config, const std::string& api_address) {
+  const Layout& layout = session.layout();
+  if (Status s = check_replicable(config, layout); !s) return s;
+  auto present = read_control_plane(layout);
+  if (!present) return present.error();
+  if (*present) {
+    if (!api_address.empty() && api_address != (*present)->api_address) {
+      return Error(
+          Code::kBadRequest,
+          "only the first control-plane token can set --api-address; `kubus member api-address " +
+              api_address + "` changes it");
+    }
+    // The first token's restart has failed.
+    return exists(PlaneFiles(layout).machines()) ? Status() : restart(session);
+  }
+  if (Status s = api_address.empty() ? Status() : check_api_address(api_address); !s)
+    return Error(Code::kBadRequest, "--api-address: " + s.error().message);
+  if (Status s = write_config(layout, config); !s) return s;
+  if (Status s = prepare_first_member(layout, config, api_address); !s) return s;
+  return restart(session);
+}
+
+Status change_api_address(Session& session, const std::string& address) {
+  auto plane = read_control_plane(session.layout());
+  if (!plane || !*plane) return plane ? Status(own_name(session.layout()).error()) : plane.error();
+  if (address != (*plane)->api_address && !address.empty()) {
+    if (Status s = check_api_address(address); !s) return s;
+  }
+  (*plane)->api_address = address;
+  if (Status s = write_control_plane(session.layout(), **plane); !s) return s;
   return restart(session);
 }
 

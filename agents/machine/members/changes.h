@@ -12,6 +12,12 @@ namespace kubus::machine {
 // Does nothing if it is replicated. kBadRequest: it can't be, or has another `api_address` already.
 Status replicate(Session& session, const ClusterConfig& config, const std::string& api_address);
 
+// The part of that before the restart, for a cluster that doesn't run. Doesn't check the address.
+Status prepare_first_member(const Layout& layout, const ClusterConfig& config,
+                            const std::string& api_address);
+// Gives this member another shared address, or none, and restarts its components.
+Status change_api_address(Session& session, const std::string& address);
+
 // Blocks until this machine's member votes and follows the leader. Returns false if the members
 // that respond are no majority.
 Result<bool> await_own_member(Session& session, const Deadline& deadline);

@@ -1,6 +1,7 @@
 #include "agents/machine/rotation/steps.h"
 
 #include <fmt/format.h>
+#include <algorithm>
 
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/setup/signing_keys.h"
@@ -50,6 +51,12 @@ Result<std::string> cross_sign_front_proxy(const Rotation& rotation, int64_t now
   return pki::cross_sign(after->certificate_pem, *before);
 }
 
+Status record_dropped(const Layout& layout, const std::string& hash) {
+  std::string path = layout.pki(kDroppedKeysFile);
+  if (std::ranges::count(read_lines(path), hash) != 0) return {};
+  return write_file(path, read_or_empty(path) + hash + "\n");
+}
+
 }  // namespace
 
 Result<Rotation> create_rotation(const Layout& layout, const SigningKey& key, int64_t now) {
@@ -89,6 +96,8 @@ Status advance_rotation(const ClusterConfig& config, const Layout& layout, const
   // The record is written before the files that follow from it, and removed after them.
   bool ends = next->phase == RotationPhase::kNone;
   Status s = ends ? Status() : write_rotation(layout, *next);
+  if (s && next->phase == RotationPhase::kDropped)
+    s = record_dropped(layout, pki::key_hash(next->old_public));
   if (s) s = prepare_certificates(config, layout, now);
   return s && ends ? write_rotation(layout, *next) : s;
 }

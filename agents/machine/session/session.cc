@@ -22,6 +22,20 @@ void print_warnings(const wire::Outcome& outcome) {
   }
 }
 
+class UnconnectedBus : public bus::Bus {
+ public:
+  bool publish(const bus::Subject&, ByteView, const bus::Subject*) override { return false; }
+  std::unique_ptr<bus::Subscription> subscribe(const bus::Pattern&, Handler) override {
+    return std::make_unique<bus::Subscription>();
+  }
+  std::unique_ptr<bus::Subscription> watch_state(StateHandler handler) override {
+    handler(bus::BusState::kDisconnected);
+    return std::make_unique<bus::Subscription>();
+  }
+  bool connected() const override { return false; }
+  size_t max_payload() const override { return 0; }
+};
+
 }  // namespace
 
 Result<std::unique_ptr<Session>> Session::open(const Layout& layout, const std::string& actor) {
@@ -43,6 +57,15 @@ std::unique_ptr<Session> Session::on_host(std::unique_ptr<bus::Host> host,
   s->host_ = std::move(host);
   s->client_ = std::make_unique<kit::Client>(s->host_->ports(), std::move(options));
   return s;
+}
+
+std::unique_ptr<Session> Session::without_cluster(const Layout& layout) {
+  bus::HostOptions options{.component = "kubus", .log_level = bus::Level::kError, .workers = 1};
+  options.create_bus = [](auto&, auto&) { return std::make_unique<UnconnectedBus>(); };
+  auto session = on_host(std::make_unique<bus::Host>(std::move(options)),
+                         {ClusterName("default"), Actor("admin")});
+  session->layout_ = layout;
+  return session;
 }
 
 void Session::ask_for_kinds() {

@@ -20,6 +20,8 @@ class Session : public inquiry::Source {
   // On a host whose bus leads to a cluster elsewhere. Such a session has no layout.
   static std::unique_ptr<Session> on_host(std::unique_ptr<bus::Host> host,
                                           kit::ClientOptions options);
+  // For work that needs only the loop, such as running programs. Nothing answers its requests.
+  static std::unique_ptr<Session> without_cluster(const Layout& layout);
 
   bus::Host& host() { return *host_; }
   kit::Client& client() { return *client_; }

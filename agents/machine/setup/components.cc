@@ -19,6 +19,7 @@
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
+#include "agents/machine/state/trial.h"
 #include "agents/machine/state/usual_ports.h"
 #include "bus/nats/server_config.h"
 #include "schemas/lib/base/hex.h"
@@ -149,6 +150,18 @@ std::string hosts_without_proxy(const ClusterConfig& c) {
   return set && *set ? c.address + "," + set : c.address;
 }
 
+ChildSpec containerd_of(const ClusterConfig& c, const Layout& layout) {
+  ChildSpec spec{.name = "containerd",
+                 .argv = agents::containerd_command(layout.containerd()),
+                 .environment = {{"NO_PROXY", hosts_without_proxy(c)}},
+                 .stop_seconds = 10,
+                 .uses_proxies = !is_trial(layout)};
+  if (spec.uses_proxies) return spec;
+  std::string relay = fmt::format("socks5://127.0.0.1:{}", kPullRelayPort);
+  spec.environment = {{"HTTP_PROXY", relay}, {"HTTPS_PROXY", relay}, {"NO_PROXY", c.address}};
+  return spec;
+}
+
 ChildSpec images_of(const ClusterConfig& c, const Layout& layout) {
   std::string dir = layout.containerd();
   return own("images", layout, "images:" + c.node,
@@ -211,11 +224,8 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   std::string endpoint = c.runtime_endpoint;
   if (endpoint.empty()) {
     endpoint = "unix://" + agents::containerd_socket(layout.containerd());
-    out->push_back({.name = "containerd",
-                    .argv = agents::containerd_command(layout.containerd()),
-                    .environment = {{"NO_PROXY", hosts_without_proxy(c)}},
-                    .stop_seconds = 10,
-                    .uses_proxies = true});
+    out->push_back(containerd_of(c, layout));
+    if (is_trial(layout)) out->push_back(keeper("pulls", layout));
     // Clusters of earlier versions whose CA's key is kept elsewhere have no certificate for it.
     if (exists(layout.pki("node.crt"))) out->push_back(images_of(c, layout));
   }
@@ -227,6 +237,7 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
                                  "--client-ca", layout.pki("ca.crt")});
   if (has_usual_logs(layout)) kubelet.insert(kubelet.end(), {"--log-root", UsualPaths().logs});
   if (c.runtime_endpoint.empty()) kubelet.emplace_back("--own-runtime");
+  if (is_trial(layout)) kubelet.emplace_back("--trial");
   if (c.network == "none" && c.runtime_endpoint.empty())
     kubelet.insert(kubelet.end(), {"--cni-conf-dir", agents::kPluginConfigurations});
   for (const std::string& mirror : c.registry_mirrors)
@@ -508,10 +519,11 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   out.push_back(gateway_of(c, layout));
   // A member stops before its gateway, so the API's address moves to one that runs.
   if (replicated) out.push_back(store_of(c, layout));
-  out.push_back(elected("scheduler", layout, {}));
+  if (!is_trial(layout) || exists(TrialFiles(layout).filled()))
+    out.push_back(elected("scheduler", layout, {}));
   out.push_back(controllers_of(c, layout));
   add_cloud(c, layout, &out);
-  if (read_needs(layout).subscriptions) {
+  if (read_needs(layout).subscriptions && !is_trial(layout)) {
     out.push_back(elected(
         "subscriptions", layout,
         {"--allow-addresses", c.subscription_addresses, "--machines", PlaneFiles(layout).machines(),

@@ -6,8 +6,10 @@
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/containerd/leftovers.h"
 #include "agents/machine/setup/private_network.h"
+#include "agents/machine/setup/trial_network.h"
 #include "agents/machine/setup/usual_paths.h"
 #include "agents/machine/state/ranges.h"
+#include "agents/machine/state/trial.h"
 #include "services/common/host/node/pod_directories.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
@@ -79,6 +81,7 @@ Status stop_containers(const ClusterConfig& config, const Layout& layout) {
 
 Status stop_node(const ClusterConfig& config, const Layout& layout) {
   if (config.node.empty()) return {};
+  if (Status s = is_trial(layout) ? leave_trial_network(layout) : Status(); !s) return s;
   // A firewall that can't be changed must not keep the containers running.
   Status network = remove_network(config, layout), containers = stop_containers(config, layout);
   if (containers) containers = remove_wireguard(config, layout);

@@ -15,6 +15,7 @@
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/setup/registries.h"
 #include "agents/machine/state/authentication.h"
+#include "agents/machine/state/backup_keys.h"
 #include "agents/machine/state/ranges.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/interface/interfaces.h"
@@ -49,6 +50,13 @@ Status prepare_secrets_keys(const Layout& layout, int64_t now) {
   return write_file(layout.pki("secrets.keys"), ring.render(), kSecretMode);
 }
 
+// Long before the first backup, so that each copy of pki/ has it.
+Status prepare_backup_key(const Layout& layout) {
+  if (exists(layout.pki(kBackupKeysFile))) return {};
+  auto secret = new_backup_secret();
+  return secret ? write_backup_secrets(layout.pki(""), {*secret}) : secret.error();
+}
+
 int pod_mtu(const ClusterConfig& config) {
   constexpr int kMinIpv6Mtu = 1280;
   int mtu = agents::mtu_at(config.address).value_or(agents::kEthernetMtu);
@@ -77,6 +85,7 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
     reset_stream_limit(layout);
     if (Status s = write_bus_config(config, layout); !s) return s;
     if (Status s = prepare_secrets_keys(layout, now); !s) return s;
+    if (Status s = prepare_backup_key(layout); !s) return s;
     if (Status s = write_providers(config, layout); !s) return s;
   }
   if (!config.node.empty() && config.runtime_endpoint.empty()) {

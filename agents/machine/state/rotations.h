@@ -22,6 +22,8 @@ inline constexpr SigningKey kAuthority{"ca", "CA", "ca.key", "ca.crt", "rotation
 inline constexpr SigningKey kAccountKey{"service-account-key", "key of service accounts", "sa.key",
                                         "sa.pub", "rotation-sa.json"};
 inline constexpr std::array kSigningKeys{&kAuthority, &kAccountKey};
+// In pki/: a line with the hash of each key that a rotation has dropped.
+inline constexpr const char* kDroppedKeysFile = "dropped-keys";
 // Returns null if the word names none.
 const SigningKey* find_signing_key(std::string_view word);
 

@@ -486,9 +486,13 @@ class Encoder {
     return false;
   }
 
-  static std::string shown(const json::value& v) {
+  // Messages end up in logs, the audit and comments on pull requests.
+  std::string shown(const json::value& v) const {
     if (v.is_object()) return "an object";
     if (v.is_array()) return "a list";
+    if (kind_ != nullptr && kind_->confidential && !steps_.empty() &&
+        steps_.front().name != "metadata")
+      return v.is_string() ? "another string" : v.is_bool() ? "a boolean" : "a number";
     constexpr size_t kMaxShown = 64;
     return clipped_to_bytes(json::serialize(v), kMaxShown);
   }

@@ -13,6 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/controllers/guards/sparing.h"
@@ -114,7 +115,12 @@ class Round {
     }
     created_ = guard->meta().creation_timestamp().value_or(0);
     watch_seconds_ = number_in(object_in(whole, "spec"), "watchSeconds");
-    // The cluster was off, or was restored from a backup that lacks the confirmation.
+    // The undone revisions may have confirmed it, and what fails after a restore has other causes.
+    auto system = inquiry::read_object(ports_.cluster, backups::system_namespace());
+    if (!system && system.error().code != Code::kNotFound) return system.error();
+    if (system && first_revision() <= backups::restored_revision(*system))
+      return fail("Error", "the cluster was restored while it ran");
+    // The cluster was off.
     if (now_seconds() > created_ + guards::kMaxSeconds + kMaxRefusedSeconds)
       return awaits_login() ? fail("Forbidden", "its writer didn't log in again within an hour")
                             : fail("Error", "it couldn't act within an hour");

@@ -16,6 +16,8 @@
 #include "services/common/kinds/guards/guards.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/references/references.h"
+#include "services/history/undo/data.h"
+#include "services/history/undo/later_work.h"
 #include "services/history/undo/request.h"
 
 namespace kubus::controllers::guard {
@@ -32,10 +34,6 @@ constexpr std::string_view kChangedSince = "somebody has changed it since",
                            kTakesGuard = "a Guard would be deleted with it",
                            kInUse = "an object that stays uses it";
 
-bool is_claim_kind(const schema::KindInfo& kind) {
-  return kind.builtin_resource() == "persistentvolumeclaims";
-}
-
 bool paths_overlap(const kit::EventView& a, const kit::EventView& b) {
   for (const std::string& one : strings_of(a->changed())) {
     if (one == "…" || one == "metadata.generation") continue;
@@ -44,16 +42,6 @@ bool paths_overlap(const kit::EventView& a, const kit::EventView& b) {
     }
   }
   return false;
-}
-
-// Whether a patch makes controllers delete a volume or a claim, now or with its owner.
-bool releases_data(const UndoStep& step) {
-  if (step.action != SparedAction::kPatch) return false;
-  if (is_claim_kind(*step.key.kind))
-    return !array_in(object_in(step.body, "metadata"), "ownerReferences").empty();
-  std::string_view policy = text_in(object_in(step.body, "spec"), "persistentVolumeReclaimPolicy");
-  return step.key.kind->builtin_resource() == "persistentvolumes" && !policy.empty() &&
-         policy != "Retain";
 }
 
 class Sparer {
@@ -69,9 +57,8 @@ class Sparer {
     for (UndoStep& step : steps_) {
       if (!step.conflicts.empty()) leave(&step, kChangedSince);
       if (Status s = check_later_changes(&step); !s) return s;
-      if (releases_data(step)) leave(&step, kHoldsData);
-      if (Status s = check_scaling(&step); !s) return s;
     }
+    if (Status s = spare_data(); !s) return s;
     // An object that stays can keep its owner and what it uses.
     for (size_t before = SIZE_MAX; deleted_.size() != before;) {
       before = before == SIZE_MAX ? collect_deleted() : deleted_.size();
@@ -116,35 +103,26 @@ class Sparer {
       }
       if ((guard && !reverts) || !inquiry::is_authored(e) || text_of(e->subresource()) == "status")
         continue;
-      overwritten |= step->action == SparedAction::kPatch ? paths_overlap(*own, e) : !is_marking(e);
+      overwritten |=
+          step->action == SparedAction::kPatch ? paths_overlap(*own, e) : !inquiry::is_marking(e);
     }
     if (overwritten) leave(step, kChangedSince);
     return {};
   }
 
-  // Operators put finalizers and annotations on the objects that they serve.
-  static bool is_marking(const kit::EventView& e) {
-    auto in_metadata = [](const std::string& path) { return field_path::within(path, "metadata"); };
-    return !inquiry::by_person(e) && e->type() == wire::EventType::Modified &&
-           std::ranges::all_of(strings_of(e->changed()), in_metadata);
-  }
-
-  Status check_scaling(UndoStep* step) {
-    if (step->action != SparedAction::kPatch ||
-        step->key.kind->builtin_resource() != "statefulsets")
-      return {};
-    auto now = inquiry::current_value(in_.writer, step->key);
-    if (!now) return now.error();
-    const boost::json::object &spec = object_in(*now, "spec"),
-                              &patch = object_in(step->body, "spec");
-    auto policy_in = [](const boost::json::object& from) {
-      return text_in(object_in(from, "persistentVolumeClaimRetentionPolicy"), "whenScaled");
-    };
-    std::string_view policy = policy_in(policy_in(patch).empty() ? spec : patch);
-    bool shrinks = patch.contains("ordinals") ||
-                   number_in(patch, "replicas", INT64_MAX) < number_in(spec, "replicas");
-    if (shrinks && policy == "Delete" && spec.contains("volumeClaimTemplates"))
-      leave(step, kScalesClaims);
+  // Nobody reads an announcement here, so even a claim that is still empty stays.
+  Status spare_data() {
+    auto losses = inquiry::data_losses(in_.cluster, inquiry::proposals_of(steps_));
+    if (!losses) return losses.error();
+    for (const inquiry::DataLoss& loss : *losses) {
+      for (UndoStep& step : steps_) {
+        if (step.lost || std::ranges::count(loss.causes, step.key) == 0) continue;
+        bool itself = step.key == loss.holder || step.key.name == loss.volume;
+        leave(&step, itself                                ? kHoldsData
+                     : step.action == SparedAction::kPatch ? kScalesClaims
+                                                           : kTakesClaim);
+      }
+    }
     return {};
   }
 
@@ -161,11 +139,9 @@ class Sparer {
   // Returns "" if there is none.
   Result<std::string_view> obstacle_to_deleting(const UndoStep& step) {
     std::string_view resource = step.key.kind->builtin_resource();
-    if (is_claim_kind(*step.key.kind) || resource == "persistentvolumes") return kHoldsData;
     for (const Object& object : in_.dependents) {
       if (resource != "namespaces") break;
       if (object.ns() != step.key.name) continue;
-      if (is_claim_kind(object.kind())) return kTakesClaim;
       if (object.kind() == guards::kind()) return kTakesGuard;
       if (has_owner_outside(object)) return kTakesOthers;
     }
@@ -194,7 +170,6 @@ class Sparer {
       open.pop_back();
       for (auto at = first; at != end; ++at) {
         const Object& dependent = *at->second;
-        if (is_claim_kind(dependent.kind())) return kTakesClaim;
         auto foreign = is_foreign(dependent);
         if (!foreign) return foreign.error();
         if (*foreign) return kTakesOthers;

@@ -1,20 +1,11 @@
 #include "services/controllers/nodelifecycle/control_plane.h"
 
-#include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <sstream>
 
-#include "schemas/lib/codec/codec.h"
-#include "services/controllers/values.h"
+#include "services/common/kinds/nodes/control_plane.h"
 
 namespace kubus::controllers::nodelifecycle {
-namespace {
-
-namespace json = boost::json;
-
-constexpr const char* kRole = "node-role.kubernetes.io/control-plane";
-constexpr const char* kTainted = "kubus.io/control-plane-tainted";
-
-}  // namespace
 
 std::set<std::string, std::less<>> control_plane_nodes(const std::string& names) {
   std::set<std::string, std::less<>> out;
@@ -23,23 +14,25 @@ std::set<std::string, std::less<>> control_plane_nodes(const std::string& names)
   return out;
 }
 
-std::string control_plane_patch(const Object& node, bool others, bool schedulable) {
-  json::object meta, patch;
-  if (!node.label(kRole)) meta["labels"] = json::object{{kRole, ""}};
+std::string control_plane_patch(const Object& node, bool others, bool schedulable,
+                                const std::function<bool()>& is_in_use) {
+  using control_plane::kRole, control_plane::kTainted;
+  boost::json::object meta, patch;
+  if (!node.label(kRole)) make_object(meta, "labels")[kRole] = "";
+  auto set_effect = [&](std::string_view effect) {
+    make_object(patch, "spec")["taints"] = control_plane::taints_with(node, effect);
+  };
+  bool tainted = !control_plane::effect_of_taint(node).empty();
   if (others && !schedulable && !node.annotation(kTainted)) {
-    json::value whole = codec::to_value(node.kind(), node.bytes());
-    json::array taints = array_in(object_in(whole.get_object(), "spec"), "taints");
-    bool present = std::ranges::any_of(taints, [](const json::value& t) {
-      return text_in(t.as_object(), "key") == kRole &&
-             text_in(t.as_object(), "effect") == "NoSchedule";
-    });
-    if (!present) taints.push_back(json::object{{"key", kRole}, {"effect", "NoSchedule"}});
-    patch["spec"] = json::object{{"taints", std::move(taints)}};
-    meta["annotations"] = json::object{{kTainted, "true"}};
+    if (!tainted) set_effect(is_in_use() ? "PreferNoSchedule" : "NoSchedule");
+    make_object(meta, "annotations")[kTainted] = tainted ? "before" : "true";
+  } else if (!others && tainted && node.annotation(kTainted) == "true") {
+    set_effect("");
+    make_object(meta, "annotations")[kTainted] = nullptr;
   }
   if (meta.empty()) return "";
   patch["metadata"] = std::move(meta);
-  return json::serialize(patch);
+  return boost::json::serialize(patch);
 }
 
 }  // namespace kubus::controllers::nodelifecycle

@@ -31,6 +31,21 @@ TEST(ControlPlane, IsTaintedOnceThereAreOtherNodes) {
   EXPECT_EQ(control_plane_patch(node_of(kLabelled), true, true), "") << "--schedulable";
 }
 
+TEST(ControlPlane, OnlyPrefersOtherNodesIfItIsInUse) {
+  std::string patch = control_plane_patch(node_of(kLabelled), true, false, [] { return true; });
+  EXPECT_NE(patch.find(R"(control-plane","effect":"PreferNoSchedule")"), std::string::npos)
+      << patch;
+}
+
+TEST(ControlPlane, LosesItsTaintWithTheLastOtherNode) {
+  Object node = node_of(
+      R"({"metadata":{"name":"a","labels":{"node-role.kubernetes.io/control-plane":""},"annotations":{"kubus.io/control-plane-tainted":"true"}},
+          "spec":{"taints":[{"key":"node-role.kubernetes.io/control-plane","effect":"NoSchedule"}]}})");
+  EXPECT_EQ(
+      control_plane_patch(node, false, false),
+      R"({"spec":{"taints":[]},"metadata":{"annotations":{"kubus.io/control-plane-tainted":null}}})");
+}
+
 TEST(ControlPlane, DoesNotGetItsTaintTwice) {
   Object node = node_of(
       R"({"metadata":{"name":"a"},"spec":{"taints":[{"key":"node-role.kubernetes.io/control-plane","effect":"NoSchedule"}]}})");

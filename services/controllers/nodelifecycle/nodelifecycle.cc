@@ -17,6 +17,7 @@
 #include "services/controllers/nodelifecycle/plan.h"
 #include "services/controllers/nodelifecycle/requested_taints.h"
 #include "services/controllers/pods.h"
+#include "services/history/inquiry/data_loss.h"
 
 namespace kubus::controllers::nodelifecycle {
 namespace {
@@ -77,6 +78,7 @@ class NodeLifecycle : public Controller {
   std::set<std::string, std::less<>> control_plane_;  // names of nodes
   kit::Informer& nodes_;
   kit::Informer& pods_;
+  kit::Informer& volumes_;
   kit::Informer leases_;
   ObjectIndex& bound_;
   Heartbeats heartbeats_;
@@ -99,6 +101,7 @@ NodeLifecycle::NodeLifecycle(Shared& shared)
       control_plane_(control_plane_nodes(shared.settings.control_plane)),
       nodes_(shared.informers.of("", "nodes")),
       pods_(shared.informers.of("", "pods")),
+      volumes_(shared.informers.of("", "persistentvolumes")),
       leases_(shared.ports, shared.client,
               {.kind = &schema::builtin_kind("coordination.k8s.io", "leases"),
                .ns = std::string(kLeases)}),
@@ -186,6 +189,9 @@ void NodeLifecycle::heard(std::string_view node) {
 
 void NodeLifecycle::on_node(const kit::Informer::Change& change) {
   bus::Instant now = ports_.clock.now();
+  if (!change.before || !change.now) {
+    for (const std::string& name : control_plane_) node_reconciler_.add(name);
+  }
   if (!change.now) {
     if (!change.before) return;
     heartbeats_.erase(change.before.name());
@@ -198,9 +204,6 @@ void NodeLifecycle::on_node(const kit::Informer::Change& change) {
   heartbeats_.put(node.name(), zone_of(node), condition_of(node, "Ready") == "True", now);
   if (reachability_) reachability_->put(node.name(), facts_of(node));
   note_writer(change);
-  if (!change.before) {
-    for (const std::string& name : control_plane_) node_reconciler_.add(name);
-  }
   if (change.before && confirmed(change.before) != confirmed(node)) heard(node.name());
   ages_.update(node, now, ports_.clock.wall_seconds());
   node_reconciler_.add(std::string(node.name()), revision_of(change));
@@ -287,8 +290,14 @@ void NodeLifecycle::reconcile_node(kit::Pass& pass) {
   // A request that the store refuses must not keep a dead node's Pods from being evicted.
   std::string patch = condition_of(node, "Ready") == "True" ? requested_taints_patch(node) : "";
   if (patch.empty()) patch = next.taints_patch;
-  if (patch.empty() && control_plane_.contains(node.name()))
-    patch = control_plane_patch(node, nodes_.all().size() > 1, settings_.schedulable);
+  if (patch.empty() && control_plane_.contains(node.name())) {
+    if (!pods_.synced() || !volumes_.synced())
+      return pass.again_after(std::chrono::milliseconds(100));
+    patch = control_plane_patch(node, nodes_.all().size() > 1, settings_.schedulable, [&] {
+      auto is_here = [&](const auto& volume) { return inquiry::lies_on(volume.second, node); };
+      return !bound_.on_node(node.name()).empty() || std::ranges::any_of(volumes_.all(), is_here);
+    });
+  }
   if (!patch.empty())
     pass.merge_patch(node.key(), std::move(patch), "", node.uid(), node.revision());
 }

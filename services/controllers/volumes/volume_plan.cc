@@ -92,6 +92,9 @@ class VolumePlanner {
     if (policy() == "Recycle")
       return fail("VolumeFailedRecycle",
                   "recycling isn't supported: delete the data, then remove spec.claimRef");
+    // The message would pass for a waiting time that has begun.
+    if (policy() != "Delete" && is_own() && !status_message().empty())
+      return only(patch_status(volume_, {{"message", nullptr}}));
     if (policy() != "Delete") return {};
     if (is_own()) return keep_or_remove();
     // Its provisioner deletes it.
@@ -100,24 +103,36 @@ class VolumePlanner {
                 "no provisioner deletes this volume: delete the data, then the PersistentVolume");
   }
 
+  // The waiting time begins at the latest of the release, a restore, and the change of the policy
+  // to Delete. Only a volume whose time has begun has a message.
   VolumePlan keep_or_remove() const {
     constexpr int64_t kClockJump = 60;
+    if (!storage::is_kept(volume_) || !v_.node_exists || v_.keep_seconds == 0) return remove();
     // Either clock can be wrong about the age, so the later release counts, unless it is to come.
     int64_t released = v_.now - v_.released_for, stamped = storage::released_at(volume_);
-    if (stamped <= v_.now) released = std::max(released, stamped);
+    for (int64_t later : {stamped, v_.restored_at}) {
+      if (later <= v_.now) released = std::max(released, later);
+    }
+    if (status_message().empty() && v_.now > stamped + kClockJump) released = v_.now;
     int64_t until = released + v_.keep_seconds;
-    if (!storage::is_kept(volume_) || !v_.node_exists || until <= v_.now) return remove();
+    if (until <= v_.now) return remove();
+    json::object status;
     // The next process has only the timestamp. One that is too early would cost the files.
-    if (released > stamped + kClockJump)
-      return only(patch_status(volume_, {{"lastPhaseTransitionTime", time_text(released)}}));
-    VolumePlan out;
-    out.kept_for = until - v_.now;
+    if (released > stamped + kClockJump) {
+      stamped = released;
+      status["lastPhaseTransitionTime"] = time_text(released);
+    }
     std::string message = fmt::format(
         "its files are kept until {}: `kubus undo` of the claim's deletion attaches them again",
         time_text(stamped + v_.keep_seconds));
-    if (text_of(volume_.as<core::v1::PersistentVolume>()->status()->message()) != message)
-      out.writes.push_back(patch_status(volume_, {{"message", message}}));
+    if (status_message() != message) status["message"] = message;
+    VolumePlan out = status.empty() ? VolumePlan() : only(patch_status(volume_, std::move(status)));
+    out.kept_for = until - v_.now;
     return out;
+  }
+
+  std::string_view status_message() const {
+    return text_of(volume_.as<core::v1::PersistentVolume>()->status()->message());
   }
 
   VolumePlan fail(const char* reason, const std::string& message) const {
@@ -126,9 +141,12 @@ class VolumePlanner {
     return out;
   }
 
-  static VolumePlan remove() {
+  VolumePlan remove() const {
     VolumePlan out;
     out.remove = true;
+    if (v_.node_exists && storage::has_finalizer(volume_, storage::kDirectoryFinalizer) &&
+        !volume_.annotation(storage::kEphemeralVolume))
+      out.waiting_seconds = v_.keep_seconds;
     return out;
   }
 

@@ -17,12 +17,14 @@ struct VolumeView {
   int64_t now = 0;           // unix seconds
   int64_t keep_seconds = 0;  // for which files stay after their claim
   int64_t released_for = 0;  // seconds, by the monotonic clock
+  int64_t restored_at = 0;   // unix seconds; 0: the cluster was never restored
 };
 
 struct VolumePlan : Plan {
-  bool confirm = false;  // find out whether the claim is gone
-  bool remove = false;   // delete the object
-  int64_t kept_for = 0;  // seconds until the volume expires; 0: it isn't kept
+  bool confirm = false;         // find out whether the claim is gone
+  bool remove = false;          // delete the object
+  int64_t waiting_seconds = 0;  // with `remove`: see storage::kWaitingSeconds; 0: none
+  int64_t kept_for = 0;         // seconds until the volume expires; 0: it isn't kept
 };
 
 VolumePlan plan_volume(const VolumeView& view);

@@ -10,6 +10,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/kit/requests.h"
+#include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/pods.h"
@@ -40,6 +41,22 @@ Result<wire::RequestT> request_of(const std::vector<Write>& writes) {
     if (!one) return one.error();
     out.operations.push_back(std::move(one->operations.front()));
   }
+  return out;
+}
+
+// Only this version is deleted: an undo may have attached the volume meanwhile.
+wire::RequestT removal_of(const Object& volume, int64_t waiting_seconds) {
+  kit::WriteOptions same;
+  same.uid = volume.uid();
+  same.revision = volume.revision();
+  if (waiting_seconds == 0) return kit::delete_request(volume.key(), std::nullopt, same);
+  boost::json::object mark;
+  mark["metadata"].emplace_object()["annotations"].emplace_object()[storage::kWaitingSeconds] =
+      std::to_string(waiting_seconds);
+  wire::RequestT out = kit::merge_patch_request(volume.key(), boost::json::serialize(mark), same);
+  out.operations.push_back(
+      std::move(kit::delete_request(volume.key(), std::nullopt, {}).operations[0]));
+  out.atomic = true;
   return out;
 }
 
@@ -85,7 +102,7 @@ class Volumes : public Controller {
   bus::Ports ports_;
   kit::Client& client_;
   std::chrono::seconds keep_;  // the files of deleted claims
-  kit::Informer &claims_, &volumes_, &classes_, &nodes_, &pods_;
+  kit::Informer &claims_, &volumes_, &classes_, &nodes_, &pods_, &namespaces_;
   ClaimUsers users_;
   kit::Recorder recorder_;
   std::map<std::string, std::string> binding_;  // claims by the volume that they are being bound to
@@ -107,13 +124,14 @@ Volumes::Volumes(Shared& shared)
       classes_(shared.informers.of("storage.k8s.io", "storageclasses")),
       nodes_(shared.informers.of("", "nodes")),
       pods_(shared.informers.of("", "pods")),
+      namespaces_(shared.informers.of("", "namespaces")),
       users_(pods_),
       recorder_(shared.ports, shared.client, {.component = "persistentvolume-controller"}),
       claim_reconciler_(shared.ports, shared.client, {.name = "volumes-claims"},
                         {&claims_, &volumes_, &classes_, &nodes_, &pods_},
                         [this](kit::Pass& pass) { reconcile_claim(pass); }),
       volume_reconciler_(shared.ports, shared.client, {.name = "volumes"},
-                         {&claims_, &volumes_, &nodes_},
+                         {&claims_, &volumes_, &nodes_, &namespaces_},
                          [this](kit::Pass& pass) { reconcile_volume(pass); }),
       pod_reconciler_(shared.ports, shared.client, {.name = "volumes-ephemeral"},
                       {&claims_, &pods_}, [this](kit::Pass& pass) { reconcile_pod(pass); }) {
@@ -276,10 +294,11 @@ void Volumes::reconcile_volume(kit::Pass& pass) {
   VolumePlan plan = plan_volume(
       {volume, claim, gone != gone_.end() && gone->second == storage::claim_uid_of(volume),
        !node || nodes_.find("", *node), ports_.clock.wall_seconds(), keep_.count(),
-       released == released_.end() ? 0 : monotonic_seconds() - released->second});
+       released == released_.end() ? 0 : monotonic_seconds() - released->second,
+       backups::restored_at(namespaces_.find("", "kube-system"))});
   if (plan.kept_for > 0) pass.again_after(std::chrono::seconds(plan.kept_for));
   if (plan.confirm) confirm(volume);
-  if (plan.remove) pass.remove(volume.key(), volume.uid());
+  if (plan.remove) pass.send(removal_of(volume, plan.waiting_seconds), [](const auto&) {});
   act(pass, volume, plan);
 }
 

@@ -183,6 +183,12 @@ Verdict check_backups(View& view, const Object& report) {
     return codec::parse_time(report.annotation(key).value_or(""));
   };
   auto saved = time_at(backups::kSavedAt), overdue = time_at(backups::kOverdueAt);
+  if (auto damage = report.annotation(backups::kDamage)) {
+    Finding out = finding_of(report, Reason::kBackupFailed, "Backups are damaged or missing",
+                             creation_of(report));
+    out.message = *damage;
+    return out;
+  }
   if (auto error = report.annotation(backups::kError)) {
     Finding out = finding_of(report, Reason::kBackupFailed, "The last backup has failed",
                              time_at(backups::kFailedAt).value_or(creation_of(report)));

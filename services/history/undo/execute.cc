@@ -85,6 +85,11 @@ class Sender {
                        ? plan_undo_all(source_, plan_.request)
                        : plan_undo(source_, plan_.revision, plan_.scope);
       if (!again) return again.error();
+      auto was_named = [&](const std::string& loss) {
+        return std::ranges::count(plan_.data_losses, loss) > 0;
+      };
+      if (!dry_run_ && !std::ranges::all_of(again->data_losses, was_named))
+        return Error(Code::kConflict, "the undo would now destroy data that its plan didn't name");
       again->undone_at = plan_.undone_at;
       plan_ = *std::move(again);
     }

@@ -15,6 +15,8 @@
 #include "services/history/inquiry/people.h"
 #include "services/history/references/references.h"
 #include "services/history/undo/content.h"
+#include "services/history/undo/data.h"
+#include "services/history/undo/later_work.h"
 #include "services/history/undo/owners.h"
 #include "services/history/undo/past.h"
 #include "services/history/undo/revert.h"
@@ -65,10 +67,19 @@ class Planner {
     if (Status s = spare_definitions(source_, &plan_.steps); !s) return s;
     if (Status s = plan_volumes(source_, &plan_.steps); !s) return s;
     plan_.steps = ordered(std::move(plan_.steps));
-    return {};
+    return review ? Status() : add_data_losses();  // a review spares the data
   }
 
  private:
+  Status add_data_losses() {
+    auto losses = data_losses(source_, proposals_of(plan_.steps));
+    if (!losses) return losses.error();
+    for (const DataLoss& loss : *losses) {
+      if (loss.destroys()) plan_.data_losses.push_back(loss.text());
+    }
+    return {};
+  }
+
   bool of_author() const { return plan_.scope == UndoScope::kAuthor; }
 
   // Whether the change deletes an object that existed before the first change.
@@ -217,6 +228,10 @@ class Planner {
     if (step && step->action == UndoStep::Action::kPatch) note_needs(step->key, before, after);
     if (step && text_of(last->subresource()) == "resize") step->subresource = "resize";
     if (step) step->conflicts.insert(step->conflicts.end(), conflicts.begin(), conflicts.end());
+    if (step && step->action == UndoStep::Action::kDelete) {
+      if (Status s = add_later_work(source_, first, &*step); !s)
+        return lost_or_error(step->key, s.error());
+    }
     return step;
   }
 

@@ -25,6 +25,7 @@ struct UndoPlan {
   std::vector<Consequence> consequences;  // that need no step
   // Resources that the reader may not list, and that may have had dependents of a deleted object.
   std::vector<std::string> unchecked;
+  std::vector<std::string> data_losses;  // a sentence for each volume or Queue
   bool has_old_deletion = false;  // its dependents are unknown, because its state was compacted
   bool conflicts = false;
   Revision undone_at;  // of the last write of an execution; 0: nothing was written

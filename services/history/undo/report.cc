@@ -231,6 +231,7 @@ std::string undo_text(const UndoPlan& plan, const UndoStyle& style) {
   bool writes = has_steps(plan);
   std::string out = fmt::format("{}{}\n{}", headline(plan, style.now_ns),
                                 writes ? " To undo it:" : "", steps_text(plan, style));
+  for (const std::string& loss : plan.data_losses) out += fmt::format("Data: {}\n", loss);
   if (!plan.unchecked.empty() && (writes || style.all)) {
     bool named = style.all || plan.unchecked.size() <= kShownKinds;
     out += fmt::format("not checked for dependents, since they can't be listed: {}\n",
@@ -257,6 +258,8 @@ json::object undo_json(const UndoPlan& plan) {
   out["unchecked"] = json::array(plan.unchecked.begin(), plan.unchecked.end());
   if (auto warnings = warnings_of(plan); !warnings.empty())
     out["warnings"] = json::array(warnings.begin(), warnings.end());
+  if (!plan.data_losses.empty())
+    out["dataLosses"] = json::array(plan.data_losses.begin(), plan.data_losses.end());
   out["conflicts"] = plan.conflicts;
   out["complete"] = !plan.conflicts && std::ranges::none_of(plan.steps, &UndoStep::lost);
   if (plan.undone_at) out["undoneAt"] = plan.undone_at.value();

@@ -6,9 +6,12 @@
 #include <numeric>
 
 #include "bus/kit/request_group.h"
+#include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/long_reach.h"
@@ -125,11 +128,43 @@ class Siblings {
   std::string group_;
 };
 
-bool is_change_by_person(const kit::EventView& e) {
-  return by_person(e) && !is_record(e.builtin_resource()) &&
-         !kept::is_purges_object(e.builtin_resource(), text_of(e->namespace_()),
-                                 text_of(e->name()));
-}
+// Whose changes `last` means. A pipeline that takes its release back must never revert the repair
+// that a person has made, and a person means no operator's write.
+class DefaultAuthors {
+ public:
+  static Result<DefaultAuthors> of_reader(Source& source) {
+    const auto& kind = schema::builtin_kind("authentication.k8s.io", "selfsubjectreviews");
+    auto request = kit::create_request(kind, "", boost::json::object(), {});
+    auto answer = request ? source.call(*std::move(request)) : request.error();
+    auto review = answer ? object_in(*answer, kind, answer->outcome().object()) : answer.error();
+    // Every user of the API may ask this. A replay answers no such question.
+    if (!review && review.error().code == Code::kForbidden) return DefaultAuthors();
+    if (!review) return review.error();
+    boost::json::value status = codec::part_to_value(kind, review->bytes(), "status");
+    std::string name = string_in(kubus::object_in(status, "userInfo"), "username");
+    DefaultAuthors out;
+    // The name is that of a user of the API, or else of an actor on the bus.
+    if (author_of("gateway", name) == Author::kProgram || author_of(name, "") == Author::kProgram)
+      out.program_ = name;
+    return out;
+  }
+
+  bool made(const kit::EventView& e) const {
+    return program_.empty() ? by_person(e) : is_authored(e) && has_author(e, program_);
+  }
+  bool made_undoable(const kit::EventView& e) const {
+    return made(e) && !is_record(e.builtin_resource()) &&
+           !kept::is_purges_object(e.builtin_resource(), text_of(e->namespace_()),
+                                   text_of(e->name()));
+  }
+  std::string name() const { return program_.empty() ? "a person" : printable(program_); }
+  std::string none_changed() const {
+    return program_.empty() ? "no person changed anything" : name() + " changed nothing";
+  }
+
+ private:
+  std::string program_;  // "": the reader is a person
+};
 
 // Each command of Helm ends with a write of its record. Undoing only that blocks the release.
 Result<uint64_t> unless_record_of_helm(const kit::EventView& e) {
@@ -144,13 +179,13 @@ Result<uint64_t> unless_record_of_helm(const kit::EventView& e) {
                            text_of(e->namespace_())));
 }
 
-// Returns the latest change by a person in a span of old changes, if there is one. They lie far
-// apart, so they are read from a lane and not revision by revision.
-Result<std::optional<kit::EventView>> last_old_change(LongReach& all, const std::string& ns,
-                                                      EventSpan span) {
+// Returns the latest change of these authors in a span of old changes, if there is one. They lie
+// far apart, so they are read from a lane and not revision by revision.
+Result<std::optional<kit::EventView>> last_old_change(LongReach& all, const DefaultAuthors& authors,
+                                                      const std::string& ns, EventSpan span) {
   std::optional<kit::EventView> last;
   auto take = [&](const kit::EventView& e) {
-    if (is_change_by_person(e) && is_within(e, ns)) last = e;
+    if (authors.made_undoable(e) && is_within(e, ns)) last = e;
     return Status();
   };
   for (uint64_t window = kMaxWindow; !last && span.after < span.to; window *= 2) {
@@ -211,27 +246,33 @@ Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope) 
 
 Result<uint64_t> last_change_by_person(Source& source, const ObjectKey& key) {
   constexpr uint32_t kPage = 100;
+  auto authors = DefaultAuthors::of_reader(source);
+  if (!authors) return authors.error();
   VersionRange range;
   range.limit = kPage;
   for (;;) {
     auto versions = versions_of(source, key, range);
     if (!versions) return versions.error();
-    auto found = std::ranges::find_if(*versions, [](const auto& e) { return by_person(e); });
+    auto found = std::ranges::find_if(*versions, [&](const auto& e) { return authors->made(e); });
     if (found != versions->end()) return found->revision().value();
     if (versions->size() < kPage || versions->back().revision().value() == 1) break;
     range.to = Revision(versions->back().revision().value() - 1);
   }
-  return Error(Code::kNotFound, fmt::format("the history has no change of {} by a person; `kubus "
+  return Error(Code::kNotFound, fmt::format("the history has no change of {} by {}; `kubus "
                                             "history` shows the revisions of other changes",
-                                            typed_name(*key.kind, key.name)));
+                                            typed_name(*key.kind, key.name), authors->name()));
 }
 
 Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns) {
+  auto authors = DefaultAuthors::of_reader(source);
+  if (!authors) return authors.error();
   auto range = history_range(source);
   if (!range) return range.error();
   uint64_t newest = range->newest.value();
   uint64_t end = std::max(newest - std::min(newest, kMaxSearched), range->oldest.value()) + 1;
-  auto wanted = [&](const kit::EventView& e) { return is_change_by_person(e) && is_within(e, ns); };
+  auto wanted = [&](const kit::EventView& e) {
+    return authors->made_undoable(e) && is_within(e, ns);
+  };
   for (Walk walk(source, newest + 1, false); !walk.reached(end);) {
     auto events = walk.next(end);
     if (!events) return events.error();
@@ -243,7 +284,7 @@ Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns)
     LongReach all(source);
     auto kept = history_range(all);
     if (!kept) return kept.error();
-    auto old = last_old_change(all, ns, {kept->oldest, range->oldest});
+    auto old = last_old_change(all, *authors, ns, {kept->oldest, range->oldest});
     if (!old) return old.error();
     if (*old) return unless_record_of_helm(**old);
     end = std::min(end, kept->oldest.value() + 1);
@@ -252,12 +293,10 @@ Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns)
     auto seen = read_object(source, {&schema::builtin_kind("", "namespaces"), "", ns});
     if (!seen && seen.error().code == Code::kForbidden) return seen.error();
   }
-  return Error(
-      Code::kNotFound,
-      fmt::format(
-          "no person changed anything that you may read{}{} since revision {}; name an object or a "
-          "revision",
-          ns.empty() ? "" : " in namespace ", ns, end));
+  return Error(Code::kNotFound,
+               fmt::format("{} that you may read{}{} since revision {}; name an object or a "
+                           "revision",
+                           authors->none_changed(), ns.empty() ? "" : " in namespace ", ns, end));
 }
 
 }  // namespace kubus::inquiry

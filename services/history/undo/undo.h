@@ -16,7 +16,7 @@
 namespace kubus::inquiry {
 
 // Returns the revision of the latest change that a person made to an object, also to a deleted one.
-// kNotFound: there is none.
+// If the reader is a program, only its own changes count instead. kNotFound: there is none.
 Result<uint64_t> last_change_by_person(Source& source, const ObjectKey& key);
 // The same for all objects that the reader may see in a namespace; "" : in the cluster.
 Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns);
@@ -63,7 +63,8 @@ std::string undo_text(const UndoPlan& plan, const UndoStyle& style);
 // "create" | "patch" | "delete" | "none", "apiVersion", "kind", "namespace", "name", "changes":
 // [{"path", "before", "after"}], "note", "lost": bool, "conflicts": [path…], "warning" (if any)}.
 // Changes of Secrets have only paths. "warnings" has sentences about Helm, GitOps and the
-// dependents of old deletions, if any.
+// dependents of old deletions, if any. "dataLosses" has one for each volume or Queue that the plan
+// destroys or exposes, if any.
 boost::json::object undo_json(const UndoPlan& plan);
 
 }  // namespace kubus::inquiry

@@ -8,9 +8,9 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/object_meta.h"
-#include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/inquiry/data_loss.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/rehearsal/report/trial.h"
 
@@ -37,15 +37,43 @@ bool is_derived(const Object& object) {
 }
 
 std::string fate_of_data(Trial& trial, const Object& volume) {
-  if (!volume || !trial.sight().reads(volume.key()))
-    return " Its data is lost unless the volume's reclaim policy is Retain.";
+  using enum inquiry::DataFate;
+  auto fate =
+      inquiry::fate_after_claim(volume && trial.sight().reads(volume.key()) ? volume : Object());
+  if (fate == kUnknown) return " Its data is lost unless the volume's reclaim policy is Retain.";
   std::string name = trial.name(volume.key());
-  auto spec = codec::part_to_value(volume.kind(), volume.bytes(), "spec");
-  if (text_in(spec, "persistentVolumeReclaimPolicy") == "Retain")
-    return fmt::format(" {} keeps the data.", name);
-  return fmt::format(
-      " {} is then deleted with its data{}.", name,
-      storage::is_keepable(volume) ? ", after the time in which an undo restores it" : "");
+  if (fate == kStays) return fmt::format(" {} keeps the data.", name);
+  return fmt::format(" {} is then deleted with its data{}.", name,
+                     fate == kWaits ? ", after the time in which an undo restores it" : "");
+}
+
+// The losses that the fork doesn't show as a deletion of a claim or volume.
+void note_exposed_data(Trial& trial) {
+  auto note = [&](const inquiry::DataLoss& loss) {
+    if (loss.destroys())
+      trial.note("DataLost", Level::kWarning, loss.holder, fmt::format("{}.", loss.text()));
+  };
+  auto policy_of = [](const Object& volume) {
+    return string_in(codec::part_to_value(volume.kind(), volume.bytes(), "spec"),
+                     "persistentVolumeReclaimPolicy");
+  };
+  const schema::KindInfo& volumes = schema::builtin_kind("", "persistentvolumes");
+  for (const Span* span : trial.record.of(volumes)) {
+    if (!span->first || span->is_leaving() || policy_of(span->first) == policy_of(span->last))
+      continue;
+    note(inquiry::loss_of_volume(span->first,
+                                 inquiry::fate_under_policy(span->first, policy_of(span->last))));
+  }
+  for (const Span* span : trial.record.of(schema::builtin_kind("kubus.io", "queues"))) {
+    if (span->is_removed()) note({span->first.key(), inquiry::DataFate::kDeleted});
+  }
+  for (const Span* span : trial.record.of(schema::builtin_kind("", "nodes"))) {
+    if (!span->is_removed() || !trial.written.contains(span->first.key())) continue;
+    for (const Object& volume : trial.list(volumes, "")) {
+      if (inquiry::lies_on(volume, span->first))
+        note(inquiry::loss_of_volume(volume, inquiry::DataFate::kStranded));
+    }
+  }
 }
 
 void note_volumes(Trial& trial) {
@@ -152,6 +180,7 @@ void add_skipped(Trial& trial, const char* type, std::string_view what,
 
 void note_deletions(Trial& trial) {
   note_volumes(trial);
+  note_exposed_data(trial);
   note_system_roles(trial);
   std::vector<ObjectKey> deleted;
   for (const auto& [id, span] : trial.record.spans) {

@@ -11,6 +11,7 @@
 #include "schemas/lib/token/machine.h"
 #include "services/common/host/pki/bundles.h"
 #include "services/common/host/pki/pki.h"
+#include "services/common/kinds/backups/restores.h"
 #include "services/store/auth/default_roles.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/priorityclass.h"
@@ -359,7 +360,35 @@ Payload announce_restore(Revision last, bool lost_journal, int64_t unix_seconds,
       {"lastTimestamp", now}};
   wire::RequestT request;
   add_create(core("events"), "kube-system", event, &request);
+  json::object mark{{backups::kRestoredAt, now},
+                    {backups::kRestoredRevision, std::to_string(last.value())}};
+  add_merge_patch(core("namespaces"), "", "kube-system", {{"metadata", {{"annotations", mark}}}},
+                  &request);
   return packed(request, id);
+}
+
+std::vector<Payload> remove_ended(const View& view, const credentials::EndedList& ended,
+                                  const std::string& id) {
+  std::vector<Payload> out;
+  for (const credentials::Holders& holders : credentials::kHolders) {
+    ListPage page;
+    ListQuery query{
+        .kind = &holders.kind(), .limit = 0, .max_bytes = SIZE_MAX, .max_work = SIZE_MAX};
+    if (query.kind->namespaced) query.ns = holders.ns;
+    if (ended.empty() || !view.list(query, &page)) continue;
+    for (const Stored& stored : page.items) {
+      Object holder = stored.object(*query.kind);
+      if (!ended.covers(holder)) continue;
+      wire::RequestT request;
+      std::string name(holder.name());
+      add(wire::Verb::Delete, *query.kind, holders.ns, name, &request);
+      // As `kubus node remove` does: the Node would keep the machine from joining again.
+      if (query.kind->builtin_resource() == "nodecredentials")
+        add(wire::Verb::Delete, core("nodes"), "", name, &request);
+      out.push_back(packed(request, id + "-" + std::to_string(out.size())));
+    }
+  }
+  return out;
 }
 
 Payload remove_objects(const std::vector<Object>& objects, Revision cause, const std::string& id) {

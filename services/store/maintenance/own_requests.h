@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "schemas/lib/base/bytes.h"
+#include "services/common/kinds/credentials/ended.h"
 #include "services/store/state/batch.h"
 #include "services/store/state/view.h"
 
@@ -54,10 +55,14 @@ Payload remove_objects(const std::vector<Object>& objects, Revision cause, const
 std::optional<Payload> remove_finalizer(const Object& object, std::string_view finalizer,
                                         const std::string& id);
 
-// Creates an Event about a restore to that revision. It makes revisions jump at once, so that no
-// client lists at a revision that it can't follow from.
+// Creates an Event about a restore to that revision, and records it (kinds/backups/restores.h). It
+// makes revisions jump at once, so that no client lists at a revision that it can't follow from.
 // `lost_journal`: the loss of the journal has undone the later revisions.
 Payload announce_restore(Revision last, bool lost_journal, int64_t unix_seconds,
                          const std::string& id);
+// Returns a request for each object of a restored state whose credential has ended since. The
+// requests' ids begin with `id`.
+std::vector<Payload> remove_ended(const View& view, const credentials::EndedList& ended,
+                                  const std::string& id);
 
 }  // namespace kubus::store

@@ -32,7 +32,8 @@ Status run_restore(const OptionValues& given) {
                          .replace = given.flag("replace"),
                          .secrets_keys = given.text("secrets-keys"),
                          .map_bytes = map_bytes(given),
-                         .progress = {}};
+                         .progress = {},
+                         .without_secrets = given.flag("without-secrets")};
   if (!given.flag("quiet")) options.progress = print_progress;
   auto done = restore(options);
   if (!done) return done.error();
@@ -42,8 +43,10 @@ Status run_restore(const OptionValues& given) {
               codec::format_time(l.time_ns / kNanos).c_str(), options.directory.c_str());
   if (!done->aside.empty()) std::printf("the former state is now %s\n", done->aside.c_str());
   if (l.left_out > 0) {
-    std::printf("the archive has no contents of Secrets: %" PRIu64
-                " versions of them are empty now\n",
+    std::printf("%s: %" PRIu64 " versions of them are empty now\n",
+                l.header.with_secrets
+                    ? "no key decrypts some Secrets, Users or machines' credentials"
+                    : "the archive has no contents of Secrets",
                 l.left_out);
   }
   if (!l.lost.empty()) {
@@ -83,6 +86,7 @@ void declare_offline_options(Options* options) {
   options->number("to-revision", "N", "Restore up to this revision").range(0, INT64_MAX);
   options->number("to-time", "NANOSECONDS", "Restore up to this time, in Unix nanoseconds");
   options->flag("replace", "Restore although a state exists; it is set aside");
+  options->flag("without-secrets", "Restore without the values of Secrets whose key is missing");
   options->flag("check", "Check the consistency of all files, then exit");
   options->flag("found",
                 "Make this state the only member of a replicated store, named by --member, then "

@@ -1,9 +1,11 @@
 #include "services/store/program/options.h"
 
 #include <algorithm>
+#include <filesystem>
 
 #include "schemas/lib/base/duration.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/credentials/ended.h"
 #include "services/history/records/retention.h"
 
 namespace kubus::store {
@@ -163,6 +165,10 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
     auto text = read_file(given.text("revocations"), Code::kBadRequest);
     if (!text) return text.error();
     store.revocations = *std::move(text);
+  }
+  if (given.has("revocations")) {
+    store.ended_credentials = read_or_empty(
+        std::filesystem::path(given.text("revocations")).replace_filename(credentials::kEndedFile));
   }
   store.cloud_provider = given.flag("cloud-provider");
   if (given.given("own-node")) store.own_node = given.text("own-node");

@@ -198,6 +198,13 @@ class Load {
     if (!item->digests.take_secret(item->entry))
       return bad(revision, "a malformed digest of a confidential body");
     item->seen.event = kept_facts(facts_of(**event), facts);
+    // The hash chain covers only the commitment, so it still verifies without the body.
+    auto sealed = secrets::header_of(item->entry.secret);
+    if (options_.has_key && sealed && sealed->key_id != 0 && !options_.has_key(sealed->key_id)) {
+      item->entry.what = archive::Entry::Secret::kDigest;
+      item->entry.secret = item->entry.secret.subspan(offsetof(secrets::SealedHeader, commitment),
+                                                      sealed->commitment.size());
+    }
     item->secret = kept_secret(item->entry, **event);
     item->seen.secret = item->secret;
     return {};

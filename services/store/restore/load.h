@@ -25,6 +25,8 @@ struct LoadOptions {
   std::function<void(Revision at, Revision last)> progress;
   // For a state that will be written: the present time (unix ns). Its revisions then jump.
   int64_t jump_at_ns = 0;
+  // Bodies of Secrets under a key for which it returns false are left out. Any thread.
+  std::function<bool(uint64_t key_id)> has_key = {};
 };
 
 struct Loaded {

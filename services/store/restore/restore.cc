@@ -90,6 +90,10 @@ class Restore {
 
   Status fill() {
     std::string tables = work_ + "/tables";
+    auto keys = o_.secrets_keys.empty() ? secrets::KeyRing() : read_keys(o_.secrets_keys);
+    if (!keys) return keys.error();
+    std::function<bool(uint64_t)> has_key;
+    if (o_.without_secrets) has_key = [&keys](uint64_t id) { return keys->find(id) != nullptr; };
     {
       auto engine = open_lmdb({.directory = tables, .map_size = o_.map_bytes, .bulk = true});
       if (!engine) return engine.error();
@@ -98,11 +102,12 @@ class Restore {
                                   .to_time_ns = o_.to_time_ns,
                                   .indexed_of = indexed_of,
                                   .progress = o_.progress,
-                                  .jump_at_ns = o_.now_ns});
+                                  .jump_at_ns = o_.now_ns,
+                                  .has_key = has_key});
       if (!loaded) return loaded.error();
       out_.loaded = *std::move(loaded);
     }
-    if (Status s = check_keys(); !s) return s;
+    if (Status s = check_keys(*keys); !s) return s;
     if (Status s = leave_settings(); !s) return s;
     if (Status s = sync_file(tables + "/data.mdb"); !s) return s;
     return sync_directory(tables);
@@ -116,15 +121,15 @@ class Restore {
     return settings.empty() ? Status() : write_file(work_ + "/settings.json", settings);
   }
 
-  Status check_keys() const {
-    if (o_.secrets_keys.empty() || out_.loaded.keys.empty()) return {};
-    auto keys = read_keys(o_.secrets_keys);
-    if (!keys) return keys.error();
+  Status check_keys(const secrets::KeyRing& keys) const {
+    if (o_.secrets_keys.empty()) return {};
     for (uint64_t id : out_.loaded.keys) {
-      if (keys->find(id) != nullptr) continue;
-      return Error(Code::kBadRequest, o_.file + ": its Secrets are encrypted under the key " +
-                                          secrets::id_text(id) + ", which " + o_.secrets_keys +
-                                          " does not hold; add it to that file");
+      if (keys.find(id) != nullptr) continue;
+      return Error(Code::kBadRequest,
+                   o_.file + ": its Secrets are encrypted under the key " + secrets::id_text(id) +
+                       ", which " + o_.secrets_keys +
+                       " does not hold; add it to that file. If it is lost, `kubus restore "
+                       "--without-secrets` restores everything else");
     }
     return {};
   }

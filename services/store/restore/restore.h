@@ -18,6 +18,7 @@ struct RestoreOptions {
   std::string secrets_keys;  // file of the encryption keys, which is checked; "" : not checked
   uint64_t map_bytes = 256ull << 30;
   std::function<void(Revision at, Revision last)> progress;
+  bool without_secrets = false;  // Secrets that these keys don't decrypt lose their values
 };
 
 struct RestoredState {

@@ -25,7 +25,11 @@ json::value parse_line(std::string_view line) {
 
 std::string excerpt(std::string_view text) {
   constexpr size_t kMaxBytes = 300;
-  return clipped_to_bytes(printable(text), kMaxBytes);
+  std::string whole = printable(text);
+  if (whole.size() <= kMaxBytes) return whole;
+  // The cause follows the path, which can be long.
+  return repaired_utf8(whole.substr(0, kMaxBytes / 2) + "…" +
+                       whole.substr(whole.size() - kMaxBytes / 2 + 3));
 }
 
 // Returns the text after the first `start`, up to `end`.
@@ -50,7 +54,8 @@ std::string line_of(const Job& job) {
                    {"tag", job.tag},
                    {"snapshot", job.snapshot},
                    {"replace", job.replace},
-                   {"limitSeconds", job.limit_seconds}};
+                   {"limitSeconds", job.limit_seconds},
+                   {"partial", job.partial}};
   return json::serialize(out) + "\n";
 }
 
@@ -78,7 +83,8 @@ Result<Job> parse_job(std::string_view line) {
           .tag = string_in(v, "tag"),
           .snapshot = string_in(v, "snapshot"),
           .replace = flag_in(v, "replace"),
-          .limit_seconds = number_in(v, "limitSeconds")};
+          .limit_seconds = number_in(v, "limitSeconds"),
+          .partial = flag_in(v, "partial")};
   for (const json::value& claim : array_in(v, "claims")) {
     if (claim.is_string()) out.claims.emplace_back(claim.get_string());
   }
@@ -119,6 +125,8 @@ void ResticOutput::add(std::string_view line) {
   line = trimmed(line);
   if (line.empty()) return;
   last_ = excerpt(line);
+  skipped_ |= line.starts_with("ignoring error ");
+  counted_errors_ |= line.starts_with("Fatal: There were ");
   if (line.starts_with("snapshot ") && line.ends_with(" saved")) {
     std::string_view id = part_of(line, " ", " ");
     if (is_snapshot_id(id)) snapshot_ = id;

@@ -40,6 +40,7 @@ struct Job {
   bool replace = false;                // kRestore
   // kHold: for all commands before the backup, and again for those after it; 0: no limit
   int64_t limit_seconds = 0;
+  bool partial = false;  // kRestore: files that restic can't restore don't stop the others
 };
 
 struct Reply {
@@ -69,13 +70,15 @@ class ResticOutput {
   void add(std::string_view line);
   // Files that were deleted while restic read their directory are no error.
   Status result(int exit_code) const;
+  // Whether a restore has come to its end, but without some files.
+  bool has_failed_files() const { return skipped_ && counted_errors_; }
   const std::string& snapshot() const { return snapshot_; }
   // "3 files, 1.2 GiB, 40 MiB new"
   std::string summary() const;
 
  private:
   std::string snapshot_, processed_, added_, error_, fatal_, last_;
-  bool vanished_ = false;
+  bool vanished_ = false, skipped_ = false, counted_errors_ = false;
 };
 
 }  // namespace kubus::backups

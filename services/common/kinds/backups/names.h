@@ -21,6 +21,7 @@ inline constexpr const char* kSavedAt = "kubus.io/backup-saved-at";
 inline constexpr const char* kOverdueAt = "kubus.io/backup-overdue-at";
 inline constexpr const char* kFailedAt = "kubus.io/backup-failed-at";
 inline constexpr const char* kError = "kubus.io/backup-error";
+inline constexpr const char* kDamage = "kubus.io/backup-damage";  // of earlier backups
 
 inline bool is_report(const Object& config_map) {
   return config_map && config_map.ns() == kReportNamespace && config_map.label(kReportLabel);

@@ -1,2 +1,2 @@
 optimize_less()
-component(credentials DEPS fmt::fmt kubus_codec kubus_object kubus_token Boost::json)
+component(credentials DEPS fmt::fmt kubus_codec kubus_object kubus_secrets kubus_token Boost::json)

@@ -15,6 +15,10 @@ inline constexpr std::string_view kRestoresClaim = "kubus.io/restores-claim";
 // Of a volume whose claim belongs to a Pod and never returns.
 inline constexpr std::string_view kEphemeralVolume = "kubus.io/ephemeral";
 
+// Of a terminating volume that nobody asked to delete: the waiting time in seconds. Its node lets
+// that time pass by its own knowledge too.
+inline constexpr std::string_view kWaitingSeconds = "kubus.io/waiting-seconds";
+
 // Whether the volume has files that stay for a while when its claim is gone.
 bool is_keepable(const Object& volume);
 // Whether its claim is gone, too.

@@ -5,6 +5,7 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -52,6 +53,7 @@ bool hide_links(const char* directory) {
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   ::signal(SIGPIPE, SIG_DFL);
   ::setsid();
+  if (options.private_files) ::umask(S_IRWXG | S_IRWXO);
   // An unprivileged process can't go below the score that it was given, and keeps that.
   (void)write_all(::open("/proc/self/oom_score_adj", O_WRONLY), "0");
   socket = ::fcntl(socket, F_DUPFD, kThird + 1);
@@ -167,6 +169,7 @@ Result<std::unique_ptr<Stream>> start_program(boost::asio::io_context& loop,
                                               ProgramOptions options) {
   auto child = spawn_program(options);
   if (!child) return child.error();
+  if (options.on_started) options.on_started(child->pid);
   auto program = std::make_shared<RunningProgram>(loop, *child, std::move(options.on_line));
   program->read_text();
   return program->as_stream();

@@ -31,6 +31,8 @@ struct ProgramOptions {
   // Gets the lines of the outputs that aren't the stream, cut at 4 KiB. It must not destroy the
   // stream.
   std::function<void(std::string_view)> on_line = {};
+  std::function<void(int pid)> on_started = {};
+  bool private_files = false;  // only their owner can read the files that it creates
 };
 
 using StartProgram = std::function<Result<std::unique_ptr<Stream>>(ProgramOptions)>;

@@ -39,6 +39,8 @@ interface Plan {
   complete: boolean;
   undoneAt?: number;
   warnings?: string[];
+  /** A sentence for each volume or Queue that the undo destroys or exposes. */
+  dataLosses?: string[];
 }
 
 const MAX_STEPS = 50;
@@ -360,7 +362,7 @@ export function UndoDialog({ revision, onClose }: { revision: number; onClose():
           <Notice done>{done.undoneAt ? `Undone at revision ${done.undoneAt}.` : 'It was already undone.'}</Notice>
         )}
         {possible &&
-          warningsOf(plan, event).map((text) => (
+          [...(plan.dataLosses ?? []), ...warningsOf(plan, event)].map((text) => (
             <Notice key={text}>
               <Prose text={text} />
             </Notice>

@@ -1,0 +1,90 @@
+#include "agents/kubelet/volumes/deletion.h"
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <filesystem>
+#include <vector>
+
+#include "agents/kubelet/volumes/quota.h"
+#include "agents/kubelet/volumes/views.h"
+#include "schemas/lib/base/json_fields.h"
+#include "services/common/host/node/pod_directories.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
+
+namespace kubus::kubelet {
+namespace {
+
+std::vector<std::filesystem::path> paths_in(const std::filesystem::path& directory) {
+  std::vector<std::filesystem::path> out;
+  std::error_code code;
+  for (std::filesystem::directory_iterator at(directory, code), end; !code && at != end;
+       at.increment(code))
+    out.push_back(at->path());
+  return out;
+}
+
+std::string use_record_path(const VolumeUsers& users) {
+  return users.state_dir + "/volumes-in-use.json";
+}
+
+// Returns the time of the last use by the name of the directory.
+boost::json::value read_use_record(const VolumeUsers& users) {
+  boost::system::error_code ignored;
+  return boost::json::parse(read_or_empty(use_record_path(users)), ignored);
+}
+
+std::vector<std::filesystem::path> views_in_use(const VolumeUsers& users) {
+  std::vector<std::filesystem::path> out;
+  for (const std::filesystem::path& pod : paths_in(users.state_dir + "/pods")) {
+    if (!users.finished_pods.contains(pod.filename()))
+      std::ranges::copy(paths_in(pod / "volumes" / agents::kLocalVolumesDirectory),
+                        std::back_inserter(out));
+  }
+  return out;
+}
+
+bool shows(const std::vector<std::filesystem::path>& views, const std::string& directory) {
+  return std::ranges::any_of(views,
+                             [&](const auto& view) { return is_same_directory(view, directory); });
+}
+
+}  // namespace
+
+bool has_view_of(const std::string& pod_dir, const std::string& directory) {
+  return shows(paths_in(pod_dir + "/volumes/" + agents::kLocalVolumesDirectory), directory);
+}
+
+Status record_volume_use(const VolumeUsers& users) {
+  const boost::json::value before = read_use_record(users);
+  std::vector<std::filesystem::path> views = views_in_use(users);
+  boost::json::object record;
+  for (const std::filesystem::path& directory : paths_in(users.state_dir + "/volumes")) {
+    std::string name = directory.filename();
+    // A time from a clock that was ahead would keep the files for as long.
+    int64_t used =
+        shows(views, directory) ? users.now : std::min(number_in(before, name), users.now);
+    if (used != 0) record[name] = used;
+  }
+  if (before == record || (before.is_null() && record.empty())) return {};
+  return write_atomically(use_record_path(users), boost::json::serialize(record));
+}
+
+Result<int64_t> delete_volume_files(const VolumeUsers& users, const VolumeDeletion& deletion) {
+  constexpr int64_t kSecondsForPodToEnd = 2;
+  if (deletion.directory.empty() || !exists(deletion.directory)) return 0;
+  // On a full disk the record can't be written, and the deletion is needed most.
+  (void)record_volume_use(users);
+  if (shows(views_in_use(users), deletion.directory)) return kSecondsForPodToEnd;
+  int64_t used = number_in(read_use_record(users),
+                           std::filesystem::path(deletion.directory).filename().string());
+  if (deletion.restored_at <= users.now) used = std::max(used, deletion.restored_at);
+  int64_t left = used + deletion.waiting_seconds - users.now;
+  if (deletion.waiting_seconds > 0 && left > 0) return left;
+  limit_size(deletion.directory, 0);
+  // What an administrator has mounted there belongs to no volume.
+  Status removed = remove_outside_mounts(deletion.directory);
+  return removed ? Result<int64_t>(0) : removed.error();
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,60 @@
+// Checks the backups of this cluster at a destination, as a part of each new backup.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "agents/machine/backups/ledger.h"
+#include "agents/machine/backups/repositories.h"
+
+namespace kubus::machine {
+
+using BackupManifests = std::map<std::string, BackupManifest>;  // by the name of the archive
+
+// Records damage in the ledger, and collects a sentence for each that is new.
+class Inspection {
+ public:
+  // `shares`: of the data to read. Both references outlive it.
+  Inspection(const BackupDestination& destination, BackupLedger* ledger,
+             std::vector<int64_t> shares)
+      : destination_(destination), ledger_(*ledger), shares_(std::move(shares)) {}
+
+  // Compares the listing with the ledger, and reads the archives whose share is due.
+  Status check_archives(const std::map<std::string, int64_t>& files);
+  // Returns the manifests of these archives. One that is damaged is left out.
+  Result<BackupManifests> read_manifests(const std::vector<std::string>& archives);
+  // Checks that the snapshots of earlier backups are listed.
+  void check_snapshots(const Repositories& repositories, const BackupManifests& earlier);
+  // Checks the repositories of a new backup, and gives its claims an error if they don't pass.
+  Status check_new(const Repositories& repositories, const BackupKey& key,
+                   BackupManifest* manifest);
+  // Reads the due share of the repositories that only earlier backups use.
+  Status check_earlier(const Repositories& repositories, const BackupKeys& keys,
+                       const BackupManifests& earlier);
+
+  // Whether none of the earlier backups is there.
+  bool has_lost_all() const { return lost_all_; }
+  bool has_found_damage() const { return !found_.empty(); }
+  // Returns the text of the Problem; "": there is none.
+  std::string problem() const;
+
+ private:
+  void note_damage(const std::string& path, std::string sentence);
+  Status check_repository(const Repositories& repositories, const SavedClaim& claim,
+                          const BackupKey& key);
+
+  const BackupDestination& destination_;
+  BackupLedger& ledger_;
+  std::vector<int64_t> shares_;
+  std::set<std::string> checked_;  // repositories
+  std::vector<std::string> found_;
+  bool lost_all_ = false;
+};
+
+// kInvalid: the archive is damaged.
+Status read_whole_archive(const std::string& file);
+// Returns the sentence about a claim's repository that is damaged.
+std::string damage_of_claim(const SavedClaim& claim, const Error& why);
+
+}  // namespace kubus::machine

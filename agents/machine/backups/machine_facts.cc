@@ -1,0 +1,92 @@
+#include "agents/machine/backups/machine_facts.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/parse.hpp>
+#include <filesystem>
+
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/rotations.h"
+#include "schemas/lib/base/json_fields.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/pki/bundles.h"
+
+namespace kubus::machine {
+namespace {
+
+boost::json::value facts_in(const std::string& settings) {
+  boost::system::error_code ignored;
+  return value_in(boost::json::parse(settings, ignored), "machine");
+}
+
+// Also moves what the key has signed.
+Status set_key_aside(const Layout& layout, const SigningKey& key) {
+  using Stems = std::vector<std::string>;
+  const Stems stems = &key == &kAuthority
+                          ? Stems{"ca", "admin", "gateway", "node", "route", "rotation-ca"}
+                          : Stems{"sa", "front-proxy", "front-proxy-ca", "rotation-sa"};
+  if (Status s = make_durable_directory(layout.pki("dropped")); !s) return s;
+  for (const std::string& stem : stems) {
+    for (const char* suffix : {".key", ".crt", ".pub", ".json"}) {
+      std::string name = stem + suffix;
+      std::error_code code;
+      if (exists(layout.pki(name)))
+        std::filesystem::rename(layout.pki(name), layout.pki("dropped/" + name), code);
+      if (code) return Error(Code::kInternal, layout.pki(name) + ": " + code.message());
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool with_volumes,
+                       boost::json::object* settings) {
+  boost::json::object& facts = make_object(*settings, "machine");
+  facts["apiPort"] = config.api_port;
+  facts["withVolumes"] = with_volumes;
+  if (auto plane = read_control_plane(layout); plane && *plane)
+    facts["apiAddress"] = (*plane)->api_address;
+  for (const std::string& hash : read_lines(layout.pki(kDroppedKeysFile)))
+    make_array(facts, "droppedKeys").emplace_back(hash);
+  for (const SigningKey* key : kSigningKeys) {
+    for (const std::string& hash : pki::key_hashes(read_or_empty(layout.pki(key->public_file))))
+      make_array(facts, "acceptedKeys").emplace_back(hash);
+  }
+}
+
+MachineFacts read_machine_facts(const std::string& settings) {
+  const boost::json::value facts = facts_in(settings);
+  return {string_in(facts, "apiAddress"), static_cast<uint16_t>(number_in(facts, "apiPort")),
+          flag_in(facts, "withVolumes")};
+}
+
+Result<std::vector<std::string>> reject_dropped_keys(const Layout& layout,
+                                                     const std::string& settings) {
+  const boost::json::value facts = facts_in(settings);
+  std::vector<std::string> out;
+  for (const SigningKey* key : kSigningKeys) {
+    const auto ours = pki::key_hashes(read_or_empty(layout.pki(key->public_file)));
+    auto is_among = [&](const char* list) {
+      return std::ranges::any_of(ours, [&](const std::string& hash) {
+        return std::ranges::count(array_in(facts, list), boost::json::value(hash)) != 0;
+      });
+    };
+    if (is_among("droppedKeys")) {
+      if (Status s = set_key_aside(layout, *key); !s) return s.error();
+      out.push_back(fmt::format(
+          "the saved keys have a {} that the cluster had dropped. It is set aside in {}, and "
+          "`kubus up` makes a new one; if you have newer keys, restore with those",
+          key->name, layout.pki("dropped")));
+    } else if (!ours.empty() && !facts.is_null() && !is_among("acceptedKeys")) {
+      out.push_back(
+          fmt::format("the saved keys have another {} than the backup. If they are the older ones, "
+                      "replace it with `kubus rotate {}`",
+                      key->name, key->word));
+    }
+  }
+  return out;
+}
+
+}  // namespace kubus::machine

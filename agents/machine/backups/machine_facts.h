@@ -1,0 +1,30 @@
+// What an archive records of its machine beside the settings, for a restore on another one.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <string>
+#include <vector>
+
+#include "agents/machine/state/config.h"
+#include "schemas/lib/base/result.h"
+
+namespace kubus::machine {
+
+// Adds them to the settings of an archive.
+void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool with_volumes,
+                       boost::json::object* settings);
+
+struct MachineFacts {
+  std::string api_address;  // the control plane's shared one; "": it had none
+  uint16_t api_port = 0;
+  bool with_volumes = false;  // false also for archives of earlier releases
+};
+// Both take those settings as text.
+MachineFacts read_machine_facts(const std::string& settings);
+// Compares a copy of pki/ in a new state directory with the backup. Moves the files of a CA or a
+// key of service accounts that the cluster had dropped to pki/dropped/, so that `kubus up` makes
+// new ones. Returns sentences for the user.
+Result<std::vector<std::string>> reject_dropped_keys(const Layout& layout,
+                                                     const std::string& settings);
+
+}  // namespace kubus::machine

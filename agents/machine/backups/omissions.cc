@@ -1,0 +1,70 @@
+#include "agents/machine/backups/omissions.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "agents/machine/backups/saved_keys.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/object_meta.h"
+
+namespace kubus::machine {
+namespace {
+
+// Returns "" if the backup lacks nothing of the object.
+std::string name_as_omission(const Object& object) {
+  std::string_view resource = object.kind().builtin_resource();
+  const boost::json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
+  if (resource == "images") return string_in(spec, "image");
+  if (resource == "pods") {
+    // The paths of a DaemonSet are those of its node, such as the logs.
+    auto writes_to_host = [](const boost::json::value& volume) {
+      return !value_in(volume, "hostPath").is_null() || !value_in(volume, "nfs").is_null();
+    };
+    const auto* owner = controller_reference(object);
+    if (std::ranges::none_of(array_in(spec, "volumes"), writes_to_host) ||
+        (owner != nullptr && text_of(owner->kind()) == "DaemonSet"))
+      return "";
+  }
+  return fmt::format("{}/{}", object.ns(), object.name());
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> omissions_of_backup(Session& session, bool volumes) {
+  constexpr size_t kMaxNamed = 5;
+  struct Omitted {
+    const char *group, *resource, *what;
+  };
+  std::vector<Omitted> sorts{{"kubus.io", "queues", "the messages of Queues"},
+                             {"kubus.io", "images", "the content of imported images"}};
+  // Listing all Pods would cost a small backup more than the rest.
+  sorts.push_back(
+      volumes ? Omitted{"", "pods", "the hostPath and NFS volumes of Pods"}
+              : Omitted{"", "persistentvolumeclaims", "the files of claims, which need --volumes"});
+  std::vector<std::string> out;
+  for (const Omitted& sort : sorts) {
+    auto all = session.list_all(schema::builtin_kind(sort.group, sort.resource), "", "", "");
+    if (!all) return all.error();
+    std::vector<std::string> names;
+    for (const Object& object : all->items) {
+      if (std::string name = name_as_omission(object); !name.empty())
+        names.push_back(printable(name));
+    }
+    if (names.empty()) continue;
+    size_t more = names.size() - std::min(names.size(), kMaxNamed);
+    names.resize(names.size() - more);
+    out.push_back(fmt::format("not in the backup: {} ({}{})", sort.what, fmt::join(names, ", "),
+                              more == 0 ? "" : fmt::format(" and {} more", more)));
+  }
+  auto saved = are_keys_saved(session);
+  if (!saved) return saved.error();
+  if (!*saved)
+    out.push_back(fmt::format("{}, and the backup needs them: {}", kKeysNotSaved, kHowToSaveKeys));
+  return out;
+}
+
+}  // namespace kubus::machine

@@ -1,0 +1,280 @@
+#include "services/history/inquiry/data_loss.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/custom_kind.h"
+#include "schemas/lib/object_meta.h"
+#include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/history/inquiry/object_reads.h"
+
+namespace kubus::inquiry {
+namespace {
+
+const schema::KindInfo& kind_of_claims() {
+  return schema::builtin_kind("", "persistentvolumeclaims");
+}
+
+const schema::KindInfo& kind_of_volumes() {
+  return schema::builtin_kind("", "persistentvolumes");
+}
+
+boost::json::value spec_value_of(const Object& object) {
+  return codec::part_to_value(object.kind(), object.bytes(), "spec");
+}
+
+bool retains_data(const Object& volume) {
+  return text_in(spec_value_of(volume), "persistentVolumeReclaimPolicy") == "Retain";
+}
+
+bool has_local_files(const Object& volume) {
+  return volume.annotation(storage::kProvisionedBy) == storage::kLocalProvisioner;
+}
+
+class LossFinder {
+ public:
+  LossFinder(Source& source, const std::vector<ProposedWrite>& writes)
+      : source_(source), writes_(writes) {}
+
+  Result<std::vector<DataLoss>> run() {
+    std::set<std::string> namespaces;  // whose claims a deletion can reach; "": all
+    for (const ProposedWrite& write : writes_) {
+      if (!write.patch.is_null()) {
+        check_patch(write);
+        continue;
+      }
+      check_deletion(write.key);
+      if (write.orphans) continue;
+      cascading_.insert(write.key);
+      namespaces.insert(write.key.ns);
+    }
+    for (const std::string& ns : namespaces) {
+      for (const Object& claim : list(kind_of_claims(), ns)) {
+        if (claim.meta().owner_references() == nullptr) continue;
+        std::set<std::string> path;
+        for (const ObjectKey& cause : deletions_of_owners(claim, &path)) add_claim(claim, cause);
+      }
+    }
+    if (!failure_) return failure_.error();
+    std::vector<DataLoss> out;
+    for (auto& [key, loss] : found_) out.push_back(std::move(loss));
+    return out;
+  }
+
+ private:
+  // What is missing or hidden reads as nothing. Any other error fails the whole answer.
+  std::vector<Object> read(const Selection& selection) {
+    auto found = failure_ ? read_objects(source_, selection, "", "", {}) : failure_.error();
+    hidden_ = !found && found.error().code == Code::kForbidden;
+    if (!found && !hidden_ && found.error().code != Code::kNotFound) failure_ = found.error();
+    return found ? *std::move(found) : std::vector<Object>();
+  }
+  std::vector<Object> list(const schema::KindInfo& kind, const std::string& ns) {
+    return read({&kind, ns, {}});
+  }
+  Object get(const ObjectKey& key) {
+    std::vector<Object> found = read({key.kind, key.ns, {key.name}});
+    return found.empty() ? Object() : found.front();
+  }
+
+  // Of several fates, the one that is listed later in DataFate counts.
+  void add(DataLoss loss, const ObjectKey& cause) {
+    DataLoss& known = found_.try_emplace(loss.holder, loss).first->second;
+    known.fate = std::max(known.fate, loss.fate);
+    if (std::ranges::count(known.causes, cause) == 0) known.causes.push_back(cause);
+  }
+
+  void add_claim(const Object& claim, const ObjectKey& cause, bool only_exposed = false) {
+    const auto* owner = controller_reference(claim);
+    if (owner != nullptr && text_of(owner->kind()) == "Pod" && cause != claim.key()) return;
+    DataLoss loss{claim.key(), DataFate::kStays, storage::volume_of(claim)};
+    if (!loss.volume.empty()) {
+      Object volume = get({&kind_of_volumes(), "", loss.volume});
+      if (volume || hidden_) loss.fate = fate_after_claim(volume);
+      if (volume) loss.node = loss_of_volume(volume, loss.fate).node;
+    }
+    if (only_exposed) loss.fate = std::min(loss.fate, DataFate::kExposed);
+    add(std::move(loss), cause);
+  }
+
+  void check_deletion(const ObjectKey& key) {
+    const schema::KindInfo& queues = schema::builtin_kind("kubus.io", "queues");
+    std::string_view resource = key.kind->builtin_resource();
+    if (resource == "queues") {
+      if (get(key) || hidden_) add({key, DataFate::kDeleted}, key);
+    } else if (resource == "persistentvolumeclaims") {
+      if (Object claim = get(key)) return add_claim(claim, key);
+      if (hidden_) add({key}, key);
+    } else if (resource == "persistentvolumes") {
+      Object volume = get(key);
+      if (volume)
+        add(loss_of_volume(volume, retains_data(volume) ? DataFate::kStays : DataFate::kDeleted),
+            key);
+      if (hidden_) add({key}, key);
+    } else if (resource == "namespaces") {
+      std::vector<Object> claims = list(kind_of_claims(), key.name);
+      if (hidden_) add({key}, key);
+      for (const Object& claim : claims) add_claim(claim, key);
+      for (const Object& queue : list(queues, key.name))
+        add({queue.key(), DataFate::kDeleted}, key);
+    } else if (Object node = resource == "nodes" ? get(key) : Object()) {
+      for (const Object& volume : list(kind_of_volumes(), "")) {
+        if (lies_on(volume, node)) add(loss_of_volume(volume, DataFate::kStranded), key);
+      }
+    }
+  }
+
+  void check_patch(const ProposedWrite& write) {
+    std::string_view resource = write.key.kind->builtin_resource();
+    const boost::json::object& spec = kubus::object_in(write.patch, "spec");
+    if (resource == "persistentvolumeclaims") {
+      if (array_in(kubus::object_in(write.patch, "metadata"), "ownerReferences").empty()) return;
+      Object claim = get(write.key);
+      if (claim && claim.meta().owner_references() == nullptr) add_claim(claim, write.key, true);
+    } else if (resource == "persistentvolumes") {
+      std::string_view policy = text_in(spec, "persistentVolumeReclaimPolicy");
+      Object volume = policy.empty() ? Object() : get(write.key);
+      DataFate fate = volume ? fate_under_policy(volume, policy) : DataFate::kStays;
+      if (fate != DataFate::kStays) add(loss_of_volume(volume, fate), write.key);
+    } else if (resource == "statefulsets") {
+      if (Object set = get(write.key)) check_scaling(set, spec);
+    }
+  }
+
+  // With the policy whenScaled: Delete, the claims of all ordinals outside the set are deleted.
+  void check_scaling(const Object& set, const boost::json::object& patch) {
+    const boost::json::value spec = spec_value_of(set);
+    auto after = [&](const char* field) -> const boost::json::value& {
+      return patch.contains(field) ? patch.at(field) : value_in(spec, field);
+    };
+    constexpr const char* kPolicy = "persistentVolumeClaimRetentionPolicy";
+    std::string_view policy = text_in(after(kPolicy), "whenScaled");
+    if ((policy.empty() ? text_in(kubus::object_in(spec, kPolicy), "whenScaled") : policy) !=
+        "Delete")
+      return;
+    int64_t first = number_in(after("ordinals"), "start"),
+            end = first + number_in(patch, "replicas", number_in(spec, "replicas", 1));
+    for (const Object& claim : list(kind_of_claims(), std::string(set.ns()))) {
+      for (const boost::json::value& model : array_in(spec, "volumeClaimTemplates")) {
+        std::string prefix =
+            fmt::format("{}-{}-", text_in(kubus::object_in(model, "metadata"), "name"), set.name());
+        if (!claim.name().starts_with(prefix)) continue;
+        auto ordinal = parse_integer<int64_t>(claim.name().substr(prefix.size()));
+        if (ordinal && (*ordinal < first || *ordinal >= end)) add_claim(claim, set.key());
+      }
+    }
+  }
+
+  // Returns the deletions that make the garbage collector delete the object; none if one of its
+  // owners stays. `path` has the uids on the way from the claim, because owners can form a circle.
+  std::vector<ObjectKey> deletions_of_owners(const Object& object, std::set<std::string>* path) {
+    constexpr size_t kMaxOwnersFollowed = 100;
+    std::vector<ObjectKey> out;
+    if (!path->emplace(object.uid()).second || path->size() > kMaxOwnersFollowed) return out;
+    for (const auto* reference : Elements(object.meta().owner_references())) {
+      const schema::KindInfo* kind = kind_of_owner(
+          source_.kinds(), text_of(reference->api_version()), text_of(reference->kind()));
+      if (kind == nullptr) return {};
+      ObjectKey key{kind, kind->namespaced ? std::string(object.ns()) : "",
+                    string_of(reference->name())};
+      std::vector<ObjectKey> causes = deletions_of(key, path);
+      if (causes.empty()) return {};
+      out.insert(out.end(), causes.begin(), causes.end());
+    }
+    return out;
+  }
+
+  std::vector<ObjectKey> deletions_of(const ObjectKey& owner, std::set<std::string>* path) {
+    auto known = deletions_.find(owner);
+    if (known != deletions_.end()) return known->second;
+    std::vector<ObjectKey> out;
+    std::string resource = owner.kind->qualified_resource();
+    // By names: the owner and the write can use different versions of a custom kind.
+    std::ranges::copy_if(cascading_, std::back_inserter(out), [&](const ObjectKey& key) {
+      if (key.kind->builtin_resource() == "customresourcedefinitions" && key.name == resource)
+        return true;
+      return key.name == owner.name && key.ns == owner.ns &&
+             key.kind->qualified_resource() == resource;
+    });
+    if (Object object = out.empty() ? get(owner) : Object())
+      out = deletions_of_owners(object, path);
+    return deletions_[owner] = out;
+  }
+
+  Source& source_;
+  const std::vector<ProposedWrite>& writes_;
+  std::set<ObjectKey> cascading_;
+  std::map<ObjectKey, std::vector<ObjectKey>> deletions_;  // by owner
+  std::map<ObjectKey, DataLoss> found_;                    // by holder
+  Status failure_;
+  bool hidden_ = false;  // the last read was forbidden
+};
+
+}  // namespace
+
+std::string DataLoss::text() const {
+  std::string_view resource = holder.kind->builtin_resource();
+  std::string name = resource == "persistentvolumeclaims" ? "pvc"
+                     : resource == "persistentvolumes"    ? "pv"
+                                                          : holder.kind->singular;
+  name += "/" + holder.name + (holder.ns.empty() ? "" : " in " + holder.ns);
+  if (!former_claim.empty()) name += ", of the deleted claim " + former_claim;
+  std::string files = node.empty() ? "its files" : "its files on " + node;
+  if (resource == "queues") files = "its messages";
+  constexpr std::array kFates{
+      "stay",
+      "are no longer protected, and are deleted with the claim or its owner",
+      "are deleted after the time in which an undo attaches them again",
+      "are deleted without a waiting time",
+      "leave the cluster with that machine; only a backup can bring them to another",
+      "may be deleted; you may not read the volumes, which decide that"};
+  return printable(fmt::format("{}: {} {}", name, files, kFates.at(static_cast<size_t>(fate))));
+}
+
+DataFate fate_after_claim(const Object& volume) {
+  if (!volume) return DataFate::kUnknown;
+  if (retains_data(volume)) return DataFate::kStays;
+  return storage::is_keepable(volume) ? DataFate::kWaits : DataFate::kDeleted;
+}
+
+DataFate fate_under_policy(const Object& volume, std::string_view policy) {
+  if (policy == "Retain") return DataFate::kStays;
+  if (storage::phase_of(volume) != "Released")
+    return retains_data(volume) ? DataFate::kExposed : DataFate::kStays;
+  return has_local_files(volume) && !volume.terminating() ? DataFate::kWaits : DataFate::kDeleted;
+}
+
+bool lies_on(const Object& volume, const Object& node) {
+  if (has_local_files(volume)) return volume.label(storage::kHostname) == node.name();
+  auto label = [&](std::string_view key) { return node.label(key); };
+  return !value_in(spec_value_of(volume), "local").is_null() &&
+         storage::is_reachable(volume, {node.name(), label});
+}
+
+DataLoss loss_of_volume(const Object& volume, DataFate fate) {
+  DataLoss out{volume.key(), fate, std::string(volume.name())};
+  if (has_local_files(volume)) out.node = volume.label(storage::kHostname).value_or("");
+  std::string claim = storage::claim_key_of(volume);
+  // A released volume stands for itself: a new claim may have its claim's name.
+  if (size_t slash = claim.find('/'); slash != claim.npos && storage::phase_of(volume) == "Bound")
+    out.holder = {&kind_of_claims(), claim.substr(0, slash), claim.substr(slash + 1)};
+  else if (slash != claim.npos)
+    out.former_claim = claim;
+  return out;
+}
+
+Result<std::vector<DataLoss>> data_losses(Source& source,
+                                          const std::vector<ProposedWrite>& writes) {
+  return LossFinder(source, writes).run();
+}
+
+}  // namespace kubus::inquiry

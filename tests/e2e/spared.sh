@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# What undo, prune and guards must leave alone, and the data that commands name before they destroy it.
+command -v kubectl >/dev/null || exit 77
+source "$(dirname "$0")/lib.sh"
+export KUBECONFIG=$KUBUS_STATE/kubeconfig
+
+kubus up --hollow 1 --api-port 0 --bus-port 0 >/dev/null
+config() { echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: $1}, data: {$2}}"; }
+# claim NAME [ANNOTATIONS]: with a volume whose data goes with the claim.
+claim() {
+  kubectl apply -f - >/dev/null <<<"{apiVersion: v1, kind: PersistentVolume, metadata: {name: $1}, spec: {capacity: {storage: 1Gi},
+    accessModes: [ReadWriteOnce], persistentVolumeReclaimPolicy: Delete, storageClassName: disks, csi: {driver: disks.example.com, volumeHandle: $1}}}"
+  kubus apply -f - >/dev/null <<<"{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $1, labels: {app: shop}, annotations: {${2:-}}},
+    spec: {accessModes: [ReadWriteOnce], storageClassName: disks, volumeName: $1, resources: {requests: {storage: 1Gi}}}}"
+  eventually 20 Bound kubus get pvc "$1"
+}
+release() { echo "{apiVersion: v1, kind: ConfigMap, metadata: {name: release, labels: {app: shop}}, data: {version: '$1'}}"; }
+
+say "An undo doesn't delete what somebody else has added since"
+kubus user create bob --role admin -n default --kubeconfig "$work/bob" >/dev/null
+config rules "first: a" | kubus apply -f - >/dev/null
+created=$(kubus get cm rules -o 'jsonpath={.metadata.resourceVersion}')
+kubectl --kubeconfig "$work/bob" patch cm rules -p '{"data":{"second":"b"}}' >/dev/null
+refuse "data.second" kubus undo "$created" --yes
+equal b kubus get cm rules -o 'jsonpath={.data.second}'
+
+say "A program's last change is its own"
+kubectl create serviceaccount ci >/dev/null
+kubectl create rolebinding ci --clusterrole admin --serviceaccount default:ci >/dev/null
+cp "$work/bob" "$work/ci"
+kubectl --kubeconfig "$work/ci" config set-credentials ci --token "$(kubectl create token ci)" >/dev/null
+kubectl --kubeconfig "$work/ci" config set-context --current --user ci >/dev/null
+config build "number: one" | kubus apply -f - --kubeconfig "$work/ci" >/dev/null
+kubus undo last --yes --kubeconfig "$work/ci" >/dev/null
+refuse "not found" kubus get cm build
+equal b kubus get cm rules -o 'jsonpath={.data.second}'
+
+say "No refusal has a Secret's value"
+for data in '{password: "open-sesame!"}' '{password: [open-sesame]}' 'open-sesame'; do
+  if kubus apply -f - >"$work/out" 2>&1 <<<"{apiVersion: v1, kind: Secret, metadata: {name: db}, data: $data}"; then exit 1; fi
+  lacks sesame cat "$work/out"
+done
+
+say "Pruning spares marked claims, and names the data of the others"
+claim marked "helm.sh/resource-policy: keep"
+claim plain
+release 1 | kubus apply -f - --prune -l app=shop >"$work/out" 2>&1
+expect "Data: pvc/plain in default" cat "$work/out"
+lacks "Data: pvc/marked" cat "$work/out"
+equal "" kubus get pvc marked -o 'jsonpath={.metadata.deletionTimestamp}'
+
+say "A guard that reverts has deleted no claim"
+claim guarded
+release 2 | kubus apply -f - --prune -l app=shop --confirm 1s >"$work/out" 2>&1
+expect "--prune keeps persistentvolumeclaim/guarded" cat "$work/out"
+eventually 20 1 kubus get cm release -o 'jsonpath={.data.version}'
+equal Bound/ kubus get pvc guarded -o 'jsonpath={.status.phase}/{.metadata.deletionTimestamp}'
+
+say "It deletes the claim once it has kept the other changes"
+claim outdated
+kubus label pvc guarded app- >/dev/null
+release 4 | kubus apply -f - --prune -l app=shop --guard 1s >"$work/out" 2>&1
+expect "persistentvolumeclaim/outdated pruned" cat "$work/out"
+
+say "A deletion names the data"
+kubus delete pvc guarded >"$work/out" 2>&1
+expect "Data: pvc/guarded in default" cat "$work/out"
+
+say "A Guard that a restore brings back reverts nothing"
+release 3 | kubus apply -f - --confirm 10m >/dev/null
+kubus backup "$work/guarded.kubus" >/dev/null 2>&1
+kubus down >/dev/null
+kubus restore "$work/guarded.kubus" --replace >/dev/null 2>&1
+kubus up >/dev/null
+eventually 30 "restored while it ran" kubus get guards -o yaml
+equal 3 kubus get cm release -o 'jsonpath={.data.version}'
