@@ -1,4 +1,5 @@
 """The cluster under test, what its administrator knows about it, and the actions that several procedures share."""
+import contextlib
 import json
 import random
 import shlex
@@ -106,8 +107,13 @@ class Cluster:
 
     def remove_lost(self, name: str) -> None:
         self.kubus(f"node remove {name} --lost")
-        # Saves the minute after which the Pods of a deleted node are collected.
-        self.kubus(f"delete pods -A --field-selector spec.nodeName={name} --force --ignore-not-found")
+        self.delete_orphaned_pod()
+
+    def delete_orphaned_pod(self) -> None:
+        """Saves the minute after which the Pods of a deleted node are collected."""
+        for pod in self.get("pods -A")["items"]:
+            if (node := pod["spec"].get("nodeName")) and node not in self.names("nodes"):
+                self.kubus(f"delete pods -A --field-selector spec.nodeName={node} --force --ignore-not-found")
 
     def allow_pods_on(self, machine: Machine) -> None:
         """For a claim that the administrator moves to the first machine. It fails if there is no such taint."""
@@ -127,11 +133,14 @@ class Cluster:
     def rows(self) -> frozenset[int]:
         """Waits until the application accepts a new row, and returns all rows."""
         count = len(self.writer.acknowledged)
-        try:
-            wait_for("outcome 4: the application accepts no row", lambda: len(self.writer.acknowledged) > count, 90)
-        except Failure as failure:
-            self.first.run("sh", "-c", f"kubus describe pod {POD} -n shop; kubus status; ps -eo pid,stat,wchan:20,comm; nft list ruleset", check=False)
-            raise Failure(f"{failure}; the writer gets: {self.writer.error}\n{self.kubus('why -A', check=False).text}") from None
+        for seconds in (20, 100):  # the transcript also shows the state during a slow start
+            with contextlib.suppress(Failure):
+                wait_for("no row", lambda: len(self.writer.acknowledged) > count, seconds)
+                break
+            self.lab.note(f"the writer gets: {self.writer.error}")
+            self.first.run("sh", "-c", f"kubus describe pod {POD} -n shop; kubus get endpointslices -n shop; nft list ruleset", check=False)
+        else:
+            raise Failure(f"outcome 4: the application accepts no row: {self.writer.error}\n{self.kubus('why -A', check=False).text}")
         return frozenset(map(int, wait_for("outcome 4: the application doesn't answer", lambda: query(self.first.address, READ_ROWS))))
 
     def check_rows(self) -> None:

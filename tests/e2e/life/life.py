@@ -14,6 +14,7 @@ from steps import STEPS, STEPS_WITH_DAYS
 def judge(c: Cluster) -> None:
     if not c.deletion:
         c.check_rows()
+        c.lab.note("the database has its rows")
     c.check_rest()
     credentials.check(c)
     backups.listed(c)  # reads the schedule's log, which a later step can destroy

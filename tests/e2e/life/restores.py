@@ -39,8 +39,9 @@ def repair_nodes(c: Cluster, output: str) -> None:
         c.remove_lost(name)
     for machine in c.workers:
         if machine.name not in nodes:  # it joined after the backup
-            machine.run("kubus", "down")
+            machine.run("kubus", "down", "--force")
             c.join(machine)
+    c.delete_orphaned_pod()  # the restore omits machines that were removed after the backup
     c.import_image()
 
 
