@@ -73,8 +73,9 @@ def take_stopped(c: Cluster, options: str = "") -> Backup:
 
 
 def problems(c: Cluster) -> str:
-    """Returns the text of the open Problems of backups."""
-    return "\n".join(text for text in map(str, c.get("problems -n kube-system")["items"]) if "BackupFailed" in text)
+    """Returns the explanations of the open Problems of backups. The objects themselves have no message."""
+    subjects = [item["spec"]["subject"]["name"] for item in c.get("problems -n kube-system")["items"] if item["spec"]["reason"] == "BackupFailed"]
+    return "".join(c.kubus(f"why configmap/{name} -n kube-system", quiet=True).out for name in subjects)
 
 
 def restore_files(c: Cluster, backup: Backup, options: str) -> None:

@@ -1,12 +1,10 @@
 """Machines made of namespaces, their network, and their clock. The test's own network namespace is the switch."""
-import contextlib
 import glob
 import os
 import shutil
 import signal
 import subprocess
 import tempfile
-import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -58,7 +56,7 @@ class Result:
 
 
 class Lab:
-    def __init__(self, work: Path, programs: Path, days_behind: int):
+    def __init__(self, work: Path, programs: Path, days_behind: int, transcript: Path):
         self.work, self.programs, self.days_behind = work, programs, days_behind
         self.disk = work / "disk"  # on each machine, its own disk
         self.nas = work / "nas"  # a file server, which each machine mounts at `share`
@@ -74,8 +72,7 @@ class Lab:
         host("ip", "link", "add", "name", "lan", "up", "type", "bridge")
         host("ip", "link", "set", "lan", "address", "02:00:00:00:00:fe")
         host("ip", "address", "add", "10.77.0.254/24", "dev", "lan")
-        self.transcript = (work / "commands.log").open("w", buffering=1)
-        threading.Thread(target=self.slow_down_spinning_threads, daemon=True).start()
+        self.transcript = transcript.open("w", buffering=1)
 
     def now(self) -> float:
         return time.time() - self.days_behind * DAY
@@ -84,19 +81,12 @@ class Lab:
         """A life starts in the past and catches up, because a clock that is ahead blocks gRPC: see `shifted` in machines/lab.sh."""
         if not self.days_behind:
             return {}
-        # The library's variant for threads has a lock, with which a slowed thread would block all others. This one is safe as long as
-        # it reads the offset only once.
-        return {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketime.so.1")[0], "FAKETIME": f"-{self.days_behind}d", "FAKETIME_CACHE_DURATION": "1000000",
+        futexes = self.work / f"futex-{self.days_behind}.so"
+        if not futexes.exists():
+            subprocess.run(["cc", "-shared", "-fPIC", f"-DDAYS_BEHIND={self.days_behind}", "-o", futexes, HERE / "futex_deadlines.c"], check=True)
+        # The library's variant without a lock is safe for threads as long as it reads the offset only once.
+        return {"LD_PRELOAD": f"{futexes} {glob.glob('/usr/lib/*/faketime/libfaketime.so.1')[0]}", "FAKETIME": f"-{self.days_behind}d", "FAKETIME_CACHE_DURATION": "1000000",
                 "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
-
-    def slow_down_spinning_threads(self) -> None:
-        """While the clock is behind, gRPC's waits end at once, and its timer threads in each kubelet would take the CPU from all others."""
-        while self.days_behind:
-            for name in glob.glob("/proc/[0-9]*/task/*/comm"):
-                with contextlib.suppress(OSError):  # it has ended
-                    if Path(name).read_text().strip() in ("timer_manager", "grpc_global_tim"):
-                        os.setpriority(os.PRIO_PROCESS, int(Path(name).parent.name), 19)
-            time.sleep(1)
 
     def note(self, text: str) -> None:
         self.transcript.write(f"[{time.monotonic() - self.began:6.1f}] {text.rstrip()}\n")

@@ -52,9 +52,6 @@ def live(c: Cluster, seed: int, count: int, names: list[str], done: list[str]) -
 
 
 def save_logs(lab: Lab, folder: Path) -> None:
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
-    shutil.copy(lab.work / "commands.log", folder)
     for logs in lab.work.glob("disks/*/*/logs"):
         shutil.copytree(logs, folder / f"{logs.parents[1].name}-{logs.parent.name}", dirs_exist_ok=True)
 
@@ -62,7 +59,9 @@ def save_logs(lab: Lab, folder: Path) -> None:
 def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: list[str], logs: Path) -> int:
     # Two days end the keeping of deleted claims' files, and eight days the protection of backups after a restore.
     days = random.Random(f"{seed} days").choices([2, 2, 8], k=sum(name in STEPS_WITH_DAYS for name in names) if names else 3)
-    lab = Lab(work, programs, sum(days))
+    shutil.rmtree(logs, ignore_errors=True)
+    logs.mkdir(parents=True)
+    lab = Lab(work, programs, sum(days), logs / "commands.log")
     done: list[str] = []
     try:
         live(Cluster(lab, image, days), seed, len(names) or count, names, done)
