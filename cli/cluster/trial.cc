@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "agents/machine/backups/machine_facts.h"
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/saved_keys.h"
 #include "agents/machine/backups/verify.h"
@@ -83,9 +84,15 @@ Status take_directory(const Layout& layout, const TrialOptions& options) {
 }
 
 // Returns the settings of the backup, without those that lead outside.
-Result<ClusterConfig> restore_objects(const Layout& layout, const std::string& archive) {
+Result<ClusterConfig> restore_objects(const Layout& layout, const std::string& archive,
+                                      const std::string& keys, bool has_manifest) {
   auto reader = archive::FileReader::open(archive);
   if (!reader) return reader.error();
+  MachineFacts facts = read_machine_facts((*reader)->header().settings);
+  if (Status s = check_secrets_key(facts, keys, keys); !s) return s.error();
+  if (facts.with_volumes && !has_manifest)
+    return Error(Code::kInvalid,
+                 "the files of the backup's claims need its .volumes.json, which isn't beside it");
   auto restored =
       output_of_program({find_program("kubus-store"), "--state", layout.store(), "--secrets-keys",
                          layout.pki("secrets.keys"), "--restore", archive, "--quiet"});
@@ -160,7 +167,7 @@ Result<std::string> load_backup(const Layout& layout, const TrialOptions& option
     return restored ? path : restored.error();
   };
   if (path->starts_with('/') && !exists(manifest_name(*path)))
-    return take(restore_objects(layout, *path));
+    return take(restore_objects(layout, *path, options.keys, false));
   auto [root, name] = split_path(*path);
   auto destination = BackupDestination::open(*session, root);
   auto archive = destination ? destination->download(name) : destination.error();
@@ -176,7 +183,7 @@ Result<std::string> load_backup(const Layout& layout, const TrialOptions& option
         !s)
       return s.error();
   }
-  return take(restore_objects(layout, *archive));
+  return take(restore_objects(layout, *archive, options.keys, *has_files));
 }
 
 // In the trial's network.

@@ -11,6 +11,7 @@
 #include "agents/machine/setup/signing_keys.h"
 #include "agents/machine/setup/system_checks.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/order.h"
 #include "bus/host/host.h"
@@ -149,6 +150,7 @@ Check check_schedule(const Layout& layout, int64_t now) {
 }
 
 Check check_backups(const Layout& layout, int64_t now) {
+  if (is_trial(layout)) return {"backups", {}, "this is a trial, which saves none"};
   Check out = check_schedule(layout, now);
   for (const auto& [destination, ledger] : read_ledgers(layout)) {
     if (!ledger.problem.empty())

@@ -10,7 +10,9 @@
 #include "cli/objects/printer.h"
 #include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/guards/guards.h"
 
 namespace kubus::cli::verb_apply {
@@ -124,7 +126,17 @@ Status prune_after_guard(Session& session, const Invocation& call,
   if (postponed.empty()) return {};
   const char* why = call.exit_code == 0 ? "the Guard still runs; repeat the command afterwards"
                                         : "the Guard hasn't kept the changes";
-  if (auto ended = session.get(guard); ended && ended->field("status.state") == guards::kKept) {
+  auto ended = session.get(guard);
+  const boost::json::value status =
+      ended ? codec::part_to_value(ended->kind(), ended->bytes(), "status") : nullptr;
+  // The note says that a workload had a Problem before, so the Guard keeps whatever happens to it.
+  auto is_unproven = [](const boost::json::value& watched) {
+    return !kubus::text_in(watched, "note").empty();
+  };
+  if (kubus::text_in(status, "state") == guards::kKept &&
+      std::ranges::any_of(kubus::array_in(status, "watched"), is_unproven)) {
+    why = "a workload had a Problem before; repeat the command once it works";
+  } else if (kubus::text_in(status, "state") == guards::kKept) {
     // Up to an hour has passed, in which somebody may have taken the changes back.
     auto steps = steps_of(session, call, manifests);
     if (!steps) return steps.error();
@@ -139,7 +151,7 @@ Status prune_after_guard(Session& session, const Invocation& call,
   }
   std::fflush(stdout);
   for (const ApplyStep& step : postponed) {
-    fmt::print(stderr, "Warning: --prune keeps {}, whose data couldn't return: {}\n",
+    fmt::print(stderr, "Warning: --prune keeps {}, which has data: {}\n",
                printable(display_name(*step.manifest.key.kind, step.manifest.key.name)), why);
   }
   return {};

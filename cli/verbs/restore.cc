@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "agents/machine/backups/inspection.h"
 #include "agents/machine/backups/machine_facts.h"
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/saved_keys.h"
@@ -17,6 +18,7 @@
 #include "cli/command/session.h"
 #include "cli/history/arguments.h"
 #include "cli/history/store_program.h"
+#include "schemas/lib/base/replaced.h"
 #include "services/common/host/os/child_process.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -85,14 +87,28 @@ Status take_keys(const Invocation& call, const Layout& layout) {
                                  : copy_keys(*keys, layout.pki(""));
 }
 
+// Before they are copied, so that a failed restore leaves no keys behind.
+Status check_keys(const Invocation& call, const Layout& layout, const std::string& file,
+                  const archive::FileHeader& header) {
+  if (!call.options.given("keys")) return {};
+  auto keys = find_saved_keys(call.options.text("keys"));
+  if (!keys) return keys.error();
+  Status s = call.options.flag("without-secrets")
+                 ? Status()
+                 : check_secrets_key(read_machine_facts(header.settings), *keys, layout.pki(""));
+  if (!s) s.error().message += ". If it is lost, --without-secrets restores everything else";
+  return s ? read_whole_archive(file) : s;
+}
+
 Status prepare_keys(const Invocation& call, const Layout& layout,
                     const archive::FileHeader& header) {
   if (Status s = take_keys(call, layout); !s) return s;
   if (!exists(layout.pki("secrets.keys")) && !call.options.flag("without-secrets")) {
-    std::fprintf(stderr,
-                 "Warning: %s is missing. If the backup has Secrets, copy the cluster's pki/ there "
-                 "before `kubus up`, or restore with --keys\n",
-                 layout.pki("secrets.keys").c_str());
+    std::fprintf(
+        stderr,
+        "Warning: %s is missing. If the backup has Secrets, the cluster won't start: copy the "
+        "cluster's pki/ there before `kubus up`, or restore again with --keys FOLDER --replace\n",
+        layout.pki("secrets.keys").c_str());
   }
   auto notes = exists(layout.config()) ? std::vector<std::string>()
                                        : reject_dropped_keys(layout, header.settings);
@@ -159,19 +175,36 @@ Status check_name(const Layout& layout, const archive::FileHeader& header) {
     return Error(Code::kConflict, layout.dir + " belongs to cluster \"" + config->name +
                                       "\", the archive to \"" + header.cluster + "\"");
   }
-  if (!config) {
+  return {};
+}
+
+void print_next_steps(const Layout& layout, const archive::FileHeader& header,
+                      const std::string& backup) {
+  bool is_new = !exists(layout.config());
+  if (is_new) {
     std::printf("start the cluster with `kubus up --name %s --state %s`\n", header.cluster.c_str(),
                 layout.dir.c_str());
     if (header.settings.empty())
       std::printf("this archive has no settings: give `up` the options that the cluster had\n");
   }
   // The file of a new machine is a copy, and that of a member may be from before an outage.
-  if (!config || is_replicated(layout)) {
+  if (is_new || is_replicated(layout)) {
     std::printf(
         "certificates that were revoked after the restored point stay revoked only if\n"
         "pki/revoked.json is up to date; check with `kubus revoke --list`\n");
   }
-  return {};
+  if (is_replicated(layout)) {
+    std::printf(
+        "after a restore, `kubus up` makes this machine the control plane's only member; "
+        "the others stop and must join again\n");
+  }
+  bool has_files =
+      exists(manifest_name(backup)) || read_machine_facts(header.settings).with_volumes;
+  if (has_files || is_at_remote(backup)) {
+    std::printf(
+        "once the nodes are Ready, restore the files of claims%s: kubus restore %s --volumes\n",
+        has_files ? "" : ", if it has any", backup.c_str());
+  }
 }
 
 Status restore_objects(const Invocation& call) {
@@ -181,26 +214,27 @@ Status restore_objects(const Invocation& call) {
   if (!local) return local.error();
   const std::string& file = *local;
   auto reader = archive::FileReader::open(file);
-  if (!reader) return reader.error();
+  if (!reader) {
+    std::string message = replaced(reader.error().message, file, backup);
+    if (!is_archive_name(backup))
+      message += "; name one backup at the destination, which `rclone lsf` lists";
+    return Error(reader.error().code, message);
+  }
   const archive::FileHeader& header = (*reader)->header();
   auto to = parse_point("--to", call.options.text("to"), header.time_ns);
   if (!to) return to.error();
   if (Status s = check_not_removed(layout); !s) return s;
   if (Status s = require_stopped(layout); !s) return s;
   if (Status s = check_name(layout, header); !s) return s;
+  if (Status s = check_keys(call, layout, file, header); !s) return s;
   if (Status s = make_directories(layout.dir); !s) return s;
   if (Status s = prepare_keys(call, layout, header); !s) return s;
-  if (is_replicated(layout)) {
-    if (Status s = write_file(PlaneFiles(layout).restored(), ""); !s) return s;
-    std::printf(
-        "after a restore, `kubus up` makes this machine the control plane's only member; "
-        "the others stop and must join again\n");
-  }
-  if (file != backup || exists(manifest_name(backup))) {
-    std::printf(
-        "once the nodes are Ready, restore the files of claims%s: kubus restore %s --volumes\n",
-        file != backup ? ", if it has any" : "", backup.c_str());
-  }
+  if (Status s = is_replicated(layout) ? write_file(PlaneFiles(layout).restored(), "") : Status();
+      !s)
+    return s;
+  // Otherwise the store's program refuses.
+  if (call.options.flag("replace") || !exists(layout.store() + "/tables"))
+    print_next_steps(layout, header, backup);
   std::vector<std::string> options{"--restore", file};
   if (to->revision != 0)
     options.insert(options.end(), {"--to-revision", std::to_string(to->revision)});

@@ -11,6 +11,7 @@
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/config.h"
 #include "agents/machine/state/ranges.h"
+#include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
 #include "cli/command/verb.h"
@@ -141,7 +142,8 @@ Status run(const Invocation& call) {
   if (pid == 0 && !member) return member;
   if (pid == 0)
     return Error(Code::kUnavailable,
-                 "the cluster in " + layout.dir + " is not running; `kubus up` starts it");
+                 "the cluster in " + layout.dir + " is not running; " +
+                     (is_trial(layout) ? "it was a trial" : "`kubus up` starts it"));
   std::printf("cluster %s in %s, supervised by process %d\n", config->name.c_str(),
               layout.dir.c_str(), pid);
   if (std::string added = machine::read_added_ranges(layout); !added.empty())

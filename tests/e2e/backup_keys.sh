@@ -38,6 +38,7 @@ expect "keys aren't saved" kubus doctor
 
 say "A lost key costs only the Secrets"
 refuse "--without-secrets" kubus restore "$(archives | tail -n 1)" --keys "$work/old-keys" --state "$work/other"
+[[ ! -e $work/other/pki ]]
 kubus restore "$(archives | tail -n 1)" --keys "$work/old-keys" --state "$work/other" --without-secrets >/dev/null 2>&1
 kubus up --no-node --api-port 0 --bus-port 0 --state "$work/other" >/dev/null
 value=$(kubus get cm settings -o 'jsonpath={.data.a}' --state "$work/other" || true)

@@ -9,8 +9,10 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/rotations.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/bundles.h"
+#include "services/common/host/secrets/keyring.h"
 
 namespace kubus::machine {
 namespace {
@@ -18,6 +20,14 @@ namespace {
 boost::json::value facts_in(const std::string& settings) {
   boost::system::error_code ignored;
   return value_in(boost::json::parse(settings, ignored), "machine");
+}
+
+std::vector<std::string> secrets_key_ids(const std::string& folder) {
+  std::vector<std::string> out;
+  if (auto ring = secrets::KeyRing::parse(read_or_empty(folder + "/secrets.keys"))) {
+    for (const secrets::Key& key : ring->keys()) out.push_back(secrets::id_text(key.id));
+  }
+  return out;
 }
 
 // Also moves what the key has signed.
@@ -45,6 +55,7 @@ void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool w
                        boost::json::object* settings) {
   boost::json::object& facts = make_object(*settings, "machine");
   facts["apiPort"] = config.api_port;
+  if (auto ids = secrets_key_ids(layout.pki("")); !ids.empty()) facts["secretsKey"] = ids.front();
   facts["withVolumes"] = with_volumes;
   if (auto plane = read_control_plane(layout); plane && *plane)
     facts["apiAddress"] = (*plane)->api_address;
@@ -59,7 +70,20 @@ void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool w
 MachineFacts read_machine_facts(const std::string& settings) {
   const boost::json::value facts = facts_in(settings);
   return {string_in(facts, "apiAddress"), static_cast<uint16_t>(number_in(facts, "apiPort")),
-          flag_in(facts, "withVolumes")};
+          flag_in(facts, "withVolumes"), string_in(facts, "secretsKey")};
+}
+
+Status check_secrets_key(const MachineFacts& facts, const std::string& saved,
+                         const std::string& own) {
+  for (const std::string& folder : {saved, own}) {
+    if (facts.secrets_key.empty() ||
+        std::ranges::count(secrets_key_ids(folder), facts.secrets_key) != 0)
+      return {};
+  }
+  return Error(Code::kBadRequest,
+               fmt::format("{} lacks the key {}, which encrypts the backup's Secrets; these keys "
+                           "are too old, or another cluster's",
+                           saved, printable(facts.secrets_key)));
 }
 
 Result<std::vector<std::string>> reject_dropped_keys(const Layout& layout,
@@ -68,18 +92,19 @@ Result<std::vector<std::string>> reject_dropped_keys(const Layout& layout,
   std::vector<std::string> out;
   for (const SigningKey* key : kSigningKeys) {
     const auto ours = pki::key_hashes(read_or_empty(layout.pki(key->public_file)));
-    auto is_among = [&](const char* list) {
-      return std::ranges::any_of(ours, [&](const std::string& hash) {
+    auto is_among = [&](const auto& hashes, const char* list) {
+      return std::ranges::any_of(hashes, [&](const std::string& hash) {
         return std::ranges::count(array_in(facts, list), boost::json::value(hash)) != 0;
       });
     };
-    if (is_among("droppedKeys")) {
+    if (is_among(ours, "droppedKeys")) {
       if (Status s = set_key_aside(layout, *key); !s) return s.error();
       out.push_back(fmt::format(
           "the saved keys have a {} that the cluster had dropped. It is set aside in {}, and "
           "`kubus up` makes a new one; if you have newer keys, restore with those",
           key->name, layout.pki("dropped")));
-    } else if (!ours.empty() && !facts.is_null() && !is_among("acceptedKeys")) {
+    } else if (!ours.empty() && !facts.is_null() && !is_among(ours, "acceptedKeys") &&
+               !is_among(read_lines(layout.pki(kDroppedKeysFile)), "acceptedKeys")) {
       out.push_back(
           fmt::format("the saved keys have another {} than the backup. If they are the older ones, "
                       "replace it with `kubus rotate {}`",

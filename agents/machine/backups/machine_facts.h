@@ -18,9 +18,13 @@ struct MachineFacts {
   std::string api_address;  // the control plane's shared one; "": it had none
   uint16_t api_port = 0;
   bool with_volumes = false;  // false also for archives of earlier releases
+  std::string secrets_key;    // the id of the newest key of Secrets; "": not known
 };
 // Both take those settings as text.
 MachineFacts read_machine_facts(const std::string& settings);
+// kBadRequest: neither of these copies of pki/ has the backup's key of Secrets.
+Status check_secrets_key(const MachineFacts& facts, const std::string& saved,
+                         const std::string& own);
 // Compares a copy of pki/ in a new state directory with the backup. Moves the files of a CA or a
 // key of service accounts that the cluster had dropped to pki/dropped/, so that `kubus up` makes
 // new ones. Returns sentences for the user.

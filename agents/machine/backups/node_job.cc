@@ -6,6 +6,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
+#include "services/common/host/os/programs.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/net/bytestream/tickets.h"
 
@@ -109,24 +110,26 @@ Status NodeJob::serve(const BackupDestination& destination, const std::string& r
     stalled_ = true;
     abort(stalled_destination());
   };
+  std::vector<std::string> argv = destination.command(
+      {"serve", "restic", "--stdio", "--append-only", destination.path(repository)});
+  // Otherwise rclone reports a full disk as a file that is too big. Old versions lack the flag.
+  argv.insert(argv.begin(), {find_program("env"), "RCLONE_LOCAL_NO_PREALLOCATE=true"});
   auto rclone = stream::start_program(
-      session_.host().loop(),
-      {.argv = destination.command(
-           {"serve", "restic", "--stdio", "--append-only", destination.path(repository)}),
-       .directory = ".",
-       .on_line =
-           [this](std::string_view line) {
-             // The first error is the cause. restic then repeats its request, which fails
-             // otherwise.
-             if (rclone_error_.empty() && line.find("NOTICE") == line.npos)
-               rclone_error_ = short_line(line);
-           },
-       .on_started =
-           [&](int pid) {
-             watch_.emplace(
-                 session_.host().ports().clock, pid, [this] { return gate_->has_open_requests(); },
-                 on_stall);
-           }});
+      session_.host().loop(), {.argv = std::move(argv),
+                               .directory = ".",
+                               .on_line =
+                                   [this](std::string_view line) {
+                                     // The first error is the cause. restic then repeats its
+                                     // request, which fails otherwise.
+                                     if (rclone_error_.empty() && line.find("NOTICE") == line.npos)
+                                       rclone_error_ = short_line(line);
+                                   },
+                               .on_started =
+                                   [&](int pid) {
+                                     watch_.emplace(
+                                         session_.host().ports().clock, pid,
+                                         [this] { return gate_->has_open_requests(); }, on_stall);
+                                   }});
   if (!rclone) return rclone.error();
   rclone_ = *std::move(rclone);
   requests_.emplace(*stream_, *rclone_, stream::Channel::kIn);

@@ -142,13 +142,14 @@ Result<std::string> resolve_backup(Session& session, const std::string& backup) 
   if (!files) return files.error();
   std::erase_if(*files, [](const auto& file) { return !is_archive_name(file.first); });
   if (files->empty()) return Error(Code::kNotFound, backup + " has no backup");
-  // The names of one cluster differ only in their time.
-  const std::string &oldest = files->begin()->first, &newest = files->rbegin()->first;
-  if (is_backup_of_cluster(oldest, newest)) return destination->path(newest);
-  return Error(Code::kBadRequest,
-               printable(fmt::format(
-                   "{} has the backups of several clusters or machines; name one, such as {}",
-                   backup, destination->path(newest))));
+  // Other machines may save here too, and a cluster that was restored on a new one has a new ID.
+  const BackupLedger ledger = read_ledger(session.layout(), backup);
+  auto rank = [&](const auto& file) {
+    bool is_own =
+        !ledger.files.empty() && is_backup_of_cluster(ledger.files.begin()->first, file.first);
+    return std::pair(is_own, file.first.substr(file.first.rfind('-') + 1));  // which is the time
+  };
+  return destination->path(std::ranges::max_element(*files, {}, rank)->first);
 }
 
 Result<std::string> verify_backup(const Layout& layout, const VerifyOptions& options) {

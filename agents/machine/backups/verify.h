@@ -18,7 +18,8 @@ struct VerifyOptions {
 // Problems get the result.
 Result<std::string> verify_backup(const Layout& layout, const VerifyOptions& options);
 
-// Returns the path of the newest archive if `backup` names a destination, and else `backup`.
+// Returns the path of the newest archive if `backup` names a destination, and else `backup`. This
+// machine's own archives come first.
 Result<std::string> resolve_backup(Session& session, const std::string& backup);
 
 }  // namespace kubus::machine

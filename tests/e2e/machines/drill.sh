@@ -80,6 +80,13 @@ eventually 60 "Directory listing" call_outside trial exec
 refuse "" trial exec db-0 -- busybox timeout 3 busybox nc -z 10.77.0.1 6443
 trial down >/dev/null
 
+say "A deleted key of the files returns"
+key() { on a kubus get secret kubus-backup-key -n kube-system -o 'jsonpath={.data.key}'; }
+before=$(key)
+on a kubus delete secret kubus-backup-key -n kube-system >/dev/null
+on a kubus backup --volumes --to "$to" >/dev/null 2>&1
+equal "$before" key
+
 say "A lost file of data is found, and the next backup doesn't depend on it"
 rm "$(find "$to" -path '*/data/*' -type f -size +500k)"
 refuse "can't be restored" on a kubus backup --verify "$to" --keys "$work/keys"

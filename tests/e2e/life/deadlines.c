@@ -1,5 +1,4 @@
-// Preloaded beside libfaketime, which doesn't shift the deadlines of futexes. gRPC's waits would
-// end at once, and each kubelet would take all processor time. DAYS_BEHIND is set when compiling.
+// Preloaded before libfaketime, to correct two kinds of deadlines. DAYS_BEHIND is set when compiling.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <linux/futex.h>
@@ -7,6 +6,8 @@
 #include <sys/syscall.h>
 #include <time.h>
 
+// libfaketime doesn't shift those of futexes. gRPC's waits would end at once, and each kubelet would
+// take all processor time.
 long syscall(long number, ...) {
   long words[6];
   va_list list;
@@ -22,4 +23,9 @@ long syscall(long number, ...) {
   static long (*next)(long, ...);
   if (next == NULL) next = dlsym(RTLD_NEXT, "syscall");
   return next(number, words[0], words[1], words[2], words[3], words[4], words[5]);
+}
+
+// It does shift those of Asio's monotonic timers. One that is already due would fire days later.
+int timerfd_settime(int fd, int flags, const struct itimerspec* next, struct itimerspec* former) {
+  return (int)syscall(SYS_timerfd_settime, fd, flags, next, former);
 }
