@@ -1,4 +1,5 @@
-// Preloaded before libfaketime, to correct two kinds of deadlines. DAYS_BEHIND is set when compiling.
+// Preloaded before libfaketime, to correct two kinds of deadlines. DAYS_BEHIND is set when
+// compiling.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <linux/futex.h>
@@ -6,8 +7,8 @@
 #include <sys/syscall.h>
 #include <time.h>
 
-// libfaketime doesn't shift those of futexes. gRPC's waits would end at once, and each kubelet would
-// take all processor time.
+// libfaketime doesn't shift those of futexes. gRPC's waits would end at once, and each kubelet
+// would take all processor time.
 long syscall(long number, ...) {
   long words[6];
   va_list list;
