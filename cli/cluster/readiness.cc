@@ -76,8 +76,13 @@ class Readiness {
     const auto* nodes = &schema::builtin_kind("", "nodes");
     if (Status s = wait_for({&schema::builtin_kind("", "namespaces"), "", "default"},
                             [](const Object&) { return true; });
-        !s)
+        !s) {
+      if (config_.joined() && s.error().code == Code::kTimeout && !session_.interrupted())
+        s.error().message +=
+            "\n  if this node was removed, or the cluster was restored from before its join, run "
+            "`kubus down` and join again";
       return s;
+    }
     std::printf("  store      answers\n");
     if (config_.hollow > 0) {
       std::string last = std::string(kHollowPrefix) + "-" + std::to_string(config_.hollow - 1);

@@ -29,7 +29,7 @@ def wait_for(what: str, condition: Callable[[], T], seconds: float = 120) -> T:
                 return result
         except (Failure, OSError) as error:
             reason = f": {error}"
-        time.sleep(0.2)
+        time.sleep(min(0.2 + (time.monotonic() - deadline + seconds) / 5, 3))  # most conditions start a program
     raise Failure(f"{what} within {seconds} s{reason}")
 
 

@@ -57,7 +57,8 @@ def restore_objects(c: Cluster, backup: Backup, days_pass: bool = False) -> str:
     before = backups.schedule_log(c)
     output = c.kubus(f"restore {backup.path} --replace").text + c.kubus("up").text
     if days_pass:
-        c.start(c.workers)
+        nodes = c.names("nodes")
+        c.start([machine for machine in c.workers if machine.name in nodes])  # the others join again
     repair_nodes(c, output)
     if days_pass:
         backups.await_schedule(c, before)  # an administrator is slower than the schedule
