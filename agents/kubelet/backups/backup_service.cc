@@ -104,12 +104,25 @@ void BackupService::on_input(const TaskPtr& task, std::string_view bytes) {
   if (task->job->action == Action::kHold) return hold(task);
   auto directory = directory_of(*task->job);
   if (!directory) return end(task, directory.error());
-  for (const TaskPtr& other : tasks_) {
-    if (other->directory == *directory)
-      return end(task, Error(Code::kConflict, "another backup or restore of it is in progress"));
+  start_in_turn(task, *directory);
+}
+
+// The job of a machine that has lost power ends only when its stream has been silent for a while.
+void BackupService::start_in_turn(const TaskPtr& task, const std::string& directory, int checks) {
+  constexpr std::chrono::milliseconds kCheckAgain{200};
+  constexpr int kMaxChecks = 150;
+  if (task->gone) return end(task, {});
+  if (std::ranges::none_of(tasks_,
+                           [&](const TaskPtr& other) { return other->directory == directory; })) {
+    task->directory = directory;
+    return task->job->action == backups::Job::Action::kSave ? save(task) : restore(task);
   }
-  task->directory = *std::move(directory);
-  task->job->action == Action::kSave ? save(task) : restore(task);
+  if (checks == kMaxChecks)
+    return end(task, Error(Code::kConflict, "another backup or restore of it is in progress"));
+  task->timer =
+      ports_.clock.after(kCheckAgain, [this, weak = std::weak_ptr(task), directory, checks] {
+        if (TaskPtr t = weak.lock()) start_in_turn(t, directory, checks + 1);
+      });
 }
 
 // A step that is in progress notices `gone` when it ends.

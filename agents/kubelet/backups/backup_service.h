@@ -43,6 +43,8 @@ class BackupService {
   void on_input(const TaskPtr& task, std::string_view bytes);
   void on_client_gone(const TaskPtr& task);
   void hold(const TaskPtr& task);
+  // Saves or restores once no other job has the directory. `checks`: how often it has waited.
+  void start_in_turn(const TaskPtr& task, const std::string& directory, int checks = 0);
   void release(const TaskPtr& task, std::optional<HookRunner::Failure> failure);
   void save(const TaskPtr& task);
   void restore(const TaskPtr& task);
