@@ -109,7 +109,7 @@ class NodeBackups : public ::testing::Test {
 
   // Writes what restic would, and ends it.
   void end_restore(int exit_code) {
-    std::string restored = volume_ + ".kubus-restoring/files/pv/saved";
+    std::string restored = restic_options_.directory + "/t/saved";
     fs::create_directory(restored);
     ASSERT_TRUE(write_file(restored + "/file", "restored"));
     restic_->end({{}, exit_code});
@@ -231,7 +231,10 @@ TEST_F(NodeBackups, ResticGetsExclusionsAndThePasswordOnlyInItsEnvironment) {
   EXPECT_THAT(restic_options_.argv, Not(Contains(HasSubstr("horse"))));
   EXPECT_EQ(restic_options_.without_links, volume_);
   EXPECT_EQ(restic_options_.variables["RESTIC_PASSWORD"], "horse");
-  EXPECT_THAT(send(Job::Action::kRestore)->error(), HasSubstr("in progress"));
+  auto overlapping = send(Job::Action::kRestore);
+  EXPECT_FALSE(overlapping->end) << "it waits for its turn";
+  pass(30);
+  EXPECT_THAT(overlapping->error(), HasSubstr("in progress"));
   restic_options_.on_line("error: lstat pv/tmp: no such file or directory");
   restic_options_.on_line("snapshot 0123abcd saved");
   restic_->end({{}, 3});
@@ -245,6 +248,17 @@ TEST_F(NodeBackups, ResticGetsExclusionsAndThePasswordOnlyInItsEnvironment) {
   restic_->end({{}, 3});
   pass();
   EXPECT_THAT(save->error(), HasSubstr("input/output error"));
+}
+
+TEST_F(NodeBackups, ABackupFollowsOneWhoseClientHasGone) {
+  auto hold = send(Job::Action::kHold), first = send(Job::Action::kSave),
+       second = send(Job::Action::kSave);
+  first->stream->end({});
+  pass();
+  restic_options_.on_line("snapshot 0123abcd saved");
+  restic_->end({{}, 0});
+  pass();
+  EXPECT_THAT(second->replies, HasSubstr("0123abcd"));
 }
 
 TEST_F(NodeBackups, ARestoreSetsTheFormerFilesAside) {

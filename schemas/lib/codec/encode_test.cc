@@ -92,7 +92,7 @@ TEST(Encode, WrongTypesAreRefusedByPath) {
       {"{", "malformed JSON at byte 1: incomplete JSON"}};
   for (auto [text, expected] : kCases) EXPECT_EQ(through(kind("", "pods"), text), expected);
   EXPECT_EQ(through(kind("", "secrets"), R"({"data":{"k":"not base64"}})"),
-            "data[k]: expected a base64 string, got \"not base64\"");
+            "data[k]: expected a base64 string, got another string");
 }
 
 TEST(Encode, LongValuesAreCutBetweenCharacters) {

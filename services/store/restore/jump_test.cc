@@ -106,15 +106,15 @@ TEST_F(JumpTest, NoRevisionIsUsedTwice) {
   for (int round = 0; round < 2; ++round) {
     uint64_t lost = create("lost");
     uint64_t first = restore(file);
-    EXPECT_EQ(revision(), first) << "it jumps before anybody writes";
+    EXPECT_EQ(revision(), first + 1) << "its Event and its record come before anybody writes";
     EXPECT_GT(first, lost);
-    EXPECT_EQ(create("new"), first + 1);
+    EXPECT_EQ(create("new"), first + 2);
     for (uint64_t after : {saved - 1, saved, lost})
       EXPECT_EQ(events_after(after, false).code(), Code::kExpired) << after;
     EXPECT_EQ(events_after(first - 1, false).outcome.events.size(), 1u);
     EXPECT_EQ(events_after(UINT64_MAX, false).outcome.oldest, first - 1);
     w.restart();
-    EXPECT_EQ(create("restarted"), first + 2) << "it jumps once";
+    EXPECT_EQ(create("restarted"), first + 3) << "it jumps once";
     EXPECT_EQ(events_after(lost, false).code(), Code::kExpired);
     expect_consistent();
   }
@@ -157,7 +157,7 @@ TEST_F(JumpTest, TheHistoryHasBothSides) {
       w.restart();
     }
     EXPECT_EQ(events_after(before - 1, true).outcome.events.size(), 2u);
-    EXPECT_EQ(events_after(before - 1, true, {}).outcome.events.size(), 3u);
+    EXPECT_EQ(events_after(before - 1, true, {}).outcome.events.size(), 4u);
     EXPECT_EQ(events_after(UINT64_MAX, true).outcome.oldest, 0u);
     EXPECT_EQ(view().revision_at(then + 1'000'000)->value(), before);
     EXPECT_EQ(view().revision_at(view().time_ns())->value(), after);
@@ -175,7 +175,7 @@ TEST_F(JumpTest, ARestoredClusterCanBeSavedAndRestored) {
   uint64_t last = revision();
   std::string file = backup(), later = backup(first - 5);
   EXPECT_GT(restore(file), last);
-  EXPECT_EQ(view().changes_between({}, view().revision()), saved + (last - first + 1) + 1);
+  EXPECT_EQ(view().changes_between({}, view().revision()), saved + (last - first + 1) + 2);
   expect_consistent();
   for (uint64_t to : {saved, first}) {
     Revision base(restore(file, to) - 1);
