@@ -210,7 +210,10 @@ TEST_F(GuardController, DeletesNoClaimAndNoObjectOfAnotherWriter) {
        config("late", "x"),
        app("db", "db:1", fmt::format(R"({}"replicas":3,)", retention).c_str(), "statefulsets")},
       kConfirm));
+  GuardedWrite of_third_replica = claim();  // no controller runs here that would create it
+  of_third_replica.name = "d-db-2";
   put({claim("shop", owned_by("deployments", "new")),
+       of_third_replica,
        app("late", "l:1"),
        {"secrets", "s", R"({"metadata":)" + owned_by("configmaps", "owner") + "}"}},
       "ann");
