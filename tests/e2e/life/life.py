@@ -67,7 +67,7 @@ def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: 
         live(Cluster(lab, image, days), seed, len(names) or count, names, done)
     except Exception as error:
         lab.note(f"FAILED: {error}")
-        print(f"seed {seed} FAILED: {error}\nlogs: {logs}\nrepeat it: tests/e2e/life/run --seed {seed} --do {','.join(done) or 'backup'}", flush=True)
+        print(f"seed {seed} FAILED: {error}\nlogs: {logs}\nrepeat it: tests/e2e/life/live --seed {seed} --do {','.join(done) or 'backup'}", flush=True)
         if not isinstance(error, Failure):
             raise
         return 1
