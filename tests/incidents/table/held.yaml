@@ -183,6 +183,7 @@ webhook-without-service:
     - bob release web
   after: *soon
   cause: ann validatingwebhookconfiguration/gate
+  advice: delete validatingwebhookconfiguration/gate
   repair: ann delete validatingwebhookconfiguration/gate # an undo would delete carol's change too
 
 custom-object-fails-by-itself:
