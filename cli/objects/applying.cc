@@ -114,7 +114,7 @@ std::unique_ptr<wire::OperationT> operation_of(const ApplyStep& step) {
 
 StepOutcome outcome_of(const ApplyStep& step, const kit::Answer& answer,
                        const wire::Outcome& outcome) {
-  if (step.prunes) return {"pruned", {}};
+  if (step.prunes) return {step.postponed ? "pruned if the changes stay" : "pruned", {}};
   StepOutcome out{"configured", {}};
   // The answer to a repeated request doesn't say what was created.
   if (outcome.created() || (outcome.repeated() && !step.before)) {

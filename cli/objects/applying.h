@@ -25,8 +25,9 @@ struct ApplyStep {
   bool prunes = false;
   std::string field_manager;
   bool force = false;
-  Object before;        // empty: the object doesn't exist
-  std::string warning;  // to print once the step has succeeded
+  Object before;           // empty: the object doesn't exist
+  bool postponed = false;  // the deletion is left to the Guard
+  std::string warning;     // to print once the step has succeeded
 };
 
 // What a step did, or would do.

@@ -6,6 +6,7 @@
 #include <set>
 #include <tuple>
 
+#include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/printer.h"
 #include "schemas/lib/base/json_fields.h"
@@ -13,6 +14,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/selectors/selectors.h"
+#include "services/common/kinds/guards/guards.h"
 
 namespace kubus::cli {
 namespace {
@@ -212,29 +214,27 @@ std::vector<inquiry::ProposedWrite> proposals_of(const std::vector<ApplyStep>& s
   return out;
 }
 
-bool would_change_anything(Session& session, const std::vector<ApplyStep>& steps) {
-  return std::ranges::any_of(steps, [&](const ApplyStep& step) {
-    if (step.prunes || !step.before) return true;
-    auto outcome = send_step(session, step, true);
-    return !outcome || std::string_view(outcome->verdict) != "unchanged";
-  });
-}
-
-Result<std::vector<ApplyStep>> take_deletions_of_data(Session& session,
-                                                      std::vector<ApplyStep>* steps) {
+Status postpone_deletions_of_data(Session& session, const std::string& guard,
+                                  std::vector<ApplyStep>* steps, wire::RequestT* transaction) {
   auto losses = inquiry::data_losses(session, proposals_of(*steps));
   if (!losses) return losses.error();
   std::set<ObjectKey> causes;
   for (const inquiry::DataLoss& loss : *losses)
     causes.insert(loss.causes.begin(), loss.causes.end());
-  auto taken = std::ranges::stable_partition(*steps, [&](const ApplyStep& step) {
-    return !step.prunes || !causes.contains(step.manifest.key);
-  });
-  std::vector<ApplyStep> out(taken.begin(), taken.end());
-  steps->erase(taken.begin(), taken.end());
-  if (out.empty() || would_change_anything(session, *steps)) return out;
-  std::ranges::move(out, std::back_inserter(*steps));
-  return std::vector<ApplyStep>();
+  boost::json::object mark;
+  make_object(make_object(mark, "metadata"), "annotations")[guards::kPrunedAnnotation] = guard;
+  for (size_t i = 0; i < steps->size(); ++i) {
+    ApplyStep& step = (*steps)[i];
+    if (!step.prunes || !causes.contains(step.manifest.key)) continue;
+    if (auto tried = send_step(session, step, true); !tried)
+      return refusal_of(step.manifest, tried.error());
+    step.postponed = true;
+    wire::RequestT patch = kit::merge_patch_request(
+        step.manifest.key, boost::json::serialize(mark),
+        {.field_manager = std::string(guards::kPruneManager), .return_object = false});
+    transaction->operations[i] = std::move(patch.operations[0]);
+  }
+  return {};
 }
 
 Result<bool> send_deletion(Session& session, const Invocation& call, ApplyStep step) {

@@ -26,13 +26,11 @@ Result<std::vector<ApplyStep>> deletions_of(Session& session, const Invocation& 
 
 // Returns what the steps do to existing objects, for inquiry::data_losses().
 std::vector<inquiry::ProposedWrite> proposals_of(const std::vector<ApplyStep>& steps);
-// Moves out the deletions that a Guard couldn't revert entirely, because they delete a claim, a
-// volume or a Queue.
-// Takes none if the other steps change nothing: a Guard then has only these to watch.
-Result<std::vector<ApplyStep>> take_deletions_of_data(Session& session,
-                                                      std::vector<ApplyStep>* steps);
-// Asks by dry runs. A step that would be refused counts as a change.
-bool would_change_anything(Session& session, const std::vector<ApplyStep>& steps);
+// A Guard can't revert the deletion of a claim, a volume or a Queue. So in the `transaction` of
+// the steps, this replaces such deletions with the mark for which the Guard deletes an object when
+// it keeps the command. Returns the refusal of one of these deletions.
+Status postpone_deletions_of_data(Session& session, const std::string& guard,
+                                  std::vector<ApplyStep>* steps, wire::RequestT* transaction);
 
 // Sends one of these deletions. If the object has changed since, it is deleted only if --prune
 // would still select it. Returns false if it is spared or gone.

@@ -10,10 +10,7 @@
 #include "cli/objects/printer.h"
 #include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
-#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
-#include "schemas/lib/codec/codec.h"
-#include "services/common/kinds/guards/guards.h"
 
 namespace kubus::cli::verb_apply {
 namespace {
@@ -118,59 +115,21 @@ Status prune(Session& session, const Invocation& call, const std::vector<ApplySt
   return {};
 }
 
-// A claim that is terminating can't return, and its files would go with the next Pod. So such
-// deletions follow only once the Guard has kept the other changes.
-Status prune_after_guard(Session& session, const Invocation& call,
-                         const std::vector<Manifest>& manifests, const ObjectKey& guard,
-                         const std::vector<ApplyStep>& postponed, Report* report) {
-  if (postponed.empty()) return {};
-  const char* why = call.exit_code == 0 ? "the Guard still runs; repeat the command afterwards"
-                                        : "the Guard hasn't kept the changes";
-  auto ended = session.get(guard);
-  const boost::json::value status =
-      ended ? codec::part_to_value(ended->kind(), ended->bytes(), "status") : nullptr;
-  // The note says that a workload had a Problem before, so the Guard keeps whatever happens to it.
-  auto is_unproven = [](const boost::json::value& watched) {
-    return !kubus::text_in(watched, "note").empty();
-  };
-  if (kubus::text_in(status, "state") == guards::kKept &&
-      std::ranges::any_of(kubus::array_in(status, "watched"), is_unproven)) {
-    why = "a workload had a Problem before; repeat the command once it works";
-  } else if (kubus::text_in(status, "state") == guards::kKept) {
-    // Up to an hour has passed, in which somebody may have taken the changes back.
-    auto steps = steps_of(session, call, manifests);
-    if (!steps) return steps.error();
-    auto due = std::ranges::stable_partition(*steps, [&](const ApplyStep& step) {
-      return std::ranges::none_of(postponed, [&](const ApplyStep& one) {
-        return step.prunes && one.before.uid() == step.before.uid();
-      });
-    });
-    if (!would_change_anything(session, {steps->begin(), due.begin()}))
-      return prune(session, call, {due.begin(), due.end()}, report);
-    why = "the objects have changed since the command began";
-  }
-  std::fflush(stdout);
-  for (const ApplyStep& step : postponed) {
-    fmt::print(stderr, "Warning: --prune keeps {}, which has data: {}\n",
-               printable(display_name(*step.manifest.key.kind, step.manifest.key.name)), why);
-  }
-  return {};
-}
-
 // Sets `outdated` if nothing was applied because an object to prune has changed.
 Status try_atomically(Session& session, const Invocation& call,
                       const std::vector<Manifest>& manifests, GuardTimes times, Report* report,
                       bool* outdated) {
   auto steps = steps_of(session, call, manifests);
   if (!steps) return Error(steps.error().code, steps.error().message + "\n  nothing was applied");
-  auto postponed = times && !report->is_dry_run() ? take_deletions_of_data(session, &*steps)
-                                                  : std::vector<ApplyStep>();
-  if (!postponed) return postponed.error();
   wire::RequestT request = transaction_of(session, *steps);
   request.dry_run = report->is_dry_run();
   for (const auto& op : request.operations) op->return_object = report->needs_objects();
   auto guard = times ? add_guard(session, call, times, *steps, &request) : ObjectKey();
   if (!guard) return guard.error();
+  if (times && !request.dry_run) {
+    if (Status s = postpone_deletions_of_data(session, guard->name, &*steps, &request); !s)
+      return s;
+  }
   if (!request.dry_run) Report::announce(*steps);
   if (Status s = announce_data_losses(session, proposals_of(*steps)); !s) return s;
   auto answer = send_steps(session, *steps, std::move(request));
@@ -189,7 +148,6 @@ Status try_atomically(Session& session, const Invocation& call,
       report->finish(static_cast<size_t>(std::ranges::count(*steps, false, &ApplyStep::prunes)));
   if (!times || report->is_dry_run()) return printed;
   Status followed = follow_guard(session, call, times, *guard);
-  if (followed) followed = prune_after_guard(session, call, manifests, *guard, *postponed, report);
   return followed && call.exit_code == 0 ? printed : followed;
 }
 

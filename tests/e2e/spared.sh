@@ -52,15 +52,27 @@ equal "" kubus get pvc marked -o 'jsonpath={.metadata.deletionTimestamp}'
 say "A guard that reverts has deleted no claim"
 claim guarded
 release 2 | kubus apply -f - --prune -l app=shop --confirm 1s >"$work/out" 2>&1
-expect "--prune keeps persistentvolumeclaim/guarded" cat "$work/out"
+expect "persistentvolumeclaim/guarded pruned if the changes stay" cat "$work/out"
 eventually 20 1 kubus get cm release -o 'jsonpath={.data.version}'
-equal Bound/ kubus get pvc guarded -o 'jsonpath={.status.phase}/{.metadata.deletionTimestamp}'
+equal Bound// kubus get pvc guarded -o 'jsonpath={.status.phase}/{.metadata.deletionTimestamp}/{.metadata.annotations.kubus\.io/pruned-by}'
 
 say "It deletes the claim once it has kept the other changes"
 claim outdated
 kubus label pvc guarded app- >/dev/null
 release 4 | kubus apply -f - --prune -l app=shop --guard 1s >"$work/out" 2>&1
-expect "persistentvolumeclaim/outdated pruned" cat "$work/out"
+expect "it has pruned the data" cat "$work/out"
+kubus wait --for=delete pvc/outdated --timeout 20s >/dev/null
+
+say "A confirmation lets it delete the claim, unless the command was undone"
+claim confirmed
+release 5 | kubus apply -f - --prune -l app=shop --confirm 1m >/dev/null 2>&1
+kubus undo last --yes >/dev/null
+kubus confirm >/dev/null
+eventually 20 "the changes were confirmed" kubus get guards -o yaml
+equal Bound/ kubus get pvc confirmed -o 'jsonpath={.status.phase}/{.metadata.deletionTimestamp}'
+release 6 | kubus apply -f - --prune -l app=shop --confirm 1m >/dev/null 2>&1
+kubus confirm >/dev/null
+kubus wait --for=delete pvc/confirmed --timeout 20s >/dev/null
 
 say "A deletion names the data"
 kubus delete pvc guarded >"$work/out" 2>&1

@@ -16,6 +16,7 @@
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/controllers/guards/postponed.h"
 #include "services/controllers/guards/sparing.h"
 #include "services/controllers/values.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -160,8 +161,7 @@ class Round {
     // Problems are read after the clock, so none of the watched time is missed.
     const int64_t now = now_seconds(), watch_until = end_of_watch(),
                   confirm_by = status_.contains("confirmTime") ? 0 : time_at("confirmBy");
-    if (watch_until == 0 && confirm_by == 0)
-      return end(guards::kKept, "Confirmed", "the changes were confirmed");
+    if (watch_until == 0 && confirm_by == 0) return keep("Confirmed", "the changes were confirmed");
     // For this read, the store checks all rights that the revert needs.
     if (auto allowed = inquiry::read_object(writer_, key_); !allowed) return allowed.error();
     if (Status s = awaits_login() ? report("it has resumed after a login") : Status(); !s)
@@ -181,10 +181,53 @@ class Round {
     if (now < watch_until && !found_.lingering.empty()) return now + 1;
     if (now < watch_until) return confirm_by != 0 ? std::min(confirm_by, watch_until) : watch_until;
     if (confirm_by != 0) return confirm_by;
-    return end(guards::kKept, "NoProblem",
-               array_in(status_, "left").empty()
-                   ? "no new Problem appeared, so the changes stay"
-                   : "the changes stay, but it couldn't restart or watch all workloads");
+    return keep("NoProblem",
+                array_in(status_, "left").empty()
+                    ? "no new Problem appeared, so the changes stay"
+                    : "the changes stay, but it couldn't restart or watch all workloads");
+  }
+
+  // An older Problem causes no revert, so while it lasts, nothing shows that the command works.
+  Result<bool> has_older_problem() {
+    for (const auto& [problem, reason] : found_.former_reasons) {
+      auto now = reason_at(found_.subjects.at(problem), Revision());
+      if (!now) return now.error();
+      if (!now->empty()) return true;
+    }
+    return false;
+  }
+
+  // Ends the Guard in one transaction with the deletions that the command has postponed.
+  Result<int64_t> keep(const char* reason, const std::string& message) {
+    auto command = found_.command.empty() ? read_command(ports_.cluster) : found_.command;
+    if (!command && command.error().code != Code::kExpired) return command.error();
+    auto postponed = find_postponed(ports_.cluster, key_, command ? *command : inquiry::Events());
+    if (!postponed) return postponed.error();
+    auto keep_data = [&](std::string_view why) {
+      return end(guards::kKept, reason,
+                 fmt::format("{}; it didn't prune the data, because {}", message, why));
+    };
+    if (!postponed->used.empty()) return keep_data("a workload still uses it");
+    if (postponed->due.empty()) return end(guards::kKept, reason, message);
+    auto unproven = status_.contains("confirmTime") ? false : has_older_problem();
+    if (!unproven) return unproven.error();
+    if (*unproven) return keep_data("a workload still has a Problem");
+    wire::RequestT request;
+    request.atomic = true;
+    for (const Object& object : postponed->due) {
+      wire::RequestT one =
+          kit::delete_request(object.key(), std::nullopt,
+                              {.uid = std::string(object.uid()), .revision = object.revision()});
+      one.operations[0]->propagation = wire::Propagation::Background;
+      request.operations.push_back(std::move(one.operations[0]));
+    }
+    status_["reason"] = reason;
+    set_state(guards::kKept, message + "; it has pruned the data");
+    request.operations.push_back(std::move(status_request().operations[0]));
+    Status sent = send(writer_, std::move(request));
+    if (sent) return 0;
+    if (is_passing(sent.error()) || is_outdated(sent.error())) return sent.error();
+    return keep_data("the deletion was refused");
   }
 
   // ---- the status ----
@@ -261,13 +304,13 @@ class Round {
 
   // ---- watching ----
 
-  Result<inquiry::Events> read_command() {
+  Result<inquiry::Events> read_command(inquiry::Source& source) {
     constexpr uint64_t kPerRead = 100;  // always fit into a page
     inquiry::Events out;
     for (uint64_t at = first_revision(); at <= last_revision().value(); at += kPerRead) {
       std::vector<uint64_t> revisions(std::min(kPerRead, last_revision().value() - at + 1));
       std::iota(revisions.begin(), revisions.end(), at);
-      auto events = inquiry::trace(writer_, revisions, {});
+      auto events = inquiry::trace(source, revisions, {});
       if (!events) return events;
       std::ranges::copy_if(*events, std::back_inserter(out),
                            [](const kit::EventView& e) { return text_of(e->actor()) != "store"; });
@@ -294,7 +337,7 @@ class Round {
   }
 
   Status investigate() {
-    auto command = read_command();
+    auto command = read_command(writer_);
     if (!command) return command.error();
     auto watched = find_watched(writer_, *command, &found_.unlisted);
     if (!watched) return watched.error();

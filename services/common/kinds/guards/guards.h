@@ -11,6 +11,10 @@ namespace kubus::guards {
 
 inline constexpr std::string_view kActor = "controllers";  // runs Guards
 inline constexpr std::string_view kConfirmedAnnotation = "kubus.io/confirmed";
+// A guarded command patches this annotation, with the Guard's name and with this field manager,
+// into the objects that are to be deleted once the Guard keeps the command.
+inline constexpr std::string_view kPrunedAnnotation = "kubus.io/pruned-by",
+                                  kPruneManager = "kubus-prune";
 inline constexpr int64_t kMaxSeconds = 3600;
 
 // The values of status.state.
