@@ -6,8 +6,9 @@ to=$work/backups
 keys=$work/keys
 archives() { find "$to" -name '*.kubus' | sort; }
 # Names have whole seconds.
+has_name_of_now() { compgen -G "$to/*$(date -u +%Y%m%dT%H%M%SZ).kubus"; }
 backup() {
-  eventually_gone 5 test -e "$(echo "$to"/*"$(date -u +%Y%m%dT%H%M%SZ)".kubus)"
+  eventually_gone 5 has_name_of_now
   kubus backup --to "$to" "$@" 2>&1
 }
 problems() { kubus get problems -n kube-system; }
@@ -57,13 +58,13 @@ lacks "has lost" backup
 say "A restore admits no deleted user, and no backup from before it is deleted"
 kubus delete user bob >/dev/null
 kubus down >/dev/null
-kubus restore "$first" --keys "$keys" --replace >/dev/null 2>&1
+kubus restore "$first" --keys "$keys" --replace >/dev/null
 kubus up >"$work/out"
 expect "admits user ann;" cat "$work/out"
 expect settings kubus get cm --kubeconfig "$work/ann"
 refuse "" kubus get cm --kubeconfig "$work/bob"
-backup --keep 1 >/dev/null
-backup --keep 1 >/dev/null
+expect saved backup --keep 1
+expect saved backup --keep 1
 [[ -e $first ]]
 
 say "An archive that was altered fails its verification"
