@@ -63,12 +63,17 @@ release 4 | kubus apply -f - --prune -l app=shop --guard 1s >"$work/out" 2>&1
 expect "it has pruned the data" cat "$work/out"
 kubus wait --for=delete pvc/outdated --timeout 20s >/dev/null
 
-say "A confirmation lets it delete the claim, unless the command was undone"
+say "A confirmation lets it delete the claim, unless the command was taken back"
 claim confirmed
 release 5 | kubus apply -f - --prune -l app=shop --confirm 1m >/dev/null 2>&1
 kubus undo last --yes >/dev/null
 kubus confirm >/dev/null
 eventually 20 "the changes were confirmed" kubus get guards -o yaml
+equal Bound/ kubus get pvc confirmed -o 'jsonpath={.status.phase}/{.metadata.deletionTimestamp}'
+release 7 | kubus apply -f - --prune -l app=shop --confirm 1m >/dev/null 2>&1
+release 4 | kubus apply -f - >/dev/null
+kubus confirm >/dev/null
+eventually 20 "the objects have changed since" kubus get guards -o yaml
 equal Bound/ kubus get pvc confirmed -o 'jsonpath={.status.phase}/{.metadata.deletionTimestamp}'
 release 6 | kubus apply -f - --prune -l app=shop --confirm 1m >/dev/null 2>&1
 kubus confirm >/dev/null

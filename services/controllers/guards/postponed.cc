@@ -1,15 +1,32 @@
 #include "services/controllers/guards/postponed.h"
 
+#include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 
 #include "schemas/bus/event_generated.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/controllers/guards/sparing.h"
 #include "services/controllers/guards/watched.h"
+#include "services/history/inquiry/people.h"
 #include "services/history/references/references.h"
+#include "services/history/undo/later_work.h"
 
 namespace kubus::controllers::guard {
+namespace {
+
+// Whether `later`, a version of the same object, may take the command's `change` back.
+bool overrules(const kit::EventView& change, const kit::EventView& later) {
+  if (!inquiry::is_authored(later) || inquiry::is_marking(later) ||
+      guards::guard_behind(text_of(later->actor()), text_of(later->source())))
+    return false;
+  return text_of(change->manager()) == guards::kPruneManager ||
+         later->type() != wire::EventType::Modified || paths_overlap(change, later);
+}
+
+}  // namespace
 
 Result<PostponedDeletions> find_postponed(inquiry::Source& source, const ObjectKey& guard,
                                           const inquiry::Events& command) {
@@ -34,8 +51,16 @@ Result<PostponedDeletions> find_postponed(inquiry::Source& source, const ObjectK
     }
   }
   PostponedDeletions out;
-  for (const auto& [key, object] : marked)
-    (used.contains(key) ? out.used : out.due).push_back(object);
+  for (const auto& [key, object] : marked) {
+    out.due.push_back(object);
+    out.maybe_wanted |= used.contains(key);
+  }
+  for (size_t i = 0; i < command.size() && !marked.empty() && !out.maybe_wanted; ++i) {
+    auto later = inquiry::versions_of(source, key_of_change(command[i]),
+                                      {.after = command.back().revision()});
+    if (!later) return later.error();
+    out.maybe_wanted = std::ranges::any_of(*later, std::bind_front(overrules, command[i]));
+  }
   return out;
 }
 

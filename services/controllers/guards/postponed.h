@@ -9,7 +9,9 @@ namespace kubus::controllers::guard {
 
 struct PostponedDeletions {
   std::vector<Object> due;
-  std::vector<Object> used;  // a workload that stays names them
+  // A workload that stays names one of them, or somebody has worked on the command's objects since,
+  // perhaps to take it back.
+  bool maybe_wanted = false;
 };
 
 // Returns the objects that the command has marked with guards::kPrunedAnnotation, as they are now.

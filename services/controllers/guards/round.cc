@@ -207,7 +207,8 @@ class Round {
       return end(guards::kKept, reason,
                  fmt::format("{}; it didn't prune the data, because {}", message, why));
     };
-    if (!postponed->used.empty()) return keep_data("a workload still uses it");
+    if (postponed->maybe_wanted)
+      return keep_data("a workload uses it, or the objects have changed since");
     if (postponed->due.empty()) return end(guards::kKept, reason, message);
     auto unproven = status_.contains("confirmTime") ? false : has_older_problem();
     if (!unproven) return unproven.error();

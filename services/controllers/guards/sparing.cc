@@ -34,16 +34,6 @@ constexpr std::string_view kChangedSince = "somebody has changed it since",
                            kTakesGuard = "a Guard would be deleted with it",
                            kInUse = "an object that stays uses it";
 
-bool paths_overlap(const kit::EventView& a, const kit::EventView& b) {
-  for (const std::string& one : strings_of(a->changed())) {
-    if (one == "…" || one == "metadata.generation") continue;
-    for (const std::string& other : strings_of(b->changed())) {
-      if (field_path::within(one, other) || field_path::within(other, one)) return true;
-    }
-  }
-  return false;
-}
-
 class Sparer {
  public:
   Sparer(const SparingInput& input, std::vector<UndoStep>* steps) : in_(input), steps_(*steps) {
@@ -221,6 +211,16 @@ class Sparer {
 };
 
 }  // namespace
+
+bool paths_overlap(const kit::EventView& a, const kit::EventView& b) {
+  for (const std::string& one : strings_of(a->changed())) {
+    if (one == "…" || one == "metadata.generation") continue;
+    for (const std::string& other : strings_of(b->changed())) {
+      if (field_path::within(one, other) || field_path::within(other, one)) return true;
+    }
+  }
+  return false;
+}
 
 Status spare(const SparingInput& input, std::vector<UndoStep>* steps) {
   return Sparer(input, steps).run();

@@ -25,4 +25,7 @@ Status spare(const SparingInput& input, std::vector<inquiry::UndoStep>* steps);
 // Whether spare() wrote the note of a step. Its notes name no object.
 bool is_sparing_note(std::string_view note);
 
+// Whether two changes of an object have a field in common.
+bool paths_overlap(const kit::EventView& a, const kit::EventView& b);
+
 }  // namespace kubus::controllers::guard
