@@ -49,14 +49,14 @@ EventReader::EventReader(Session& session, bus::LaneId lane, Revision after, Rev
 
 Result<std::optional<kit::EventView>> EventReader::next() {
   for (;;) {
-    if (interrupted_) return std::optional<kit::EventView>();
+    if (interrupted_) return std::optional<kit::EventView>(std::nullopt);
     if (auto event = take()) return event;
     if (feed_ == nullptr) {
       if (position_ < to_) {
         if (Status s = read_page(); !s) return s.error();
         continue;
       }
-      if (!follow_) return std::optional<kit::EventView>();
+      if (!follow_) return std::optional<kit::EventView>(std::nullopt);
       if (lane_.resource.empty() && !lane_.ns.empty()) {
         if (Status s = await_head(); !s) return s.error();
         continue;

@@ -17,6 +17,14 @@ if(KUBUS_SANITIZE)
   add_link_options(-fsanitize=${KUBUS_SANITIZE})
 endif()
 
+# The protections of Debian's own packages, and the bounds checks of the standard library. Debian's compilers make every program
+# position-independent by default. tests/release/hardened checks the result.
+add_compile_options(-fstack-protector-strong -Wformat -Werror=format-security -D_GLIBCXX_ASSERTIONS)
+add_link_options(LINKER:-z,relro,-z,now,-z,noexecstack,--build-id)
+if(NOT KUBUS_SANITIZE) # its variants of the C library's functions would bypass the sanitizers
+  add_compile_options(-D_FORTIFY_SOURCE=2)
+endif()
+
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
 # On arm64, char is unsigned and gcc fuses multiplications with additions. Members of one store must compute the same on every machine.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
@@ -35,7 +43,7 @@ if(KUBUS_UNITY)
   add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
 endif()
 # Tests are large files that run for a moment, so they are compiled without optimization.
-set(KUBUS_TEST_OPTIONS -O0)
+set(KUBUS_TEST_OPTIONS -O0 -U_FORTIFY_SOURCE)
 set(KUBUS_TEST_BATCH_SIZE 8)
 set(KUBUS_UNIT_TEST_SECONDS 120)
 if(CMAKE_CROSSCOMPILING)
@@ -137,4 +145,8 @@ target_link_libraries(kubus_test_headers PRIVATE GTest::gmock)
 # For folders whose speed no benchmark depends on: -O1 compiles faster.
 macro(optimize_less)
   add_compile_options(-O1)
+endmacro()
+# For commands that mostly wait for others: -Og compiles a quarter faster than -O1, and its code is a sixth larger.
+macro(optimize_least)
+  add_compile_options(-Og)
 endmacro()

@@ -14,10 +14,10 @@ foreach(proto cri csi device_plugin plugin_registration)
 endforeach()
 add_library(kubus_cri_proto STATIC ${generated})
 target_include_directories(kubus_cri_proto SYSTEM PUBLIC ${out})
-target_compile_options(kubus_cri_proto PRIVATE -w)
+target_compile_options(kubus_cri_proto PRIVATE -w -Og)
 target_link_libraries(kubus_cri_proto PUBLIC kubus_grpc++_unsecure protobuf::libprotobuf-lite)
 
 component(cri
-  SRCS calls.cc convert.cc cri_runtime.cc csi_plugins.cc device_plugins.cc health.cc stop_signal.cc streaming.cc unified.cc
+  SRCS calls.cc convert.cc cri_runtime.cc csi_plugins.cc device_plugins.cc health.cc overdue_exec.cc stop_signal.cc streaming.cc unified.cc
   TESTS cri_runtime_test.cc device_plugins_test.cc health_test.cc stop_signal_test.cc streaming_test.cc unified_test.cc
   DEPS kubus_os kubus_system kubus_base kubus_bus_metrics kubus_bytestream kubus_http_messages kubus_url Boost::json fmt::fmt kubus_cri_proto Threads::Threads)

@@ -2,6 +2,8 @@
 
 #include <cstdio>
 
+#include "schemas/lib/options/crash.h"
+
 namespace kubus {
 
 const char* version() {
@@ -15,6 +17,7 @@ Program::Program(std::string name, std::string summary)
 }
 
 std::optional<int> Program::parse(int argc, const char* const* argv) {
+  log_stack_on_crash();
   auto values = options.parse({argv + 1, argv + argc});
   if (!values) return fail(values.error(), 2);
   values_ = *std::move(values);

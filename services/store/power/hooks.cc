@@ -109,6 +109,11 @@ int open(const char* path, int flags, ...) {
   return fd;
 }
 
+// What _FORTIFY_SOURCE makes of a call of open() without a mode.
+int __open_2(const char* path, int flags) {
+  return open(path, flags, 0);
+}
+
 int close(int fd) {
   static auto* real = next<int(int)>("close");
   Hooks::closed(fd);
