@@ -38,6 +38,7 @@ Identity identity_of(const KubeletOptions& o) {
   out.log_root = o.log_root;
   out.images = o.images;
   out.trial = o.trial;
+  out.sysctls = o.sysctls;
   out.max_pods = o.node.machine.max_pods;
   return out;
 }

@@ -52,6 +52,7 @@ struct KubeletOptions {
   uint64_t keep_bytes = KeepLimits().bytes;  // for past logs and usage
   stream::StartProgram start_program = {};   // null: the node takes no part in backups
   bool trial = false;                        // see Identity
+  SysctlOptions sysctls = {};
 };
 
 class WebAccess;

@@ -251,6 +251,22 @@ TEST_F(KubeletLifeTest, AForcedDeletionSkipsAHookInProgress) {
   EXPECT_EQ(runtime_.done().size(), before);
 }
 
+TEST_F(KubeletLifeTest, APostStartHookThatARestartInterruptsRunsAgain) {
+  runtime_.hang_exec(true);
+  create("a", R"({"containers":[{"name":"web","image":"web:1","lifecycle":{
+      "postStart":{"exec":{"command":["hello"]}}}}]})");
+  world_.run_for(seconds(5));
+  ASSERT_EQ(runtime_.execs().size(), 1u);
+  runtime_.hang_exec(false);
+  for (int restarts = 0; restarts < 2; ++restarts) {
+    kubelet_.reset();
+    start();
+    world_.run_for(seconds(5));
+    EXPECT_TRUE(gets_ready("a"));
+    EXPECT_EQ(runtime_.execs().size(), 2u);
+  }
+}
+
 TEST_F(KubeletLifeTest, AFailedPostStartHookKillsTheContainer) {
   runtime_.answer_exec("hello", {"", "no", 1});
   create("a", R"({"restartPolicy":"Never","containers":[{"name":"web","image":"web:1","lifecycle":{

@@ -1,8 +1,16 @@
 #include "agents/kubelet/options.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+
 #include "agents/kubelet/hollow/hollow_nodes.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
 #include "services/common/host/os/installation.h"
 
@@ -19,6 +27,9 @@ std::string default_archive() {
 void declare_reclaim_options(kubus::Options* options) {
   options->text("eviction-hard", "THRESHOLDS",
                 "Evict Pods when one of these is crossed; \"\": never", kEvictionHard);
+  options->flag("disk-limits-by-size",
+                "Choose the default thresholds for disk space by the disk's size, and warn before "
+                "evictions");
   options->text("eviction-soft", "THRESHOLDS",
                 "Evict Pods when one of these is crossed for its grace period", "");
   options->text("eviction-soft-grace-period", "DURATIONS",
@@ -60,6 +71,11 @@ void declare_image_options(kubus::Options* options) {
   options->flag("share-private-images",
                 "Let all Pods use the images on this node, also those that were pulled with "
                 "another Pod's secret");
+  options->text("registries-dir", "DIR",
+                "containerd's hosts.toml files, which get the following host during pulls of "
+                "imported images",
+                "");
+  options->text("imported-host-file", "FILE", "The --hosts-file of kubus-images", "");
 }
 
 void declare_node_options(kubus::Options* options) {
@@ -70,6 +86,26 @@ void declare_node_options(kubus::Options* options) {
   options->text("kube-reserved", "RESOURCE=AMOUNT,…", "Added to --system-reserved", "");
   options->text("node-labels", "KEY=VALUE,…", "Labels of the node", "");
   options->text("register-with-taints", "KEY[=VALUE]:EFFECT,…", "Taints of the node", "");
+  options->text("allowed-unsafe-sysctls", "NAME,…",
+                "Further sysctls that Pods may set in their own namespaces; NAME can end with *",
+                "");
+  options->flag("low-ports", "Let users other than root listen below port 1024 in a Pod's network");
+}
+
+Result<SysctlOptions> read_sysctl_options(const OptionValues& given) {
+  constexpr std::array kNamespaced{"net.", "kernel.shm", "kernel.msg", "kernel.sem", "fs.mqueue."};
+  SysctlOptions out{split(given.text("allowed-unsafe-sysctls"), ','), given.flag("low-ports")};
+  for (std::string& name : out.allowed_unsafe) {
+    std::ranges::replace(name, '/', '.');
+    if (std::ranges::none_of(kNamespaced,
+                             [&](const char* start) { return name.starts_with(start); }))
+      return Error(
+          Code::kBadRequest,
+          fmt::format("--allowed-unsafe-sysctls: \"{}\" would change the whole node; a name "
+                      "must begin with one of {}",
+                      name, fmt::join(kNamespaced, ", ")));
+  }
+  return out;
 }
 
 // Call it after node->machine is set.
@@ -92,7 +128,8 @@ Status read_node_options(const OptionValues& given, NodeOptions* node) {
 }
 
 Result<ImageOptions> read_image_options(const OptionValues& given) {
-  ImageOptions out{given.list("registry-mirror"), given.flag("share-private-images")};
+  ImageOptions out{given.list("registry-mirror"), given.flag("share-private-images"),
+                   given.text("registries-dir"), given.text("imported-host-file")};
   for (const std::string& mirror : out.mirrors) {
     if (mirror.find("=http://") == std::string::npos &&
         mirror.find("=https://") == std::string::npos)
@@ -108,11 +145,28 @@ Result<bus::Duration> duration_in(const OptionValues& given, const char* name) {
   return Error(Code::kBadRequest, "--" + std::string(name) + " must be a duration such as 5m");
 }
 
-Result<ReclaimOptions> read_reclaim_options(const OptionValues& given) {
+// A share that suits a small disk leaves hundreds of gigabytes of a large one unused. So Pods are
+// evicted below 5 % or about 10 GiB, whichever is less, and images go at three times that.
+int eviction_percent(int64_t disk_bytes) {
+  constexpr double kEnoughBytes = 10.0 * (1 << 30);
+  double percent = 100 * kEnoughBytes / static_cast<double>(std::max<int64_t>(disk_bytes, 1));
+  return static_cast<int>(std::clamp(std::round(percent), 1.0, 5.0));
+}
+
+Result<ReclaimOptions> read_reclaim_options(const OptionValues& given, int64_t disk_bytes) {
   ReclaimOptions out;
-  auto thresholds = parse_thresholds({given.text("eviction-hard"), given.text("eviction-soft"),
-                                      given.text("eviction-soft-grace-period"),
-                                      given.text("eviction-minimum-reclaim")});
+  out.warns_early = given.flag("disk-limits-by-size");
+  const int percent = eviction_percent(disk_bytes);
+  std::string hard = given.text("eviction-hard");
+  if (out.warns_early && !given.given("eviction-hard")) {
+    hard = fmt::format(
+        "memory.available<100Mi,nodefs.available<{0}%,nodefs.inodesFree<5%,imagefs.available<{0}%,"
+        "imagefs.inodesFree<5%,pid.available<5%",
+        percent);
+  }
+  auto thresholds =
+      parse_thresholds({hard, given.text("eviction-soft"), given.text("eviction-soft-grace-period"),
+                        given.text("eviction-minimum-reclaim")});
   if (!thresholds) return thresholds.error();
   auto hold = duration_in(given, "eviction-pressure-transition-period");
   if (!hold) return hold.error();
@@ -124,6 +178,11 @@ Result<ReclaimOptions> read_reclaim_options(const OptionValues& given) {
   out.min_image_age = *age;
   out.image_high = static_cast<int>(given.number("image-gc-high-threshold"));
   out.image_low = static_cast<int>(given.number("image-gc-low-threshold"));
+  if (out.warns_early && !given.given("image-gc-high-threshold") &&
+      !given.given("image-gc-low-threshold")) {
+    out.image_high = 100 - 3 * percent;
+    out.image_low = 100 - 4 * percent;
+  }
   if (out.image_low >= out.image_high)
     return Error(Code::kBadRequest,
                  "--image-gc-low-threshold must be below --image-gc-high-threshold");
@@ -224,12 +283,15 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   constexpr std::string_view kUnix = "unix://";
   if (out.endpoint.rfind(kUnix, 0) != 0)
     return Error(Code::kBadRequest, "--runtime-endpoint must be unix:///path");
-  auto reclaim = read_reclaim_options(given);
+  auto reclaim = read_reclaim_options(given, out.kubelet.node.machine.disk_bytes);
   if (!reclaim) return reclaim.error();
   out.kubelet.reclaim = *std::move(reclaim);
   auto images = read_image_options(given);
   if (!images) return images.error();
   out.kubelet.images = *std::move(images);
+  auto sysctls = read_sysctl_options(given);
+  if (!sysctls) return sysctls.error();
+  out.kubelet.sysctls = *std::move(sysctls);
   auto logs = read_log_limits(given);
   if (!logs) return logs.error();
   out.kubelet.logs = *logs;

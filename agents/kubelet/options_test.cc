@@ -60,5 +60,13 @@ TEST(KubeletOptions, LogLimits) {
     EXPECT_NE(read({bad}).error().message.find("container-log-max"), std::string::npos) << bad;
 }
 
+TEST(KubeletOptions, OnlySysctlsOfNamespacesCanBeAllowed) {
+  EXPECT_EQ(
+      read({"--allowed-unsafe-sysctls=net/core/*,kernel.msgmax"})->kubelet.sysctls.allowed_unsafe,
+      (std::vector<std::string>{"net.core.*", "kernel.msgmax"}));
+  for (const char* name : {"*", "kernel.*", "vm.swappiness"})
+    EXPECT_FALSE(read({"--allowed-unsafe-sysctls", name})) << name;
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

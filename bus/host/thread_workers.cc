@@ -1,19 +1,61 @@
 #include "bus/host/thread_workers.h"
 
+#include <system_error>
+
+#include "bus/ports/lanes.h"
+
 // Of tcmalloc, which most programs use; null without it.
 extern "C" void MallocExtension_MarkThreadIdle() __attribute__((weak));
 
 namespace kubus::bus {
 
+// The lanes of hanging_lane(). Their threads share this, because they may outlive the workers.
+struct ThreadWorkers::Hanging : std::enable_shared_from_this<Hanging> {
+  // Returns false, and leaves the task, if the machine has no thread for it.
+  bool run(std::string_view lane, Task* task) {
+    std::lock_guard lock(mutex);
+    auto [at, fresh] = lanes.try_emplace(std::string(lane));
+    try {
+      if (fresh) std::thread(&Hanging::work, shared_from_this(), at->first).detach();
+    } catch (const std::system_error&) {
+      lanes.erase(at);
+      return false;
+    }
+    at->second.push_back(std::move(*task));
+    return true;
+  }
+
+  void work(const std::string& lane) {
+    std::unique_lock lock(mutex);
+    std::deque<Task>& tasks = lanes.at(lane);
+    while (post && !tasks.empty()) {
+      Task task = std::move(tasks.front());
+      tasks.pop_front();
+      lock.unlock();
+      task.job();
+      task.job = nullptr;
+      lock.lock();
+      if (post) post(std::move(task.done));
+    }
+    if (post) lanes.erase(lane);
+  }
+
+  std::mutex mutex;
+  std::function<void(std::function<void()>)> post;  // empty: the workers have ended
+  std::map<std::string, std::deque<Task>> lanes;    // each has a thread
+};
+
 ThreadWorkers::ThreadWorkers(int threads, std::function<void(std::function<void()>)> post)
-    : post_(std::move(post)) {
+    : post_(std::move(post)), hanging_(std::make_shared<Hanging>()) {
+  hanging_->post = post_;
   for (int i = 0; i < threads; ++i) threads_.emplace_back([this] { work(); });
 }
 
 ThreadWorkers::~ThreadWorkers() {
   {
-    std::lock_guard lock(mutex_);
+    std::scoped_lock lock(mutex_, hanging_->mutex);
     over_ = true;
+    hanging_->post = nullptr;
   }
   wake_.notify_all();
   for (std::thread& t : threads_) t.join();
@@ -21,11 +63,13 @@ ThreadWorkers::~ThreadWorkers() {
 
 void ThreadWorkers::run(std::string_view lane, std::function<void()> job,
                         std::function<void()> done) {
+  Task task{std::move(job), std::move(done)};
+  if (lane.starts_with(kHangingLanePrefix) && hanging_->run(lane, &task)) return;
   {
     std::lock_guard lock(mutex_);
     auto found = lanes_.find(lane);
     if (found == lanes_.end()) found = lanes_.emplace(std::string(lane), Lane()).first;
-    found->second.tasks.push_back({std::move(job), std::move(done)});
+    found->second.tasks.push_back(std::move(task));
   }
   wake_.notify_one();
 }

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -18,7 +19,7 @@ class ThreadWorkers : public Workers {
  public:
   // `post`: runs a function on the loop, from any thread.
   ThreadWorkers(int threads, std::function<void(std::function<void()>)> post);
-  // Waits for the jobs that run; those that wait are dropped.
+  // Waits for the jobs that run, except in a hanging_lane(); those that wait are dropped.
   ~ThreadWorkers() override;
   void run(std::string_view lane, std::function<void()> job, std::function<void()> done) override;
 
@@ -30,10 +31,12 @@ class ThreadWorkers : public Workers {
     std::deque<Task> tasks;
     bool busy = false;
   };
+  struct Hanging;
   void work();
   Lane* runnable();
 
   std::function<void(std::function<void()>)> post_;
+  std::shared_ptr<Hanging> hanging_;
   std::mutex mutex_;
   std::condition_variable wake_;
   std::map<std::string, Lane, std::less<>> lanes_;

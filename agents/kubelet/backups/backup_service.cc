@@ -102,9 +102,13 @@ void BackupService::on_input(const TaskPtr& task, std::string_view bytes) {
   task->client->consumed(newline + 1);
   using Action = backups::Job::Action;
   if (task->job->action == Action::kHold) return hold(task);
-  auto directory = directory_of(*task->job);
-  if (!directory) return end(task, directory.error());
-  start_in_turn(task, *directory);
+  // The steps that follow use the directory on the loop, so they start only if it answers.
+  files_.run(
+      "backup of " + task->job->volume, {task->job->path}, [] { return Status(); },
+      [this, task](const Status& answers) {
+        auto directory = answers ? directory_of(*task->job) : answers.error();
+        directory ? start_in_turn(task, *directory) : end(task, directory.error());
+      });
 }
 
 // The job of a machine that has lost power ends only when its stream has been silent for a while.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "agents/kubelet/backups/hook_runner.h"
+#include "agents/kubelet/volumes/foreign_files.h"
 #include "bus/ports/ports.h"
 #include "services/common/kinds/backups/job.h"
 #include "services/common/net/bytestream/program.h"
@@ -62,6 +63,7 @@ class BackupService {
   Edges edges_;
   std::string state_dir_;
   HookRunner hooks_;
+  ForeignFiles files_{ports_, [](const std::string&, bool) {}};
   std::set<TaskPtr> tasks_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

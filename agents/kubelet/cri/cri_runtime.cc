@@ -1,10 +1,14 @@
 #include "agents/kubelet/cri/cri_runtime.h"
 
+#include <fmt/format.h>
 #include <algorithm>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/json/parse.hpp>
+#include <thread>
 
 #include "agents/kubelet/cri/calls.h"
 #include "agents/kubelet/cri/convert.h"
+#include "agents/kubelet/cri/overdue_exec.h"
 #include "agents/kubelet/cri/stop_signal.h"
 #include "agents/kubelet/cri/streaming.h"
 #include "agents/kubelet/cri/unified.h"
@@ -251,6 +255,13 @@ class CriRuntime final : public Runtime {
           });
   }
 
+  void probe(const std::string& id, const std::vector<std::string>& command, int64_t timeout,
+             Done<ExecResult> done) override {
+    // The runtime gets a second more, for kill_descendants().
+    exec(id, command, timeout + 1,
+         within_time({id, command, process_clock()}, seconds(timeout), std::move(done)));
+  }
+
   void open_exec(const std::string& id, const StreamOptions& o, StreamResult done) override {
     auto request = named<pb::ExecRequest>(id);
     for (const std::string& word : o.command) request.add_cmd(word);
@@ -389,6 +400,28 @@ class CriRuntime final : public Runtime {
     request.set_timeout(grace);
     ignore_not_found(&RuntimeStub::PrepareAsyncStopContainer, request, kUsual + seconds(grace),
                      "stop container", std::move(done));
+  }
+
+  // Returns the callback for the runtime's answer. Once the time is over, no result counts.
+  Done<ExecResult> within_time(OverdueExec exec, seconds time, Done<ExecResult> done) {
+    auto timer = std::make_shared<boost::asio::steady_timer>(loop_, time);
+    auto overdue = std::make_shared<bool>(false);
+    timer->async_wait(
+        [exec = std::move(exec), overdue](boost::system::error_code cancelled) mutable {
+          if (cancelled) return;
+          *overdue = true;
+          exec.due = process_clock();
+          try {
+            std::thread(kill_descendants, std::move(exec)).detach();
+          } catch (const std::system_error&) {
+            return;  // the node is out of threads; the runtime still kills the command
+          }
+        });
+    return [timer, overdue, time, done = std::move(done)](Result<ExecResult> result) {
+      timer->cancel();
+      if (!*overdue || !result) return done(std::move(result));
+      done(Error(Code::kTimeout, fmt::format("exec: no result within {} s", time.count())));
+    };
   }
 
   // Requests the URL of a stream, then connects to it.

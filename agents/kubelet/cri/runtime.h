@@ -65,6 +65,9 @@ struct Mount {
   enum class Propagation : uint8_t { kPrivate, kHostToContainer, kBidirectional };
   Propagation propagation = Propagation::kPrivate;
   bool recursive_read_only = false;  // also what is mounted below it
+  // For the kubelet's preparation of a file system that the Pod names: see prepare_mounts().
+  bool foreign = false, is_file = false;
+  std::string sub_path = {};
 };
 
 struct Device {
@@ -229,6 +232,12 @@ class Runtime {
   virtual void reopen_log(const std::string& id, Done<void> done) = 0;
   virtual void exec(const std::string& id, const std::vector<std::string>& command,
                     int64_t timeout_seconds, Done<ExecResult> done) = 0;
+  // The same for a command that changes nothing. After its time, its children are killed first,
+  // so the command itself goes on for a moment.
+  virtual void probe(const std::string& id, const std::vector<std::string>& command,
+                     int64_t timeout, Done<ExecResult> done) {
+    exec(id, command, timeout, std::move(done));
+  }
   // Opens a stream to a new process in the container, to its main process, or to a port of the
   // sandbox. The end of the stream carries the exit code. The receiver must set its handlers during
   // the call of `done`.

@@ -14,12 +14,14 @@
 #include "agents/kubelet/pods/sources.h"
 #include "agents/kubelet/units.h"
 #include "agents/kubelet/volumes/ownership.h"
+#include "bus/ports/lanes.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -251,7 +253,8 @@ class CsiAttempt : public std::enable_shared_from_this<CsiAttempt> {
     call(CsiCall::kPublish, request, &use_.may_be_published, [this](const Status& s) {
       if (!s) volume_.staged = false;  // a plugin that restarted may have lost it
       // Containers would write to a directory that the runtime creates.
-      if (s && !use_.ready && !exists(t_.state_dir + target_))
+      if (s && !use_.ready && !is_mount_root(t_.state_dir + target_) &&
+          !exists(t_.state_dir + target_))
         return fail(Error(Code::kInternal,
                           fmt::format("it has published the volume, but {} doesn't exist on the "
                                       "node: the plugin must mount the directory above as a "
@@ -268,9 +271,9 @@ class CsiAttempt : public std::enable_shared_from_this<CsiAttempt> {
     auto result = std::make_shared<Status>();
     auto refusal = std::make_shared<std::string>();
     t_.ports.workers.run(
-        "csi",
+        bus::hanging_lane(target_),
         [result, refusal, group = *group, path = t_.state_dir + target_] {
-          *result = give_to_group(path, group.id, group.only_if_root_differs, refusal.get());
+          *result = apply_group(path, group, refusal.get());
         },
         later([this, result, refusal] {
           if (!refusal->empty()) t_.ports.log.warn("fsGroup: " + *refusal);

@@ -172,9 +172,13 @@ void NodeAgent::reconcile(kit::Pass& pass) {
   int64_t seconds = ports_.clock.wall_seconds();
   if (!now) return pass.create(nodes_.options().kind[0], "", new_node(report_, seconds));
   std::string metadata = node_metadata_patch(now, report_);
-  if (!metadata.empty())
-    return pass.merge_patch(now.key(), std::move(metadata), "", now.uid(), now.revision());
   std::string patch = node_status_patch(now, report_, seconds, kStatusHeartbeatSeconds);
+  // A policy may refuse either patch, so they take turns while the Node stays the same.
+  bool metadata_failed = std::exchange(metadata_sent_at_, Revision()) == now.revision();
+  if (!metadata.empty() && (patch.empty() || !metadata_failed)) {
+    metadata_sent_at_ = now.revision();
+    return pass.merge_patch(now.key(), std::move(metadata), "", now.uid(), now.revision());
+  }
   if (patch.empty()) {
     int64_t age = std::max<int64_t>(age_of_heartbeat(now, seconds), 0);
     return pass.again_after(std::chrono::seconds(kStatusHeartbeatSeconds - age));

@@ -84,6 +84,7 @@ class NodeAgent {
   kit::Informer nodes_;
   kit::Reconciler reconciler_;
   NodeReport report_;
+  Revision metadata_sent_at_;  // of the Node, if the last write was a patch of its metadata
   Status prepared_;
   RuntimeState state_;
   std::string sent_cidr_, cni_conf_dir_;

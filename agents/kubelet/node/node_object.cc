@@ -14,6 +14,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/secrets/sha256.h"
 #include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/os.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/keys.h"
@@ -32,16 +33,20 @@ json::object condition(const char* type, const char* status, const char* reason,
 }
 
 json::array conditions_of(const NodeReport& r, const std::string& now) {
-  auto pressed = [&](const char* type, const std::string& why, const char* good, const char* words,
-                     const char* bad) {
+  auto pressed = [&](const char* type, const std::string& why, const char* good,
+                     const std::string& words, const char* bad) {
     return why.empty() ? condition(type, "False", good, words, now)
                        : condition(type, "True", bad, "eviction threshold crossed: " + why, now);
   };
+  bool fills = !r.pressure.disk_soon.empty();
   json::array out{
       pressed("MemoryPressure", r.pressure.memory, "KubeletHasSufficientMemory",
               "kubelet has sufficient memory available", "KubeletHasInsufficientMemory"),
-      pressed("DiskPressure", r.pressure.disk, "KubeletHasNoDiskPressure",
-              "kubelet has no disk pressure", "KubeletHasDiskPressure"),
+      pressed("DiskPressure", r.pressure.disk,
+              fills ? nodes::kDiskNearlyFull : "KubeletHasNoDiskPressure",
+              fills ? "Pods will be evicted at " + r.pressure.disk_soon
+                    : "kubelet has no disk pressure",
+              "KubeletHasDiskPressure"),
       pressed("PIDPressure", r.pressure.pids, "KubeletHasSufficientPID",
               "kubelet has sufficient PID available", "KubeletHasInsufficientPID")};
   out.push_back(r.ready

@@ -111,6 +111,9 @@ SandboxConfig sandbox_config(const Object& pod, const Identity& identity, uint32
     for (const auto* entry : *s->sysctls())
       out.sysctls[string_of(entry->name())] = string_of(entry->value());
   }
+  if (identity.sysctls.low_ports && !out.sharing.host_network &&
+      !out.sysctls.contains("net/ipv4/ip_unprivileged_port_start"))
+    out.sysctls.try_emplace("net.ipv4.ip_unprivileged_port_start", "0");
   for (const auto* list : {spec.init_containers(), spec.containers()}) {
     if (!list) continue;
     for (const Container* c : *list) {

@@ -17,6 +17,13 @@ namespace kubus::kubelet {
 struct ImageOptions {
   std::vector<std::string> mirrors;  // of the runtime, as "REGISTRY=URL"; REGISTRY can be "*"
   bool share_private = false;  // all Pods may use the images that one has pulled with a secret
+  // containerd's hosts.toml files, and the host that kubus-images has written for them. "": unused.
+  std::string registries_dir = {}, imported_host_file = {};
+};
+
+struct SysctlOptions {
+  std::vector<std::string> allowed_unsafe = {};  // names, or their beginnings and "*"
+  bool low_ports = false;  // users other than root may listen below 1024 in a Pod's own network
 };
 
 struct Identity {
@@ -35,6 +42,7 @@ struct Identity {
   int max_pods = 0;
   bool trial =
       false;  // Pods get nothing of the machine or of other servers: see refusal_in_trial()
+  SysctlOptions sysctls = {};
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.
   Labels labels() const { return {{kCluster, cluster}, {kNode, node}}; }
@@ -43,6 +51,8 @@ struct Identity {
   std::string log_dir(const std::string& uid) const { return pod_dir(uid) + "/logs"; }
   std::string volumes_dir(const std::string& uid) const { return pod_dir(uid) + "/volumes"; }
   std::string devices_dir(const std::string& uid) const { return pod_dir(uid) + "/volumeDevices"; }
+  // The emptyDirs of Pods that have ended, while they are being deleted.
+  std::string trash_dir() const { return state_dir + "/trash"; }
   std::string hosts_path(const std::string& uid) const { return pod_dir(uid) + "/hosts"; }
 };
 

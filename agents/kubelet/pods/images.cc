@@ -159,17 +159,23 @@ std::vector<Credentials> credentials_to_try(const ImageName& image,
 std::string pull_failure(const std::string& image, const std::string& words, size_t tried,
                          const std::vector<std::string>& absent, bool has_secrets) {
   std::string out = "image \"" + image + "\" can't be pulled: " + words;
-  if (containerd_error::matches(words, containerd_error::kPullDenied)) {
+  auto says = [plain = containerd_error::without_names(words)](std::span<const char* const> error) {
+    return containerd_error::matches(plain, error);
+  };
+  if (says(containerd_error::kRegistryUntrusted)) {
+    out += "; this node doesn't trust the registry's certificate: see `kubus up --registry-ca`";
+  } else if (says(containerd_error::kRegistryUnreachable)) {
+    out += "; this node can't reach the registry";
+  } else if (says(containerd_error::kPullDenied)) {
     out += tried > 0 ? "; the registry rejected the credentials of the pull secrets or of the node"
            : has_secrets
                ? "; the registry requires credentials, and none of the Pod's pull secrets "
                  "names this registry or its mirror"
                : "; the registry requires credentials: add a Secret of type "
                  "kubernetes.io/dockerconfigjson to imagePullSecrets";
-  } else if (containerd_error::matches(words, containerd_error::kImageMissing)) {
+    out += "; registries give the same answer for a name that doesn't exist";
+  } else if (says(containerd_error::kImageMissing)) {
     out += "; check its name and tag";
-  } else if (containerd_error::matches(words, containerd_error::kRegistryUnreachable)) {
-    out += "; this node can't reach the registry";
   }
   for (const std::string& name : absent) out += "; the pull secret \"" + name + "\" doesn't exist";
   return out;

@@ -104,6 +104,11 @@ TEST(Images, FailuresNameTheRemedy) {
   EXPECT_THAT(pull_failure("i", "x: not found", 0, {}), HasSubstr("name and tag"));
   EXPECT_THAT(pull_failure("i", "dial tcp: refused", 0, {"s"}),
               testing::AllOf(HasSubstr("can't reach"), HasSubstr("\"s\" doesn't exist")));
+  for (const char* words : {"r.example/web:20260401: not found", "r.example/denied:1: not found"})
+    EXPECT_THAT(pull_failure("i", words, 0, {}), testing::EndsWith("check its name and tag"));
+  EXPECT_THAT(pull_failure("i", "failed to authorize: dial tcp 10.0.0.1:4010: i/o timeout", 0, {}),
+              testing::EndsWith("can't reach the registry"));
+  EXPECT_THAT(pull_failure("i", "tls: x509: unknown authority", 0, {}), HasSubstr("--registry-ca"));
   EXPECT_EQ(pull_failure("i", "odd", 0, {}), "image \"i\" can't be pulled: odd");
 }
 

@@ -6,6 +6,8 @@
 #include "agents/kubelet/units.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/phrases.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -36,6 +38,14 @@ Health::Before before_of(const Object& pod, const ContainerStatus& run) {
   return {known->started().value_or(false), known->ready().value_or(false)};
 }
 
+bool awaits_hook(const Object& pod, const ContainerStatus& run) {
+  const auto* status = pod.as<core::v1::Pod>()->status();
+  const auto* known = status ? status_in(status->container_statuses(), run.name) : nullptr;
+  if (status && !known) known = status_in(status->init_container_statuses(), run.name);
+  const auto* waiting = known && known->state() ? known->state()->waiting() : nullptr;
+  return waiting && has_phrase(text_of(waiting->message()), phrase::kPostStart);
+}
+
 std::string why_killed(const std::string& container, ProbeKind probe) {
   std::string kind = probe == ProbeKind::kStartup ? "startup" : "liveness";
   return "Container " + container + " failed " + kind + " probe, will be restarted";
@@ -61,7 +71,11 @@ void PodWorkers::update_runs(const std::string& uid, Worker& worker, const Desir
 void PodWorkers::update_run(const std::string& uid, Worker& worker, const DesiredPod& desired,
                             const ContainerStatus& run) {
   RunMemory& memory = worker.memory.containers[run.name].run;
-  if (memory.id != run.id) memory = {.id = run.id};
+  if (memory.id != run.id) {
+    memory = {.id = run.id};
+    // The hook's command has ended with the former kubelet. Hooks may run more than once.
+    if (!worker.looked_at && awaits_hook(*worker.pod, run)) post_start(uid, run.name, run.id);
+  }
   if (!memory.hook_done) return;
   Prober::Key key{uid, run.name};
   const Health* health = prober_.health(key, run.id);

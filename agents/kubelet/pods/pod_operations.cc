@@ -13,7 +13,7 @@
 #include "agents/kubelet/pods/trial.h"
 #include "agents/kubelet/pods/user_namespace.h"
 #include "agents/kubelet/units.h"
-#include "agents/kubelet/volumes/views.h"
+#include "agents/kubelet/volumes/files.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -61,7 +61,9 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   worker.waits_for_turn = false;
   worker.memory.sandbox_busy = true;
   ++starting_;
-  if (Status s = identity_.on_disk() ? refusal_of(*worker.pod) : Status(); !s)
+  if (Status s = identity_.on_disk() ? refusal_of(*worker.pod, identity_.sysctls.allowed_unsafe)
+                                     : Status();
+      !s)
     return on_sandbox_run(uid, s.error());
   if (Status s = identity_.trial ? refusal_in_trial(*worker.pod) : Status(); !s)
     return on_sandbox_run(uid, s.error());
@@ -270,17 +272,10 @@ void PodWorkers::on_resolved(const std::string& uid, const std::string& containe
   fill_volumes(uid, container);
 }
 
-// The runtimes of Debian 12 and 13 make only the top mount read-only.
-Status PodWorkers::protect_mounts(const std::string& uid, ContainerConfig* config) const {
-  for (size_t i = 0; identity_.on_disk() && i < config->mounts.size(); ++i) {
-    Mount& m = config->mounts[i];
-    if (!m.recursive_read_only || !m.read_only) continue;
-    std::string view =
-        identity_.volumes_dir(uid) + "/.read-only/" + config->name + "." + std::to_string(i);
-    if (Status s = mount_read_only(m.host_path, view); !s) return s;
-    m.host_path = view;
-  }
-  return {};
+void PodWorkers::on_files(const std::string& uid, bool late) {
+  // The job may have mounted something after the Pod's removal.
+  if (supply_.has_volumes(uid)) workers_.try_emplace(uid);
+  if (find(uid)) late ? retry_volumes(uid) : mark(uid);
 }
 
 // Writes the /etc/hosts that is mounted in all containers of the Pod. Leaves a correct file alone,
@@ -341,12 +336,33 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
     if (root_id) config->security.sharing.root_id = *root_id;
     if (!root_id) s = root_id.error();
   }
-  if (s && identity_.on_disk()) s = create_mount_points(config->mounts, identity_.volumes_dir(uid));
-  if (s && identity_.on_disk()) s = allow_propagation(config->mounts);
-  if (s) s = protect_mounts(uid, &*config);
   if (!s) return settle(uid, action.container, s, "CreateContainerError");
+  if (!identity_.on_disk()) return create_in_runtime(uid, action, *config);
+  std::vector<std::string> foreign;
+  for (const Mount& mount : config->mounts) {
+    if (mount.foreign) foreign.push_back(mount.host_path);
+    if (stays_inside(mount.sub_path)) foreign.push_back(mount.host_path + "/" + mount.sub_path);
+  }
+  auto pending = std::make_shared<ContainerConfig>(*std::move(config));
+  auto prepare = [pending, dir = identity_.volumes_dir(uid)](bool of_foreign) {
+    return prepare_mounts(&pending->mounts, of_foreign, dir, pending->name);
+  };
+  files_.run(uid, foreign, std::bind_front(prepare, true), [=, this](const Status& prepared) {
+    const Worker* now = find(uid);
+    if (!now || !now->pod) return settle(uid, action.container, {}, "");
+    Status all = prepared ? prepare(false) : prepared;
+    if (all) return create_in_runtime(uid, action, *pending);
+    settle(uid, action.container, all,
+           all.error().code == Code::kTimeout   ? "ContainerCreating"
+           : all.error().code == Code::kInvalid ? "CreateContainerConfigError"
+                                                : "CreateContainerError");
+  });
+}
+
+void PodWorkers::create_in_runtime(const std::string& uid, const Action& action,
+                                   const ContainerConfig& config) {
   std::string container = action.container;
-  ContainerStatus made = status_of_new(*config, action.id);
+  ContainerStatus made = status_of_new(config, action.id);
   auto created = [this, uid, container, made = std::move(made)](Result<std::string> id) {
     if (!id) return settle(uid, container, id.error(), "CreateContainerError");
     record(uid, container, false, "Created", "Created container: " + container);
@@ -356,10 +372,11 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
     runtime_view_.add(std::move(status));
     settle(uid, container, {}, "");
   };
+  auto observed = runtime_view_.of(uid);
   const SandboxStatus* now = observed->sandbox();
-  SandboxConfig sandbox = sandbox_config(*worker.pod, identity_, now ? now->attempt : 0);
-  sandbox.sharing.root_id = config->security.sharing.root_id;
-  runtime_.create_container(action.id, *config, sandbox, held(std::move(created)));
+  SandboxConfig sandbox = sandbox_config(*workers_[uid].pod, identity_, now ? now->attempt : 0);
+  sandbox.sharing.root_id = config.security.sharing.root_id;
+  runtime_.create_container(action.id, config, sandbox, held(std::move(created)));
 }
 
 void PodWorkers::start_container(const std::string& uid, const Action& action) {
@@ -407,7 +424,8 @@ void PodWorkers::settle(const std::string& uid, const std::string& container, co
   m.busy = false;
   if (!status) {
     m.reason = reason;
-    m.message = with_advice(status.error().message);
+    bool of_runtime = m.reason == "RunContainerError" || m.reason == "CreateContainerError";
+    m.message = of_runtime ? with_advice(status.error().message) : status.error().message;
     m.retry_at = ports_.clock.wall_ns() + retry_after(++m.failures);
     record_failure(uid, container, reason, m.message);
     ports_.log.warn("pod " + uid + ", container " + container + ": " + m.message);

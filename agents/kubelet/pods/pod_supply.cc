@@ -1,6 +1,7 @@
 #include "agents/kubelet/pods/pod_supply.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 
@@ -9,6 +10,8 @@
 #include "agents/kubelet/pods/images.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/volumes/volumes.h"
+#include "bus/kit/aside.h"
+#include "bus/ports/lanes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/node/v1/node_generated.h"
@@ -57,6 +60,11 @@ std::map<std::string, std::string> placeholder_volumes(const Object& pod) {
   return out;
 }
 
+void remove_aside(const bus::Ports& ports, const std::string& dir) {
+  kit::run_aside(ports, bus::hanging_lane("trash").c_str(),
+                 [dir] { return remove_outside_mounts(dir); });
+}
+
 void save_links(const std::string& path, const Environment& links) {
   std::ofstream out(path, std::ios::trunc);
   for (const auto& [name, value] : links) out << name << '=' << value << '\n';
@@ -75,20 +83,27 @@ Environment read_links(const std::string& path) {
 }  // namespace
 
 PodSupply::PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, LastKnown& known,
-                     CsiVolumes* csi, Identity identity, FactsOf facts_of, NeedsImage needs_image)
+                     ForeignFiles& files, CsiVolumes* csi, Identity identity, FactsOf facts_of,
+                     NeedsImage needs_image)
     : ports_(ports),
       runtime_(runtime),
       known_(known),
+      files_(files),
       csi_(csi),
       identity_(std::move(identity)),
       facts_of_(std::move(facts_of)),
       needs_image_(std::move(needs_image)),
       references_(ports, client, known),
-      mounts_(ports, references_, csi, identity_),
+      mounts_(ports, references_, files, csi, identity_),
       tokens_(ports, client),
       services_(ports, client) {}
 
 void PodSupply::start() {
+  std::error_code code;
+  if (identity_.on_disk()) {
+    for (const auto& left : fs::directory_iterator(identity_.trash_dir(), code))
+      remove_aside(ports_, left.path());
+  }
   refresh_timer_ = ports_.clock.after(kRefreshVolumesEvery, [this] { on_refresh_timeout(); });
 }
 
@@ -134,9 +149,18 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
                       finish(supplies, std::move(links), whole);
                     }));
   };
-  fetch(pod, container, held([this, pod, done, with_mounts](const Status& fetched) {
+  auto with_host_paths = [this, pod, done, with_mounts](const Status& prepared) {
+    if (prepared) return mount(pod, with_mounts);
+    prepared.error().code == Code::kTimeout ? done(Supplies{.mounted = prepared})
+                                            : done(prepared.error());
+  };
+  fetch(pod, container, held([this, pod, with_host_paths, done](const Status& fetched) {
           if (!fetched) return done(fetched.error());
-          mount(pod, with_mounts);
+          if (!identity_.on_disk()) return with_host_paths({});
+          files_.run(
+              std::string(pod.uid()), host_paths_of(pod, identity_.state_dir),
+              [pod, dir = identity_.state_dir] { return prepare_host_paths(pod, dir); },
+              held(with_host_paths));
         }));
 }
 
@@ -290,17 +314,40 @@ void PodSupply::pull(const Object& pod, const std::string& container, const std:
       done(Error(id.error().code, pull_failure(image, id.error().message, tried, secrets.absent,
                                                !secrets.found.empty())));
     };
-    guard_and_pull(std::move(request));
+    pull_imported_or_not(std::move(request));
+  });
+}
+
+void PodSupply::pull_imported_or_not(ImagePuller::Request request) {
+  if (!import_source_.is_used()) return guard_and_pull(std::move(request));
+  RefKey key{"images", agents::image_object_name(full_name(request.image))};
+  read_now(key, [this, request](const Result<Object>& found) {
+    if (found && *found && !import_source_.is_known())
+      return request.done(Error(Code::kUnavailable, "kubus-images hasn't started on this node"),
+                          {});
+    // While the store is away, a stranger's image of that name must not come first.
+    bool imported = !found || *found;
+    if (!imported && request.image.find('@') == std::string::npos) return guard_and_pull(request);
+    // Imports are listed by their tags. So a digest is tried with them, and then without.
+    ImagePuller::Request with_imports = request;
+    with_imports.done = [this, request, imported, offer = import_source_.offer()](
+                            Result<std::string> id, const Credentials& with) mutable {
+      offer.reset();
+      if (id || imported || !request.needed()) return request.done(std::move(id), with);
+      guard_and_pull(request);
+    };
+    guard_and_pull(std::move(with_imports));
   });
 }
 
 void PodSupply::guard_and_pull(ImagePuller::Request request) {
   if (std::ranges::none_of(request.credentials, is_from_pull_secret))
     return puller_.pull(std::move(request));
-  runtime_.list_images(held([this, request](const Result<std::vector<Image>>& present) {
+  auto shared = std::make_shared<ImagePuller::Request>(std::move(request));
+  runtime_.list_images(held([this, shared](const Result<std::vector<Image>>& present) {
     Status guarded =
-        present ? pull_records_.guard(request.image, *present) : Status(present.error());
-    guarded ? puller_.pull(request) : request.done(guarded.error(), {});
+        present ? pull_records_.guard(shared->image, *present) : Status(present.error());
+    guarded ? puller_.pull(std::move(*shared)) : shared->done(guarded.error(), {});
   }));
 }
 
@@ -364,6 +411,13 @@ bool PodSupply::drop(const std::string& uid) {
   tokens_.forget(uid);
   if (!identity_.on_disk()) return true;
   if (!mounts_.unmount(uid)) return false;
+  // A build can leave millions of files.
+  std::string empty_dirs = identity_.volumes_dir(uid) + "/kubernetes.io~empty-dir",
+              trash = identity_.trash_dir() + "/" + uid;
+  if (exists(empty_dirs) && unmount_below(empty_dirs) &&
+      make_directories(identity_.trash_dir(), 0700) &&
+      std::rename(empty_dirs.c_str(), trash.c_str()) == 0)
+    remove_aside(ports_, trash);
   // What stays is reported when the Pod's directory is removed.
   (void)remove_volumes(identity_.volumes_dir(uid));
   (void)remove_outside_mounts(identity_.devices_dir(uid));

@@ -10,6 +10,7 @@
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/pods/configs.h"
 #include "agents/kubelet/pods/image_puller.h"
+#include "agents/kubelet/pods/import_source.h"
 #include "agents/kubelet/pods/pull_records.h"
 #include "agents/kubelet/pods/reference_cache.h"
 #include "agents/kubelet/pods/service_links.h"
@@ -39,7 +40,8 @@ class PodSupply {
 
   // `csi` null: the node has no CSI plugins.
   PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, LastKnown& known,
-            CsiVolumes* csi, Identity identity, FactsOf facts_of, NeedsImage needs_image);
+            ForeignFiles& files, CsiVolumes* csi, Identity identity, FactsOf facts_of,
+            NeedsImage needs_image);
   void start();
 
   // Gets everything that the container refers to, its Pod's volumes and the variables of Services
@@ -125,6 +127,7 @@ class PodSupply {
   void read_pull_secrets(const Object& pod, std::function<void(const PullSecrets&)> done);
   std::vector<Credentials> credentials_of(const agents::ImageName& image,
                                           const PullSecrets& secrets) const;
+  void pull_imported_or_not(ImagePuller::Request request);
   void guard_and_pull(ImagePuller::Request request);
   void inspect_pulled(const std::string& image, const std::string& id, const Credentials& with,
                       std::function<void(Result<Image>)> done);
@@ -139,6 +142,7 @@ class PodSupply {
   bus::Ports ports_;
   Runtime& runtime_;
   LastKnown& known_;
+  ForeignFiles& files_;
   CsiVolumes* csi_;
   Identity identity_;
   FactsOf facts_of_;
@@ -146,6 +150,7 @@ class PodSupply {
   ImagePuller puller_{ports_.clock, runtime_};
   PullRecords pull_records_{ports_.clock,
                             identity_.on_disk() ? identity_.state_dir + "/pulls" : ""};
+  ImportSource import_source_{ports_.log, identity_.images};
   ReferenceCache references_;
   PersistentMounts mounts_;
   TokenCache tokens_;

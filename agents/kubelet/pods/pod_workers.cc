@@ -80,7 +80,7 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       runtime_view_(ports, edges.runtime, identity_.labels(),
                     [this](const std::string& uid) { on_runtime_change(uid); }),
       supply_(
-          ports, edges.runtime, edges.client, edges.known, edges.csi, identity_,
+          ports, edges.runtime, edges.client, edges.known, files_, edges.csi, identity_,
           [this](const std::string& uid) { return facts_of(uid); },
           [this](const auto&... which) { return needs_image(which...); }) {}
 

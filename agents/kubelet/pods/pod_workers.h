@@ -159,14 +159,16 @@ class PodWorkers {
   void pull(const std::string& uid, const std::string& container, const std::string& image);
   void resolve(const std::string& uid, const std::string& container);
   void on_resolved(const std::string& uid, const std::string& container, Result<Supplies> supplies);
+  void on_files(const std::string& uid, bool late);
   // Gets the container's devices, then settles it: pod_devices.cc.
   void get_devices(const std::string& uid, const std::string& container);
   DeviceIds devices_of(const std::string& uid, const std::string& container) const;
   DeviceIds devices_in_use(const std::string& but_uid, const std::string& but_container) const;
-  Status protect_mounts(const std::string& uid, ContainerConfig* config) const;
   Status write_hosts(const std::string& uid) const;
   Status write_files(const std::string& uid, const Action& action) const;
   void create(const std::string& uid, const Action& action);
+  void create_in_runtime(const std::string& uid, const Action& action,
+                         const ContainerConfig& config);
   void start_container(const std::string& uid, const Action& action);
   void stop_container(const std::string& uid, const Action& action);
   void remove_container(const std::string& uid, const Action& action);
@@ -198,6 +200,8 @@ class PodWorkers {
   // ---- volumes that start with the image's files: pod_filling.cc ----
   // Continues with get_devices().
   void fill_volumes(const std::string& uid, const std::string& container);
+  void copy_from_image(const std::string& uid, const std::string& container,
+                       const std::vector<Mount>& mounts);
 
   // ---- whether a new Pod fits: pod_admission.cc ----
   void admit_arrivals();
@@ -265,6 +269,7 @@ class PodWorkers {
   Checker checker_;
   Prober prober_;
   RuntimeView runtime_view_;
+  ForeignFiles files_{ports_, [this](const std::string& uid, bool late) { on_files(uid, late); }};
   PodSupply supply_;
   PublicLogs public_logs_{ports_.log, identity_.log_root};
   std::map<std::string, Worker, std::less<>> workers_;

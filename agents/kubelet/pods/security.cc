@@ -162,22 +162,28 @@ int64_t oom_score(const Object& pod, const std::optional<Quantity>& memory, int6
 
 // ---- refusals ----
 
-Status check_sysctls(const PodSpec& spec) {
+Status check_sysctls(const PodSpec& spec, const std::vector<std::string>& allowed) {
   const auto* s = spec.security_context();
   if (!s || !s->sysctls()) return {};
   for (const auto* entry : *s->sysctls()) {
     std::string name = string_of(entry->name());
     std::replace(name.begin(), name.end(), '/', '.');
     bool net = name.rfind("net.", 0) == 0;
-    if (std::count(agents::kSafeSysctls.begin(), agents::kSafeSysctls.end(), name) == 0)
-      return refused("the sysctl " + name + " isn't in the list of safe sysctls");
+    auto covers = [&](const std::string& pattern) {
+      return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
+                                    : name == pattern;
+    };
+    if (std::count(agents::kSafeSysctls.begin(), agents::kSafeSysctls.end(), name) == 0 &&
+        std::ranges::none_of(allowed, covers))
+      return refused("the sysctl " + name +
+                     " isn't in the list of safe sysctls, or in the node's allowed-unsafe-sysctls");
     if ((net && spec.host_network().value_or(false)) || (!net && spec.host_ipc().value_or(false)))
       return refused("the sysctl " + name + " would change the node: the Pod shares its namespace");
   }
   return {};
 }
 
-Status check_pod(const PodSpec& spec) {
+Status check_pod(const PodSpec& spec, const std::vector<std::string>& allowed_sysctls) {
   if (!spec.host_users().value_or(true) && spec.host_network().value_or(false))
     return refused("hostUsers: false can't be combined with hostNetwork");
   if (spec.resource_claims() && spec.resource_claims()->size() > 0)
@@ -185,7 +191,7 @@ Status check_pod(const PodSpec& spec) {
   const auto* s = spec.security_context();
   if (s && string_of(s->supplemental_groups_policy()) == "Strict")
     return refused("supplementalGroupsPolicy Strict isn't supported by this node's runtime");
-  return check_sysctls(spec);
+  return check_sysctls(spec, allowed_sysctls);
 }
 
 }  // namespace
@@ -228,7 +234,7 @@ std::optional<Resources> pod_resources_of(const Object& pod) {
 }
 
 Status refusal_on_any_node(const PodSpec& spec) {
-  return check_pod(spec);
+  return check_pod(spec, {});
 }
 
 Status check_user(const PodSpec& spec, const Container& c, const Image& image) {
@@ -238,10 +244,10 @@ Status check_user(const PodSpec& spec, const Container& c, const Image& image) {
   return set_user(spec, c, image, &security);
 }
 
-Status refusal_of(const Object& pod) {
+Status refusal_of(const Object& pod, const std::vector<std::string>& allowed_sysctls) {
   const PodSpec* spec = pod.as<core::v1::Pod>()->spec();
   if (!spec) return refused("the Pod has no spec");
-  if (Status s = check_pod(*spec); !s) return s;
+  if (Status s = check_pod(*spec, allowed_sysctls); !s) return s;
   for (const auto* list : {spec->init_containers(), spec->containers()}) {
     if (!list) continue;
     for (const Container* c : *list) {

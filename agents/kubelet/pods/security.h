@@ -34,9 +34,9 @@ std::optional<Resources> pod_resources_of(const Object& pod);
 
 // Returns an error with the reason and a remedy if this node can't run the Pod. Volumes and images
 // are checked later, when they are prepared.
-Status refusal_of(const Object& pod);
+Status refusal_of(const Object& pod, const std::vector<std::string>& allowed_sysctls = {});
 
-// Returns the errors of refusal_of() and security_of() that are the same on every node.
+// Returns the errors of refusal_of() and security_of() on a node with the default options.
 Status refusal_on_any_node(const core::v1::PodSpec& spec);
 Status check_user(const core::v1::PodSpec& spec, const core::v1::Container& container,
                   const Image& image);

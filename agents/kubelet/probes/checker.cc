@@ -1,12 +1,11 @@
 #include "agents/kubelet/probes/checker.h"
 
 #include "schemas/lib/base/utf8.h"
-#include "services/common/net/url/url.h"
+#include "services/common/net/url/redirect.h"
 
 namespace kubus::kubelet {
 namespace {
 
-constexpr int kMaxRedirects = 10;
 constexpr size_t kMaxOutput = 1024;
 
 std::string url_of(const ClientRequest& g) {
@@ -15,24 +14,11 @@ std::string url_of(const ClientRequest& g) {
          g.port + g.message.target;
 }
 
-bool is_redirect(int status) {
-  return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
-}
-
 // Resolves a redirect's location; false: it isn't an HTTP URL.
-bool follow(std::string_view location, ClientRequest* next) {
-  size_t fragment = location.find('#');
-  location = location.substr(0, fragment);
-  if (location.empty()) return false;
-  if (location.find("://") == std::string_view::npos) {
-    if (location[0] == '/') {
-      next->message.target = std::string(location);
-    } else {
-      std::string path = next->message.target.substr(0, next->message.target.find('?'));
-      next->message.target = path.substr(0, path.rfind('/') + 1) + std::string(location);
-    }
-    return true;
-  }
+bool follow(std::string_view header, ClientRequest* next) {
+  if (header.empty() || header.starts_with('#')) return false;
+  std::string location =
+      targets::redirected_url({next->tls, next->host, next->port, next->message.target}, header);
   auto url = targets::parse_url(location, targets::UrlBytes::kAny);
   if (url) *next = {url->tls, url->host, url->port, {"GET", url->target, next->message.headers}};
   return url.ok();
@@ -62,7 +48,8 @@ Verdict verdict_of(const Status& s) {
 Checker::Checker(bus::Ports ports, Runtime& runtime, Network& network)
     : ports_(ports), runtime_(runtime), network_(network) {}
 
-void Checker::run(const Check& check, const Where& where, bus::Duration timeout, Done done) {
+void Checker::run(const Check& check, const Where& where, bus::Duration timeout, Done done,
+                  bool is_probe) {
   uint64_t number = next_++;
   Run& r = runs_[number];
   r.done = std::move(done);
@@ -85,7 +72,7 @@ void Checker::run(const Check& check, const Where& where, bus::Duration timeout,
   auto told = held([this, number](Status s) { finish(number, verdict_of(s)); });
   switch (check.kind) {
     case Check::Kind::kExec:
-      return exec(number, check, where.container_id, timeout);
+      return exec(number, check, where.container_id, timeout, is_probe);
     case Check::Kind::kHttp:
       return get(number,
                  {check.tls, host, std::to_string(check.port), {"GET", check.path, check.headers}});
@@ -102,10 +89,11 @@ void Checker::run(const Check& check, const Where& where, bus::Duration timeout,
 }
 
 void Checker::exec(uint64_t number, const Check& check, const std::string& container_id,
-                   bus::Duration timeout) {
+                   bus::Duration timeout, bool is_probe) {
   auto seconds = std::chrono::ceil<std::chrono::seconds>(timeout).count();
-  runtime_.exec(container_id, check.command, seconds,
-                held([this, number](Result<ExecResult> r) { finish(number, verdict_of(r)); }));
+  (runtime_.*(is_probe ? &Runtime::probe : &Runtime::exec))(
+      container_id, check.command, seconds,
+      held([this, number](Result<ExecResult> r) { finish(number, verdict_of(r)); }));
 }
 
 void Checker::get(uint64_t number, ClientRequest request) {
@@ -123,9 +111,9 @@ void Checker::on_answer(uint64_t number, const ClientRequest& asked,
   if (!answer)
     return finish(number, {false, "GET " + url_of(asked) + ": " + answer.error().message});
   ClientRequest next = asked;
-  bool followed = is_redirect(answer->status) && follow(answer->header("location"), &next);
+  bool followed = targets::is_redirect(answer->status) && follow(answer->header("location"), &next);
   if (followed && next.host == asked.host) {
-    if (++run->second.redirects <= kMaxRedirects) return get(number, next);
+    if (++run->second.redirects <= targets::kMaxRedirects) return get(number, next);
     return finish(number, {false, "GET " + url_of(asked) + ": more than 10 redirects"});
   }
   bool good = run->second.any_status || (answer->status >= 200 && answer->status < 400);

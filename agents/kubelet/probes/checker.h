@@ -32,7 +32,8 @@ class Checker {
 
   // Calls `done` once, in a later turn, with the result, or with a failure after `timeout`. Never
   // after this is destroyed.
-  void run(const Check& check, const Where& where, bus::Duration timeout, Done done);
+  void run(const Check& check, const Where& where, bus::Duration timeout, Done done,
+           bool is_probe = false);
 
  private:
   struct Run {
@@ -43,7 +44,7 @@ class Checker {
     int redirects = 0;
   };
   void exec(uint64_t number, const Check& check, const std::string& container_id,
-            bus::Duration timeout);
+            bus::Duration timeout, bool is_probe);
   void get(uint64_t number, ClientRequest request);
   void on_answer(uint64_t number, const ClientRequest& asked, const Result<ClientAnswer>& answer);
   void finish(uint64_t number, Verdict verdict);

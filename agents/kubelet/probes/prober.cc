@@ -86,8 +86,9 @@ void Prober::next(Lane& lane) {
 void Prober::start(Lane& lane, const Try& t, Run& run) {
   ++lane.busy;
   const Probe& probe = run.health.probe(t.kind);
-  checker_.run(probe.check, run.target.where, std::chrono::seconds(probe.timeout),
-               [this, &lane, t](const Verdict& v) { on_verdict(lane, t, v); });
+  checker_.run(
+      probe.check, run.target.where, std::chrono::seconds(probe.timeout),
+      [this, &lane, t](const Verdict& v) { on_verdict(lane, t, v); }, true);
 }
 
 void Prober::on_verdict(Lane& lane, const Try& t, const Verdict& verdict) {

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "agents/kubelet/pods/desired.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -25,7 +26,7 @@ Reclaimer::Reclaimer(bus::Ports ports, Edges edges, Identity identity, ReclaimOp
       edges_(std::move(edges)),
       identity_(std::move(identity)),
       options_(std::move(options)),
-      conditions_(options_.thresholds, options_.hold_pressure),
+      conditions_(options_.thresholds, options_.hold_pressure, options_.warns_early),
       images_(ports, edges_.runtime, [this] { return edges_.workers.images_in_use(); }) {}
 
 void Reclaimer::start() {
@@ -99,9 +100,10 @@ void Reclaimer::on_collected(int64_t wanted, const ImageCollector::Freed& freed)
 
 // ---- evictions ----
 
-// One Pod at a time: the next is chosen when the last one's containers have ended.
+// One Pod at a time: the next is chosen when the last one's containers and files are gone.
 bool Reclaimer::waits_for_eviction() const {
-  return ports_.clock.now() < next_eviction_ && edges_.workers.has_processes(evicted_);
+  return ports_.clock.now() < next_eviction_ &&
+         (edges_.workers.has_processes(evicted_) || exists(identity_.trash_dir() + "/" + evicted_));
 }
 
 // First frees disk space that no running Pod needs; evicts only if there is none.

@@ -26,6 +26,7 @@ struct ReclaimOptions {
   // Percentages of the images' disk: above `image_high`, images are removed down to `image_low`.
   int image_high = 85, image_low = 80;
   bus::Duration min_image_age = std::chrono::minutes(2);
+  bool warns_early = false;  // see Pressure::disk_soon
 };
 
 class Reclaimer {

@@ -149,8 +149,9 @@ Result<std::vector<Threshold>> parse_thresholds(const ThresholdTexts& texts) {
   return out;
 }
 
-PressureConditions::PressureConditions(std::vector<Threshold> thresholds, bus::Duration hold)
-    : hold_(hold) {
+PressureConditions::PressureConditions(std::vector<Threshold> thresholds, bus::Duration hold,
+                                       bool warns_early)
+    : hold_(hold), warns_early_(warns_early) {
   std::stable_sort(thresholds.begin(), thresholds.end(),
                    [](const Threshold& a, const Threshold& b) { return a.signal < b.signal; });
   for (Threshold& t : thresholds) watched_.push_back({.threshold = std::move(t)});
@@ -171,8 +172,15 @@ bool PressureConditions::Watched::update(const Gauge& gauge, bus::Instant at) {
 
 std::vector<Threshold> PressureConditions::update(const Readings& now, bus::Instant at) {
   std::vector<Threshold> out;
-  pressure_ = {};
+  pressure_ = {.disk_soon = warned_ && at - *warned_ < hold_ ? pressure_.disk_soon : ""};
   for (Watched& w : watched_) {
+    Signal signal = w.threshold.signal;
+    const Gauge& gauge = now.of(signal);
+    if (warns_early_ && (signal == Signal::kNodeDisk || signal == Signal::kImageDisk) &&
+        gauge.available / 2 < w.threshold.of(gauge.total) && gauge.total > 0 && warned_ != at) {
+      warned_ = at;
+      pressure_.disk_soon = w.threshold.str();
+    }
     if (w.update(now.of(w.threshold.signal), at)) out.push_back(w.threshold);
     if (!w.crossed || (w.crossed != at && at - *w.crossed >= hold_)) continue;
     std::string& reason = w.threshold.signal == Signal::kMemory ? pressure_.memory

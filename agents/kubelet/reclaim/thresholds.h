@@ -53,6 +53,7 @@ const char* resource_of(Signal signal);
 // The reason for each pressure condition of the Node; "" : there is no pressure.
 struct Pressure {
   std::string memory, disk, pids;
+  std::string disk_soon = {};  // a threshold of disk space, if less than twice as much is available
   bool any() const { return !memory.empty() || !disk.empty() || !pids.empty(); }
   friend bool operator==(const Pressure&, const Pressure&) = default;
 };
@@ -60,7 +61,8 @@ struct Pressure {
 class PressureConditions {
  public:
   // A condition ends when none of its thresholds has been crossed for `hold`.
-  PressureConditions(std::vector<Threshold> thresholds, bus::Duration hold);
+  PressureConditions(std::vector<Threshold> thresholds, bus::Duration hold,
+                     bool warns_early = false);
 
   // Returns the thresholds that call for evictions now, in the order of their signals.
   std::vector<Threshold> update(const Readings& now, bus::Instant at);
@@ -76,6 +78,8 @@ class PressureConditions {
   };
   std::vector<Watched> watched_;
   bus::Duration hold_;
+  bool warns_early_;
+  std::optional<bus::Instant> warned_;  // when the disk was last near a threshold
   Pressure pressure_;
 };
 

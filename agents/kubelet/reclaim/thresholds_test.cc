@@ -114,5 +114,18 @@ TEST(PressureConditions, UnreadableValuesCauseNoPressure) {
   EXPECT_TRUE(conditions.update({}, time(0)).empty());
 }
 
+TEST(PressureConditions, ADiskNearItsThresholdIsAWarningThatDoesNotFlicker) {
+  PressureConditions conditions(*parse_thresholds({"nodefs.available<5%"}), seconds(300), true);
+  auto warning_at = [&](int64_t percent, int64_t second) {
+    EXPECT_TRUE(conditions.update(readings(500, percent), time(second)).empty());
+    EXPECT_FALSE(conditions.pressure().any());
+    return conditions.pressure().disk_soon;
+  };
+  EXPECT_EQ(warning_at(10, 0), "");
+  EXPECT_EQ(warning_at(9, 10), "nodefs.available<5%");
+  EXPECT_EQ(warning_at(11, 20), "nodefs.available<5%");
+  EXPECT_EQ(warning_at(11, 310), "");
+}
+
 }  // namespace
 }  // namespace kubus::kubelet

@@ -4,6 +4,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include <fcntl.h>
 #include <filesystem>
 
 #include "agents/kubelet/volumes/host_path.h"
@@ -144,6 +145,13 @@ PersistentSource source_of(const core::v1::NFSVolumeSource& nfs, const std::stri
   return out;
 }
 
+Status apply_group(const std::string& dir, const VolumeGroup& group, std::string* refusal) {
+  // An empty directory may be a new one: the former was lost, or was in memory.
+  std::error_code code;
+  if (group.applied && !fs::is_empty(dir, code) && !code) return {};
+  return give_to_group(dir, group.id, group.applied || group.only_if_root_differs, refusal);
+}
+
 Status make_available(const PersistentSource& source, const std::optional<VolumeGroup>& group) {
   if (source.kind == Kind::kNfs) return mount_nfs(source);
   if (source.kind == Kind::kDevice) {
@@ -158,17 +166,21 @@ Status make_available(const PersistentSource& source, const std::optional<Volume
   Status status = source.kind == Kind::kOwn ? create_own(source) : Status();
   if (status) status = check_local(source);
   if (!status || !group) return status;
-  return give_to_group(source.path, group->id, group->only_if_root_differs);
+  return apply_group(source.path, *group);
 }
 
 // Never deletes recursively: if something stays mounted, its data isn't ours.
-void unmount_persistent(const std::string& dir) {
+std::vector<int> unmount_persistent(const std::string& dir) {
+  std::vector<int> out;
   std::error_code code;
   for (const auto& entry : fs::directory_iterator(dir, code)) {
+    if (int fd = ::open(entry.path().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC); fd >= 0)
+      out.push_back(fd);
     ::umount2(entry.path().c_str(), MNT_DETACH);
     ::rmdir(entry.path().c_str());
   }
   ::rmdir(dir.c_str());
+  return out;
 }
 
 }  // namespace kubus::kubelet

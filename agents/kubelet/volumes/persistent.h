@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
@@ -53,13 +54,19 @@ PersistentSource source_of(const core::v1::NFSVolumeSource& nfs, const std::stri
 struct VolumeGroup {
   int64_t id = 0;
   bool only_if_root_differs = false;
+  bool applied = false;  // the Pod's containers may have set other modes since, which must stay
 };
+
+// Gives the files to the group, once for each Pod. `refusal`: see give_to_group().
+Status apply_group(const std::string& dir, const VolumeGroup& group,
+                   std::string* refusal = nullptr);
 
 // Creates or mounts what is missing, and gives the files to the group; those of a hostPath and on
 // NFS keep theirs. Does nothing twice. May block for long. kInvalid: the directory is lost.
 Status make_available(const PersistentSource& source, const std::optional<VolumeGroup>& group);
 
-// Unmounts what is mounted in `dir`, and removes the mount points.
-void unmount_persistent(const std::string& dir);
+// Unmounts what is mounted in `dir`, and removes the mount points. Returns a descriptor of each
+// mount: closing the last one waits for the server.
+std::vector<int> unmount_persistent(const std::string& dir);
 
 }  // namespace kubus::kubelet

@@ -1,7 +1,6 @@
 #include "agents/kubelet/volumes/persistent_mounts.h"
 
 #include <unistd.h>
-
 #include <algorithm>
 #include <filesystem>
 
@@ -11,10 +10,12 @@
 #include "agents/kubelet/volumes/host_path.h"
 #include "agents/kubelet/volumes/views.h"
 #include "agents/kubelet/volumes/volumes.h"
+#include "bus/ports/lanes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/pod_directories.h"
+#include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
@@ -26,9 +27,9 @@ Error about_volume(const std::string& name, const Error& error) {
   return Error(error.code, "volume \"" + name + "\": " + error.message);
 }
 
-// A hanging server delays other NFS mounts only.
-std::string_view worker_lane(const PersistentSource& source) {
-  return source.kind == PersistentSource::Kind::kNfs ? "nfs" : "volumes";
+// The node's own directories share their lane with their creation and deletion.
+std::string worker_lane(const PersistentSource& source) {
+  return source.kind == PersistentSource::Kind::kOwn ? "volumes" : bus::hanging_lane(source.path);
 }
 
 }  // namespace
@@ -48,18 +49,26 @@ Result<std::string> usable_volume(const Object& pod, const storage::PodClaim& us
 }
 
 void PersistentMounts::mount(const Object& pod, std::function<void(Result<Paths>)> done) {
-  std::optional<Mounted>& known = pods_[std::string(pod.uid())];
-  // For a container that restarts, the runtime would create a missing directory, empty.
-  auto exists = [](const std::string& path) { return ::access(path.c_str(), F_OK) == 0; };
+  std::string uid(pod.uid());
   auto request = std::make_shared<Request>(Request{pod, {}, {}, {}, {}, std::move(done)});
-  if (known && std::ranges::all_of(known->directories, exists)) {
-    request->of_plugins = known->of_plugins;
-    request->ready = known->paths;
-    return mount_csi(request);
-  }
-  known.reset();
-  look_up(request, [this, request](const Status& found) {
-    found ? prepare(request) : request->done(found.error());
+  auto from_the_start = [this, request] {
+    look_up(request, [this, request](const Status& found) {
+      found ? prepare(request) : request->done(found.error());
+    });
+  };
+  const std::optional<Mounted>& known = pods_[uid];
+  if (!known) return from_the_start();
+  // For a container that restarts, the runtime would create a missing directory, empty.
+  auto check = [directories = known->directories] {
+    return std::ranges::all_of(directories, exists) ? Status() : Error(Code::kNotFound, "gone");
+  };
+  files_.run(uid, known->directories, check, [=, this, mounted = *known](const Status& present) {
+    if (!present && present.error().code == Code::kTimeout) return request->done(present.error());
+    if (!present && pods_.contains(uid)) pods_[uid].reset();
+    if (!present) return from_the_start();
+    request->of_plugins = mounted.of_plugins;
+    request->ready = mounted.paths;
+    mount_csi(request);
   });
 }
 
@@ -67,8 +76,8 @@ void PersistentMounts::show(const Object& pod, std::function<void(Status)> done)
   pods_.try_emplace(std::string(pod.uid()));
   auto request = std::make_shared<Request>(Request{pod, {}, {}, {}, {}, {}});
   fetch_and_look_up(request, [this, request, done = std::move(done)](const Status& found) {
-    if (found && pods_.contains(std::string(request->pod.uid()))) create_views(*request);
-    done(found);
+    if (!found || !pods_.contains(std::string(request->pod.uid()))) return done(found);
+    create_views(*request, done);
   });
 }
 
@@ -139,6 +148,18 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
 // One source after the other.
 void PersistentMounts::prepare(const std::shared_ptr<Request>& request) {
   if (request->ready.size() == request->sources.size()) return finish(request);
+  // The work itself may take minutes, so only this first look has a time limit.
+  files_.run(
+      std::string(request->pod.uid()), {request->sources[request->ready.size()].second.path},
+      [] { return Status(); },
+      [this, request](const Status& answers) {
+        const std::string& name = request->sources[request->ready.size()].first;
+        answers ? make_source_available(request)
+                : request->done(about_volume(name, answers.error()));
+      });
+}
+
+void PersistentMounts::make_source_available(const std::shared_ptr<Request>& request) {
   const auto& [name, source] = request->sources[request->ready.size()];
   auto result = std::make_shared<Status>();
   ports_.workers.run(
@@ -167,29 +188,31 @@ void PersistentMounts::finish(const std::shared_ptr<Request>& shared) {
         mounted.directories.push_back(source.path);
     }
     at->second = std::move(mounted);
-    create_views(request);
-    return mount_csi(shared);
+    return create_views(request, [this, shared](const Status&) { mount_csi(shared); });
   }
   unmount(uid);  // the Pod was removed meanwhile
   request.done(request.ready);
 }
 
-// On the loop, so none appears after unmount(). Containers don't use them, and start without them.
-void PersistentMounts::create_views(const Request& request) const {
-  if (!identity_.may_mount) return;
+// Containers don't use them, and start without them. `done` gets only a timeout.
+void PersistentMounts::create_views(const Request& request, std::function<void(Status)> done) {
+  if (!identity_.may_mount) return done({});
   using Kind = PersistentSource::Kind;
   std::string uid(request.pod.uid());
   fs::path volumes = identity_.volumes_dir(uid), devices = identity_.devices_dir(uid);
-  auto report = [&](const Status& s) {
+  auto report = [this, uid](const Status& s) {
     if (!s) ports_.log.warn("pod " + uid + ": backup agents miss a volume: " + s.error().message);
   };
+  std::vector<std::string> originals, views;
   std::map<std::string, std::string> claimed(request.claimed.begin(), request.claimed.end());
   for (const auto& [volume, source] : request.sources) {
     const std::string& name = claimed.contains(volume) ? claimed.at(volume) : volume;
-    if (source.kind == Kind::kOwn || source.kind == Kind::kLocal)
-      report(show_directory(source.path, volumes / agents::kLocalVolumesDirectory / name));
-    if (source.kind == Kind::kNfs && is_mount_root(source.path))
-      report(show_directory(source.path, volumes / agents::kNfsDirectory / name));
+    bool is_nfs = source.kind == Kind::kNfs && is_mount_root(source.path);
+    if (is_nfs || source.kind == Kind::kOwn || source.kind == Kind::kLocal) {
+      originals.push_back(source.path);
+      views.push_back(volumes / (is_nfs ? agents::kNfsDirectory : agents::kLocalVolumesDirectory) /
+                      name);
+    }
     if (source.kind == Kind::kDevice)
       report(show_device(source.path, devices / agents::kLocalVolumesDirectory / name));
   }
@@ -200,11 +223,25 @@ void PersistentMounts::create_views(const Request& request) const {
     std::string device = kUsualKubeletDir + target_path_of({request.pod, volume, {}, found, {}});
     report(show_device(device, devices / kCsiDirectory / found.name()));
   }
+  auto show_all = [originals, views] {
+    Status out;
+    for (size_t i = 0; i < views.size(); ++i) {
+      if (Status s = show_directory(originals[i], views[i]); !s) out = s;
+    }
+    return out;
+  };
+  files_.run(uid, originals, show_all, [report, done = std::move(done)](const Status& shown) {
+    if (!shown && shown.error().code == Code::kTimeout) return done(shown);
+    report(shown);
+    done({});
+  });
 }
 
 // All at once: each may have to wait for its attachment. Reports the error of the first.
 void PersistentMounts::mount_csi(const std::shared_ptr<Request>& request) {
-  if (request->of_plugins.empty()) return request->done(request->ready);
+  // The Pod may have been removed while its files were looked at.
+  if (request->of_plugins.empty() || !pods_.contains(std::string(request->pod.uid())))
+    return request->done(request->ready);
   if (!csi_) return request->done(Error(Code::kInvalid, "this node has no CSI plugins"));
   auto results = std::make_shared<std::map<std::string, Status>>();
   for (const auto& [name, volume] : request->of_plugins) {
@@ -232,7 +269,11 @@ std::string PersistentMounts::mount_point(const Object& pod, const std::string& 
 bool PersistentMounts::unmount(const std::string& uid) {
   pods_.erase(uid);
   claim_paths_.erase(uid);
-  unmount_persistent(mounts_dir(uid));
+  if (std::vector<int> mounts = unmount_persistent(mounts_dir(uid)); !mounts.empty()) {
+    (void)unmount_below(identity_.volumes_dir(uid) + "/" + agents::kNfsDirectory);
+    ports_.workers.run(
+        bus::hanging_lane(uid), [mounts] { std::ranges::for_each(mounts, ::close); }, [] {});
+  }
   return !csi_ || csi_->release(uid);
 }
 

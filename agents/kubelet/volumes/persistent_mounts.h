@@ -13,6 +13,7 @@
 
 #include "agents/kubelet/pods/configs.h"
 #include "agents/kubelet/pods/reference_cache.h"
+#include "agents/kubelet/volumes/foreign_files.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "bus/ports/ports.h"
 #include "services/common/kinds/storage/storage.h"
@@ -30,15 +31,16 @@ class PersistentMounts {
  public:
   using Paths = std::map<std::string, std::string>;  // on the node, by the Pod's name of the volume
 
-  // `references`, `csi` and `identity` outlive it. `csi` null: the node has no CSI plugins.
-  PersistentMounts(bus::Ports ports, ReferenceCache& references, CsiVolumes* csi,
-                   const Identity& identity)
-      : ports_(ports), references_(references), csi_(csi), identity_(identity) {}
+  // `references`, `files`, `csi` and `identity` outlive it. `csi` null: the node has no CSI
+  // plugins.
+  PersistentMounts(bus::Ports ports, ReferenceCache& references, ForeignFiles& files,
+                   CsiVolumes* csi, const Identity& identity)
+      : ports_(ports), references_(references), files_(files), csi_(csi), identity_(identity) {}
 
   // The Pod's claims must be in `references`. Calls back at once or later; errors name the volume.
   void mount(const Object& pod, std::function<void(Result<Paths>)> done);
   // Only creates the views in the directory of a Pod that may be running already; its files keep
-  // their owners. Errors: a volume couldn't be looked up.
+  // their owners. Errors: a volume couldn't be looked up, or doesn't answer.
   void show(const Object& pod, std::function<void(Status)> done);
   // Nothing of the Pod runs any more. False: a CSI plugin still has one of its volumes.
   bool unmount(const std::string& uid);
@@ -67,7 +69,8 @@ class PersistentMounts {
   Status look_up_claims(Request* request) const;
   Status look_up_volumes(Request* request) const;
   void prepare(const std::shared_ptr<Request>& request);
-  void create_views(const Request& request) const;
+  void make_source_available(const std::shared_ptr<Request>& request);
+  void create_views(const Request& request, std::function<void(Status)> done);
   void mount_csi(const std::shared_ptr<Request>& request);
   void finish(const std::shared_ptr<Request>& shared);
   Paths directories_of_claims(const Request& request) const;
@@ -78,6 +81,7 @@ class PersistentMounts {
 
   bus::Ports ports_;
   ReferenceCache& references_;
+  ForeignFiles& files_;
   CsiVolumes* csi_;
   const Identity& identity_;
   std::map<std::string, std::optional<Mounted>> pods_;  // by uid; nullopt: not all is mounted yet

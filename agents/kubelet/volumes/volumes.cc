@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <fmt/format.h>
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -15,6 +16,7 @@
 #include "agents/kubelet/volumes/views.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
@@ -193,8 +195,7 @@ class Preparation {
         secrets_in_memory_(secrets_in_memory) {}
 
   Result<std::string> path_of(const Volume& v, const std::string& state_dir) {
-    if (const auto* host = v.host_path())
-      return host_path(on_node(string_of(host->path()), state_dir), string_of(host->type()));
+    if (const auto* host = v.host_path()) return on_node(string_of(host->path()), state_dir);
     std::string path = volume_directory(dir_, v);
     if (v.image()) return path;
     Status s = no_support("this kind of volume");
@@ -221,7 +222,8 @@ class Preparation {
       if (Status s = mount_huge_pages(path, *page); !s) return s;
     }
     auto group = volume_group_of(pod_);
-    return group ? give_to_group(path, group->id, !fresh || group->only_if_root_differs) : Status();
+    if (group) group->applied = !fresh;
+    return group ? apply_group(path, *group) : Status();
   }
 
   // Returns the size of the huge pages that hold the volume; "" : none do. The medium "HugePages"
@@ -321,6 +323,17 @@ std::string place_of(const Mount& mount) {
   return path.starts_with("/var/run/") ? path.substr(std::string_view("/var").size()) : path;
 }
 
+bool has_had_containers(const Object& pod) {
+  const auto* status = pod.as<core::v1::Pod>()->status();
+  if (!status) return false;
+  for (const auto* list : {status->init_container_statuses(), status->container_statuses()}) {
+    for (const auto* c : Elements(list)) {
+      if (c->container_id() || (c->last_state() && c->last_state()->terminated())) return true;
+    }
+  }
+  return false;
+}
+
 Mount::Propagation propagation_of(const std::string& name) {
   if (name == "Bidirectional") return Mount::Propagation::kBidirectional;
   return name == "HostToContainer" ? Mount::Propagation::kHostToContainer
@@ -359,7 +372,8 @@ Status check_volume_mode(const Object& pod, const std::string& name, bool block)
 std::optional<VolumeGroup> volume_group_of(const Object& pod) {
   const auto* s = pod.as<core::v1::Pod>()->spec()->security_context();
   if (!s || !s->fs_group()) return std::nullopt;
-  return VolumeGroup{*s->fs_group(), text_of(s->fs_group_change_policy()) == "OnRootMismatch"};
+  return VolumeGroup{*s->fs_group(), text_of(s->fs_group_change_policy()) == "OnRootMismatch",
+                     has_had_containers(pod)};
 }
 
 void volume_references(const Object& pod, std::set<RefKey>* out) {
@@ -409,6 +423,26 @@ Result<std::map<std::string, std::string>> prepare_volumes(
   return out;
 }
 
+std::vector<std::string> host_paths_of(const Object& pod, const std::string& state_dir) {
+  std::vector<std::string> out;
+  for (const Volume* v : Elements(volumes_of(pod))) {
+    if (v->host_path()) out.push_back(on_node(string_of(v->host_path()->path()), state_dir));
+  }
+  return out;
+}
+
+Status prepare_host_paths(const Object& pod, const std::string& state_dir) {
+  for (const Volume* v : Elements(volumes_of(pod))) {
+    const auto* host = v->host_path();
+    if (!host) continue;
+    auto path = host_path(on_node(string_of(host->path()), state_dir), string_of(host->type()));
+    if (!path)
+      return Error(path.error().code,
+                   "volume \"" + string_of(v->name()) + "\": " + path.error().message);
+  }
+  return {};
+}
+
 Status check_volume_sources(const Object& pod, const PodFacts& facts, const Lookup& lookup) {
   if (!volumes_of(pod)) return {};
   const TokenLookup tokens = [](const TokenKey&) { return Result<std::string>(std::string()); };
@@ -444,14 +478,17 @@ Result<std::vector<Mount>> mounts_of(const Object& pod, const core::v1::Containe
     auto sub = sub_path_of(*m, environment);
     if (!sub) return sub.error();
     if (shows_texts(*volume) && belongs_to_version(at->second, *sub)) sub->insert(0, "..data/");
-    auto source = below(at->second, *sub);
+    bool foreign = volume->host_path() || is_persistent(*volume);
+    auto source = below(at->second, foreign ? "" : *sub);
     if (!source) return source.error();
     out.push_back({.container_path = string_of(m->mount_path()),
                    .host_path = *std::move(source),
                    .read_only = m->read_only().value_or(false) || is_read_only(*volume),
                    .propagation = propagation_of(string_of(m->mount_propagation())),
                    .recursive_read_only = text_of(m->recursive_read_only()) == "Enabled" ||
-                                          text_of(m->recursive_read_only()) == "IfPossible"});
+                                          text_of(m->recursive_read_only()) == "IfPossible",
+                   .foreign = foreign,
+                   .sub_path = foreign ? *sub : ""});
   }
   return out;
 }
@@ -467,16 +504,35 @@ void add_volume_devices(const Object& pod, const core::v1::Container& container,
   }
 }
 
-Status allow_propagation(const std::vector<Mount>& mounts) {
-  for (const Mount& m : mounts) {
-    if (m.propagation == Mount::Propagation::kPrivate) continue;
-    bool only_receives = m.propagation == Mount::Propagation::kHostToContainer;
-    if (Status s = share_mount_of(m.host_path, only_receives); !s) return s;
+Status prepare_mounts(std::vector<Mount>* mounts, bool foreign, const std::string& dir,
+                      const std::string& container) {
+  std::error_code code;
+  for (Mount& m : *mounts) {
+    if (!foreign || !m.foreign) continue;
+    auto source = below(m.host_path, m.sub_path);
+    if (!source) return source.error();
+    m.host_path = *std::move(source);
+    m.is_file = !fs::is_directory(m.host_path, code);
+  }
+  if (Status s = create_mount_points(*mounts, dir, foreign); !s) return s;
+  for (size_t i = 0; i < mounts->size(); ++i) {
+    Mount& m = (*mounts)[i];
+    if (m.foreign != foreign) continue;
+    // The runtime only checks the propagation of the node's mount.
+    if (m.propagation != Mount::Propagation::kPrivate) {
+      bool only_receives = m.propagation == Mount::Propagation::kHostToContainer;
+      if (Status s = share_mount_of(m.host_path, only_receives); !s) return s;
+    }
+    // The runtimes of Debian 12 and 13 make only the top mount read-only.
+    if (!m.recursive_read_only || !m.read_only) continue;
+    std::string view = fmt::format("{}/.read-only/{}.{}", dir, container, i);
+    if (Status s = mount_read_only(m.host_path, view); !s) return s;
+    m.host_path = view;
   }
   return {};
 }
 
-Status create_mount_points(const std::vector<Mount>& mounts, const std::string& dir) {
+Status create_mount_points(const std::vector<Mount>& mounts, const std::string& dir, bool foreign) {
   std::error_code code;
   for (const Mount& inner : mounts) {
     std::string place = place_of(inner), around;
@@ -487,11 +543,14 @@ Status create_mount_points(const std::vector<Mount>& mounts, const std::string& 
       around = each;
       outer = &other;
     }
-    if (!outer || !outer->read_only || !outer->host_path.starts_with(dir + "/")) continue;
+    if (!outer || outer->foreign != foreign || !outer->read_only ||
+        !outer->host_path.starts_with(dir + "/"))
+      continue;
     place.pop_back();
     std::string inside = place.substr(around.size());
     if (Status s = keep_directories(outer->host_path, inside); !s) return s;
-    auto point = below(outer->host_path, inside, !fs::is_directory(inner.host_path, code));
+    bool is_file = inner.foreign ? inner.is_file : !fs::is_directory(inner.host_path, code);
+    auto point = below(outer->host_path, inside, is_file);
     if (!point)
       return Error(point.error().code, "can't mount " + inner.container_path + " inside " +
                                            outer->container_path + ": " + point.error().message);

@@ -41,13 +41,18 @@ std::string volume_directory(const std::string& dir, const core::v1::Volume& vol
 Status show_old_empty_dirs(const Object& pod, const std::string& dir);
 
 // Creates the Pod's other volumes below `dir` or updates those that exist; all files of a volume
-// change at once. Returns the path of each volume by name. kInvalid: an unsupported kind of volume,
-// or a hostPath of another type; kNotFound: a source or key is missing; kUnavailable: a token is
+// change at once. Returns the path of each volume by name. kInvalid: an unsupported kind of volume;
+// kNotFound: a source or key is missing; kUnavailable: a token is
 // neither cached nor in the volume. `secrets_in_memory`: new volumes with Secrets or tokens are a
 // tmpfs. Image volumes must exist already. `state_dir`: see on_node().
 Result<std::map<std::string, std::string>> prepare_volumes(
     const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
     const TokenLookup& tokens, bool secrets_in_memory = false, const std::string& state_dir = "");
+
+// Returns the paths of the Pod's hostPath volumes on the node. Uses no file.
+std::vector<std::string> host_paths_of(const Object& pod, const std::string& state_dir);
+// Creates them where their type says so. kInvalid: one has another type. May block for good.
+Status prepare_host_paths(const Object& pod, const std::string& state_dir);
 
 // Returns the errors of prepare_volumes() that follow from objects alone. Uses no file.
 Status check_volume_sources(const Object& pod, const PodFacts& facts, const Lookup& lookup);
@@ -55,7 +60,7 @@ Status check_volume_sources(const Object& pod, const PodFacts& facts, const Look
 // Returns the mounts of one container; volumes with generated content are read-only. kInvalid: a
 // subPath leads out of its volume; one that doesn't exist becomes a directory like the volume's
 // own. A path "" stands for a volume without files. `environment`: the variables that subPathExpr
-// may refer to.
+// may refer to. It leaves the files of hostPath and persistent volumes to prepare_mounts().
 Result<std::vector<Mount>> mounts_of(const Object& pod, const core::v1::Container& container,
                                      const std::map<std::string, std::string>& paths,
                                      const Environment& environment);
@@ -64,11 +69,14 @@ Result<std::vector<Mount>> mounts_of(const Object& pod, const core::v1::Containe
 void add_volume_devices(const Object& pod, const core::v1::Container& container,
                         const std::map<std::string, std::string>& paths, std::vector<Device>* out);
 
-// Prepares the node's mounts for those with a mountPropagation: the runtime only checks them.
-Status allow_propagation(const std::vector<Mount>& mounts);
+// Completes a container's mounts for the runtime. Call it for the `foreign` mounts first, which may
+// block for good, and then for the others. `dir`: that of the Pod's volumes.
+Status prepare_mounts(std::vector<Mount>* mounts, bool foreign, const std::string& dir,
+                      const std::string& container);
 
 // Creates the mount points that lie in read-only volumes below `dir`: the runtime can't.
-Status create_mount_points(const std::vector<Mount>& mounts, const std::string& dir);
+Status create_mount_points(const std::vector<Mount>& mounts, const std::string& dir,
+                           bool foreign = false);
 
 // Whether the Pod has volumes with generated content, which may change while it runs.
 bool follows_sources(const Object& pod);

@@ -32,6 +32,7 @@ class Volumes : public testing::Test {
 
   Result<std::string> prepare(const std::string& source) {
     Object pod = pod_with(source, "[]");
+    if (Status s = prepare_host_paths(pod, ""); !s) return s.error();
     auto paths = prepare_volumes(
         pod, dir_ + "/v", {"10.1.0.7", "192.0.2.1", "n1"},
         [this](const RefKey& key) {

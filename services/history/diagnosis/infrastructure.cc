@@ -11,6 +11,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
@@ -32,7 +33,8 @@ std::optional<ObjectKey> missing_class(View& view, const Object& claim) {
   // Most users may not read classes, but the claim's Events.
   bool missing =
       found ? !*found
-            : latest_warning(view, claim, "ProvisioningFailed", "storageclass").has_value();
+            : latest_warning(view, claim, "ProvisioningFailed", "storageclass.storage.k8s.io \"")
+                  .has_value();
   return missing ? std::optional(key) : std::nullopt;
 }
 
@@ -162,7 +164,12 @@ Verdict check_node(View& view, const Object& node) {
     if (const auto* c = condition_in(status, type, "True"))
       return found(Reason::kNodeFull, impact, c);
   }
-  return {};
+  const auto* disk = condition_in(status, "DiskPressure", "False");
+  if (!disk || text_of(disk->reason()) != nodes::kDiskNearlyFull) return {};
+  Finding out =
+      found(Reason::kNodeFull, "The node's disk is nearly full, so it may evict Pods", disk);
+  out.start = disk->last_heartbeat_time().value_or(out.start);  // the status hasn't changed
+  return out;
 }
 
 Verdict check_store(View& view, const Object& ns) {

@@ -12,7 +12,8 @@ namespace kubus::containerd_error {
 inline constexpr const char* kStarting[] = {"server is not initialized yet"};
 inline constexpr const char* kImageMissing[] = {"not found"};
 inline constexpr const char* kPullDenied[] = {
-    "401", "403", "unauthorized", "authorization", "insufficient_scope", "denied", "no basic auth"};
+    "forbidden", "unauthorized", "authorization", "insufficient_scope", "denied", "no basic auth"};
+inline constexpr const char* kRegistryUntrusted[] = {"x509:"};
 inline constexpr const char* kRegistryUnreachable[] = {"dial tcp", "refused", "no such host",
                                                        "timeout"};
 inline constexpr const char* kMemoryTooLow[] = {"unable to set memory limit",
@@ -24,6 +25,16 @@ inline constexpr const char* kNoPermission[] = {"permission denied"};
 inline constexpr const char* kForwarding[] = {"error forwarding port"};
 inline constexpr const char* kConnectionEnded[] = {"connection refused", "connection reset by peer",
                                                    "broken pipe"};
+
+// Returns the message without the names of images, hosts and files. Users choose those, and they
+// can contain any of the wordings.
+inline std::string without_names(std::string_view message) {
+  std::string out;
+  for (std::string_view word : split_text(message, ' ')) {
+    if (trimmed(word, ".").find_first_of("./") == std::string_view::npos) out.append(word) += ' ';
+  }
+  return out;
+}
 
 // Returns whether the message has one of the error's wordings, in upper or lower case.
 inline bool matches(std::string_view message, std::span<const char* const> error) {
