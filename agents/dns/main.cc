@@ -4,32 +4,48 @@
 #include "agents/dns/net/sockets.h"
 #include "bus/host/program.h"
 #include "bus/kit/aside.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/interface/addresses.h"
+#include "services/common/host/node/dns_ports.h"
 #include "services/common/host/node/kept_file.h"
+#include "services/common/host/os/files.h"
 
 namespace {
 
 using namespace kubus;
 
-constexpr uint16_t kPort = 53;
 constexpr uintmax_t kMaxKept = 1 << 30;
 
 // Answers on one address at a time, which this machine has for as long.
 class Front {
  public:
   Front(bus::Host& host, dns::Responder& responder, dns::SocketUpstream& upstream,
-        std::string interface)
-      : host_(host), responder_(responder), upstream_(upstream), interface_(std::move(interface)) {}
+        std::string interface, uint16_t port)
+      : host_(host),
+        responder_(responder),
+        upstream_(upstream),
+        interface_(std::move(interface)),
+        port_(port) {}
 
   Status move_to(const std::string& address) {
     server_.reset();
+    former_server_.reset();
     if (address.empty()) return agents::hold_addresses(interface_, {});
     if (Status s = agents::hold_addresses(interface_, {address}); !s) return s;
     upstream_.leave_out(address);
-    auto server = dns::Server::open(host_.loop(), responder_, address, kPort);
+    auto server = dns::Server::open(host_.loop(), responder_, address, port_);
     if (!server) return server.error();
     server_ = *std::move(server);
+    if (former_port_ == port_) return {};
+    if (auto former = dns::Server::open(host_.loop(), responder_, address, former_port_))
+      former_server_ = *std::move(former);
     return {};
+  }
+
+  // The proxy's rules lead to the port of the last start until it has heard from the store too.
+  void set_former_port(uint16_t port) {
+    former_port_ = port;
+    former_server_.reset();
   }
 
  private:
@@ -37,7 +53,8 @@ class Front {
   dns::Responder& responder_;
   dns::SocketUpstream& upstream_;
   std::string interface_;
-  std::unique_ptr<dns::Server> server_;
+  uint16_t port_, former_port_ = port_;
+  std::unique_ptr<dns::Server> server_, former_server_;
 };
 
 void keep(const bus::Ports& ports, const std::string& path, dns::Kept kept) {
@@ -57,15 +74,27 @@ int serve(const bus::HostProgram& program) {
   dns::Forwarder forwarder(host.ports(), upstream);
   dns::Resolver resolver(answers, forwarder);
   dns::Responder responder(resolver);
-  Front front(host, responder, upstream, given.text("interface"));
+  const auto port = static_cast<uint16_t>(given.number("port"));
+  Front front(host, responder, upstream, given.text("interface"), port);
   auto text = agents::read_kept_file(path, kMaxKept);
   auto kept = text ? dns::from_text(*text) : std::nullopt;
+  const std::string port_file = given.text("state") + "/port";
+  auto former_port = leading_integer<uint16_t>(read_or_empty(port_file), agents::kDnsPort);
+  bool port_changes = former_port != port;
+  if (kept) front.set_former_port(former_port);
   dns::Dns dns(
       host.ports(), zone,
       {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
        .kept = kept ? *std::move(kept) : dns::Kept(),
        .serve = [&](const std::string& address) { return front.move_to(address); },
-       .keep = [ports = host.ports(), path](dns::Kept now) { keep(ports, path, std::move(now)); }});
+       .keep =
+           [&](dns::Kept now) {
+             keep(host.ports(), path, std::move(now));
+             if (!std::exchange(port_changes, false)) return;
+             front.set_former_port(port);
+             kit::run_aside(host.ports(), "keep",
+                            [=] { return write_file(port_file, std::to_string(port)); });
+           }});
   return host.run();
 }
 
@@ -81,6 +110,9 @@ int main(int argc, char** argv) {
       .require();
   program.options.text("cluster-domain", "DOMAIN", "DNS domain of Services and Pods",
                        "cluster.local");
+  program.options
+      .number("port", "PORT", "Port at that address; see kubus-proxy --dns-port", agents::kDnsPort)
+      .range(1, UINT16_MAX);
   program.options.flag("remove", "Remove the interface, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
   if (program.values().flag("remove")) {

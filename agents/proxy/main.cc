@@ -125,7 +125,8 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
           .end_flows =
               [=](std::vector<proxy::Frontend> changed) { end_flows(ports, std::move(changed)); },
           .restore = restore,
-          .machine = machine_ports(given, mode)});
+          .machine = machine_ports(given, mode),
+          .dns_port = static_cast<int>(given.number("dns-port"))});
   proxy::Policies policies(
       host, credentials,
       {.node = given.text("node"),
@@ -188,6 +189,10 @@ int main(int argc, char** argv) {
   program.options.text("state", "DIR", "Directory for the rules, which are kept across restarts");
   program.options.text("pod-cidr", "CIDR", "Address ranges of Pods, IPV4 or IPV4,IPV6",
                        "10.244.0.0/16");
+  program.options
+      .number("dns-port", "PORT", "The --port of kubus-dns, to which port 53 of its Service leads",
+              agents::kDnsPort)
+      .range(1, UINT16_MAX);
   program.options.text("added-pod-cidr", "LIST", "Further ranges of Pods, separated by commas", "");
   program.options.text("service-cidr", "CIDR",
                        "The same for Services; connections there that no Service serves are "

@@ -39,6 +39,7 @@ struct ProxyOptions {
   // empty.
   std::function<void()> restore = {};
   MachinePorts machine = {};
+  int dns_port = agents::kDnsPort;  // see Place
 };
 
 class Proxy {

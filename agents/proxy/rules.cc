@@ -106,6 +106,8 @@ class Writer {
     inside.address = cluster_ip_;
     bool local = text_of(spec_->internal_traffic_policy()) == "Local";
     inside.endpoints = sorted(local ? found.local : found.all);
+    if (found.all.empty() && is_served_by_dns_agent(common.port))
+      inside.endpoints = {{cluster_ip_, here_.dns_port}};
     for (const auto& [address, restricted] : outside_addresses({common.port, protocol})) {
       if (address == inside.address) continue;
       common.sources = restricted ? ranges_of_clients() : std::vector<std::string>();
@@ -115,6 +117,11 @@ class Writer {
     out_.frontends.push_back(std::move(inside));
     common.port = port.node_port().value_or(0);
     if (common.port > 0) add_outside(common, "", found);
+  }
+
+  bool is_served_by_dns_agent(int port) const {
+    return port == agents::kDnsPort && here_.dns_port != port && service_.name() == "kube-dns" &&
+           service_.ns() == "kube-system" && family_ == ip::family_of(text_of(spec_->cluster_ip()));
   }
 
   int affinity_seconds() const {

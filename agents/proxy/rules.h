@@ -10,6 +10,7 @@
 
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/object.h"
+#include "services/common/host/node/dns_ports.h"
 
 namespace kubus::proxy {
 
@@ -52,6 +53,8 @@ struct ServiceRules {
 struct Place {
   std::string node, zone;
   bool dual_stack = false;  // otherwise IPv6 addresses get no frontends
+  // Where the node's DNS agent serves the Service kube-dns, while that has no endpoints.
+  int dns_port = agents::kDnsPort;
 };
 
 // `slices`: all slices of the Service. `own`: addresses of this node, on which it gets the ports

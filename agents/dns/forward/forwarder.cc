@@ -6,6 +6,7 @@ namespace kubus::dns {
 namespace {
 
 constexpr uint32_t kFailureLifetime = 1;
+constexpr std::chrono::seconds kTryFirstServerAfter{5};
 
 std::string key_of(const Question& question, bool dnssec) {
   std::string out(question.name);
@@ -36,8 +37,14 @@ void Forwarder::ask(const Question& question, bool dnssec, Done done) {
   std::vector<std::string> servers = upstream_.servers();
   if (servers.empty() || open_.size() >= options_.max_open)
     return done({failure(ResponseCode::kServerFailure)});
-  if (auto good = std::find(servers.begin(), servers.end(), preferred_); good != servers.end())
-    std::rotate(servers.begin(), good, servers.end());
+  // The machine's order counts, because only the first server may know private names. But while
+  // that is silent, not every question should wait for it.
+  auto good = std::ranges::find(servers, preferred_);
+  if (good != servers.end() && ports_.clock.now() < preferred_until_) {
+    std::ranges::rotate(servers, good);
+  } else {
+    preferred_until_ = ports_.clock.now() + kTryFirstServerAfter;
+  }
   Open& open = open_[key];
   open.name = question.name;
   open.type = question.type;
@@ -74,8 +81,9 @@ void Forwarder::on_answer(const std::string& key, bool by_tcp, const Result<std:
     }
   }
   size_t server = static_cast<size_t>(open.tries) % open.servers.size();
+  open.follows_silence |= !message;
   if (!is_failure(*reply)) {
-    preferred_ = open.servers[server];
+    if (open.follows_silence || open.tries == 0) preferred_ = open.servers[server];
   } else if (++open.tries < options_.tries) {
     return send(key, false);
   }

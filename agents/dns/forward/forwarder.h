@@ -45,6 +45,7 @@ class Forwarder {
     bool dnssec = false;
     std::vector<std::string> servers;
     int tries = 0;
+    bool follows_silence = false;  // an earlier server hasn't answered it
     std::vector<Done> waiting;
   };
   void send(const std::string& key, bool by_tcp);
@@ -56,7 +57,10 @@ class Forwarder {
   ForwarderOptions options_;
   Cache cache_;
   std::map<std::string, Open> open_;  // by the same keys as in the cache
-  std::string preferred_;             // the server that answered last
+  // The server that answered after those before it were silent, and when one question tries those
+  // again.
+  std::string preferred_;
+  bus::Instant preferred_until_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

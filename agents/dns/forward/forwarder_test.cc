@@ -60,7 +60,7 @@ TEST_F(ForwarderTest, AbsenceIsKept) {
   EXPECT_EQ(upstream.asked.size(), 1u);
 }
 
-TEST_F(ForwarderTest, TheNextServerIsAskedAndThenPreferred) {
+TEST_F(ForwarderTest, TheNextServerIsPreferredUntilTheFirstAnswersAgain) {
   ask();
   EXPECT_EQ(upstream.asked[0].exchange.server, "192.0.2.1");
   upstream.answer(nullptr);
@@ -68,9 +68,16 @@ TEST_F(ForwarderTest, TheNextServerIsAskedAndThenPreferred) {
   EXPECT_EQ(upstream.asked[0].exchange.server, "192.0.2.2");
   upstream.answer(address());
   EXPECT_EQ(answers.size(), 1u);
-  world.run_for(seconds(kTtl));
-  ask();
-  EXPECT_EQ(upstream.asked[0].exchange.server, "192.0.2.2");
+  auto server_for = [&](const char* name) {
+    forwarder.ask({wire_name(name), 1}, false, [](const Aged&) {});
+    std::string server = upstream.asked.at(0).exchange.server;
+    upstream.answer(failure(ResponseCode::kNoSuchName));
+    return server;
+  };
+  EXPECT_EQ(server_for("a.example"), "192.0.2.2");
+  world.run_for(seconds(5));
+  EXPECT_EQ(server_for("b.example"), "192.0.2.1");
+  EXPECT_EQ(server_for("c.example"), "192.0.2.1");
 }
 
 TEST_F(ForwarderTest, FailsAfterSomeTriesOrWithoutServers) {

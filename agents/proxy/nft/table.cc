@@ -320,8 +320,13 @@ std::string Table::frame() const {
   auto hook = [](const char* type, const char* at, int priority) {
     return fmt::format("{{ type {} hook {} priority {}; }}", type, at, priority);
   };
-  chain("nat_prerouting", hook("nat", "prerouting", -100).c_str(), {"goto services"});
-  chain("nat_output", hook("nat", "output", -100).c_str(), {"goto services"});
+  // Before the rules for hostPorts, which take every address of the node, also those of Services.
+  for (std::string at : {"prerouting", "output"}) {
+    chain(("dnat_" + at).c_str(), hook("nat", at.c_str(), -101).c_str(), {"goto services"});
+    // That of 0.2.0 has another priority, which can't be changed.
+    chain(("nat_" + at).c_str(), "", {});
+    out += fmt::format("delete chain {} nat_{}\n", t, at);
+  }
   chain("nat_postrouting", hook("nat", "postrouting", 100).c_str(),
         {"ct status dnat {ip} saddr . {ip} daddr @hairpin masquerade",
          "meta mark and 0x4000 == 0 return", "meta mark set meta mark xor 0x4000",

@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "schemas/lib/base/range_list.h"
+#include "services/common/host/node/dns_ports.h"
 
 namespace kubus::proxy {
 namespace {
@@ -212,7 +213,9 @@ std::vector<std::string> input_rules(ip::Family family, const Surroundings& arou
       out.push_back(fmt::format("iifname \"{}\" {}drop", around.bridge, other));
     if (around.ipv6_pods.empty()) return out;
   } else if (!around.services.empty()) {
-    out.push_back("ip daddr " + around.services + " meta l4proto { tcp, udp } th dport 53 accept");
+    for (uint16_t port : {agents::kDnsPort, agents::kOwnDnsPort})
+      out.push_back(fmt::format("ip daddr {} meta l4proto {{ tcp, udp }} th dport {} accept",
+                                around.services, port));
   }
   out.push_back(fmt::format("{0} saddr @starting {0} saddr != @known drop", nft_family(family)));
   out.push_back(fmt::format("{} saddr vmap @egress", nft_family(family)));

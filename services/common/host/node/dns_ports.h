@@ -1,0 +1,13 @@
+// The ports of the cluster's DNS at the address of the Service kube-dns.
+#pragma once
+
+#include <cstdint>
+
+namespace kubus::agents {
+
+inline constexpr uint16_t kDnsPort = 53;
+// A node's DNS agent listens here, and its proxy translates kDnsPort to it. A socket on port 53
+// would keep every other program from listening on that port of all addresses.
+inline constexpr uint16_t kOwnDnsPort = 4253;
+
+}  // namespace kubus::agents
