@@ -167,7 +167,7 @@ bool Controller::checks_ports() {
   std::set<uint16_t> wanted = further_ports(gateways_.objects().gateways, node_ports_);
   if (wanted == checked_ports_) return false;
   busy_ = true;
-  dataplane_.find_busy(options_.settings.address, wanted,
+  dataplane_.find_busy(options_.settings.listen_address(), wanted,
                        [this, wanted](Result<std::set<uint16_t>> found) {
                          busy_ = false;
                          if (!found) return retry(found.error());

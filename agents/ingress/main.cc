@@ -29,7 +29,8 @@ int serve(const bus::HostProgram& program) {
                     .http_port = static_cast<uint16_t>(given.number("http-port")),
                     .https_port = static_cast<uint16_t>(given.number("https-port")),
                     .user = ::geteuid() == 0 ? haproxy_user().name : "",
-                    .trusted_proxies = *trusted}});
+                    .trusted_proxies = *trusted,
+                    .all_addresses = given.flag("all-addresses")}});
   return host.run();
 }
 
@@ -41,6 +42,7 @@ int main(int argc, char** argv) {
   program.options.text("state", "DIR", "Directory for haproxy's files and sockets").require();
   program.options.text("node", "NAME", "Name of this machine's Node");
   program.options.text("address", "ADDRESS", "IPv4 address of this node, on which haproxy listens");
+  program.options.flag("all-addresses", "Listen on all IPv4 addresses of the machine instead");
   program.options.number("http-port", "PORT", "Port for HTTP", 80).range(1, UINT16_MAX);
   program.options.number("https-port", "PORT", "Port for HTTPS", 443).range(1, UINT16_MAX);
   program.options.text("trusted-proxies", "CIDR,…", "Proxies whose X-Forwarded headers count");

@@ -105,9 +105,9 @@ class Renderer {
     const std::string tls = " crt-list " + certificates() + " alpn h2,http/1.1";
     std::string out;
     auto add = [&](const std::string& name, const Frontend& f) {
-      out += "frontend " + name + "\n  bind " + settings_.address + ":" + std::to_string(f.port) +
-             (f.tls ? " ssl " + default_certificate(f.port) + tls : "") + "\n" + trust() +
-             routing(f);
+      out += "frontend " + name + "\n  bind " + settings_.listen_address() + ":" +
+             std::to_string(f.port) + (f.tls ? " ssl " + default_certificate(f.port) + tls : "") +
+             "\n" + trust() + routing(f);
     };
     add("http", {settings_.http_port, false, true});
     add("https", {settings_.https_port, true, true});

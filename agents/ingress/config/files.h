@@ -18,11 +18,14 @@ constexpr const char* kAdminSocket = "admin.sock";
 constexpr const char* kEmptyDirectory = "empty";
 
 struct Settings {
-  std::string address;  // on which haproxy listens
+  std::string address;  // of the node
   uint16_t http_port = 80, https_port = 443;
   std::string user;  // as which it works: name or number; "": the one that starts it
   // Networks of proxies in front, whose X-Forwarded headers count; in CIDR notation.
   std::vector<std::string> trusted_proxies;
+  bool all_addresses = false;
+
+  std::string listen_address() const { return all_addresses ? "0.0.0.0" : address; }
 };
 
 // The servers of each backend in the configuration, by proxy_name(). They are called 1, 2 and so

@@ -78,6 +78,19 @@ std::string render_timeouts(const Handling& h) {
   return out;
 }
 
+// The value is a hash of the endpoint, so it means the same on all nodes and after a reload.
+std::string render_cookie(const nginx::SessionCookie& c) {
+  std::string out = "  dynamic-cookie-key kubus\n  cookie " + word(c.name) +
+                    " insert indirect nocache httponly dynamic" + (c.secure ? " secure" : "");
+  for (const auto& [name, value] : {std::pair("Path=", c.path),
+                                    {"Domain=", c.domain},
+                                    {"SameSite=", c.same_site},
+                                    {"Max-Age=", c.seconds > 0 ? std::to_string(c.seconds) : ""}}) {
+    if (!value.empty()) out += " attr " + word(name + value);
+  }
+  return out + "\n";
+}
+
 // Like ingress-nginx, haproxy doesn't verify the certificates of backends.
 const char* render_protocol(nginx::Protocol protocol) {
   switch (protocol) {
@@ -98,6 +111,7 @@ const char* render_protocol(nginx::Protocol protocol) {
 std::string render_handling(const std::string& backend, const Handling& h,
                             const Settings& settings) {
   std::string out = render_timeouts(h) + render_protocol(h.protocol);
+  if (h.cookie) out += render_cookie(*h.cookie);
   out += render_guards(backend, h.guards, settings);
   if (!h.app_root.empty())
     out += "  http-request redirect location " + format(h.app_root) + " if { path / }\n";

@@ -209,5 +209,23 @@ TEST_F(AnnotationsTest, AnIdleConnectionSurvivesAReload) {
   ::close(fd);
 }
 
+TEST_F(AnnotationsTest, ACookieKeepsABrowserWithItsEndpoint) {
+  add("/chat",
+      {{"affinity", "cookie"}, {"session-cookie-name", "io"}, {"session-cookie-max-age", "60"}});
+  EXPECT_EQ(serve(), "");
+  testing::Server second("second");
+  for (auto& [name, endpoints] : model.backends) endpoints.push_back({"127.0.0.1", second.port});
+  EXPECT_GT(apply(), 0) << "by commands, without a reload";
+  std::string first = ask("/chat");
+  if (first.find("second") == std::string::npos) first = ask("/chat");
+  ASSERT_THAT(first, AllOf(HasSubstr("second"), HasSubstr("Path=/chat"), HasSubstr("Max-Age=60")));
+  size_t at = first.find("io=");
+  std::string cookie = "Cookie: " + first.substr(at, first.find(';', at) - at) + "\r\n";
+  for (int i = 0; i < 4; ++i) EXPECT_THAT(ask("/chat", cookie), HasSubstr("second"));
+  for (auto& [name, endpoints] : model.backends) endpoints.pop_back();
+  apply();
+  EXPECT_THAT(ask("/chat", cookie), HasSubstr("echo"));
+}
+
 }  // namespace
 }  // namespace kubus::ingress

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/nginx/values.h"
 
 namespace kubus::ingress {
 namespace {
@@ -106,6 +107,10 @@ Handling Annotated::handling_for(const std::string& path, const std::string& pat
   if (a.read_seconds > 0 || a.send_seconds > kDefaultSeconds)
     out.timeout = seconds(a.read_seconds > 0 ? a.read_seconds : a.send_seconds);
   if (a.connect_seconds > 0) out.connect_timeout = seconds(a.connect_seconds);
+  out.cookie = a.cookie;
+  // Other paths of the host can lead to other Services, with a cookie of the same name.
+  if (a.cookie && a.cookie->path.empty() && !a.use_regex && nginx::consists_of(path, "-._~/"))
+    out.cookie->path = path;
   return out;
 }
 

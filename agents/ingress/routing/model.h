@@ -128,6 +128,7 @@ struct Handling {
   std::optional<Rewrite> rewrite;
   std::string app_root;          // where requests for "/" are redirected; "": nowhere
   std::optional<Remote> remote;  // instead of endpoints
+  std::optional<nginx::SessionCookie> cookie;
   friend bool operator==(const Handling&, const Handling&) = default;
 };
 

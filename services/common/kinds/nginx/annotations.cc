@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/kinds/nginx/values.h"
@@ -53,6 +54,7 @@ class AnnotationReader {
     read_external_auth();
     read_paths();
     read_backend();
+    read_affinity();
     read_flag("canary", &out_.canary);
     if (out_.canary)
       out_.warnings.push_back({key_, "isn't supported: this Ingress gets no requests"});
@@ -165,6 +167,25 @@ class AnnotationReader {
     read_number("proxy-buffer-size", parse_size, "a size such as 64k", &out_.header_bytes);
     if (out_.header_bytes > kMaxHeaderBytes) ignore(" beyond 128k");
     out_.header_bytes = std::min(out_.header_bytes, kMaxHeaderBytes);
+  }
+
+  void read_affinity() {
+    auto kind = take("affinity");
+    if (!kind) return;
+    if (*kind != "cookie") return ignore(": it must be cookie");
+    SessionCookie& cookie = out_.cookie.emplace();
+    if (take("affinity-mode") == "balanced")
+      ignore(": a session stays with its Pod while that serves");
+    read_text("session-cookie-name", "-._", &cookie.name);
+    read_text("session-cookie-path", "-._~/", &cookie.path);
+    read_text("session-cookie-domain", "-.", &cookie.domain);
+    read_text("session-cookie-samesite", "", &cookie.same_site);
+    read_flag("session-cookie-secure", &cookie.secure);
+    auto lifetime = [](std::string_view text) -> std::optional<uint64_t> {
+      return parse_integer<uint32_t>(text);
+    };
+    for (const char* name : {"session-cookie-expires", "session-cookie-max-age"})
+      read_number(name, lifetime, "a number of seconds", &cookie.seconds);
   }
 
   void read_flag(std::string_view name, bool* to) {

@@ -37,6 +37,15 @@ struct ExternalAuth {
   friend bool operator==(const ExternalAuth&, const ExternalAuth&) = default;
 };
 
+// Keeps a browser with one Pod.
+struct SessionCookie {
+  std::string name = "INGRESSCOOKIE";
+  std::string path = {}, domain = {}, same_site = {};  // "": not set
+  uint64_t seconds = 0;                                // 0: until the browser is closed
+  bool secure = false;
+  friend bool operator==(const SessionCookie&, const SessionCookie&) = default;
+};
+
 struct Warning {
   std::string annotation, text;
   bool closes = false;
@@ -60,6 +69,7 @@ struct Annotations {
   std::string rewrite_target;  // with $1 to $9 for groups of the path
   std::string app_root, upstream_host, forwarded_prefix;
   std::optional<Protocol> protocol;
+  std::optional<SessionCookie> cookie;
   // 0: not set.
   uint64_t max_body_bytes = 0, header_bytes = 0;
   uint64_t connect_seconds = 0, read_seconds = 0, send_seconds = 0;
