@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "schemas/lib/options/program.h"
+#include "services/common/net/url/redirect.h"
 #include "services/common/net/url/url.h"
 
 namespace kubus::cli {
@@ -46,6 +47,15 @@ Result<http::ClientAnswer> send_call(const login::Call& call, http::DownloadOpti
   if (*answer) return *std::move(answer);
   return Error(answer->error().code == Code::kTimeout ? Code::kTimeout : Code::kUnavailable,
                fmt::format("can't reach https://{}: {}", server, answer->error().message));
+}
+
+Result<http::ClientAnswer> fetch_document(std::string url, const http::DownloadOptions& options) {
+  for (int redirects = 0;; ++redirects) {
+    auto answer = send_call({url}, options);
+    if (!answer || !targets::is_redirect(answer->status) || redirects == targets::kMaxRedirects)
+      return answer;
+    url = targets::redirected_url(*targets::parse_url(url), answer->header("location"));
+  }
 }
 
 }  // namespace kubus::cli

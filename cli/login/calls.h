@@ -15,4 +15,7 @@ http::DownloadOptions trusting(const std::string& authority_pem);
 Result<http::ClientAnswer> send_call(const login::Call& call, http::DownloadOptions options,
                                      const http::Headers& headers = {});
 
+// Sends a GET without credentials, and follows redirects to URLs with HTTPS.
+Result<http::ClientAnswer> fetch_document(std::string url, const http::DownloadOptions& options);
+
 }  // namespace kubus::cli

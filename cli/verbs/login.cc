@@ -148,7 +148,8 @@ Status confirm(const Invocation& call, Trust trust, const SavedLogin& planned) {
 
 Result<login::Tokens> obtain_tokens(const Invocation& call, SavedLogin* planned) {
   const login::Provider& provider = planned->provider;
-  auto document = send_call(login::discovery_call(provider), trusting(provider.authority_pem));
+  auto document =
+      fetch_document(login::discovery_call(provider).url, trusting(provider.authority_pem));
   if (!document) return document.error();
   boost::system::error_code ignored;
   auto endpoints = login::read_endpoints(provider, boost::json::parse(document->body, ignored));

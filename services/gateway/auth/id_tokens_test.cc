@@ -31,6 +31,8 @@ struct SimulatedProvider : reach::Https {
     json::object body{{"issuer", issuer}, {"jwks_uri", "https://id.test/keys"}};
     if (for_keys) body = {{"keys", keys}};
     Result<reach::Answer> answer = reach::Answer{200, {}, json::serialize(body)};
+    if (request.message.target == "/discovery" && !moved_to.empty())
+      answer = reach::Answer{301, {{"location", moved_to}}, ""};
     if (hangs) answer = Error(Code::kTimeout, "no answer");
     auto call = std::make_unique<Running>();
     call->timer = clock.after(hangs ? request.timeout : std::chrono::milliseconds(10),
@@ -39,7 +41,7 @@ struct SimulatedProvider : reach::Https {
   }
 
   bus::Clock& clock;
-  std::string issuer = "https://id.test";
+  std::string issuer = "https://id.test", moved_to;
   json::array keys;
   bool hangs = false;
   int fetches = 0;
@@ -144,6 +146,15 @@ TEST_F(IdTokensTest, KnownKeysWorkWithoutTheProviderAlsoAfterARestart) {
   EXPECT_THAT(ask(token_of("a@b")), HasSubstr("can't be fetched"));
   provider_.hangs = false;
   EXPECT_EQ(ask(token_of("a@b")), "a@b");
+}
+
+TEST_F(IdTokensTest, RedirectsAreFollowedButNotInCirclesOrWithoutTls) {
+  for (const char* location : {"/discovery", "http://id.test/moved"}) {
+    provider_.moved_to = location;
+    EXPECT_THAT(ask(token_of("ann")), HasSubstr("can't be fetched")) << location;
+  }
+  provider_.moved_to = "https://other.test/moved";
+  EXPECT_THAT(ask(token_of("ann")), testing::EndsWith("ann"));
 }
 
 TEST_F(IdTokensTest, TheDiscoveryDocumentMustNameTheIssuer) {

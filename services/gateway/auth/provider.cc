@@ -12,7 +12,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
 #include "services/common/net/oidc/claims.h"
-#include "services/common/net/url/url.h"
+#include "services/common/net/url/redirect.h"
 
 namespace kubus::gateway {
 namespace {
@@ -71,15 +71,20 @@ void Provider::fetch_after(bus::Duration delay) {
 }
 
 // Calls `done` with an object, or finishes with an error.
-void Provider::get(const std::string& url, std::function<void(json::value)> done) {
+void Provider::get(const std::string& url, std::function<void(json::value)> done, int redirects) {
   auto address = locate(url);
   if (!address) return finish(address.error().message);
   reach::Request request{{"GET", address->target, {{"Accept", "application/json"}}},
                          kFetchTimeout,
                          kMaxDocumentBytes,
                          true};
-  auto on_answer = [this, url, done = std::move(done)](const Result<reach::Answer>& answer) {
+  auto on_answer = [this, url, redirects,
+                    done = std::move(done)](const Result<reach::Answer>& answer) {
     if (!answer) return finish(fmt::format("GET {}: {}", url, answer.error().message));
+    if (targets::is_redirect(answer->status) && redirects < targets::kMaxRedirects) {
+      return get(targets::redirected_url(*targets::parse_url(url), answer->header("location")),
+                 done, redirects + 1);
+    }
     if (answer->status != 200) return finish(fmt::format("GET {}: status {}", url, answer->status));
     boost::system::error_code code;
     json::value document = json::parse(answer->body, code);

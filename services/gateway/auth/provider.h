@@ -44,7 +44,7 @@ class Provider {
 
  private:
   void fetch_after(bus::Duration delay);
-  void get(const std::string& url, std::function<void(boost::json::value)> done);
+  void get(const std::string& url, std::function<void(boost::json::value)> done, int redirects = 0);
   void on_discovery(boost::json::value discovery);
   void on_keys(const boost::json::value& discovery, boost::json::value set);
   void finish(const std::string& error);

@@ -262,9 +262,12 @@ Result<DeviceCode> read_device_code(const http::ClientAnswer& answer) {
   if (answer.status != kOk) return failure_of(answer);
   json::value document = parsed(answer.body);
   int64_t interval = seconds_in(document, "interval"), valid = seconds_in(document, "expires_in");
+  // The second is the name in the drafts of the standard, which Google still uses.
+  const char* page =
+      value_in(document, "verification_uri").is_null() ? "verification_url" : "verification_uri";
   DeviceCode out{string_in(document, "device_code"),
                  shown(text_in(document, "user_code")),
-                 string_in(document, "verification_uri"),
+                 string_in(document, page),
                  string_in(document, "verification_uri_complete"),
                  interval == 0 ? kUsualInterval : std::min(interval, kMaxInterval),
                  valid == 0 ? kMaxValid : std::min(valid, kMaxValid)};

@@ -114,6 +114,9 @@ TEST(LoginProtocol, ADeviceCodeHasBoundedTimes) {
                     {"expires_in", 1e9}};
   EXPECT_EQ(read_device_code(answer_with(body))->interval_seconds, 5);
   EXPECT_EQ(read_device_code(answer_with(body))->valid_seconds, 1800);
+  body.erase("verification_uri");
+  body["verification_url"] = "https://device";
+  EXPECT_EQ(read_device_code(answer_with(body))->url, "https://device");
   body["verification_uri_complete"] = "http://a";
   EXPECT_FALSE(read_device_code(answer_with(body)));
 }

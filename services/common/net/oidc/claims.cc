@@ -52,10 +52,22 @@ std::optional<Texts> texts_of(const json::value& value) {
   return out;
 }
 
+// Lets expressions select "my-name" as claims.my__dash__name, as they do in Kubernetes.
+json::value with_escaped_names(json::value claims) {
+  if (!claims.is_object()) return claims;
+  json::object escaped;
+  for (const auto& [name, value] : claims.get_object()) {
+    if (auto field = cel::escape_field(name); field && *field != name) escaped[*field] = value;
+  }
+  claims.get_object().insert(escaped.begin(), escaped.end());
+  return claims;
+}
+
 // The rules and mappings of one token. They share a budget.
 class Evaluation {
  public:
-  explicit Evaluation(const json::value& claims) : claims_(claims) {}
+  explicit Evaluation(const json::value& claims)
+      : claims_(claims), selectable_(with_escaped_names(claims)) {}
 
   Status check(const Rule& rule, const cel::Binding& variable) {
     if (!rule.program) {
@@ -89,7 +101,7 @@ class Evaluation {
     return refusal(source_of(mapping, what) + " is neither a string nor a list of strings");
   }
 
-  cel::Binding claims() const { return {"claims", cel::Value::of_json(claims_)}; }
+  cel::Binding claims() const { return {"claims", cel::Value::of_json(selectable_)}; }
 
  private:
   static std::string shortened(std::string_view text) { return clipped_to_bytes(text, 200); }
@@ -109,6 +121,7 @@ class Evaluation {
   }
 
   const json::value& claims_;
+  json::value selectable_;
   cel::Budget budget_{.work = kMaxTokenWork, .memory = kMaxTokenMemory};
 };
 

@@ -139,6 +139,13 @@ TEST(Claims, AnEmailMustNotBeUnverified) {
   EXPECT_EQ(log_in(kPlain, R"({"email_verified":false})").name, "ann");
 }
 
+TEST(Claims, ExpressionsSelectOddNamesAsInKubernetes) {
+  for (const char* name : {"claims.my__dash__org__dot__name", "claims['my-org.name']"}) {
+    std::string mapping = "claimMappings: {username: {expression: \"" + std::string(name) + "\"}}";
+    EXPECT_EQ(log_in(mapping, R"({"my-org.name":"bea"})").name, "bea") << name;
+  }
+}
+
 TEST(Claims, RulesAndMappingsInCel) {
   const std::string rules = R"yaml(
     claimValidationRules: [{claim: hd, requiredValue: shop},

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "services/common/net/url/redirect.h"
+
 namespace kubus::targets {
 namespace {
 
@@ -26,6 +28,14 @@ TEST(Url, RejectsWhatCannotBeRequested) {
                           "http://h/ a", "http://u@h", "http://h/#f", "http://:80/", "http://[::1",
                           "http://h:65536", "http://h:123456/"})
     EXPECT_EQ(parts_of(bad), "invalid") << bad;
+}
+
+TEST(Url, ARedirectIsRelativeToTheRequest) {
+  Url from = *parse_url("https://id.example:8443/realm/config?x=1");
+  EXPECT_EQ(redirected_url(from, "/other#part"), "https://id.example:8443/other");
+  EXPECT_EQ(redirected_url(from, "keys?at=a:b"), "https://id.example:8443/realm/keys?at=a:b");
+  EXPECT_EQ(redirected_url(from, "//cdn.example/k"), "https://cdn.example/k");
+  EXPECT_EQ(redirected_url(from, "http://plain.example/"), "http://plain.example/");
 }
 
 }  // namespace
