@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cli/import/holds.h"
+
 namespace kubus::cli::moving {
 namespace {
 
@@ -76,6 +78,9 @@ OldControlPlane::OldControlPlane(const Inventory& old) {
   for (const auto& [name, item] : old.items) {
     if (item.kind().group.starts_with("traefik.") || item.kind().group == "hub.traefik.io")
       traefik_kinds_.insert(item.kind().qualified_resource());
+    if (is_workload(item.resource()))
+      used_runtime_classes_.emplace(
+          text_in(pod_spec_in(item.resource(), item.spec()), "runtimeClassName"));
     if (!item.object.label("kubernetes.io/bootstrapping")) continue;
     for (const json::value& subject : array_in(item.value, "subjects")) {
       if (text_in(subject, "namespace") == kSystem) accounts_.insert(string_in(subject, "name"));
@@ -106,6 +111,8 @@ bool OldControlPlane::includes(const Item& item) const {
   if (is_of_network_plugin(item)) return true;
   if (belongs_to_helm(item)) return false;
   if (item.resource() == "storageclasses") return false;
+  if (item.resource() == "runtimeclasses" && used_runtime_classes_.contains(item.object.name()))
+    return false;
   if (item.resource() == "serviceaccounts" && item.object.ns() == kSystem &&
       accounts_.contains(item.object.name()))
     return true;

@@ -18,6 +18,7 @@ class OldControlPlane {
   bool includes(const Item& item) const;
   // Returns why an object that a user wrote for this control plane can't come; else "".
   std::string_view loss(const Item& item) const;
+  bool has_traefik() const { return has_traefik_; }
   // Whether the object came with the Traefik of k3s.
   bool is_of_traefik(const Item& item) const;
   // Whether it is a custom object that only this Traefik acted on.
@@ -26,6 +27,7 @@ class OldControlPlane {
  private:
   std::set<std::string, std::less<>> accounts_;       // of controllers, in kube-system
   std::set<std::string, std::less<>> traefik_kinds_;  // resources that have objects
+  std::set<std::string, std::less<>> used_runtime_classes_;
   bool has_traefik_ = false;
 };
 

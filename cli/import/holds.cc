@@ -20,14 +20,8 @@ bool has_replicas(std::string_view resource) {
   return among(resource, {"deployments", "statefulsets", "replicasets", "replicationcontrollers"});
 }
 
-bool is_workload(std::string_view resource) {
-  return has_replicas(resource) || among(resource, {"pods", "daemonsets", "jobs", "cronjobs"});
-}
-
 const json::value& pod_spec_of(const Item& item) {
-  if (item.resource() == "pods") return item.spec();
-  return at_path(item.spec(), item.resource() == "cronjobs" ? "/jobTemplate/spec/template/spec"
-                                                            : "/template/spec");
+  return pod_spec_in(item.resource(), item.spec());
 }
 
 // Returns whether the object is a Pod that may run, or creates such Pods.
@@ -372,6 +366,16 @@ std::set<std::string> taints_against(const Item& workload, const std::set<std::s
     if (admits) return {};
   }
   return out;
+}
+
+bool is_workload(std::string_view resource) {
+  return has_replicas(resource) || among(resource, {"pods", "daemonsets", "jobs", "cronjobs"});
+}
+
+const json::value& pod_spec_in(std::string_view resource, const json::value& spec) {
+  if (resource == "pods") return spec;
+  return at_path(spec,
+                 resource == "cronjobs" ? "/jobTemplate/spec/template/spec" : "/template/spec");
 }
 
 bool is_stopped(const Item& item) {

@@ -22,6 +22,10 @@ std::string hold(const Item& item, const Inventory& old, json::value* manifest);
 // The admission policy and its binding.
 std::vector<json::value> guard_manifests();
 
+// Pods count too.
+bool is_workload(std::string_view resource);
+// Returns the spec of the Pods in the spec of a workload.
+const json::value& pod_spec_in(std::string_view resource, const json::value& spec);
 // Returns whether a workload is scaled to 0 or suspended.
 bool is_stopped(const Item& item);
 // Returns the names of the claims that the Pods of a workload or Pod use in its cluster.

@@ -6,7 +6,9 @@
 #include <boost/json.hpp>
 
 #include "cli/import/control_plane.h"
+#include "cli/import/failures.h"
 #include "cli/import/holds.h"
+#include "cli/import/traefik.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/undo/step.h"
 
@@ -95,6 +97,7 @@ class Planner {
     warn_of_stopped();
     warn_of_taints();
     warn_of_unserved();
+    warn_of_failures(here_, &out_);
     std::ranges::stable_sort(out_.steps, {}, rank_of);
     return std::move(out_);
   }
@@ -341,7 +344,7 @@ class Planner {
     bool is_adopted = control_plane_.is_of_traefik(item);
     if (is_adopted) {
       step->manifest.as_object()["spec"] = json::object{{"controller", kIngressController}};
-      step->notes.emplace_back("is served by Kubus, which ignores Traefik's annotations");
+      step->notes.emplace_back("is served by Kubus in place of Traefik");
     }
     if (item.annotation(kDefaultClass) != "true") return;
     bool is_taken = std::ranges::any_of(here_.starting_with(kIngressClasses), [](const Item* c) {
@@ -355,6 +358,10 @@ class Planner {
   void translate_network(Step* step) {
     const Item& item = *step->item;
     if (item.resource() == "ingressclasses") translate_ingress_class(step);
+    if (control_plane_.has_traefik())
+      translate_for_traefik(old_, step);
+    else
+      warn_of_absent_traefik(old_, step);
     if (control_plane_.is_for_traefik(item))
       step->notes.emplace_back("is only stored: Traefik doesn't come, so write an Ingress for it");
     if (item.resource() == "services" && !among(text_in(item.spec(), "clusterIP"), {"", "None"}))

@@ -34,7 +34,7 @@ struct ImportPlan {
   std::set<std::string> obstacles;  // if there are any, nothing may be imported
 };
 
-// `here`: this cluster's nodes, namespaces, claims and IngressClasses, and what `old` has too.
+// `here`: this cluster's nodes, namespaces, claims and classes, and what `old` has too.
 ImportPlan plan_import(const Inventory& old, const Inventory& here, const PlanOptions& options);
 
 // `all`: names every object, instead of counting some.

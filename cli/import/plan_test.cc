@@ -422,5 +422,53 @@ TEST_F(Import, ResumesCronJobsAfterTheirLastOldRun) {
   EXPECT_EQ(step(name).verdict, Verdict::kAsItIs);
 }
 
+TEST_F(Import, TranslatesWhatWasWrittenForTraefikOrNamesIt) {
+  auto ingress = [](const std::string& name, const std::string& middlewares) {
+    return "\n{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: " + name +
+           ", annotations: {traefik.ingress.kubernetes.io/router.middlewares: '" + middlewares +
+           "'}}, spec: {tls: [{hosts: [a.example]}]}}";
+  };
+  plan(R"(
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: traefik, namespace: kube-system},
+  spec: {template: {spec: {containers: [{name: t, image: rancher/mirrored-library-traefik}]}}}}
+{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: middlewares.traefik.io},
+  spec: {group: traefik.io, scope: Namespaced, names: {kind: Middleware, plural: middlewares}, versions: [{name: v1alpha1,
+  served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}
+{apiVersion: traefik.io/v1alpha1, kind: Middleware, metadata: {name: lan}, spec: {ipAllowList: {sourceRange: [10.0.0.0/8]}}}
+{apiVersion: traefik.io/v1alpha1, kind: Middleware, metadata: {name: login}, spec: {basicAuth: {secret: users}}}
+{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: proxy}, spec: {ingress: [{from: [
+  {namespaceSelector: {}, podSelector: {matchLabels: {app.kubernetes.io/name: traefik}}}]}]}})" +
+       ingress("office", "default-lan@kubernetescrd") +
+       ingress("admin", "default-lan@kubernetescrd, default-login@kubernetescrd"));
+  std::string office = field("ingresses.networking.k8s.io/default/office", "/metadata/annotations");
+  EXPECT_THAT(office, HasSubstr(R"(allowlist-source-range":"10.0.0.0/8")"));
+  EXPECT_THAT(office, HasSubstr(R"(/ssl-redirect":"false")"));
+  EXPECT_THAT(plan_.warnings, Contains(HasSubstr("default/admin: the annotation traefik")));
+  EXPECT_THAT(plan_.warnings, testing::Not(Contains(HasSubstr("default/office"))));
+  EXPECT_THAT(field("networkpolicies.networking.k8s.io/default/proxy", "/spec/ingress/0/from/1"),
+              HasSubstr("kubus-ingress"));
+}
+
+TEST_F(Import, NamesAPolicyThatAdmitsATraefikThatIsAbsent) {
+  plan(
+      R"({apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: proxy}, spec: {ingress: [{from: [
+  {namespaceSelector: {}, podSelector: {matchLabels: {app.kubernetes.io/name: traefik}}}]}]}})");
+  EXPECT_THAT(step("networkpolicies.networking.k8s.io/default/proxy").notes,
+              ElementsAre(HasSubstr("admits Traefik, which doesn't come")));
+}
+
+TEST_F(Import, NamesWorkloadsThatWouldGetNoRunningPods) {
+  auto workload = [](const std::string& name, const std::string& spec) {
+    return "\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: " + name +
+           "}, spec: {template: {spec: {" + spec + "}}}}";
+  };
+  plan(workload("fits", "nodeSelector: {kubernetes.io/hostname: new}") +
+       workload("pinned", "nodeSelector: {disk: ssd}") +
+       workload("video", "runtimeClassName: gpu"));
+  EXPECT_THAT(plan_.warnings,
+              ElementsAre(HasSubstr("pinned fits on no node"),
+                          HasSubstr("video gets no Pods until you create runtimeclasses")));
+}
+
 }  // namespace
 }  // namespace kubus::cli::moving

@@ -91,7 +91,8 @@ Status add_all(Session& session, std::string_view resource, const std::string& l
 
 Result<Inventory> read_counterparts(Session& session, const Inventory& old) {
   Inventory here;
-  for (const char* resource : {"nodes", "namespaces", "persistentvolumeclaims", "ingressclasses"}) {
+  for (const char* resource : {"nodes", "namespaces", "persistentvolumeclaims", "ingressclasses",
+                               "runtimeclasses", "priorityclasses"}) {
     if (Status s = add_all(session, resource, "", &here); !s) return s.error();
   }
   for (const auto& [name, item] : old.items) {
