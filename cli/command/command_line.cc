@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <iostream>
+#include <system_error>
 
 #include "cli/command/kubectl.h"
 #include "cli/command/remote.h"
 #include "cli/output/safe_output.h"
 #include "schemas/lib/base/nearest.h"
+#include "schemas/lib/options/crash.h"
 #include "schemas/lib/options/program.h"
 
 namespace kubus::cli {
@@ -158,8 +160,7 @@ std::vector<std::string> verb_first(std::vector<std::string> arguments) {
   return arguments;
 }
 
-int run_command_line(const std::vector<std::string>& given) {
-  escape_standard_output();
+static int run_words(const std::vector<std::string>& given) {
   std::vector<std::string> arguments = verb_first(given);
   std::string name = arguments.empty() ? "" : arguments[0];
   bool help = name == "help" || name == "--help" || name == "-h";
@@ -178,6 +179,19 @@ int run_command_line(const std::vector<std::string>& given) {
     return report_unknown_verb(name, help ? std::vector<std::string>{"--help"} : rest);
   if (help) return print_help(*verb), 0;
   return run(*verb, rest);
+}
+
+int run_command_line(const std::vector<std::string>& given) {
+  log_stack_on_crash();
+  escape_standard_output();
+  int exit_code = 0;
+  try {
+    exit_code = run_words(given);
+  } catch (const std::system_error&) {
+    if (finish_standard_output()) throw;  // otherwise fmt::print() has met that error
+  }
+  Status written = finish_standard_output();
+  return written || exit_code != 0 ? exit_code : report(written.error());
 }
 
 }  // namespace kubus::cli

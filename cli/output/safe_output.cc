@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <cerrno>
 #include <ext/stdio_sync_filebuf.h>
 #include <iostream>
 
@@ -16,9 +17,12 @@ struct EscapingStream {
   PrintableLines lines = {};
 };
 
+int stdout_error = 0;  // errno of the first write that failed
+
 ssize_t write_escaped(void* cookie, const char* bytes, size_t size) {
   auto* stream = static_cast<EscapingStream*>(cookie);
   bool written = write_all(stream->descriptor, stream->lines.add({bytes, size}));
+  if (!written && stream->descriptor == STDOUT_FILENO && stdout_error == 0) stdout_error = errno;
   return written ? static_cast<ssize_t>(size) : 0;
 }
 
@@ -50,6 +54,13 @@ void write_unescaped(std::FILE* to, std::string_view bytes) {
   if (write_all(to == stderr ? STDERR_FILENO : STDOUT_FILENO, bytes)) return;
   std::fputc('\n', to);
   std::fflush(to);
+}
+
+Status finish_standard_output() {
+  std::fflush(stdout);
+  if (stdout_error == 0 || stdout_error == EPIPE) return {};
+  errno = stdout_error;
+  return errno_error("cannot write the output");
 }
 
 std::string error_report(const Error& error) {

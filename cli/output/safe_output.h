@@ -18,6 +18,10 @@ void escape_standard_output();
 // be printable().
 void write_unescaped(std::FILE* to, std::string_view bytes);
 
+// Flushes stdout, and returns why some of it couldn't be written. A reader that has left is no
+// error.
+Status finish_standard_output();
+
 // Returns the lines that report an error. In its message only "\n  " starts a new line.
 std::string error_report(const Error& error);
 

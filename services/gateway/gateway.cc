@@ -39,7 +39,29 @@ namespace {
 
 namespace json = boost::json;
 
-// The Status that answers a completed deletion.
+// Kubernetes answers the deletion of these with the object, and generated clients accept nothing
+// else.
+bool returns_deleted_object(const schema::KindInfo& kind) {
+  constexpr std::string_view kResources[] = {"csidrivers",
+                                             "csinodes",
+                                             "deviceclasses",
+                                             "persistentvolumeclaims",
+                                             "persistentvolumes",
+                                             "pods",
+                                             "podtemplates",
+                                             "resourceclaims",
+                                             "resourceclaimtemplates",
+                                             "resourcequotas",
+                                             "resourceslices",
+                                             "serviceaccounts",
+                                             "services",
+                                             "storageclasses",
+                                             "volumeattachments",
+                                             "volumeattributesclasses"};
+  return std::ranges::count(kResources, kind.builtin_resource()) > 0;
+}
+
+// The Status that answers a completed deletion of other kinds.
 std::string deleted_status(const ResourcePath& path, std::string_view uid) {
   json::object details{{"name", path.name}, {"kind", path.kind->resource}};
   if (!path.kind->group.empty()) details["group"] = path.kind->group;
@@ -278,8 +300,9 @@ void Gateway::on_answer(const std::shared_ptr<Exchange>& exchange, const Resourc
   Headers headers = warning_headers(outcome);
   if (verb == "delete" && outcome.gone()) {
     auto last = object_of(*answer, ports_.kinds.storage_version(*path.kind));
-    return answer_json(*exchange, 200, deleted_status(path, last ? last->uid() : ""),
-                       std::move(headers));
+    if (!last || !returns_deleted_object(*path.kind))
+      return answer_json(*exchange, 200, deleted_status(path, last ? last->uid() : ""),
+                         std::move(headers));
   }
   int code = verb == "create" || outcome.created() ? 201 : 200;
   auto object = object_of(*answer, ports_.kinds.storage_version(*format.kind));

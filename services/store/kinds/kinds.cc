@@ -222,6 +222,7 @@ Status prepare_review(Context& ctx, const json::object* before, json::object& ob
   } else {
     if (Status s = check_namespace(ctx); !s) return s;
     if (ctx.kind.namespaced && text_in(meta, "namespace").empty()) meta["namespace"] = ctx.ns;
+    if (!ctx.kind.namespaced) meta.erase("namespace");
     for (const char* key :
          {"uid", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds"})
       meta.erase(key);

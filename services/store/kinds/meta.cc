@@ -171,7 +171,7 @@ void check_annotations(const json::object& annotations, const std::string& path,
 Status prepare_meta(Context& ctx, json::object& object) {
   json::object& meta = make_object(object, "metadata");
   std::string_view ns = text_in(meta, "namespace");
-  if (!ns.empty() && ns != ctx.ns) {
+  if (ctx.kind.namespaced && !ns.empty() && ns != ctx.ns) {
     return Error(Code::kBadRequest, "the object's namespace (" + std::string(ns) +
                                         ") is not the request's (" + std::string(ctx.ns) + ")");
   }
@@ -200,7 +200,8 @@ Status carry_meta(const json::object& before, json::object& after) {
   json::object& meta = make_object(after, "metadata");
   for (const char* key : {"name", "namespace"}) {
     std::string_view now = text_in(meta, key), was = text_in(old, key);
-    if (!now.empty() && now != was) {
+    // Tools such as Kustomize also write a namespace into objects that have none.
+    if (!now.empty() && !was.empty() && now != was) {
       return Error(Code::kBadRequest, "the " + std::string(key) + " of the object (" +
                                           std::string(now) + ") is not that of the request (" +
                                           std::string(was) + ")");
