@@ -19,6 +19,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/host/system/distribution.h"
 
@@ -74,6 +75,10 @@ Check check_processes(const Layout& layout, const ClusterConfig& config) {
 Check check_own_system(const Layout& layout, const ClusterConfig& config) {
   std::string root = fmt::format("/proc/{}/root", lock_owner(layout.lock()));
   SystemFindings found = check_system(config, exists(root + "/sys") ? root : "");
+  if (!config.node.empty() && config.runtime_endpoint.empty()) {
+    auto runc = output_of_program({find_program("runc"), "--version"});
+    if (auto old = check_runc_version(runc ? *runc : "")) found.warnings.push_back(*old);
+  }
   return {.subject = "system",
           .problems = std::move(found.obstacles),
           .summary = os_release_value("PRETTY_NAME"),

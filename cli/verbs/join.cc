@@ -111,8 +111,7 @@ bool inherit_ingress(const Layout& layout, ClusterConfig* config) {
 Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& server) {
   ClusterConfig out;
   out.node = host_name();
-  out.keep_log_hours = machine::kNewKeepLogHours;
-  out.firewalld_policies = true;
+  set_defaults_of_new_node(!call.options.given("address"), &out);
   out.address = address_towards(server.host);
   if (auto applied = apply_options(call.options, &out); !applied) return applied.error();
   if (Status s = check_kubelet_args(out, layout_of(call.options.text("state"))); !s)

@@ -120,8 +120,7 @@ Result<ClusterConfig> new_config(const Invocation& call, const Layout& layout, C
   } else {
     c.node = host_name();
   }
-  c.keep_log_hours = machine::kNewKeepLogHours;
-  c.firewalld_policies = true;
+  set_defaults_of_new_node(!call.options.given("address"), &c);
   if (Status s = take_backup_settings(layout, &c); !s) return s.error();
   if (auto taken = take_options(call, &c); !taken) return taken.error();
   c.nodes_port = 0;  // until accept_machines()
@@ -307,6 +306,23 @@ Status finish_switch(const Invocation& call, const Layout& layout,
   return switch_network(layout, *network, static_cast<int>(call.options.number("wait")));
 }
 
+// A node that has lost its address continues with the one that leads to the control plane.
+Status follow_address(const Invocation& call, const Layout& layout, const std::string& saved,
+                      ClusterConfig* c) {
+  if (c->behind_nat) return {};
+  if (free_port(c->address, 0) == 0) {
+    if (call.options.given("address")) return choose_address(call, c);
+    std::string now = address_towards(c->server.substr(0, c->server.rfind(':')));
+    if (now.empty() || now.starts_with("169.254.")) return {};  // the network isn't up yet
+    note("this machine no longer has " + c->address + "; using " + now);
+    c->address = now;
+  }
+  if (lock_owner(layout.lock()) == 0 || needs_restart(call, *c))
+    return take_address(layout, *c, ::time(nullptr));
+  if (c->address == saved) return {};
+  return Error(Code::kConflict, "add --restart to give the running node the address " + c->address);
+}
+
 // Gives a machine behind NAT its address, which the later steps bind to.
 Status check_joined(const Layout& layout, const ClusterConfig& config) {
   if (Status s = check_membership(layout, config, ::time(nullptr)); !s) return s;
@@ -331,9 +347,10 @@ Result<Settings> take_changes(const Invocation& call, const Layout& layout, Clus
   if (Status s = check_balancers_beside_pods(*requested, layout); !s) return s.error();
   if (requested->api_names != config->api_names && !exists(layout.pki("ca.key")))
     return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
-  if (Status s = config->joined() ? check_joined(layout, *requested) : Status(); !s)
-    return s.error();
-  return taken;
+  if (!config->joined()) return taken;
+  Status s = follow_address(call, layout, config->address, requested);
+  if (s) s = check_joined(layout, *requested);
+  return s ? taken : s.error();
 }
 
 Status start_or_await(const Invocation& call, const Layout& layout) {

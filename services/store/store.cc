@@ -223,9 +223,13 @@ void Store::silence() {
 }
 
 bool Store::create_first_objects(bool only_missing) {
-  FirstObjects first{
-      allocator_->first_cluster_ip(), options_.api_address, options_.api_port,
-      allocator_->dns_cluster_ip(),   options_.ingress,     options_.reserved_address};
+  FirstObjects first{allocator_->first_cluster_ip(),
+                     options_.api_address,
+                     options_.api_port,
+                     allocator_->dns_cluster_ip(),
+                     options_.ingress,
+                     options_.reserved_address,
+                     options_.api_names};
   for (ip::Family family : ip::kFamilies) {
     std::string range = allocator_->cluster_ip_range(family);
     if (!range.empty()) first.service_ranges.push_back(std::move(range));

@@ -43,6 +43,7 @@ struct StoreOptions {
   std::string token_key;    // PEM; signs service account tokens; "" : there are none
   std::string api_address;  // "" or loopback: Service kubernetes gets no endpoint
   int api_port = 6443;
+  std::string api_names = {};          // see token::kApiNamesAnnotation
   std::string reserved_address = {};   // which no machine can join with; "" : none
   bool ingress = false;                // whether Kubus' own controller serves Ingresses
   std::string front_proxy_ca = {};     // PEM; published for aggregated servers

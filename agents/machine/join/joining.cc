@@ -37,6 +37,7 @@ struct Access {
 json::object credential(const ClusterConfig& config, const std::string& hash,
                         const Access& access) {
   json::object annotations{{token::kReleaseAnnotation, version()},
+                           {token::kMayMoveAnnotation, "true"},
                            {bus::kKeysAnnotation, bus::keys_of(config.node, access.password)},
                            {agents::kWireguardSupportAnnotation, wireguard_support(config)}};
   if (uses_wireguard(config)) annotations[agents::kPodNetworkAnnotation] = config.network;

@@ -53,7 +53,7 @@ std::string with_chain(const std::string& certificate, const Object& map, const 
 
 void replace_pair(kit::Client& client, Disk& disk, const Layout& layout, const std::string& node,
                   const std::function<std::string(const std::string&)>& chained,
-                  const kit::Client::Done<bool>& done) {
+                  const std::string& new_address, const kit::Client::Done<bool>& done) {
   auto request = pki::make_request("system:node:" + node);
   if (!request) return done(request.error());
   auto on_signed = [&disk, layout, key = request->key_pem, chained,
@@ -66,6 +66,7 @@ void replace_pair(kit::Client& client, Disk& disk, const Layout& layout, const s
     done(s ? Result<bool>(true) : s.error());
   };
   json::object patch{{"spec", {{"request", request->certificate_pem}}}};
+  if (!new_address.empty()) patch["spec"].as_object()["address"] = new_address;
   client.merge_patch(credential_key(node), json::serialize(patch), {}, on_signed);
 }
 
@@ -107,11 +108,29 @@ Status check_membership(const Layout& layout, const ClusterConfig& config, int64
     return lost("this machine's certificate expired at " + codec::format_time(end) +
                 "; its clock shows " + codec::format_time(now));
   }
-  if (!pki::covers(*certificate, {.ip_addresses = {config.address}}))
-    return lost("this machine joined with another address than " + config.address);
-  if (!config.behind_nat && free_port(config.address, 0) == 0)
-    return lost("this machine no longer has the address " + config.address);
-  return {};
+  bool covers = pki::covers(*certificate, {.ip_addresses = {config.address}});
+  if (config.behind_nat)
+    return covers ? Status()
+                  : lost("this machine joined with another address than " + config.address);
+  if (covers && free_port(config.address, 0) != 0) return {};
+  return Error(Code::kUnavailable, "this machine no longer has the address " + config.address +
+                                       ". Run `kubus up --restart` when it has its new one");
+}
+
+Status take_address(const Layout& layout, const ClusterConfig& config, int64_t now) {
+  std::string certificate = read_or_empty(layout.pki("node.crt"));
+  // check_membership() has the remedy for a certificate that can't be renewed.
+  if (pki::end_of(certificate) < now ||
+      pki::covers(certificate, {.ip_addresses = {config.address}}))
+    return {};
+  auto session = open_as_node(layout, config);
+  auto renewed = !session ? session.error() : (*session)->await<bool>([&](const auto& done) {
+    renew_membership((*session)->client(), real_disk(), layout, config.node, now, done,
+                     config.address);
+  });
+  if (renewed) return {};
+  return Error(renewed.error().code, "the node can't take the address " + config.address + ": " +
+                                         renewed.error().message);
 }
 
 Status check_authority(const Layout& layout, const ClusterConfig& config) {
@@ -145,7 +164,8 @@ ObjectKey authority_map() {
 }
 
 void renew_membership(kit::Client& client, Disk& disk, const Layout& layout,
-                      const std::string& node, int64_t now, const kit::Client::Done<bool>& done) {
+                      const std::string& node, int64_t now, const kit::Client::Done<bool>& done,
+                      const std::string& new_address) {
   if (Status s = adopt_next_pair(layout); !s) return done(s.error());
   auto present = read_file(layout.pki("node.crt"));
   if (!present) return done(present.error());
@@ -156,7 +176,8 @@ void renew_membership(kit::Client& client, Disk& disk, const Layout& layout,
     auto chained = [map = *answer, cas = *cas](const std::string& certificate) {
       return with_chain(certificate, map, cas);
     };
-    if (*is_due) return replace_pair(client, disk, layout, node, chained, done);
+    if (*is_due || !new_address.empty())
+      return replace_pair(client, disk, layout, node, chained, new_address, done);
     std::string wanted = chained(*present);
     Status s = wanted == *present ? Status()
                                   : disk.write(layout.pki("node.crt"), wanted, kCertificateMode);

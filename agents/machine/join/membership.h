@@ -13,10 +13,14 @@ namespace kubus::machine {
 Result<std::unique_ptr<Session>> open_as_node(const Layout& layout, const ClusterConfig& config);
 ObjectKey credential_key(const std::string& node);
 
-// Returns an error that says how to join again if the machine has lost its address, or its
-// certificate has expired.
+// Returns an error with the remedy if the machine has lost its address, or its certificate has
+// expired.
 Status check_membership(const Layout& layout, const ClusterConfig& config,
                         int64_t now_unix_seconds);
+
+// Gives the node a certificate for config.address, unless it has one. The control plane must
+// answer.
+Status take_address(const Layout& layout, const ClusterConfig& config, int64_t now_unix_seconds);
 
 // Asks the API for its CA, for up to a second. Returns an error with the remedy if this machine has
 // missed a rotation.
@@ -27,10 +31,10 @@ ObjectKey authority_map();
 
 // Follows a rotation of the CA. Replaces the node's key and certificate if another CA signs now, or
 // if less than half a year remains; then it also takes over a renewed certificate of the CA. `done`
-// gets whether the node's is new, perhaps at once.
+// gets whether the node's is new, perhaps at once. With `new_address`, it always is.
 void renew_membership(kit::Client& client, Disk& disk, const Layout& layout,
                       const std::string& node, int64_t now_unix_seconds,
-                      const kit::Client::Done<bool>& done);
+                      const kit::Client::Done<bool>& done, const std::string& new_address = "");
 
 // Records the version of this program in the NodeCredential, and `digest` unless it is empty.
 // kInvalid: the control plane doesn't work with this release.

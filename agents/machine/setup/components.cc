@@ -25,6 +25,7 @@
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/interface/interfaces.h"
+#include "services/common/host/node/dns_ports.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/pki/bundles.h"
@@ -113,6 +114,8 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
                      {"--member", plane->member, "--api-down-file", api_down_file(layout)});
   // With a certificate for this address, a node could pose as this machine and serve programs.
   if (plane && c.node.empty()) spec.argv.insert(spec.argv.end(), {"--reserved-address", c.address});
+  if (!c.api_names.empty())
+    spec.argv.insert(spec.argv.end(), {"--api-names", fmt::to_string(fmt::join(c.api_names, ","))});
   if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
   if (!c.cloud_provider.empty()) spec.argv.emplace_back("--cloud-provider");
   if (!c.service_account_issuers.empty())
@@ -162,12 +165,17 @@ ChildSpec containerd_of(const ClusterConfig& c, const Layout& layout) {
   return spec;
 }
 
+// It lies outside containerd's own files, because the kubelet decides when containerd sees it.
+std::string imported_host_file(const Layout& layout) {
+  return layout.containerd() + "/imported/host/hosts.toml";
+}
+
 ChildSpec images_of(const ClusterConfig& c, const Layout& layout) {
   std::string dir = layout.containerd();
   return own("images", layout, "images:" + c.node,
              {"--node", c.node, "--address", c.address, "--containerd-root", dir + "/root",
               "--containerd-socket", agents::containerd_socket(dir), "--hosts-file",
-              dir + "/registries/_default/hosts.toml", "--ca-file", layout.pki("ca.crt"), "--cert",
+              imported_host_file(layout), "--ca-file", layout.pki("ca.crt"), "--cert",
               layout.pki("node.crt"), "--key", layout.pki("node.key")});
 }
 
@@ -220,15 +228,9 @@ void add_wireguard(const ClusterConfig& c, const Layout& layout, ChildSpec* spec
   if (c.behind_nat) spec->argv.insert(spec->argv.end(), {"--tunnel-address", c.address});
 }
 
-void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
+ChildSpec kubelet_of(const ClusterConfig& c, const Layout& layout) {
   std::string endpoint = c.runtime_endpoint;
-  if (endpoint.empty()) {
-    endpoint = "unix://" + agents::containerd_socket(layout.containerd());
-    out->push_back(containerd_of(c, layout));
-    if (is_trial(layout)) out->push_back(keeper("pulls", layout));
-    // Clusters of earlier versions whose CA's key is kept elsewhere have no certificate for it.
-    if (exists(layout.pki("node.crt"))) out->push_back(images_of(c, layout));
-  }
+  if (endpoint.empty()) endpoint = "unix://" + agents::containerd_socket(layout.containerd());
   std::vector<std::string> kubelet{"--node",  c.node,           "--runtime-endpoint", endpoint,
                                    "--state", layout.kubelet(), "--address",          c.address};
   if (c.stream_port != 0)
@@ -236,7 +238,12 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   kubelet.insert(kubelet.end(), {"--cert", layout.pki("node.crt"), "--key", layout.pki("node.key"),
                                  "--client-ca", layout.pki("ca.crt")});
   if (has_usual_logs(layout)) kubelet.insert(kubelet.end(), {"--log-root", UsualPaths().logs});
-  if (c.runtime_endpoint.empty()) kubelet.emplace_back("--own-runtime");
+  if (c.runtime_endpoint.empty())
+    kubelet.insert(kubelet.end(),
+                   {"--own-runtime", "--registries-dir", layout.containerd() + "/registries",
+                    "--imported-host-file", imported_host_file(layout)});
+  if (c.low_ports) kubelet.emplace_back("--low-ports");
+  if (c.disk_limits_by_size) kubelet.emplace_back("--disk-limits-by-size");
   if (is_trial(layout)) kubelet.emplace_back("--trial");
   if (c.network == "none" && c.runtime_endpoint.empty())
     kubelet.insert(kubelet.end(), {"--cni-conf-dir", agents::kPluginConfigurations});
@@ -249,7 +256,17 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   add_kubelet_args(c, &kubelet);
   if (is_dual_stack(c.pod_cidr) && std::ranges::count(kubelet, "--ipv6-address") == 0)
     kubelet.insert(kubelet.end(), {"--ipv6-address", agents::ipv6_address_beside(c.address)});
-  out->push_back(own("kubelet", layout, "kubelet:" + c.node, std::move(kubelet)));
+  return own("kubelet", layout, "kubelet:" + c.node, std::move(kubelet));
+}
+
+void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
+  if (c.runtime_endpoint.empty()) {
+    out->push_back(containerd_of(c, layout));
+    if (is_trial(layout)) out->push_back(keeper("pulls", layout));
+    // Clusters of earlier versions whose CA's key is kept elsewhere have no certificate for it.
+    if (exists(layout.pki("node.crt"))) out->push_back(images_of(c, layout));
+  }
+  out->push_back(kubelet_of(c, layout));
   out->push_back(own("proxy", layout, "proxy:" + c.node,
                      {"--node", c.node, "--id", layout.id(), "--state", layout.proxy(), "--mode",
                       c.proxy_mode, "--service-cidr", c.service_cidr}));
@@ -262,14 +279,21 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   for (uint16_t port : ports_for_pods(c))
     out->back().argv.insert(out->back().argv.end(), {"--open-port", std::to_string(port)});
   std::ranges::copy(reserved_port_args(c, layout), std::back_inserter(out->back().argv));
-  out->push_back(own("dns", layout, "dns:" + c.node,
-                     {"--state", layout.dns(), "--interface", layout.dns_interface()}));
+  // IPVS leaves port 53 of the Service to the DNS agent. Other network plugins apply policies after
+  // the translation, and most policies allow only that port.
+  bool keeps_port = c.proxy_mode == "ipvs" || c.network == "none" || !c.runtime_endpoint.empty();
+  std::string dns_port = std::to_string(keeps_port ? agents::kDnsPort : agents::kOwnDnsPort);
+  out->back().argv.insert(out->back().argv.end(), {"--dns-port", dns_port});
+  out->push_back(
+      own("dns", layout, "dns:" + c.node,
+          {"--state", layout.dns(), "--interface", layout.dns_interface(), "--port", dns_port}));
   if (connects_machines(c)) out->push_back(network_of(c, layout));
   if (!c.ingress) return;
   out->push_back(own(
       "ingress", layout, "ingress:" + c.node,
       {"--node", c.node, "--state", layout.ingress(), "--address", c.address, "--http-port",
        std::to_string(c.ingress_http_port), "--https-port", std::to_string(c.ingress_https_port)}));
+  if (c.ingress_on_all_addresses) out->back().argv.emplace_back("--all-addresses");
   if (!c.ingress_trusted_proxies.empty())
     out->back().argv.insert(out->back().argv.end(),
                             {"--trusted-proxies", c.ingress_trusted_proxies});

@@ -290,6 +290,10 @@ Result<std::string> choose_ingress(const RequestedIngress& requested, ClusterCon
            ", so Ingresses aren't served";
   }
   config->ingress = true;
+  for (uint16_t port : {config->ingress_http_port, config->ingress_https_port}) {
+    if (!config->ingress_on_all_addresses || free_port("0.0.0.0", port) == port) continue;
+    config->ingress_on_all_addresses = false;  // a program has it at another address
+  }
   return std::string();
 }
 

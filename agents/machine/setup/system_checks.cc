@@ -4,11 +4,15 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdlib>
 #include <sstream>
 
 #include "agents/machine/setup/private_network.h"
 #include "bus/nats/tickets.h"
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/system/kernel.h"
@@ -102,6 +106,23 @@ SystemFindings check_kernel(const ClusterConfig& config, const std::string& root
   for (const KernelLack& lack : lacks)
     (lack.stops_pods ? out.obstacles : out.warnings).push_back({lack.what, lack.remedy});
   return out;
+}
+
+std::optional<Finding> check_runc_version(std::string_view version) {
+  using Release = std::array<int, 3>;
+  constexpr std::string_view kStart = "runc version ";
+  if (!version.starts_with(kStart)) return std::nullopt;
+  version.remove_prefix(kStart.size());
+  std::string_view name = take_until(&version, '\n'), rest = name;
+  Release release{};
+  for (int& number : release) number = leading_integer<int>(take_until(&rest, '.'));
+  bool fixed =
+      release >= Release{1, 3, 3} || (release >= Release{1, 2, 8} && release < Release{1, 3, 0});
+  if (fixed || release[0] == 0) return std::nullopt;
+  return Finding{fmt::format("runc {} lets containers escape to the machine (CVE-2025-31133, "
+                             "CVE-2025-52565, CVE-2025-52881), unless its package has their fixes",
+                             printable(name)),
+                 "install runc 1.2.8, 1.3.3 or later, or Kubus' archive, which has its own"};
 }
 
 SystemFindings check_system(const ClusterConfig& config, const std::string& root) {

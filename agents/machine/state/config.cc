@@ -54,6 +54,13 @@ Status take_file(const std::string& path, std::string_view former_file, ClusterC
 
 }  // namespace
 
+void set_defaults_of_new_node(bool any_address, ClusterConfig* config) {
+  constexpr int64_t kNewKeepLogHours = 24;
+  config->keep_log_hours = kNewKeepLogHours;
+  config->firewalld_policies = config->low_ports = config->disk_limits_by_size = true;
+  config->ingress_on_all_addresses = any_address;
+}
+
 bool connects_machines(const ClusterConfig& config) {
   bool others = config.joined() || config.nodes_port != 0 || config.wireguard_port != 0;
   return !config.node.empty() && config.network != "none" && others;

@@ -13,7 +13,6 @@
 
 namespace kubus::machine {
 
-constexpr int64_t kNewKeepLogHours = 24;
 constexpr int kMaxHollow = 20'000;
 constexpr const char* kHollowPrefix = "hollow";
 
@@ -44,14 +43,16 @@ struct ClusterConfig {
   // Whether the node serves Ingresses, and on which ports of its address.
   bool ingress = false;
   uint16_t ingress_http_port = 80, ingress_https_port = 443;
+  bool ingress_on_all_addresses = false;
   std::string ingress_trusted_proxies;  // address ranges, separated by commas
   std::string runtime_endpoint;  // CRI socket of an existing runtime; "": a private containerd
   // Of this machine's node and the simulated ones. Each item has the form of the option's value.
   int max_pods = 110;
   std::vector<std::string> system_reserved, kube_reserved, node_labels, node_taints;
+  bool low_ports = false, disk_limits_by_size = false;  // as the kubelet's options
   // More options of the kubelet: "image-gc-high-threshold=90".
   std::vector<std::string> kubelet_args;
-  // Limits of the past logs and usage on this node. A new node starts with kNewKeepLogHours.
+  // Limits of the past logs and usage on this node.
   std::optional<int64_t> keep_log_hours;
   int64_t keep_log_mib = 1024;
   // The bus server for other machines: its port on `address`, and that of its link to the bus.
@@ -104,6 +105,9 @@ struct ClusterConfig {
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
 };
 
+// Sets the defaults that differ from the initial values, which are those of existing nodes.
+// `any_address`: the user hasn't tied the node to one address.
+void set_defaults_of_new_node(bool any_address, ClusterConfig* config);
 // Whether this machine's Pods must reach those of other machines.
 bool connects_machines(const ClusterConfig& config);
 // kNotFound if there is no cluster in the directory; kBadRequest names a malformed field.

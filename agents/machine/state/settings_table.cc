@@ -323,6 +323,10 @@ std::vector<Setting> node() { return {
    "PORT", "Port of the node for Ingresses over HTTP"},
   {"ingress-https-port", "ingressHTTPSPort", field<&C::ingress_https_port>(), kNode, kWithRestart,
    "PORT", "Port of the node for Ingresses over HTTPS"},
+  {"ingress-on-all-addresses", "ingressOnAllAddresses", field<&C::ingress_on_all_addresses>(),
+   kNode, kWithRestart, "on|off",
+   "Whether Ingresses are served on all IPv4 addresses of the machine, such as a floating one "
+   "(default for a new node without --address: on)", 0, 0, {"on", "off"}},
   {"ingress-trusted-proxies", "ingressTrustedProxies", field<&C::ingress_trusted_proxies>(), kNode,
    kWithRestart, "CIDR,…",
    "Proxies in front of this node whose X-Forwarded headers name the client and its scheme "
@@ -366,6 +370,13 @@ std::vector<Setting> node() { return {
 };}
 
 std::vector<Setting> node_object() { return {
+  {"low-ports", "lowPorts", field<&C::low_ports>(), kNode, kWithRestart, "on|off",
+   "Whether users other than root can listen below port 1024 in a new Pod's own network (default "
+   "for a new node: on)", 0, 0, {"on", "off"}},
+  {"disk-limits-by-size", "diskLimitsBySize", field<&C::disk_limits_by_size>(), kNode, kWithRestart,
+   "on|off",
+   "Whether Pods are evicted only below 5 % or about 10 GiB of free space, after a warning; off: "
+   "below 15 % (default for a new node: on)", 0, 0, {"on", "off"}},
   {"max-pods", "maxPods", field<&C::max_pods>(), kNode, kWithRestart, "N",
    "Maximum number of Pods on this node; up to 253 with the built-in network", 1,
    nodes::kHighestMaxPods},

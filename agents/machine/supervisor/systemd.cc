@@ -54,9 +54,11 @@ bool is_same_inode(const std::string& a, const std::string& b) {
          first.st_dev == second.st_dev && first.st_ino == second.st_ino;
 }
 
-// A masked service has no PIDFile.
+// A masked service has no PIDFile. That of an earlier release, or of an override, is in the
+// directory.
 bool is_packaged_cluster(const Layout& layout) {
   std::filesystem::path pid_file = unit_property(kPackagedService, "PIDFile");
+  if (pid_file == "/run/kubus.pid") pid_file = "/root/.kubus/default/run/supervisor.pid";
   return !pid_file.empty() && is_same_inode(pid_file.parent_path(), layout.run());
 }
 
@@ -198,8 +200,6 @@ const std::string& controlled_service() {
 
 // Follows compose/debian/kubus.service.
 std::string service_unit(const std::string& program, const Layout& layout) {
-  std::string pid_file;
-  for (char c : layout.pid()) pid_file.append(c == '%' ? 2 : 1, c == '\n' ? ' ' : c);
   return fmt::format(R"([Unit]
 Description=Kubus cluster in {0}
 Wants=network-online.target
@@ -210,14 +210,16 @@ Type=forking
 PIDFile={1}
 EnvironmentFile=-/etc/default/kubus
 ExecStart={2} up --wait 0 --state {3}
+ExecStartPost=cp {4} {1}
 KillMode=process
 Delegate=yes
 Restart=on-failure
 RestartSec=3
 TasksMax=infinity
 )",
-                     unit_word(layout.dir, "%"), pid_file, unit_word(program, "%"),
-                     unit_word(layout.dir, "%$"));
+                     unit_word(layout.dir, "%"), fmt::format("/run/kubus-{}.pid", layout.id()),
+                     unit_word(program, "%"), unit_word(layout.dir, "%$"),
+                     unit_word(layout.pid(), "%$"));
 }
 
 Result<std::string> start_service(const Layout& layout) {

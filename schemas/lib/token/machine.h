@@ -9,6 +9,11 @@ namespace kubus::token {
 // Annotations of a NodeCredential: the version of the machine's programs, and their SHA-256.
 inline constexpr const char* kReleaseAnnotation = "kubus.io/release";
 inline constexpr const char* kProgramsAnnotation = "kubus.io/programs";
+// Set at the join. Without it, only an administrator can change the machine's address.
+inline constexpr const char* kMayMoveAnnotation = "kubus.io/may-change-address";
+// Annotation of Endpoints default/kubernetes: the further addresses in the API's certificate, with
+// commas. No machine can move to them.
+inline constexpr const char* kApiNamesAnnotation = "kubus.io/api-names";
 // Annotation of Endpoints default/kubernetes: the address of a control plane's first machine, if no
 // Node has it. No machine can join with that address.
 inline constexpr const char* kFirstMachineAnnotation = "kubus.io/first-machine";

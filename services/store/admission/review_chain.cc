@@ -11,10 +11,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
-#include "services/common/host/node/added_ranges.h"
-#include "services/common/host/node/wireguard.h"
-#include "services/common/kinds/storage/storage.h"
-#include "services/common/net/bytestream/keys.h"
+#include "services/common/kinds/nodes/node_settings.h"
 #include "services/store/admission/catalog.h"
 #include "services/store/admission/review_request.h"
 #include "services/store/intake/incoming.h"
@@ -28,9 +25,8 @@ using StepPtr = std::shared_ptr<ReviewStep>;
 
 constexpr std::chrono::seconds kConversionTimeout{30};
 
-// Whether the patch has nothing but the annotations by which a node's streams and volumes are
-// found, and its machine learns of the Pod network and takes part in it. The streams' key is new at
-// each start.
+// Whether the patch has nothing but Kubus' own annotations, by which the node's streams, volumes
+// and network are found. The streams' key is new at each start. Taints are for reviewers to decide.
 bool annotates_node(const Scope& s, const Target& target) {
   if (target.kind.builtin_resource() != "nodes" || !target.subresource.empty() ||
       s.op.verb() != wire::Verb::Patch || s.op.patch_type() != wire::PatchType::Merge)
@@ -40,10 +36,8 @@ bool annotates_node(const Scope& s, const Target& target) {
   const json::object& notes = object_in(object_in(*patch, "metadata"), "annotations");
   auto is_own = [](const auto& note) {
     std::string_view key = note.key();
-    return key == stream::kEndpointAnnotation || key == stream::kKeyAnnotation ||
-           key == storage::kVolumesDirectory || key == agents::kNetworksAnnotation ||
-           key == agents::kAddedRangesAnnotation || key == agents::kPodNetworkAnnotation ||
-           key == agents::kWireguardSupportAnnotation || agents::is_wireguard_annotation(key);
+    return key.starts_with("kubus.io/") && key != nodes::kRequestedTaints &&
+           key != nodes::kAddedTaints;
   };
   json::object only;
   make_object(only, "metadata")["annotations"] = notes;

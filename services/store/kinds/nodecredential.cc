@@ -2,6 +2,7 @@
 // machine gets its certificate in the same step, and renews it by replacing spec.request.
 #include <arpa/inet.h>
 
+#include <fmt/format.h>
 #include <boost/json/parse.hpp>
 
 #include "bus/nats/tickets.h"
@@ -88,6 +89,46 @@ bool is_address_of_cluster(const Context& ctx, std::string_view text) {
   return false;
 }
 
+std::string_view address_in_spec(const json::object& credential) {
+  return text_in(object_in(credential, "spec"), "address");
+}
+
+Status check_free_address(const Context& ctx, const std::string& name, std::string_view address) {
+  std::string owner = owner_of_address(ctx, address, name);
+  if (!owner.empty()) return forbidden(ctx.kind, name, agents::kAddressOfNode + owner);
+  if (is_address_of_cluster(ctx, address))
+    return forbidden(ctx.kind, name, "its address is loopback, or that of the API or a Service");
+  auto api = api_endpoints(ctx);
+  if (!api || api->annotation(token::kFirstMachineAnnotation) != address) return {};
+  return forbidden(ctx.kind, name,
+                   std::string("its address is that of the first machine; if that was removed, "
+                               "run `kubectl annotate endpoints kubernetes ") +
+                       token::kFirstMachineAnnotation + "-`");
+}
+
+// A machine gets a certificate for the address that it names. So without an administrator it can
+// only move within its own /24, as DHCP makes it do.
+Status check_own_move(const Context& ctx, const json::object& before, std::string_view to) {
+  std::string name(name_of(before));
+  std::string_view from = address_in_spec(before);
+  if (Status s = check_free_address(ctx, name, to); !s) return s;
+  auto old = ip::parse_address(from);
+  bool in_tunnel = old && agents::tunnel_range().contains(*old);
+  auto api = api_endpoints(ctx);
+  std::string_view api_names = api ? api->annotation(token::kApiNamesAnnotation).value_or("") : "";
+  bool may_move =
+      object_in(object_in(before, "metadata"), "annotations").contains(token::kMayMoveAnnotation);
+  if (may_move && !in_tunnel && std::ranges::count(split_text(api_names, ','), to) == 0 &&
+      to.starts_with(from.substr(0, from.rfind('.') + 1)))
+    return {};
+  return forbidden(
+      ctx.kind, name,
+      fmt::format(
+          R"(an administrator must allow that address: kubus patch nodecredential {} --type merge )"
+          R"(-p '{{"spec":{{"address":"{}"}}}}')",
+          name, to));
+}
+
 Status check_machine_release(const json::object& credential) {
   const json::object& annotations = object_in(object_in(credential, "metadata"), "annotations");
   std::string why =
@@ -157,18 +198,7 @@ class NodeCredential final : public KindBehaviour {
     std::string name(name_of(object));
     if (ctx.lookup.get({&nodes(), "", name}))
       return Error(Code::kAlreadyExists, "nodes \"" + name + "\" already exists");
-    std::string_view address = text_in(object_in(object, "spec"), "address");
-    std::string owner = owner_of_address(ctx, address, name);
-    if (!owner.empty()) return forbidden(ctx.kind, name, agents::kAddressOfNode + owner);
-    if (is_address_of_cluster(ctx, address))
-      return forbidden(ctx.kind, name, "its address is loopback, or that of the API or a Service");
-    if (auto api = api_endpoints(ctx);
-        api && api->annotation(token::kFirstMachineAnnotation) == address) {
-      return forbidden(ctx.kind, name,
-                       std::string("its address is that of the first machine; if that was removed, "
-                                   "run `kubectl annotate endpoints kubernetes ") +
-                           token::kFirstMachineAnnotation + "-`");
-    }
+    if (Status s = check_free_address(ctx, name, address_in_spec(object)); !s) return s;
     if (ctx.identity == nullptr ||
         token::token_of_user(kubus::text_of(ctx.identity->user())).empty()) {
       drop_keys(object);
@@ -185,9 +215,16 @@ class NodeCredential final : public KindBehaviour {
   Status admit_change(Context& ctx, const json::object& before,
                       json::object& after) const override {
     if (!ctx.actor.starts_with("kubelet:")) return {};
-    if (fixed_for_machine(before) != fixed_for_machine(after))
+    bool renews = !same(object_in(before, "spec"), object_in(after, "spec"), "request");
+    json::object fixed = fixed_for_machine(after);
+    if (renews && address_in_spec(before) != address_in_spec(after)) {
+      if (Status s = check_own_move(ctx, before, address_in_spec(after)); !s) return s;
+      if (Status s = check_added_pod_ranges(ctx, after); !s) return s;
+      fixed["address"] = address_in_spec(before);
+    }
+    if (fixed_for_machine(before) != fixed)
       return forbidden(ctx.kind, before, "a machine can change only spec.request and its release");
-    if (same(object_in(before, "spec"), object_in(after, "spec"), "request")) {
+    if (!renews) {
       Status release = check_machine_release(after);
       return release ? check_added_pod_ranges(ctx, after) : release;
     }

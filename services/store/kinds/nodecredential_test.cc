@@ -75,6 +75,30 @@ TEST_F(OwnCredential, CannotPoseAsAFirstMachineWithoutANode) {
   EXPECT_THAT(created.error().message, HasSubstr("that of the first machine"));
 }
 
+TEST_F(OwnCredential, MovesOnlyToAFreeAddressOfItsNetwork) {
+  auto move_to = [&](const char* address) {
+    json::object spec = object_in(stored_, "spec");
+    spec["address"] = address;
+    spec["request"] = new_request();
+    return change("/spec", spec);
+  };
+  world_.lookup.put("Endpoints", "default", "kubernetes",
+                    json::object{{"metadata",
+                                  {{"annotations",
+                                    {{"kubus.io/first-machine", "10.0.0.1"},
+                                     {"kubus.io/api-names", "api.example,10.0.0.9"}}}}}});
+  EXPECT_THAT(move_to("10.0.0.77"), HasSubstr("an administrator must allow"));
+  make_object(make_object(stored_, "metadata"), "annotations")["kubus.io/may-change-address"] =
+      "true";
+  EXPECT_THAT(move_to("10.0.0.9"), HasSubstr("an administrator must allow"));
+  EXPECT_THAT(move_to("10.0.0.1"), HasSubstr("that of the first machine"));
+  EXPECT_THAT(move_to("10.0.1.2"), HasSubstr("an administrator must allow"));
+  EXPECT_EQ(move_to("10.0.0.77"), "");
+  std::string certificate(text_in(object_in(stored_, "status"), "certificate"));
+  EXPECT_TRUE(pki::covers(certificate, {.ip_addresses = {"10.0.0.77"}}));
+  EXPECT_FALSE(pki::covers(certificate, {.ip_addresses = {"10.0.0.2"}}));
+}
+
 TEST_F(OwnCredential, GivesNoFurtherRights) {
   auto refused = HasSubstr("can change only");
   EXPECT_THAT(change("/spec/address", "10.0.0.1"), refused);

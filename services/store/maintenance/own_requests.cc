@@ -73,6 +73,8 @@ json::object api_endpoints(const FirstObjects& options) {
                     {"labels", {{"endpointslice.kubernetes.io/skip-mirror", "true"}}}};
   if (!options.reserved_address.empty())
     meta["annotations"] = json::object{{token::kFirstMachineAnnotation, options.reserved_address}};
+  if (!options.api_names.empty())
+    make_object(meta, "annotations")[token::kApiNamesAnnotation] = options.api_names;
   json::object subset{{"addresses", {{{"ip", options.api_address}}}},
                       {"ports", api_ports(options)}};
   return {{"metadata", std::move(meta)}, {"subsets", json::array{std::move(subset)}}};

@@ -20,6 +20,7 @@ struct FirstObjects {
   std::string dns_service_ip;    // of Service kube-system/kube-dns; "": any
   bool ingress = false;          // whether to create the classes of Kubus' own Ingress controller
   std::string reserved_address;  // for token::kFirstMachineAnnotation; "": it stays as it is
+  std::string api_names = {};    // the same for token::kApiNamesAnnotation
   std::vector<std::string> service_ranges = {};  // of ServiceCIDR kubernetes, IPv4 first
   int64_t now_unix_seconds = 0;
   // PEM, for the ConfigMap extension-apiserver-authentication; "": it isn't published.

@@ -66,6 +66,7 @@ void declare_options(Options* options) {
       "a NodeCredential");
   options->text("api-address", "ADDRESS", "Address at which Pods reach the gateways");
   options->text("reserved-address", "ADDRESS", "Address for which no node gets a certificate");
+  options->text("api-names", "NAME,…", "Further names of the API, to which no node can move");
   options->text("revocations", "FILE", "Revocations that count also if the state lacks them");
   options->text("login-groups-time", "TIME",
                 "Time after a person's last login for which a provider's groups count for "
@@ -153,6 +154,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   store.api_port = static_cast<int>(given.number("api-port"));
   store.api_address = given.text("api-address");
   store.reserved_address = given.text("reserved-address");
+  store.api_names = given.text("api-names");
   store.executor.outline_ahead = true;
   store.token_issuer = given.text("service-account-issuer");
   store.ingress = given.flag("ingress");

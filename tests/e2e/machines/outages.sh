@@ -44,7 +44,6 @@ say "b gets another address, and another machine its range for Pods"
 on b ip address flush eth0
 on b ip address add 10.77.0.22/24 dev eth0
 refuse "no longer has the address 10.77.0.2." on b kubus status
-refuse "kubus node remove b --lost" on b kubus up --restart --address 10.77.0.22
 on a kubus node remove b --lost >/dev/null
 refuse "unknown or has expired" on b "${join[@]}"
 read -ra join < <(on a kubus token create)
