@@ -48,15 +48,16 @@ EventReader::EventReader(Session& session, bus::LaneId lane, Revision after, Rev
       source_(session.client(), lane_) {}
 
 Result<std::optional<kit::EventView>> EventReader::next() {
+  static const std::optional<kit::EventView> kEnd;  // at -Og, gcc warns of a temporary
   for (;;) {
-    if (interrupted_) return std::optional<kit::EventView>(std::nullopt);
+    if (interrupted_) return kEnd;
     if (auto event = take()) return event;
     if (feed_ == nullptr) {
       if (position_ < to_) {
         if (Status s = read_page(); !s) return s.error();
         continue;
       }
-      if (!follow_) return std::optional<kit::EventView>(std::nullopt);
+      if (!follow_) return kEnd;
       if (lane_.resource.empty() && !lane_.ns.empty()) {
         if (Status s = await_head(); !s) return s.error();
         continue;
