@@ -79,6 +79,10 @@ release 6 | kubus apply -f - --prune -l app=shop --confirm 1m >/dev/null 2>&1
 kubus confirm >/dev/null
 kubus wait --for=delete pvc/confirmed --timeout 20s >/dev/null
 
+say "An undo of that deletion takes the whole command back"
+refuse "the data of its volume confirmed doesn't return" kubus undo last --yes
+equal 4 kubus get cm release -o 'jsonpath={.data.version}'
+
 say "A deletion names the data"
 kubus delete pvc guarded >"$work/out" 2>&1
 expect "Data: pvc/guarded in default" cat "$work/out"

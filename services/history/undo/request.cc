@@ -12,11 +12,13 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/long_reach.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
+#include "services/history/undo/past.h"
 #include "services/history/undo/undo.h"
 
 namespace kubus::inquiry {
@@ -127,6 +129,19 @@ class Siblings {
   UndoScope scope_;
   std::string group_;
 };
+
+// A Guard that keeps a command sends the deletions that the command has postponed. If `request` is
+// that, returns the command's first revision, and otherwise 0.
+Result<uint64_t> start_of_finished_command(Source& source, const Events& request) {
+  const kit::EventView& last = request.back();
+  auto guard = guards::guard_behind(text_of(last->actor()), text_of(last->source()));
+  if (!guard || request.size() == 1) return uint64_t{0};
+  auto object = past_value(source, *guard, last.revision());
+  if (!object && object.error().code != Code::kExpired && object.error().code != Code::kForbidden)
+    return object.error();
+  if (!object || text_in(value_in(*object, "status"), "state") != guards::kKept) return uint64_t{0};
+  return static_cast<uint64_t>(number_in(value_in(*object, "status"), "firstRevision"));
+}
 
 // Whose changes `last` means. A pipeline that takes its release back must never revert the repair
 // that a person has made, and a person means no operator's write.
@@ -241,7 +256,14 @@ Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope) 
   if (Status s = siblings.collect(false, &*out); !s) return s.error();
   std::reverse(out->begin(), out->end());
   if (Status s = siblings.collect(true, &*out); !s) return s.error();
-  return out;
+  if (scope != UndoScope::kCommand) return out;
+  auto postponed_at = start_of_finished_command(source, *out);
+  if (!postponed_at) return postponed_at.error();
+  if (*postponed_at == 0 || *postponed_at >= out->front().revision().value()) return out;
+  auto command = changes_with(source, *postponed_at, scope);
+  if (!command && command.error().code == Code::kExpired) return out;
+  if (command) command->insert(command->end(), out->begin(), out->end());
+  return command;
 }
 
 Result<uint64_t> last_change_by_person(Source& source, const ObjectKey& key) {

@@ -31,7 +31,8 @@ inline constexpr std::string_view kHelmWarning =
     "release.";
 
 // Returns the changes that belong to the one at `revision`, as far as the reader may see them:
-// oldest first, without objects. A pause of ten seconds ends a command. kBadRequest: the revision
+// oldest first, without objects. A pause of ten seconds ends a command, but the deletions that it
+// has left to its Guard bring it along. kBadRequest: the revision
 // is in the future; kExpired: it was compacted; kForbidden: the reader may not see it.
 Result<Events> changes_with(Source& source, uint64_t revision, UndoScope scope);
 
