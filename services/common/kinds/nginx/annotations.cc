@@ -179,7 +179,12 @@ class AnnotationReader {
     read_text("session-cookie-name", "-._", &cookie.name);
     read_text("session-cookie-path", "-._~/", &cookie.path);
     read_text("session-cookie-domain", "-.", &cookie.domain);
-    read_text("session-cookie-samesite", "", &cookie.same_site);
+    if (auto site = take("session-cookie-samesite")) {
+      std::string lower = to_lower(*site);
+      lower == "none" || lower == "lax" || lower == "strict"
+          ? void(cookie.same_site = *site)
+          : ignore(": it must be None, Lax or Strict");
+    }
     read_flag("session-cookie-secure", &cookie.secure);
     auto lifetime = [](std::string_view text) -> std::optional<uint64_t> {
       return parse_integer<uint32_t>(text);

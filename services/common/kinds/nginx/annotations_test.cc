@@ -75,6 +75,7 @@ TEST(Annotations, OthersGetAWarning) {
     Annotations a = read({{name, value}});
     EXPECT_TRUE(!a.closed && a.warnings.size() == 1) << name;
   }
+  EXPECT_EQ(read({{"affinity", "cookie"}, {"session-cookie-samesite", "x"}}).warnings.size(), 1u);
 }
 
 }  // namespace
