@@ -256,14 +256,14 @@ TEST_F(KubeletLifeTest, APostStartHookThatARestartInterruptsRunsAgain) {
   create("a", R"({"containers":[{"name":"web","image":"web:1","lifecycle":{
       "postStart":{"exec":{"command":["hello"]}}}}]})");
   world_.run_for(seconds(5));
-  ASSERT_EQ(runtime_.execs().size(), 1u);
+  ASSERT_EQ(runtime_.running(), 1u);
   runtime_.hang_exec(false);
   for (int restarts = 0; restarts < 2; ++restarts) {
     kubelet_.reset();
     start();
     world_.run_for(seconds(5));
     EXPECT_TRUE(gets_ready("a"));
-    EXPECT_EQ(runtime_.execs().size(), 2u);
+    EXPECT_EQ(runtime_.execs(), std::vector<std::string>{"hello web"}) << "the one that ended";
   }
 }
 

@@ -182,7 +182,7 @@ TEST_F(Diagnosis, FollowsAClaimToItsMissingClass) {
   forbidden_ = {"storageclasses"};
   EXPECT_EQ(of(claim), "") << "what can't be read isn't missing";
   EXPECT_EQ(denied_, std::vector{key("storageclasses", "").kind});
-  warn(claim, "ProvisioningFailed", "storageclass.storage.k8s.io fast not found");
+  warn(claim, "ProvisioningFailed", R"(storageclass.storage.k8s.io \"fast\" not found)");
   of(waits);
   EXPECT_EQ(found_.missing, key("storageclasses", "fast"));
 
