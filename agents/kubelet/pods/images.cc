@@ -167,13 +167,14 @@ std::string pull_failure(const std::string& image, const std::string& words, siz
   } else if (says(containerd_error::kRegistryUnreachable)) {
     out += "; this node can't reach the registry";
   } else if (says(containerd_error::kPullDenied)) {
-    out += tried > 0 ? "; the registry rejected the credentials of the pull secrets or of the node"
-           : has_secrets
-               ? "; the registry requires credentials, and none of the Pod's pull secrets "
-                 "names this registry or its mirror"
-               : "; the registry requires credentials: add a Secret of type "
-                 "kubernetes.io/dockerconfigjson to imagePullSecrets";
-    out += "; registries give the same answer for a name that doesn't exist";
+    // Registries answer alike for a name that doesn't exist. `why` shows the end, so the remedy is
+    // last.
+    out += "; the name is wrong, or ";
+    out += tried > 0 ? "the registry rejected the credentials of the pull secrets or of the node"
+           : has_secrets ? "the registry requires credentials, and none of the Pod's pull secrets "
+                           "names this registry or its mirror"
+                         : "the registry requires credentials: add a Secret of type "
+                           "kubernetes.io/dockerconfigjson to imagePullSecrets";
   } else if (says(containerd_error::kImageMissing)) {
     out += "; check its name and tag";
   }
