@@ -1,13 +1,17 @@
 // Annotations of ingress-nginx: a name without the domain and its value on each line. No text that
 // is read from them has a control character, and a closed Ingress has a warning. The input also
-// serves as a file of htpasswd.
+// serves as a file of htpasswd, and each line as a Pod's annotation for backups, whose paths must
+// stay in the volume.
 #include <algorithm>
 #include <map>
 #include <string>
 
 #include "agents/ingress/routing/passwords.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/backups/hooks.h"
+#include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/nginx/annotations.h"
 #include "tests/fuzz/input.h"
 
@@ -32,14 +36,33 @@ void check_passwords(kubus::ByteView file) {
   }
 }
 
+void check_hook(std::string_view name, std::string_view value) {
+  using namespace kubus;
+  const schema::KindInfo& kind = schema::builtin_kind("", "pods");
+  boost::json::object pod;
+  make_array(make_object(pod, "spec"), "containers").push_back(boost::json::object{{"name", "c"}});
+  boost::json::object& meta = make_object(pod, "metadata");
+  meta["name"] = "p";
+  make_object(meta, "annotations")[std::string(backups::kHookPrefix).append(name)] = value;
+  auto bytes = codec::from_value(kind, pod, nullptr);
+  auto object = bytes ? Object::from(kind, Payload(*std::move(bytes))) : std::nullopt;
+  if (!object) return;
+  auto hooks = backups::hooks_of(*object);
+  if (!hooks) return;
+  KUBUS_CHECK(hooks->timeout_seconds > 0 && hooks->container == "c");
+  for (const std::string& path : hooks->excluded)
+    KUBUS_CHECK(!path.starts_with('/') && ("/" + path + "/").find("/../") == path.npos);
+}
+
 }  // namespace
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   check_passwords({data, size});
   std::map<std::string, std::string_view> given;
   for (kubus::fuzz::Input in(data, size); !in.empty();) {
-    std::string name = "nginx.ingress.kubernetes.io/" + std::string(in.word());
-    given[name] = in.line();
+    std::string_view name = in.word(), value = in.line();
+    given["nginx.ingress.kubernetes.io/" + std::string(name)] = value;
+    check_hook(name, value);
   }
   kubus::nginx::Annotations a =
       kubus::nginx::read_annotations({given.begin(), given.end()}, "shop");

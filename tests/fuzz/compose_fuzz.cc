@@ -1,15 +1,19 @@
 // Compose files, their env files and variables. A text with doubled dollars must interpolate to
 // itself, and the variables of a file must parse to the same values when they are written in
-// quotes.
+// quotes. The text also serves as the dump for `kubus import`, whose manifests must be decodable.
 #include "cli/compose/extends.h"
 #include "cli/compose/merge.h"
 #include "cli/compose/translate.h"
 #include "cli/compose/variables.h"
+#include "cli/import/holds.h"
+#include "cli/import/plan.h"
+#include "schemas/lib/codec/yaml.h"
 #include "tests/fuzz/input.h"
 
 namespace {
 
 namespace compose = kubus::cli::compose;
+namespace moving = kubus::cli::moving;
 
 std::optional<std::string> lookup(std::string_view name) {
   if (name == "SET") return "a $value";
@@ -60,11 +64,34 @@ void translate(std::string_view text) {
   KUBUS_CHECK(!project.report.errors().empty() || out.workloads.size() == services->members.size());
 }
 
+// Imports into a cluster with the same nodes, and plans `--finish` there.
+void check_import(std::string_view text) {
+  using namespace kubus;
+  auto documents = codec::parse_yaml(text);
+  if (!documents) return;
+  std::vector<boost::json::value> values;
+  for (codec::Document& document : *documents) values.push_back(std::move(document.value));
+  moving::Inventory old = moving::inventory_of(std::move(values), schema::builtin_registry()), here;
+  for (const moving::Item* node : old.starting_with("nodes/")) here.add(node->object);
+  moving::ImportPlan plan = moving::plan_import(old, here, {});
+  moving::plan_text(plan, old, true);
+  for (const moving::Step& step : plan.steps) {
+    if (step.manifest.is_null()) continue;
+    std::vector<codec::Problem> problems;
+    auto bytes = codec::from_value(step.item->kind(), step.manifest, &problems);
+    KUBUS_CHECK(bytes.ok());
+    here.add(*Object::from(step.item->kind(), Payload(*std::move(bytes))));
+  }
+  moving::plan_import(old, here, {});
+  moving::plan_releases({here, &old, false, "a", {}, [](const std::string&) { return ""; }, ""});
+}
+
 }  // namespace
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view text(reinterpret_cast<const char*>(data), size);
   translate(text);
+  check_import(text);
   std::set<std::string> unset;
   if (compose::interpolate(text, lookup, &unset)) KUBUS_CHECK(unset.count("SET") == 0);
   auto same = compose::interpolate(escaped(text, "$", '$'), lookup);

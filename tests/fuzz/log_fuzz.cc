@@ -1,16 +1,19 @@
 // The runtime's log files: "LIMIT TAIL\nTEXT". The output must obey the limit, and the tail must
 // not depend on how the file is split. The text also serves as each other file that the kubelet
-// reads, and as output for a terminal.
+// reads, such as kept usage, subuid and os-release, and as output for a terminal.
 #include <cstdlib>
 #include <string>
 
 #include "agents/kubelet/csi/records.h"
+#include "agents/kubelet/kept/kept_usage.h"
 #include "agents/kubelet/pods/pull_records.h"
+#include "agents/kubelet/pods/user_namespace.h"
 #include "agents/kubelet/stream/log_text.h"
 #include "agents/kubelet/web/cgroup_stats.h"
 #include "bus/sim/world.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
+#include "services/common/host/system/distribution.h"
 #include "tests/fuzz/folder.h"
 #include "tests/fuzz/input.h"
 
@@ -51,6 +54,22 @@ void check_files(std::string_view text) {
   for (const char* name : {"/cpu.stat", "/cpu.max", "/cpu.weight", "/io.stat", "/cgroup.procs"})
     folder.write(id + name, text);
   kubelet::read_cgroups(folder.path, {id});
+  file = folder.write("etc/os-release", text);
+  KUBUS_CHECK(text.find(os_release_value("ID", folder.path)) != text.npos);
+  kubelet::IdPool pool{folder.path + "/claims", {file}, 1 << 16, 2};
+  if (auto first = kubelet::claim_ids(folder.path, pool)) KUBUS_CHECK(*first >= pool.first);
+}
+
+void check_kept(std::string_view text) {
+  fuzz::Folder folder;
+  folder.write("a/pod.json", text);
+  folder.write("b/pod.json", R"({"name":"p","revision":1})");
+  for (const char* name : {"a/usage.c.0", "b/usage.c.0"}) folder.write(name, text);
+  kubelet::KeptFiles files(folder.path);
+  KUBUS_CHECK(files.load().ok() && files.pods().contains("b"));
+  kubelet::usage_series(files, "", {.until_ns = INT64_MAX}, 0);
+  kubelet::KeptName name = kubelet::KeptName::of(text);
+  KUBUS_CHECK(kubelet::KeptName::of(name.str()).str() == name.str());
 }
 
 }  // namespace
@@ -61,6 +80,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   check_format(in.rest(), limit);
   check_terminal(in.rest(), static_cast<size_t>(limit));
   if (size % 16 == 0) check_files(in.rest());  // files are slow
+  if (size % 16 == 1) check_kept(in.rest());
   for (fuzz::Input lines(in.rest()); !lines.empty();) {
     auto entry = kubelet::parse_log_entry(lines.line());
     if (entry) kubelet::parse_log_time(entry->time);
