@@ -1,4 +1,5 @@
 #include "agents/dns/forward/forwarder.h"
+#include "agents/dns/zone/name.h"
 
 #include <algorithm>
 
@@ -6,7 +7,7 @@ namespace kubus::dns {
 namespace {
 
 constexpr uint32_t kFailureLifetime = 1;
-constexpr std::chrono::seconds kTryFirstServerAfter{5};
+constexpr std::chrono::seconds kProbeInterval{5};
 
 std::string key_of(const Question& question, bool dnssec) {
   std::string out(question.name);
@@ -38,13 +39,9 @@ void Forwarder::ask(const Question& question, bool dnssec, Done done) {
   if (servers.empty() || open_.size() >= options_.max_open)
     return done({failure(ResponseCode::kServerFailure)});
   // The machine's order counts, because only the first server may know private names. But while
-  // that is silent, not every question should wait for it.
-  auto good = std::ranges::find(servers, preferred_);
-  if (good != servers.end() && ports_.clock.now() < preferred_until_) {
+  // that is silent, no question should wait for it.
+  if (auto good = std::ranges::find(servers, preferred_); good != servers.end())
     std::ranges::rotate(servers, good);
-  } else {
-    preferred_until_ = ports_.clock.now() + kTryFirstServerAfter;
-  }
   Open& open = open_[key];
   open.name = question.name;
   open.type = question.type;
@@ -83,11 +80,40 @@ void Forwarder::on_answer(const std::string& key, bool by_tcp, const Result<std:
   size_t server = static_cast<size_t>(open.tries) % open.servers.size();
   open.follows_silence |= !message;
   if (!is_failure(*reply)) {
-    if (open.follows_silence || open.tries == 0) preferred_ = open.servers[server];
+    if (open.follows_silence) preferred_ = open.servers[server];
+    if (open.follows_silence && !probe_) probe_silent_servers_later();
   } else if (++open.tries < options_.tries) {
     return send(key, false);
   }
   finish(key, reply, lifetime);
+}
+
+void Forwarder::probe_silent_servers_later() {
+  probe_ = ports_.clock.after(kProbeInterval, [this] {
+    std::vector<std::string> servers = upstream_.servers();
+    auto good = std::ranges::find(servers, preferred_);
+    if (good == servers.begin() || good == servers.end()) {
+      return probe_.reset();
+    }
+    probe_silent_servers_later();
+    for (auto server = servers.begin(); server != good; ++server) probe(*server);
+  });
+}
+
+// Any answer about the root zone shows that the server is back, also a refusal.
+void Forwarder::probe(const std::string& server) {
+  const std::string root = wire_name(".");
+  auto id = static_cast<uint16_t>(ports_.random.next());
+  upstream_.ask(
+      {.server = server,
+       .message = encode_query({root, static_cast<uint16_t>(RecordType::kSoa)}, id, false),
+       .timeout = options_.timeout},
+      [this, alive = std::weak_ptr(alive_), server](const Result<std::string>& message) {
+        if (alive.expired() || !message) return;
+        std::vector<std::string> servers = upstream_.servers();
+        if (std::ranges::find(servers, server) < std::ranges::find(servers, preferred_))
+          preferred_ = server;
+      });
 }
 
 void Forwarder::finish(const std::string& key, const SharedReply& reply, uint32_t lifetime) {

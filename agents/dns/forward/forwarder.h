@@ -50,17 +50,17 @@ class Forwarder {
   };
   void send(const std::string& key, bool by_tcp);
   void on_answer(const std::string& key, bool by_tcp, const Result<std::string>& message);
+  void probe_silent_servers_later();
+  void probe(const std::string& server);
   void finish(const std::string& key, const SharedReply& reply, uint32_t lifetime);
 
   bus::Ports ports_;
   Upstream& upstream_;
   ForwarderOptions options_;
   Cache cache_;
-  std::map<std::string, Open> open_;  // by the same keys as in the cache
-  // The server that answered after those before it were silent, and when one question tries those
-  // again.
-  std::string preferred_;
-  bus::Instant preferred_until_;
+  std::map<std::string, Open> open_;   // by the same keys as in the cache
+  std::string preferred_;              // the server that answered after those before it were silent
+  std::unique_ptr<bus::Timer> probe_;  // of those, until the first one answers
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -76,8 +76,15 @@ TEST_F(ForwarderTest, TheNextServerIsPreferredUntilTheFirstAnswersAgain) {
   };
   EXPECT_EQ(server_for("a.example"), "192.0.2.2");
   world.run_for(seconds(5));
-  EXPECT_EQ(server_for("b.example"), "192.0.2.1");
+  upstream.answer(nullptr);  // the probe
+  EXPECT_EQ(server_for("b.example"), "192.0.2.2") << "no client waits for a silent server";
+  world.run_for(seconds(5));
+  forwarder.ask({wire_name("slow.example"), 1}, false, [](const Aged&) {});
+  upstream.answer(failure(ResponseCode::kRefused));  // the next probe
+  upstream.answer(failure(ResponseCode::kNoSuchName));
   EXPECT_EQ(server_for("c.example"), "192.0.2.1");
+  world.run_for(seconds(20));
+  EXPECT_TRUE(upstream.asked.empty());
 }
 
 TEST_F(ForwarderTest, FailsAfterSomeTriesOrWithoutServers) {
