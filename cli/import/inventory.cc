@@ -22,7 +22,10 @@ Definitions definitions_in(const std::vector<json::value>& documents) {
     const json::value& spec = value_in(document, "spec");
     const json::value& names = value_in(spec, "names");
     std::string_view group = text_in(spec, "group"), plural = text_in(names, "plural");
-    if (group.empty() || next_number == schema::kFirstCustomNumber) continue;
+    // With a slash, its objects would pass for those of another kind.
+    if (group.empty() || plural.find('/') != std::string_view::npos ||
+        next_number == schema::kFirstCustomNumber)
+      continue;
     const schema::KindInfo* builtin = schema::builtin_registry().by_resource(group, plural);
     uint16_t number = builtin != nullptr ? builtin->number : next_number--;
     for (const json::value& version : array_in(spec, "versions")) {

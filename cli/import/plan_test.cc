@@ -437,13 +437,19 @@ TEST_F(Import, TranslatesWhatWasWrittenForTraefikOrNamesIt) {
 {apiVersion: traefik.io/v1alpha1, kind: Middleware, metadata: {name: lan}, spec: {ipAllowList: {sourceRange: [10.0.0.0/8]}}}
 {apiVersion: traefik.io/v1alpha1, kind: Middleware, metadata: {name: login}, spec: {basicAuth: {secret: users}}}
 {apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: proxy}, spec: {ingress: [{from: [
-  {namespaceSelector: {}, podSelector: {matchLabels: {app.kubernetes.io/name: traefik}}}]}]}})" +
+  {namespaceSelector: {}, podSelector: {matchLabels: {app.kubernetes.io/name: traefik}}}]}]}}
+{apiVersion: traefik.io/v1alpha1, kind: Middleware, metadata: {name: https}, spec: {redirectScheme: {scheme: https}}}
+{apiVersion: networking.k8s.io/v1, kind: Ingress, spec: {rules: [{host: b.example}]}, metadata: {name: plain, annotations: {
+  traefik.ingress.kubernetes.io/router.entrypoints: web, traefik.ingress.kubernetes.io/router.middlewares: default-https@kubernetescrd}}}
+{apiVersion: networking.k8s.io/v1, kind: Ingress, spec: {rules: [{host: b.example}]}, metadata: {name: secure, annotations: {
+  traefik.ingress.kubernetes.io/router.middlewares: default-login@kubernetescrd}}})" +
        ingress("office", "default-lan@kubernetescrd") +
        ingress("admin", "default-lan@kubernetescrd, default-login@kubernetescrd"));
   std::string office = field("ingresses.networking.k8s.io/default/office", "/metadata/annotations");
   EXPECT_THAT(office, HasSubstr(R"(allowlist-source-range":"10.0.0.0/8")"));
   EXPECT_THAT(office, HasSubstr(R"(/ssl-redirect":"false")"));
   EXPECT_THAT(plan_.warnings, Contains(HasSubstr("default/admin: the annotation traefik")));
+  EXPECT_THAT(plan_.warnings, Contains(HasSubstr("default/plain: the annotation traefik")));
   EXPECT_THAT(plan_.warnings, testing::Not(Contains(HasSubstr("default/office"))));
   EXPECT_THAT(field("networkpolicies.networking.k8s.io/default/proxy", "/spec/ingress/0/from/1"),
               HasSubstr("kubus-ingress"));

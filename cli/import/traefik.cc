@@ -12,6 +12,7 @@ namespace kubus::cli::moving {
 namespace {
 
 constexpr std::string_view kMiddlewares = "traefik.ingress.kubernetes.io/router.middlewares";
+constexpr std::string_view kEntryPoints = "traefik.ingress.kubernetes.io/router.entrypoints";
 
 std::string nginx_annotation(std::string_view name) {
   return fmt::format("nginx.ingress.kubernetes.io/{}", name);
@@ -50,7 +51,7 @@ bool translate_middleware(const json::object& spec, json::object* annotations) {
 
 // Whether Traefik serves the Ingress without TLS too. In doubt it doesn't.
 bool answers_plain_http(const Inventory& old, const Item& ingress) {
-  std::string_view points = ingress.annotation("traefik.ingress.kubernetes.io/router.entrypoints");
+  std::string_view points = ingress.annotation(kEntryPoints);
   auto is_plain = [](std::string_view name) { return trimmed(name) == "web"; };
   if (ingress.annotation("traefik.ingress.kubernetes.io/router.tls") == "true" ||
       (!points.empty() && std::ranges::none_of(split_text(points, ','), is_plain)))
@@ -60,6 +61,19 @@ bool answers_plain_http(const Inventory& old, const Item& ingress) {
   return server != nullptr &&
          json::serialize(at_path(server->spec(), "/template/spec/containers/0/args"))
                  .find("redirections") == std::string::npos;
+}
+
+// Traefik can give HTTP and HTTPS of one host to Ingresses with different middlewares. Here one of
+// them gets both, and would bypass the other's protection.
+bool shares_host_with_middlewares(const Inventory& old, const Item& ingress) {
+  auto shares = [&](const Item* other) {
+    if (other == &ingress || other->annotation(kMiddlewares).empty()) return false;
+    const json::array& own = array_in(ingress.spec(), "rules");
+    auto host_of = [](const json::value& rule) { return text_in(rule, "host"); };
+    return std::ranges::find_first_of(own, array_in(other->spec(), "rules"), {}, host_of,
+                                      host_of) != own.end();
+  };
+  return std::ranges::any_of(old.starting_with("ingresses.networking.k8s.io/"), shares);
 }
 
 void translate_ingress(const Inventory& old, Step* step) {
@@ -75,7 +89,9 @@ void translate_ingress(const Inventory& old, Step* step) {
   };
   std::string_view middlewares = item.annotation(kMiddlewares);
   // All or none: one that is left may be a protection, and then keeps the Ingress closed.
-  if (!middlewares.empty() && std::ranges::all_of(split_text(middlewares, ','), translates)) {
+  bool has_twin = !item.annotation(kEntryPoints).empty() && shares_host_with_middlewares(old, item);
+  if (!middlewares.empty() && !has_twin &&
+      std::ranges::all_of(split_text(middlewares, ','), translates)) {
     changed.erase(kMiddlewares);
     annotations = std::move(changed);
     step->notes.emplace_back(
