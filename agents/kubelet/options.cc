@@ -97,6 +97,11 @@ Result<SysctlOptions> read_sysctl_options(const OptionValues& given) {
   SysctlOptions out{split(given.text("allowed-unsafe-sysctls"), ','), given.flag("low-ports")};
   for (std::string& name : out.allowed_unsafe) {
     std::ranges::replace(name, '/', '.');
+    size_t odd = name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-");
+    if (odd != std::string::npos && name.substr(odd) != "*")
+      return Error(Code::kBadRequest, fmt::format("--allowed-unsafe-sysctls: \"{}\" is neither the "
+                                                  "name of a sysctl, nor its start and a *",
+                                                  name));
     if (std::ranges::none_of(kNamespaced,
                              [&](const char* start) { return name.starts_with(start); }))
       return Error(
@@ -291,6 +296,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   out.kubelet.images = *std::move(images);
   auto sysctls = read_sysctl_options(given);
   if (!sysctls) return sysctls.error();
+  out.kubelet.node.allowed_sysctls = fmt::to_string(fmt::join(sysctls->allowed_unsafe, ","));
   out.kubelet.sysctls = *std::move(sysctls);
   auto logs = read_log_limits(given);
   if (!logs) return logs.error();

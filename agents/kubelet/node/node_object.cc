@@ -115,6 +115,7 @@ int port_of(const std::string& endpoint) {
 json::object annotations_of(const NodeReport& r) {
   json::object out;
   if (!r.volumes_dir.empty()) out[storage::kVolumesDirectory] = r.volumes_dir;
+  if (!r.allowed_sysctls.empty()) out[nodes::kAllowedSysctls] = r.allowed_sysctls;
   if (r.stream_endpoint.empty()) return out;
   out[stream::kEndpointAnnotation] = r.stream_endpoint;
   out[stream::kKeyAnnotation] = r.stream_key;
@@ -329,7 +330,10 @@ std::string node_metadata_patch(const Object& node, const NodeReport& r) {
     auto now = node.annotation(key);
     same &= now && *now == std::string_view(value.as_string());
   }
-  if (same) return options_patch(node, r);
+  if (r.allowed_sysctls.empty() && node.annotation(nodes::kAllowedSysctls))
+    wanted[nodes::kAllowedSysctls] = nullptr;
+  else if (same)
+    return options_patch(node, r);
   return json::serialize(json::object{{"metadata", {{"annotations", std::move(wanted)}}}});
 }
 

@@ -30,6 +30,7 @@ struct NodeReport {
   nodes::Labels labels = {};
   std::vector<nodes::Taint> taints = {};
   std::optional<std::vector<RuntimeHandler>> handlers = {};  // not set: not known yet
+  std::string allowed_sysctls = {};                          // separated by commas
 };
 
 // The object to register with: labels, taints and status. The store assigns the Pod network.

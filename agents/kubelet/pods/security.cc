@@ -233,8 +233,8 @@ std::optional<Resources> pod_resources_of(const Object& pod) {
   return out;
 }
 
-Status refusal_on_any_node(const PodSpec& spec) {
-  return check_pod(spec, {});
+Status check_without_node(const PodSpec& spec, const std::vector<std::string>& allowed_sysctls) {
+  return check_pod(spec, allowed_sysctls);
 }
 
 Status check_user(const PodSpec& spec, const Container& c, const Image& image) {

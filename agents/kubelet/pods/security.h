@@ -36,8 +36,9 @@ std::optional<Resources> pod_resources_of(const Object& pod);
 // are checked later, when they are prepared.
 Status refusal_of(const Object& pod, const std::vector<std::string>& allowed_sysctls = {});
 
-// Returns the errors of refusal_of() and security_of() on a node with the default options.
-Status refusal_on_any_node(const core::v1::PodSpec& spec);
+// Return those errors of refusal_of() and security_of() that don't depend on the node's files.
+Status check_without_node(const core::v1::PodSpec& spec,
+                          const std::vector<std::string>& allowed_sysctls);
 Status check_user(const core::v1::PodSpec& spec, const core::v1::Container& container,
                   const Image& image);
 

@@ -16,8 +16,10 @@
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/phrases.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/storage.h"
 
@@ -178,10 +180,14 @@ void run_containers(const kubelet::DesiredPod& pod, const PodRun& run, int64_t n
 }
 
 // Assumes the default handler.
-Status check_users_on_node(const Object& pod, const Present& present) {
-  if (!kubelet::has_own_users(pod)) return {};
+// What the kubelet would refuse, as far as its Node tells.
+Status check_on_node(const Object& pod, const Present& present) {
   Object node = present.find(
       {&schema::builtin_kind("", "nodes"), "", pod.field("spec.nodeName").value_or("")});
+  std::string sysctls(node ? node.annotation(nodes::kAllowedSysctls).value_or("") : "");
+  Status allowed =
+      kubelet::check_without_node(*pod.as<core::v1::Pod>()->spec(), split(sysctls, ','));
+  if (!allowed || !kubelet::has_own_users(pod)) return allowed;
   const auto* status = node ? node.as<core::v1::Node>()->status() : nullptr;
   std::vector<kubelet::RuntimeHandler> handlers;
   if (status != nullptr && status->runtime_handlers() != nullptr) {
@@ -209,9 +215,7 @@ std::optional<kubelet::Eviction> rejection_of(const Object& pod, const Object& n
 }
 
 Obstacles obstacles_of(const Object& pod, const Present& present) {
-  if (Status s = kubelet::refusal_on_any_node(*pod.as<core::v1::Pod>()->spec()); !s)
-    return {{.message = s.error().message}};
-  if (Status s = check_users_on_node(pod, present); !s) return {{.message = s.error().message}};
+  if (Status s = check_on_node(pod, present); !s) return {{.message = s.error().message}};
   Obstacles out;
   StartCheck check(pod, present);
   for (const core::v1::Container* c : kubelet::containers_of(pod)) {

@@ -21,6 +21,8 @@ constexpr int kUsualMaxPods = 110, kHighestMaxPods = 10'000;
 constexpr const char* kSetLabels = "kubus.io/set-labels";
 constexpr const char* kRequestedTaints = "kubus.io/requested-taints";
 constexpr const char* kAddedTaints = "kubus.io/added-taints";
+// The kubelet's option of that name, for plans. It is missing if the option is empty.
+constexpr const char* kAllowedSysctls = "kubus.io/allowed-unsafe-sysctls";
 
 // Whether only the control plane and administrators may set the label on a Node.
 bool is_reserved_label(std::string_view key);
