@@ -53,6 +53,7 @@ proxy::ClusterTraffic traffic_of(const OptionValues& given, proxy::Mode mode,
                             .bridge = given.flag("foreign-network") ? "" : given.text("id"),
                             .ipvs = mode == proxy::Mode::kIpvs,
                             .firewalld_policies = given.flag("firewalld-policies"),
+                            .dns_port = static_cast<int>(given.number("dns-port")),
                             .wireguard = given.text("wireguard-interface"),
                             .wireguard_port = static_cast<uint16_t>(given.number("wireguard-port")),
                             .tunnel_address = given.text("tunnel-address")};

@@ -22,7 +22,8 @@ RequestedIngress requested_ingress(const Invocation& call) {
   std::optional<std::string> on = text_given(call, "ingress");
   return {.on = on ? std::optional(*on == "on") : std::nullopt,
           .http_port = port_given(call, "ingress-http-port"),
-          .https_port = port_given(call, "ingress-https-port")};
+          .https_port = port_given(call, "ingress-https-port"),
+          .all_addresses = text_given(call, "ingress-on-all-addresses") == "on"};
 }
 
 }  // namespace kubus::cli

@@ -97,12 +97,15 @@ Status prepare_wireguard(const Layout& layout, ClusterConfig* config) {
 }
 
 // Returns whether the previous node serves Ingresses. Its ports are in use until it ends.
-bool inherit_ingress(const Layout& layout, ClusterConfig* config) {
+bool inherit_ingress(const Layout& layout, const RequestedIngress& requested,
+                     ClusterConfig* config) {
   auto previous = read_config(layout);
   if (!previous || !previous->ingress) return false;
   config->ingress = true;
   config->ingress_http_port = previous->ingress_http_port;
   config->ingress_https_port = previous->ingress_https_port;
+  if (!requested.all_addresses && !previous->ingress_on_all_addresses)
+    config->ingress_on_all_addresses = false;
   if (config->ingress_trusted_proxies.empty())
     config->ingress_trusted_proxies = previous->ingress_trusted_proxies;
   return true;
@@ -111,7 +114,8 @@ bool inherit_ingress(const Layout& layout, ClusterConfig* config) {
 Result<ClusterConfig> config_of(const Invocation& call, const ClusterAddress& server) {
   ClusterConfig out;
   out.node = host_name();
-  set_defaults_of_new_node(!call.options.given("address"), &out);
+  out.fixed_address = call.options.given("address");
+  set_defaults_of_new_node(!out.fixed_address, &out);
   out.address = address_towards(server.host);
   if (auto applied = apply_options(call.options, &out); !applied) return applied.error();
   if (Status s = check_kubelet_args(out, layout_of(call.options.text("state"))); !s)
@@ -200,7 +204,7 @@ Status run(const Invocation& call) {
   if (!config) return config.error();
   Claims claims;
   RequestedIngress ingress = requested_ingress(call);
-  bool inherited = ingress.on.value_or(true) && inherit_ingress(layout, &*config);
+  bool inherited = ingress.on.value_or(true) && inherit_ingress(layout, ingress, &*config);
   auto note = inherited ? std::string() : choose_ingress(ingress, &*config, &claims);
   if (!note) return note.error();
   if (!note->empty()) std::printf("  note       %s\n", note->c_str());

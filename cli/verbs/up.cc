@@ -179,7 +179,11 @@ Result<ClusterConfig> present_config(const Invocation& call, ClusterConfig c, Cl
       !s)
     return s.error();
   if (Status s = c.joined() ? Status() : choose_queues_port(&c, claims); !s) return s.error();
-  note(keep_ingress(requested_ingress(call), &c, claims));
+  RequestedIngress ingress = requested_ingress(call);
+  note(keep_ingress(ingress, &c, claims));
+  // The haproxy of an Ingress that was on may still have the ports.
+  auto saved = read_config(layout_of(call.options.text("state")));
+  if (c.ingress && saved && !saved->ingress) note(fit_ingress_addresses(ingress, &c));
   return c;
 }
 
@@ -307,20 +311,27 @@ Status finish_switch(const Invocation& call, const Layout& layout,
 }
 
 // A node that has lost its address continues with the one that leads to the control plane.
-Status follow_address(const Invocation& call, const Layout& layout, const std::string& saved,
+Status follow_address(const Invocation& call, const Layout& layout, const ClusterConfig& saved,
                       ClusterConfig* c) {
   if (c->behind_nat) return {};
+  c->fixed_address |= call.options.given("address");
   if (free_port(c->address, 0) == 0) {
     if (call.options.given("address")) return choose_address(call, c);
+    if (c->fixed_address) return {};  // it may come up later than the others
     std::string now = address_towards(c->server.substr(0, c->server.rfind(':')));
     if (now.empty() || now.starts_with("169.254.")) return {};  // the network isn't up yet
     note("this machine no longer has " + c->address + "; using " + now);
     c->address = now;
   }
-  if (lock_owner(layout.lock()) == 0 || needs_restart(call, *c))
-    return take_address(layout, *c, ::time(nullptr));
-  if (c->address == saved) return {};
-  return Error(Code::kConflict, "add --restart to give the running node the address " + c->address);
+  bool runs = lock_owner(layout.lock()) != 0, moves = c->address != saved.address;
+  if (runs && !needs_restart(call, *c)) {
+    if (!moves) return {};
+    return Error(Code::kConflict,
+                 "add --restart to give the running node the address " + c->address);
+  }
+  // A refused restart must leave the node its certificate.
+  if (Status s = runs && moves ? check_restart(call, layout, saved, c) : Status(); !s) return s;
+  return take_address(layout, *c, ::time(nullptr));
 }
 
 // Gives a machine behind NAT its address, which the later steps bind to.
@@ -348,7 +359,7 @@ Result<Settings> take_changes(const Invocation& call, const Layout& layout, Clus
   if (requested->api_names != config->api_names && !exists(layout.pki("ca.key")))
     return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
   if (!config->joined()) return taken;
-  Status s = follow_address(call, layout, config->address, requested);
+  Status s = follow_address(call, layout, *config, requested);
   if (s) s = check_joined(layout, *requested);
   return s ? taken : s.error();
 }

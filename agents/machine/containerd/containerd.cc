@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <fmt/format.h>
 #include <net/if.h>
 #include <algorithm>
 #include <filesystem>
@@ -188,19 +189,36 @@ std::string mtu_setting(int mtu) {
   return "\"mtu\": " + std::to_string(mtu) + ",";
 }
 
+// The addresses of the DNS, and with IPVS of all Services, are local ones of the node. Without
+// these conditions a host port would get their packets.
+std::string with_host_port_conditions(const std::string& text, const PodNetwork& network) {
+  std::string conditions;
+  for (const std::string& range : split(network.service_ranges, ',')) {
+    conditions += fmt::format(R"( "conditionsV{}": ["!", "-d", "{}"],)",
+                              range.find(':') == std::string::npos ? 4 : 6, range);
+  }
+  return replaced(text, R"("portmap", "capabilities")",
+                  fmt::format(R"("portmap",{} "capabilities")", conditions));
+}
+
 // containerd renders the template only if it has no network yet. All Pods of a bridge need the same
 // MTU.
-void drop_network_with_other_mtu(const std::string& dir, int mtu) {
-  if (::if_nametoindex(bridge_name(dir).c_str()) != 0) return;
+Status update_rendered_network(const std::string& dir, const PodNetwork& network) {
   std::string path = dir + "/cni/10-containerd-net.conflist";
   std::string rendered = read_or_empty(path);
-  std::error_code code;
-  if (rendered.find(mtu_setting(mtu)) == std::string::npos) fs::remove(path, code);
+  bool other_mtu = rendered.find(mtu_setting(network.mtu)) == std::string::npos;
+  if (other_mtu && ::if_nametoindex(bridge_name(dir).c_str()) == 0) {
+    std::error_code code;
+    fs::remove(path, code);
+    return {};
+  }
+  std::string wanted = with_host_port_conditions(rendered, network);
+  return wanted == rendered ? Status() : write_atomically(path, wanted);
 }
 
 // containerd fills in the node's ranges when the kubelet sends them. The network has the bridge's
 // name, which identifies its rules and addresses when they are removed.
-std::string network_template(const std::string& dir, int mtu) {
+std::string network_template(const std::string& dir, const PodNetwork& network) {
   constexpr const char* kText = R"({
   "cniVersion": "0.4.0",
   "name": "@BRIDGE",
@@ -223,7 +241,8 @@ std::string network_template(const std::string& dir, int mtu) {
   ]
 }
 )";
-  std::string text = replaced(kText, "@MTU", mtu_setting(mtu));
+  std::string text =
+      with_host_port_conditions(replaced(kText, "@MTU", mtu_setting(network.mtu)), network);
   return replaced(replaced(text, "@BRIDGE", bridge_name(dir)), "@", dir);
 }
 
@@ -253,7 +272,7 @@ std::vector<std::string> containerd_command(const std::string& dir) {
   return {"containerd", "--config", dir + "/config.toml", "--log-level", "warn"};
 }
 
-Status prepare_containerd(const std::string& dir, bool network, int mtu) {
+Status prepare_containerd(const std::string& dir, const PodNetwork& network) {
   std::error_code code;
   for (const char* sub : {"/root", "/cni", "/opt", "/runc", "/crun", "/config.d"}) {
     fs::create_directories(dir + sub, code);
@@ -267,11 +286,12 @@ Status prepare_containerd(const std::string& dir, bool network, int mtu) {
   std::string path = path_of(dir);
   auto drop_ins = read_drop_ins(dir + "/config.d");
   if (!drop_ins) return drop_ins.error();
-  auto config = merge_drop_ins(config_text(path, network), *drop_ins);
+  auto config = merge_drop_ins(config_text(path, network.built_in), *drop_ins);
   if (!config) return config.error();
-  drop_network_with_other_mtu(dir, mtu);
-  Status ready = network ? write_in_place(dir + "/network.template", network_template(path, mtu))
-                         : link_plugins();
+  if (Status s = update_rendered_network(dir, network); !s) return s;
+  Status ready = network.built_in
+                     ? write_in_place(dir + "/network.template", network_template(path, network))
+                     : link_plugins();
   return ready ? write_in_place(dir + "/config.toml", *config) : ready;
 }
 

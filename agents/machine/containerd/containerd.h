@@ -19,11 +19,16 @@ constexpr const char* kPluginPrograms = "/opt/cni/bin";
 
 constexpr int kEthernetMtu = 1500;
 
-// Writes config.toml below `dir`, replacing an earlier one. With `network`, also the template of a
-// CNI network, which comes up when the kubelet reports the addresses of its node's Pods. Without,
+struct PodNetwork {
+  bool built_in = true;
+  int mtu = kEthernetMtu;           // it changes only while the Pods' bridge doesn't exist
+  std::string service_ranges = {};  // one for each family, separated by a comma
+};
+
+// Writes config.toml below `dir`, replacing an earlier one. For the built-in network, also its CNI
+// template; it comes up when the kubelet reports the addresses of its node's Pods. Otherwise
 // containerd waits for the configuration of another plugin; the usual ones are linked for it.
-// `mtu`: that of Pods; it changes only while their bridge doesn't exist.
-Status prepare_containerd(const std::string& dir, bool network = true, int mtu = kEthernetMtu);
+Status prepare_containerd(const std::string& dir, const PodNetwork& network = {});
 
 // The CNI plugins of the bundle, or those of Debian.
 std::string cni_plugins_folder();

@@ -153,11 +153,12 @@ TEST(Leftovers, NothingToRemove) {
 TEST(Containerd, RendersTheNetworkAgainForAnotherMtu) {
   std::string pattern = ::testing::TempDir() + "mtu-XXXXXX";
   std::string dir = ::mkdtemp(pattern.data()), rendered = dir + "/cni/10-containerd-net.conflist";
-  ASSERT_TRUE(prepare_containerd(dir, true, 9000));
+  ASSERT_TRUE(prepare_containerd(dir, {.mtu = 9000}));
   std::filesystem::copy_file(dir + "/network.template", rendered);
-  ASSERT_TRUE(prepare_containerd(dir, true, 9000));
+  ASSERT_TRUE(prepare_containerd(dir, {.mtu = 9000, .service_ranges = "10.96.0.0/16,fd96::/112"}));
   EXPECT_NE(read(rendered).find(R"("mtu": 9000,)"), std::string::npos);
-  ASSERT_TRUE(prepare_containerd(dir, true, 1400));
+  EXPECT_NE(read(rendered).find(R"("conditionsV6": ["!", "-d", "fd96::/112"])"), std::string::npos);
+  ASSERT_TRUE(prepare_containerd(dir, {.mtu = 1400}));
   EXPECT_FALSE(std::filesystem::exists(rendered));
   std::filesystem::remove_all(dir);
 }

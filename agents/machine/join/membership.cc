@@ -114,7 +114,9 @@ Status check_membership(const Layout& layout, const ClusterConfig& config, int64
                   : lost("this machine joined with another address than " + config.address);
   if (covers && free_port(config.address, 0) != 0) return {};
   return Error(Code::kUnavailable, "this machine no longer has the address " + config.address +
-                                       ". Run `kubus up --restart` when it has its new one");
+                                       ". Run `kubus up --restart" +
+                                       (config.fixed_address ? " --address ADDRESS" : "") +
+                                       "` when it has its new one");
 }
 
 Status take_address(const Layout& layout, const ClusterConfig& config, int64_t now) {

@@ -114,8 +114,11 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
                      {"--member", plane->member, "--api-down-file", api_down_file(layout)});
   // With a certificate for this address, a node could pose as this machine and serve programs.
   if (plane && c.node.empty()) spec.argv.insert(spec.argv.end(), {"--reserved-address", c.address});
-  if (!c.api_names.empty())
-    spec.argv.insert(spec.argv.end(), {"--api-names", fmt::to_string(fmt::join(c.api_names, ","))});
+  std::vector<std::string> names = c.api_names;
+  if (c.listen != c.address && c.listen != "0.0.0.0" && !c.listen.starts_with("127."))
+    names.push_back(c.listen);
+  if (!names.empty())
+    spec.argv.insert(spec.argv.end(), {"--api-names", fmt::to_string(fmt::join(names, ","))});
   if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
   if (!c.cloud_provider.empty()) spec.argv.emplace_back("--cloud-provider");
   if (!c.service_account_issuers.empty())
@@ -281,7 +284,8 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   std::ranges::copy(reserved_port_args(c, layout), std::back_inserter(out->back().argv));
   // IPVS leaves port 53 of the Service to the DNS agent. Other network plugins apply policies after
   // the translation, and most policies allow only that port.
-  bool keeps_port = c.proxy_mode == "ipvs" || c.network == "none" || !c.runtime_endpoint.empty();
+  bool keeps_port = !c.free_dns_port || c.proxy_mode == "ipvs" || c.network == "none" ||
+                    !c.runtime_endpoint.empty();
   std::string dns_port = std::to_string(keeps_port ? agents::kDnsPort : agents::kOwnDnsPort);
   out->back().argv.insert(out->back().argv.end(), {"--dns-port", dns_port});
   out->push_back(

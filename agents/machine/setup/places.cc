@@ -270,6 +270,17 @@ Result<std::string> keep_places(const RequestedPlaces& requested, ClusterConfig*
          "; while both run, connections to Pods and Services can fail or reach the other cluster";
 }
 
+std::string fit_ingress_addresses(const RequestedIngress& requested, ClusterConfig* config) {
+  for (uint16_t port : {config->ingress_http_port, config->ingress_https_port}) {
+    if (!config->ingress_on_all_addresses || free_port("0.0.0.0", port) == port) continue;
+    config->ingress_on_all_addresses = false;
+    if (requested.all_addresses)
+      return "port " + std::to_string(port) + " is in use, so the Ingress answers only at " +
+             config->address;
+  }
+  return "";
+}
+
 Result<std::string> choose_ingress(const RequestedIngress& requested, ClusterConfig* config,
                                    Claims* claims) {
   bool wanted = requested.on.value_or(false);
@@ -290,11 +301,7 @@ Result<std::string> choose_ingress(const RequestedIngress& requested, ClusterCon
            ", so Ingresses aren't served";
   }
   config->ingress = true;
-  for (uint16_t port : {config->ingress_http_port, config->ingress_https_port}) {
-    if (!config->ingress_on_all_addresses || free_port("0.0.0.0", port) == port) continue;
-    config->ingress_on_all_addresses = false;  // a program has it at another address
-  }
-  return std::string();
+  return fit_ingress_addresses(requested, config);
 }
 
 std::string keep_ingress(const RequestedIngress& requested, ClusterConfig* config, Claims* claims) {

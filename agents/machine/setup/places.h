@@ -42,7 +42,12 @@ Status accept_machines(uint16_t preferred, ClusterConfig* config, Claims* claims
 struct RequestedIngress {
   std::optional<bool> on;
   std::optional<uint16_t> http_port, https_port;
+  bool all_addresses = false;
 };
+
+// Keeps the Ingress to the node's address if a program has one of its ports at another one. Returns
+// a warning if all addresses were requested. Call it only while haproxy doesn't run.
+std::string fit_ingress_addresses(const RequestedIngress& requested, ClusterConfig* config);
 
 // Decides for a new cluster: as requested; else yes, if haproxy is installed and the ports are
 // free. Returns the reason if Ingresses aren't served although nobody said so, else "". kConflict:

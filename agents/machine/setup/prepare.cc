@@ -89,8 +89,8 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
     if (Status s = write_providers(config, layout); !s) return s;
   }
   if (!config.node.empty() && config.runtime_endpoint.empty()) {
-    Status s =
-        agents::prepare_containerd(layout.containerd(), config.network != "none", pod_mtu(config));
+    Status s = agents::prepare_containerd(
+        layout.containerd(), {config.network != "none", pod_mtu(config), config.service_cidr});
     if (s) s = write_registries(config, layout.containerd() + "/registries");
     if (!s) return s;
   }

@@ -69,7 +69,9 @@ struct ClusterConfig {
   std::string server;
   std::string load_balancer_range;  // addresses for Services of type LoadBalancer; "": none
   std::string cloud_provider;       // name of the program on the bus that is the provider; "": none
+  bool fixed_address = false;  // the user has named a joined node's `address`, so it doesn't move
   bool firewalld_policies = false;
+  bool free_dns_port = false;           // whether the DNS agent leaves port 53 to other programs
   bool load_balancer_on_nodes = false;  // without a range, these Services get the nodes' addresses
   std::string subscription_addresses;   // that Subscriptions may use although they are local
   bool subscription_proxy = false;      // whether Subscriptions use HTTPS_PROXY and HTTP_PROXY

@@ -339,6 +339,7 @@ std::vector<Setting> node() { return {
    "vxlan, wireguard to encrypt on all machines, or none to install a CNI plugin of your choice",
    0, 0, {"auto", "vxlan", "wireguard", "none"}},
   {"", "plainNetwork", field<&C::plain_network>()},
+  {"", "fixedAddress", field<&C::fixed_address>()},
   {"", "behindNAT", field<&C::behind_nat>()},
   {"wireguard-port", "wireguardPort", field<&C::wireguard_port>(), kNode, kWithRestart, "PORT",
    "UDP port of this machine for --network wireguard; the next free one is taken if it is in use "
@@ -373,6 +374,9 @@ std::vector<Setting> node_object() { return {
   {"low-ports", "lowPorts", field<&C::low_ports>(), kNode, kWithRestart, "on|off",
    "Whether users other than root can listen below port 1024 in a new Pod's own network (default "
    "for a new node: on)", 0, 0, {"on", "off"}},
+  {"free-dns-port", "freeDNSPort", field<&C::free_dns_port>(), kNode, kWithRestart, "on|off",
+   "Whether the cluster's DNS listens on port 4253, so that other programs can have port 53 "
+   "(default for a new node: on)", 0, 0, {"on", "off"}},
   {"disk-limits-by-size", "diskLimitsBySize", field<&C::disk_limits_by_size>(), kNode, kWithRestart,
    "on|off",
    "Whether Pods are evicted only below 5 % or about 10 GiB of free space, after a warning; off: "

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "agents/proxy/nft/family.h"
-#include "services/common/host/node/dns_ports.h"
 #include "services/common/host/node/wireguard.h"
 
 namespace kubus::proxy {
@@ -107,10 +106,9 @@ std::vector<Condition> conditions(const ClusterTraffic& t, Hook hook, const ip::
   // Pods reach the node through Services, and its components. Its other programs stay closed.
   // The address of the DNS is the node's own, where all of them would answer.
   const Condition to_service = own_pods + to(ip::cidr_of(service_range));
-  const int dns_port = t.ipvs || t.bridge.empty() ? agents::kDnsPort : agents::kOwnDnsPort;
-  out.insert(out.end(),
-             {to_service + to_port("udp", dns_port),
-              t.ipvs ? to_service : to_service + to_port("tcp", dns_port), own_pods + translated});
+  out.insert(out.end(), {to_service + to_port("udp", t.dns_port),
+                         t.ipvs ? to_service : to_service + to_port("tcp", t.dns_port),
+                         own_pods + translated});
   for (uint16_t port : t.ports) out.push_back(own_pods + to_port("tcp", port));
   if (!is_first || pod_range.family() == ip::Family::kV6) return out;
   if (t.ipvs) {

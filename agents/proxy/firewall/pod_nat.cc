@@ -28,11 +28,14 @@ std::string host_port_rules(const HostPort& p) {
       ip::with_port(pod, p.pod_port));
 }
 
-std::string pod_nat_table(const std::string& table, const std::string& bridge,
-                          const ip::ClusterRanges& pods, ip::Family family,
-                          const std::vector<HostPort>& ports) {
+std::string pod_nat_table(const std::string& table, const ClusterTraffic& traffic,
+                          ip::Family family, const std::vector<HostPort>& ports) {
   bool v6 = family == ip::Family::kV6;
+  const ip::ClusterRanges& pods = traffic.pods;
   std::string rules;
+  // The addresses of the DNS, and with IPVS of all Services, are local ones too.
+  for (const ip::Range& services : traffic.services.of(family))
+    rules += fmt::format("  {} daddr {} return\n", nft_family(family), ip::cidr_of(services));
   for (const HostPort& p : ports) {
     if (p.pod.family == family && pods.contains({p.pod, p.pod})) rules += host_port_rules(p);
   }
@@ -56,7 +59,7 @@ std::string pod_nat_table(const std::string& table, const std::string& bridge,
                      fmt::arg("ip", nft_family(family)), fmt::arg("table", table),
                      fmt::arg("rules", rules), fmt::arg("routable", v6 ? "ip6 daddr != ::1 " : ""),
                      fmt::arg("pods", nft_networks(cidr_list(pods.of(family)))),
-                     fmt::arg("bridge", bridge),
+                     fmt::arg("bridge", traffic.bridge),
                      fmt::arg("multicast", v6 ? "ff00::/8" : "224.0.0.0/4"));
 }
 
@@ -89,10 +92,8 @@ std::vector<HostPort> parse_host_ports(const std::string& cached) {
 
 std::string pod_nat_commands(const std::string& table, const ClusterTraffic& traffic,
                              const std::vector<HostPort>& ports) {
-  std::string out =
-      removal(table) + pod_nat_table(table, traffic.bridge, traffic.pods, ip::Family::kV4, ports);
-  if (traffic.pods.v6)
-    out += pod_nat_table(table, traffic.bridge, traffic.pods, ip::Family::kV6, ports);
+  std::string out = removal(table) + pod_nat_table(table, traffic, ip::Family::kV4, ports);
+  if (traffic.pods.v6) out += pod_nat_table(table, traffic, ip::Family::kV6, ports);
   return out;
 }
 

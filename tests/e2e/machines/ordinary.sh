@@ -51,6 +51,15 @@ on a kubus wait --for=condition=Ready pod/blocker --timeout 60s >/dev/null
 expect 10.96.0.1 resolves
 on a python3 -c 'import socket; socket.create_server(("", 53)); socket.socket(type=socket.SOCK_DGRAM).bind(("", 53))'
 
+say "A plan knows the sysctls that the node allows"
+with_sysctl() {
+  on a kubus plan -f - <<<"{apiVersion: v1, kind: Pod, metadata: {name: tuned}, spec: {securityContext: {sysctls: [{name: $1, value: '1024'}]},
+    containers: [{name: c, image: 'kubus.local/web:1'}]}}"
+}
+lacks sysctl\ net with_sysctl net.core.somaxconn
+refuse allowed-unsafe-sysctls with_sysctl kernel.msgmax
+refuse 'net.*.x' on a kubus up --restart --kubelet-arg 'allowed-unsafe-sysctls=net.*.x'
+
 say "Probes that time out leave no processes"
 # shellcheck disable=SC2016
 eventually 30 enough inside slow '[ "$(wc -l </tmp/tries)" -ge 5 ] && echo enough'
@@ -64,12 +73,16 @@ on a kubus apply -f - >/dev/null <<'YAML'
 ---
 {apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: frozen}, spec: {policyName: frozen, validationActions: [Deny]}}
 YAML
-on a kubus up --restart --keep-log-hours 12 >/dev/null
+on a kubus up --restart --free-dns-port off >/dev/null
 eventually 20 700 inside db 'busybox stat -c %a /d/pg'
 on a kubus delete validatingadmissionpolicybinding frozen >/dev/null
 inside db 'touch /d/stop' || true # the container may end first
 eventually 30 "restartCount: 1" on a kubus get pod db -o yaml
 eventually 20 700 inside db 'busybox stat -c %a /d/pg'
+
+say "On port 53, as on upgraded nodes, the DNS doesn't lose its questions to the host port"
+expect 10.96.0.10:53 on a ss -Hlun
+eventually 10 10.96.0.1 resolves
 
 say "The share returns, and its Pod starts"
 on a umount -l -c "$work/nas"
