@@ -11,14 +11,11 @@
 
 #include "schemas/lib/options/program.h"
 
+// Exists only in the runtimes of sanitizers, with gcc and with clang.
+extern "C" [[gnu::weak]] void __sanitizer_print_stack_trace();  // NOLINT
+
 namespace kubus {
 namespace {
-
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-constexpr bool kHasSanitizer = true;
-#else
-constexpr bool kHasSanitizer = false;
-#endif
 
 // The heap may be damaged, so nothing here allocates or locks.
 void on_fatal_signal(int number) {
@@ -34,7 +31,7 @@ void on_fatal_signal(int number) {
 }  // namespace
 
 void log_stack_on_crash() {
-  if (kHasSanitizer) return;
+  if (__sanitizer_print_stack_trace != nullptr) return;
   // The first call loads the unwinder, which allocates.
   void* frame = nullptr;
   ::backtrace(&frame, 1);
