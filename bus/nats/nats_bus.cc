@@ -535,14 +535,16 @@ void NatsBus::Impl::drain_direct() {
 
 // Takes ownership of the message.
 void NatsBus::Impl::deliver(uint64_t subscription, natsMsg* received) {
-  std::shared_ptr<natsMsg> message(received, [bin = bin](natsMsg* m) { bin->add(m); });
   auto found = entries.find(subscription);
-  if (over || found == entries.end()) return;
+  if (over || found == entries.end()) return bin->add(received);
   const char* reply = natsMsg_GetReply(received);
   ByteView data(reinterpret_cast<const uint8_t*>(natsMsg_GetData(received)),
                 static_cast<size_t>(natsMsg_GetDataLength(received)));
+  // libnats puts the data right behind the subject, and FlatBuffers must be aligned.
+  Message message{natsMsg_GetSubject(received), reply ? reply : "", Payload::copy_of(data)};
+  bin->add(received);
   auto handler = found->second.handler;
-  (*handler)({natsMsg_GetSubject(received), reply ? reply : "", Payload(data, message)});
+  (*handler)(std::move(message));
 }
 
 void NatsBus::Impl::tell(BusState state) {

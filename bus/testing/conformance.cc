@@ -89,6 +89,19 @@ TEST_P(BusConformance, APublishersMessagesKeepTheirOrderAcrossSubjectsAndSubscri
   EXPECT_EQ(t.heard, numbers(kMany));  // each arrived once, too
 }
 
+TEST_P(BusConformance, PayloadsAreAlignedWhateverTheSubjectsLength) {
+  Talk t(GetParam());
+  std::vector<uintptr_t> offsets;
+  auto pods = t.bus(Rig::kA).subscribe(
+      kSubjects.events_of({"", "pods", "", "", ""}),
+      [&](Message m) { offsets.push_back(reinterpret_cast<uintptr_t>(m.payload.data()) % 8); });
+  t.settle(Rig::kA);
+  for (size_t n = 1; n <= 8; ++n)
+    ASSERT_TRUE(t.publish(Rig::kStore, event(std::string(n, 'p')), "x"));
+  ASSERT_TRUE(t.run_until([&] { return offsets.size() == 8; }));
+  EXPECT_EQ(offsets, std::vector<uintptr_t>(8, 0));
+}
+
 TEST_P(BusConformance, PatternsMatchByToken) {
   Talk t(GetParam());
   const std::string base = kSubjects.prefix() + "event.";
