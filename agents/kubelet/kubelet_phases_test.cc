@@ -136,6 +136,18 @@ TEST_F(KubeletPhases, ACorrectedImageReplacesTheOneThatWasFound) {
   EXPECT_EQ(runtime_.configs().at("c").image, "web:2");
 }
 
+TEST_F(KubeletPhases, ACorrectedPodDoesNotWaitForItsNextTry) {
+  create("a", R"({"nodeName":"n1","containers":[{"name":"c","image":"web:1",
+                  "envFrom":[{"configMapRef":{"name":"never"}}]}]})");
+  ASSERT_TRUE(waits_for("a", "CreateContainerConfigError"));
+  world_.run_for(seconds(150));
+  json::value changed = codec::to_value(kind("pods"), store_.find(pod("a")).bytes());
+  changed.at("spec").at("containers").at(0).as_object().erase("envFrom");
+  changed.at("metadata").as_object()["generation"] = 2;
+  store_.put(kind("pods"), "default", changed);
+  EXPECT_TRUE(world_.run_until([&] { return phase_is("a", "Running"); }, seconds(2)));
+}
+
 TEST_F(KubeletPhases, ARuleRestartsAllContainersInOrder) {
   std::string rule = kRestartsAll;
   create("a",

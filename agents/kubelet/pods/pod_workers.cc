@@ -59,6 +59,27 @@ void retry_stops(PodMemory* memory) {
   for (auto& [name, m] : memory->containers) m.cleanup.retry_at = 0;
 }
 
+bool same_annotations(const Object& a, const Object& b) {
+  const auto *own = a.meta().annotations(), *other = b.meta().annotations();
+  if (!own || !other) return own == other;
+  return own->size() == other->size() &&
+         std::all_of(own->begin(), own->end(), [&](const auto* entry) {
+           return b.annotation(text_of(entry->key())) == text_of(entry->value());
+         });
+}
+
+// Ends the delays after failed starts that this change of the Pod may have repaired. Variables can
+// come from labels and annotations, but those must not make a registry's client try more often.
+void retry_starts(const Object& before, const Object& now, PodMemory* memory) {
+  for (auto& [name, m] : memory->containers) {
+    if (m.retry_at == 0) continue;
+    if (before.generation() != now.generation() ||
+        (m.reason == "CreateContainerConfigError" &&
+         !(before.has_labels_of(now) && same_annotations(before, now))))
+      m.retry_at = 0;
+  }
+}
+
 }  // namespace
 
 PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty,
@@ -106,6 +127,7 @@ void PodWorkers::set(const Object& pod) {
   supply_.track(worker.pod.value_or(Object()), pod);
   // A deletion, and a later one with a shorter grace period, takes effect at once.
   if (worker.pod && deletion_grace(pod) < deletion_grace(*worker.pod)) retry_stops(&worker.memory);
+  if (worker.pod) retry_starts(*worker.pod, pod, &worker.memory);
   admit(uid, worker, pod);
   retry_resizes(uid);
   mark(uid);
