@@ -28,6 +28,8 @@ Result<std::vector<std::string>> sources(const Layout& layout, const ClusterConf
 Status fetch(const Layout& layout, const ClusterConfig& config, const UpgradeOrder& order,
              StagedPrograms* staged) {
   constexpr int kOk = 200;
+  // The server has just restarted its components, and copies all programs before it answers.
+  constexpr std::chrono::minutes kMaxSilence{1};
   auto hosts = sources(layout, config);
   if (!hosts) return hosts.error();
   std::string failures;
@@ -35,7 +37,8 @@ Status fetch(const Layout& layout, const ClusterConfig& config, const UpgradeOrd
     std::string server = ClusterAddress{host, order.port}.str();
     auto answer = request_https({.ca_file = layout.pki("ca.crt"),
                                  .certificate_file = layout.pki("node.crt"),
-                                 .key_file = layout.pki("node.key")},
+                                 .key_file = layout.pki("node.key"),
+                                 .max_silence = kMaxSilence},
                                 server, kProgramsPath + order.digest);
     if (answer && answer->status == kOk) return staged->unpack(answer->body, order.digest);
     failures += (failures.empty() ? "" : "; ") + server + ": " +
