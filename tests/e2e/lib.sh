@@ -35,6 +35,9 @@ trap cleanup EXIT
 # is_running STATE: whether a supervisor runs for that state directory.
 is_running() { [[ -s $1/run/supervisor.pid ]] && grep -qsF "$1" "/proc/$(<"$1/run/supervisor.pid")/cmdline"; }
 
+# Whether the programs have a sanitizer, whose own memory hides theirs.
+is_sanitized() { grep -qs '^KUBUS_SANITIZE:STRING=.' "$bin/../CMakeCache.txt"; }
+
 say() { printf '%s\n' "$*"; }
 # expect TEXT COMMAND…: the command succeeds and its output contains the text.
 expect() {

@@ -10,7 +10,7 @@ plans() {
 }
 says() { expect "$1" echo "$out"; }
 # The changes other than renewals of Leases.
-changes() { kubus events --since 0 --routine -o json | jq -s 'map(select(.resource != "leases")) | length'; }
+changes() { kubus events --since 0 --routine -o json | jq -r 'select(.resource != "leases") | "\(.revision) \(.actor) \(.type) \(.resource)/\(.name) \(.changed)"'; }
 problems() { kubus get problems -A -o json | jq -r '[.items[].spec | "\(.subject.name) \(.reason)"] | sort | join(",")'; }
 entry() { sed -n "s/^ *$1: //p" "$work/ann.yaml" | tr -d '"'; }
 api() {
@@ -87,7 +87,7 @@ plans 3 "memory 256Mi → 3Ti" -f "$work/bad.yaml" --file "$work/shop.kubus"
 says "compared with the old ones, of secret/db"
 
 say "no plan has changed anything, or left a process"
-equal "$before" changes
+equal "" diff <(echo "$before") <(changes)
 eventually_gone 5 pgrep -f "kubus-rehearsal --credentials $work"
 
 say "the change does what the plan said, and its undo ends that"

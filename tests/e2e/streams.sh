@@ -84,7 +84,7 @@ for i in 1 2 3 4 5; do
 done
 kill "$slow" 2>/dev/null || true
 rss=$(sed -n 's/VmRSS:[^0-9]*\([0-9]*\).*/\1/p' "/proc/$(pid_of kubelet)/status")
-((rss < 200000)) || { say "FAILED: the kubelet holds $rss KiB"; exit 1; }
+is_sanitized || ((rss < 200000)) || { say "FAILED: the kubelet holds $rss KiB"; exit 1; }
 
 say "clients report a killed kubelet, and the next one serves"
 "$bin/kubus" logs -f tool >"$work/broken" 2>"$work/why" &

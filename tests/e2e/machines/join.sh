@@ -43,10 +43,12 @@ kind: Pod
 metadata: {name: web}
 spec:
   nodeName: second
-  containers: [{name: web, image: "kubus.local/web:1", imagePullPolicy: Never}]
+  terminationGracePeriodSeconds: 0
+  containers: [{name: web, image: "kubus.local/web:1", imagePullPolicy: Never, args: [-c, "echo started; sleep 600"]}]
 POD
 eventually 20 Running on a kubus get pod web
-expect "" on a kubus logs web
+eventually 10 started on a kubus logs web
+expect reached on a kubus exec web -- echo reached
 expect "second" on a kubus get pod web -o wide
 
 say "a machine is restarted, and is a node of the same cluster"
