@@ -371,7 +371,6 @@ void NatsBus::Impl::on_flushed(natsStatus status, uint64_t attempt) {
   last_problem.clear();
   if (!on_loop() && options.servers.size() == 1) await_more_servers();
   tell(BusState::kConnected);
-  drain_direct();
   drain();
 }
 
@@ -505,7 +504,10 @@ void NatsBus::Impl::release(Entry& entry) {
 void NatsBus::Impl::drain() {
   if (!up) return;  // messages wait until kConnected has been reported
   bool lossy = false;
-  for (const Inbox::Item& item : inbox->take(&lossy)) {
+  std::deque<Inbox::Item> items = inbox->take(&lossy);
+  // The spare reader may have read earlier requests and replies, and not woken the loop yet.
+  drain_direct();
+  for (const Inbox::Item& item : items) {
     item.connection == number ? deliver(item.subscription, item.message) : bin->add(item.message);
   }
   if (lossy && !over) {
