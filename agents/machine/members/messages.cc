@@ -1,6 +1,7 @@
 #include "agents/machine/members/messages.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "schemas/bus/machines_generated.h"
 #include "schemas/bus/rotation_generated.h"
@@ -27,8 +28,11 @@ Buffer finish(FlatBufferBuilder& b, flatbuffers::Offset<Table> root) {
   return {b.GetBufferPointer(), b.GetBufferPointer() + b.GetSize()};
 }
 
+// The verifier doesn't check that they are aligned.
 std::vector<uint64_t> ids_of(const flatbuffers::Vector<uint64_t>* ids) {
-  return ids ? std::vector<uint64_t>(ids->begin(), ids->end()) : std::vector<uint64_t>();
+  std::vector<uint64_t> out(ids ? ids->size() : 0);
+  if (!out.empty()) std::memcpy(out.data(), ids->Data(), out.size() * sizeof(uint64_t));
+  return out;
 }
 
 PlaneMachine machine_of(const wire::PlaneMachine* m) {

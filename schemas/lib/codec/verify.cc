@@ -2,6 +2,7 @@
 
 #include <cmath>
 
+#include "schemas/lib/base/aligned_items.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
@@ -26,6 +27,7 @@ class Checker {
   // With `invalid_texts`, checks the layout only, and collects the texts that aren't UTF-8.
   Checker(ByteView bytes, std::vector<std::string_view>* invalid_texts)
       : verifier_(bytes.data(), bytes.size(), kDepth, most_tables(bytes.size())),
+        start_(bytes.data()),
         left_(bytes.size() * kSharing),
         invalid_texts_(invalid_texts) {}
 
@@ -44,7 +46,8 @@ class Checker {
   }
   template <class T>
   bool vector(const flatbuffers::Vector<T>* v) {
-    return verifier_.VerifyVector(v) && (!v || spend(v->size() * sizeof(T)));
+    return verifier_.VerifyVector(v) && has_aligned_items(v, start_) &&
+           (!v || spend(v->size() * sizeof(T)));
   }
 
  private:
@@ -61,6 +64,7 @@ class Checker {
   }
 
   Verifier verifier_;
+  const uint8_t* start_;
   size_t left_;
   std::vector<std::string_view>* invalid_texts_;
 };

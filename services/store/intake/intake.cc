@@ -5,6 +5,7 @@
 #include "bus/actors.h"
 #include "bus/grants.h"
 #include "schemas/bus/verbs.h"
+#include "schemas/lib/base/aligned_items.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
 #include "services/store/intake/relayed.h"
@@ -28,7 +29,15 @@ const wire::Request* verified(ByteView bytes) {
   if (bytes.size() < 8) return nullptr;
   flatbuffers::Verifier verifier(bytes.data(), bytes.size(), kMaxDepth, kMaxTables);
   if (!verifier.VerifyBuffer<wire::Request>(nullptr)) return nullptr;
-  return flatbuffers::GetRoot<wire::Request>(bytes.data());
+  const auto* request = flatbuffers::GetRoot<wire::Request>(bytes.data());
+  auto is_sound = [&](const auto* owner) {
+    return owner == nullptr || has_aligned_items(owner->revisions(), bytes.data());
+  };
+  if (!is_sound(request->cause())) return nullptr;
+  if (request->operations() == nullptr) return request;
+  for (const wire::Operation* op : *request->operations())
+    if (!is_sound(op) || !is_sound(op->cause())) return nullptr;
+  return request;
 }
 
 // Counts the operations that can search much of the history for a small answer. Programs on the bus
