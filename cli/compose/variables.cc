@@ -227,6 +227,7 @@ class EnvReader {
 
   Status add(std::string_view name, std::optional<std::string> value) {
     if (!value) return {};
+    if (!codec::valid_utf8(name)) return Error(Code::kBadRequest, "the name isn't UTF-8");
     if (!codec::valid_utf8(*value)) return Error(Code::kBadRequest, "the value isn't UTF-8");
     bytes_ += value->size();
     if (bytes_ > kMaxEnvBytes) return Error(Code::kBadRequest, "the values exceed 16 MiB");
