@@ -10,7 +10,6 @@ row. One step is no leak, because heaps and files grow in steps, unless it adds 
 import collections
 import pathlib
 import random
-import statistics
 import sys
 from collections.abc import Callable, Iterable
 
@@ -48,7 +47,8 @@ def judge(lines: Iterable[str], report: Callable[[str], object]) -> list[str]:
         if min(map(len, periods)) < MIN_SAMPLES:
             failures.append(f"{measure} of {name}: TOO FEW SAMPLES")
             continue
-        levels = [statistics.quantiles(period)[0] for period in periods]
+        # A level is always a sample: between two samples, one step could count twice.
+        levels: list[float] = [sorted(period)[len(period) // 4] for period in periods]
         line = f"{measure} of {name}: " + ", ".join(f"{level:.0f}" for level in levels)
         if measure != "pid":
             report(line)

@@ -106,7 +106,7 @@ sample() {
 }
 
 make_lan a b c user
-on a kubus up --address 10.77.0.1 --schedulable --keep-mib 32 --keep-volume-hours 0 --keep-log-mib 1 >/dev/null
+on a kubus up --address 10.77.0.1 --schedulable --keep-mib 32 --keep-changes-mib 32 --keep-volume-hours 0 --keep-log-mib 1 >/dev/null
 read -ra join < <(on a kubus token create --control-plane --api-address $api)
 for host in b c; do expect "member     votes" on $host "${join[@]}" --wait 180 --keep-log-mib 1; done
 cp -r "$work/a/pki" "$work/a/kubeconfig" "$work"
