@@ -41,8 +41,9 @@ TEST(Message, NamesAreReadInLowerCaseAndAnsweredAsAsked) {
 }
 
 TEST(Message, FaultsHaveTheirCodes) {
-  auto fault_with = [](size_t at, char byte) {
-    std::string message = query();
+  std::string message;  // a Query points into it
+  auto fault_with = [&](size_t at, char byte) {
+    message = query();
     message[at] = byte;
     return read_query(as_bytes(message));
   };

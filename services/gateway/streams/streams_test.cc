@@ -301,6 +301,7 @@ TEST_F(StreamsTest, SuccessIsSaidToo) {
 
 TEST_F(StreamsTest, AProcessThatCannotStartIsNoUpgrade) {
   auto e = open_exchange("GET", "/exec");
+  e->r.headers = {{"upgrade", "websocket"}, {"sec-websocket-protocol", "v5.channel.k8s.io"}};
   answer_process(dialer, {}, e, path);
   kubelet().end->end({Error(Code::kBadRequest, "is not running")});
   run();
