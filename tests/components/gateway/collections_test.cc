@@ -62,7 +62,7 @@ TEST(Delete, OrphansDependentsWithTheOlderField) {
   // The garbage collector removes the finalizer once it has released the dependents.
   auto left = w.call("GET", path);
   ASSERT_EQ(left.status, 200);
-  EXPECT_EQ(left.body.at("metadata").at("finalizers"), json::value({"orphan"}));
+  EXPECT_EQ(left.body.at("metadata").at("finalizers"), json::parse(R"(["orphan"])"));
   EXPECT_EQ(
       w.call("DELETE", path, R"({"orphanDependents":true,"propagationPolicy":"Orphan"})").status,
       422);
