@@ -37,6 +37,8 @@ is_running() { [[ -s $1/run/supervisor.pid ]] && grep -qsF "$1" "/proc/$(<"$1/ru
 
 # Whether the programs have a sanitizer, whose own memory hides theirs.
 is_sanitized() { grep -qs '^KUBUS_SANITIZE:STRING=.' "$bin/../CMakeCache.txt"; }
+# helper_path NAME: the program that a cluster runs, which is the archive's if the programs are.
+helper_path() { PATH=$bin/kubus-bundle/helpers:$PATH command -v "$1"; }
 
 say() { printf '%s\n' "$*"; }
 # expect TEXT COMMAND…: the command succeeds and its output contains the text.

@@ -2,11 +2,12 @@
 # Containers whose shim doesn't answer: containerd can't tell whether they run, so they must be stopped before another container uses
 # their volumes.
 [[ $EUID == 0 ]] || exit 77
+[[ ${1:-} == inside ]] || exec unshare --mount "$0" inside
 source "$(dirname "$0")/lib.sh"
 
 # The runtime of this cluster's shims. While the file exists, `runc kill` hangs, and so does the shim.
-mkdir "$work/bin"
-cat >"$work/bin/runc" <<SH
+cp "$(helper_path runc)" "$work/runc"
+cat >"$work/hanging-runc" <<SH
 #!/bin/sh
 for word; do
   [ "\$word" = kill ] || continue
@@ -14,10 +15,11 @@ for word; do
   wait
   break
 done
-exec $(command -v runc) "\$@"
+exec "$work/runc" "\$@"
 SH
-chmod +x "$work/bin/runc"
-PATH=$work/bin:$PATH start_node
+chmod +x "$work/hanging-runc"
+mount --bind "$work/hanging-runc" "$(helper_path runc)"
+start_node
 kubus image import "$bin/../images/web.tar" >/dev/null
 
 # runs POLICY: prints how many processes of that Pod's container run. Each container sleeps for a different time.

@@ -10,7 +10,7 @@ version_of() { "$1" --version | sed -n 's/.* v//p'; }
 at_least_2_10() { [[ $(printf '2.10\n%s\n' "$(version_of "$1")" | sort -V | sed -n 1p) == 2.10 ]]; }
 # Fetches what it needs, then continues in a network of its own.
 if (($# == 0)); then
-  server=$(command -v nats-server) cache=${XDG_CACHE_HOME:-$HOME/.cache}/kubus-examples
+  server=$(helper_path nats-server) cache=${XDG_CACHE_HOME:-$HOME/.cache}/kubus-examples
   at_least_2_10 "$server" || server=$cache/nats/usr/sbin/nats-server
   { { [[ -x $server ]] || "$here/../release/debian13/unpack" nats-server "$cache/nats"; } &&
     (cd "$example/../go" && go list -deps ./queue); } >"$work/fetch.log" 2>&1 ||
@@ -26,7 +26,7 @@ ready() { kubus get queue "$1" -o json; }
 start_node
 kubus image import "$work/queue.tar" >/dev/null
 kubus apply -f "$example/queue.yaml" >/dev/null
-if ! at_least_2_10 "$(command -v nats-server)"; then
+if ! at_least_2_10 "$(helper_path nats-server)"; then
   say "an older server is reported"
   eventually 10 "queues need nats-server 2.10 or later" ready orders
   expect "queues-server FILE" ready orders

@@ -13,6 +13,7 @@ home=$work/laptop
 mkdir -p "$home/.kube"
 chmod 755 "$work"
 cp "$bin/kubus" "$home/kubus"
+[[ ! -d $bin/kubus-bundle ]] || cp -a "$bin/kubus-bundle" "$home"
 mount -t tmpfs none "$(mkdir "$work/net" && echo "$work/net")"
 touch "$work/net/laptop"
 unshare --net="$work/net/laptop" true

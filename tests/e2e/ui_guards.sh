@@ -91,6 +91,6 @@ expect '"manager":"kubus-remote"' cat "$work/answer"
 say "an export whose server dies"
 kubus export "$work/export.kubus" >/dev/null
 start_ui --file "$work/export.kubus" --no-open
-kill -KILL "$(pgrep -P "$ui" -x kubus-gateway)"
+kill -KILL "$(pgrep -P "$ui" -f kubus-gateway)"
 ui_fails "kubus-gateway ended"
 say "ok"
