@@ -21,25 +21,31 @@ std::string host_port_rules(const HostPort& p) {
   std::string family = nft_family(p.pod.family), pod = ip::text_of(p.pod);
   std::string match = fmt::format("{} dport {}", p.protocol, p.port);
   if (p.address) match += fmt::format(" {} daddr {}", family, ip::text_of(*p.address));
+  std::string rules = fmt::format("  {} dnat to {}\n", match, ip::with_port(pod, p.pod_port));
+  if (p.pod.family != ip::Family::kV4) return rules;
   // The rules of Services masquerade marked packets: replies to these must pass the node.
-  return fmt::format(
-      "  {0} {1} saddr {{ {2}{3} }} meta mark set meta mark or 0x4000\n  {0} dnat to {4}\n", match,
-      family, pod, p.pod.family == ip::Family::kV4 ? ", 127.0.0.0/8" : "",
-      ip::with_port(pod, p.pod_port));
+  return fmt::format("  {} ip saddr 127.0.0.0/8 meta mark set meta mark or 0x4000\n", match) +
+         rules;
 }
 
 std::string pod_nat_table(const std::string& table, const ClusterTraffic& traffic,
                           ip::Family family, const std::vector<HostPort>& ports) {
   bool v6 = family == ip::Family::kV6;
   const ip::ClusterRanges& pods = traffic.pods;
-  std::string rules;
+  std::string rules, returning;
   // The addresses of the DNS, and with IPVS of all Services, are local ones too.
   for (const ip::Range& services : traffic.services.of(family))
     rules += fmt::format("  {} daddr {} return\n", nft_family(family), ip::cidr_of(services));
   for (const HostPort& p : ports) {
-    if (p.pod.family == family && pods.contains({p.pod, p.pod})) rules += host_port_rules(p);
+    if (p.pod.family != family || !pods.contains({p.pod, p.pod})) continue;
+    rules += host_port_rules(p);
+    // A Pod would drop packets from its own address. This precedes the rules of Services, which
+    // keep the addresses of Pods, and so it also covers what the network plugin has translated.
+    returning += fmt::format("  {0} saddr {1} {0} daddr {1} masquerade\n", nft_family(family),
+                             ip::text_of(p.pod));
   }
-  return fmt::format(R"(table {ip} {table} {{
+  return fmt::format(
+      R"(table {ip} {table} {{
  chain host_ports {{
 {rules} }}
  chain prerouting {{
@@ -50,17 +56,19 @@ std::string pod_nat_table(const std::string& table, const ClusterTraffic& traffi
   type nat hook output priority -99;
   {routable}fib daddr type local goto host_ports
  }}
+ chain returning {{
+  type nat hook postrouting priority 98;
+{returning} }}
  chain postrouting {{
   type nat hook postrouting priority 101;
   {ip} saddr {pods} {ip} daddr != {pods} {ip} daddr != {multicast} oifname != "{bridge}" masquerade
  }}
 }}
 )",
-                     fmt::arg("ip", nft_family(family)), fmt::arg("table", table),
-                     fmt::arg("rules", rules), fmt::arg("routable", v6 ? "ip6 daddr != ::1 " : ""),
-                     fmt::arg("pods", nft_networks(cidr_list(pods.of(family)))),
-                     fmt::arg("bridge", traffic.bridge),
-                     fmt::arg("multicast", v6 ? "ff00::/8" : "224.0.0.0/4"));
+      fmt::arg("ip", nft_family(family)), fmt::arg("table", table), fmt::arg("rules", rules),
+      fmt::arg("returning", returning), fmt::arg("routable", v6 ? "ip6 daddr != ::1 " : ""),
+      fmt::arg("pods", nft_networks(cidr_list(pods.of(family)))),
+      fmt::arg("bridge", traffic.bridge), fmt::arg("multicast", v6 ? "ff00::/8" : "224.0.0.0/4"));
 }
 
 }  // namespace

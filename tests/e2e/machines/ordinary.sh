@@ -51,6 +51,10 @@ on a kubus wait --for=condition=Ready pod/blocker --timeout 60s >/dev/null
 expect 10.96.0.1 resolves
 on a python3 -c 'import socket; socket.create_server(("", 53)); socket.socket(type=socket.SOCK_DGRAM).bind(("", 53))'
 
+say "A Pod without a Service reaches its own host port"
+pod mirror 'echo me >/dev/shm/index.html; exec httpd -f -p 80 -h /dev/shm' '' 'ports: [{containerPort: 80, hostPort: 9090}],'
+eventually 60 found inside mirror 'busybox timeout 2 busybox wget -qO- http://10.77.0.1:9090/ && echo found'
+
 say "A plan knows the sysctls that the node allows"
 with_sysctl() {
   on a kubus plan -f - <<<"{apiVersion: v1, kind: Pod, metadata: {name: tuned}, spec: {securityContext: {sysctls: [{name: $1, value: '1024'}]},
