@@ -475,6 +475,12 @@ TEST_F(ProxyTest, AFrontendHasAddressesOfOneFamily) {
   EXPECT_EQ(frontends(true), frontends(false) + "fd77::1>fd44::1 fd96::9>fd44::1 >fd44::1 ");
 }
 
+TEST(StaleFlows, OfAnEarlierProxyAreSoughtOnce) {
+  std::vector<Frontend> unserved{{.address = "10.96.0.10", .protocol = "udp", .port = 53}};
+  EXPECT_EQ(with_stale_flows({}, unserved).size(), 1U);
+  EXPECT_TRUE(with_stale_flows(unserved, unserved).empty());
+}
+
 TEST(StaleFlows, OfANodePortAreThoseOfItsFamily) {
   auto at = [](const char* address) { return SocketAddress{*ip::parse_address(address), 53}; };
   StaleFlows stale(

@@ -57,7 +57,7 @@ std::vector<Frontend> with_stale_flows(const std::vector<Frontend>& before,
     std::vector<Endpoint> had, has = endpoints_of(f);
     if (old != before.end()) had = endpoints_of(*old);
     bool lost = !std::includes(has.begin(), has.end(), had.begin(), had.end());
-    if (lost || (had.empty() && !has.empty())) out.push_back(f);
+    if (lost || old == before.end() || (had.empty() && !has.empty())) out.push_back(f);
   }
   for (const Frontend& f : before) {
     if (f.endpoints.empty() || find(now, f) != now.end()) continue;

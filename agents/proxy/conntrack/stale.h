@@ -40,7 +40,7 @@ class StaleFlows {
 };
 
 // Returns those of a Service's UDP frontends that can have stale flows after a change from `before`
-// to `now`: they lost an endpoint, or had none.
+// to `now`: they lost an endpoint, or had none. A new one can have those of an earlier proxy.
 std::vector<Frontend> with_stale_flows(const std::vector<Frontend>& before,
                                        const std::vector<Frontend>& now);
 
