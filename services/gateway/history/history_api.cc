@@ -49,6 +49,15 @@ Result<plan::Answer> rehearse(Pool::Source& source, Rehearsals* rehearsals,
   return plan::parse_answer(*text);
 }
 
+// Many answers start at the oldest revision, which a compaction can remove while they are read.
+// What had expired before the question fails the second time too.
+Answer read_despite_compaction(const Route& route, const Question& question) {
+  Answer answer = route.answer(question);
+  if (answer || answer.error().code != Code::kExpired) return answer;
+  question.notes->clear();
+  return route.answer(question);
+}
+
 }  // namespace
 
 HistoryApi::HistoryApi(bus::Ports ports, kit::Client& client, const Post& post, int64_t exported_ns,
@@ -103,7 +112,7 @@ std::function<void()> HistoryApi::ask(const HttpRequest& client, const std::stri
   auto body = std::make_shared<std::string>();
   auto request = std::make_shared<const HttpRequest>(client);
   auto work = [&route, arguments = std::move(arguments), body, request, actor, nodes = nodes_,
-               rehearsals = rehearsals_](Pool::Source& source) -> Status {
+               rehearsals = rehearsals_, writes](Pool::Source& source) -> Status {
     inquiry::Notes notes;
     kept::Fetch fetch;
     if (nodes) fetch = [&](const kept::Tickets& tickets) { return source.fetch(*nodes, tickets); };
@@ -114,7 +123,7 @@ std::function<void()> HistoryApi::ask(const HttpRequest& client, const std::stri
         return rehearse(source, rehearsals, rehearsals->request_for(asked, *request, actor));
       };
     }
-    Answer answer = route.answer(question);
+    Answer answer = writes ? route.answer(question) : read_despite_compaction(route, question);
     if (!answer) return answer.error();
     for (const std::string& note : notes) {
       boost::json::value& all = (*answer)["notes"];

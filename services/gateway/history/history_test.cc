@@ -92,6 +92,16 @@ TEST_F(HistoryApiTest, TheAccountsOfANamespaceShareOneLimitOfPlans) {
               ::testing::Not(HasSubstr("which is the limit")));
 }
 
+TEST_F(HistoryApiTest, AQuestionThatMeetsACompactionIsAnsweredAgain) {
+  put("one");
+  size_t before = cluster.store.requests();
+  cluster.store.refuse(true, Code::kExpired);
+  Client client = get("");
+  ASSERT_TRUE(wait([&] { return cluster.store.requests() > before; }));
+  cluster.store.refuse(false);
+  EXPECT_EQ(complete(client)->status, 200) << client->body;
+}
+
 TEST_F(HistoryApiTest, AnExportHasEventsButNoFutureAndNoUndo) {
   uint64_t written = put("one");
   HistoryApi exported(ports, bus_client, post, ports.clock.wall_ns());
