@@ -11,6 +11,7 @@ namespace {
 
 constexpr const char* kTitleRoom = "KUBUS_TITLE_ROOM";
 
+char** first_argument = nullptr;
 char* title_start = nullptr;
 size_t title_size = 0;
 
@@ -35,6 +36,7 @@ void reserve_title() {
 
 // Arguments and environment follow each other in memory.
 void note_title(int argc, char** argv) {
+  first_argument = argv;
   title_start = argv[0];
   char* end = title_start;
   auto extend = [&end](char* text) {
@@ -55,6 +57,8 @@ void set_title(const std::vector<std::string>& arguments) {
   std::string title;
   for (const std::string& a : arguments) title += (title.empty() ? "" : " ") + a;
   move_environment();
+  // The C library names the program by this in each line of a stack.
+  *first_argument = ::strdup(program.c_str());
   title.resize(std::min(title.size(), title_size - 1));
   std::memset(title_start, 0, title_size);
   std::memcpy(title_start, title.data(), title.size());
