@@ -8,21 +8,19 @@ namespace kubus::stream {
 namespace {
 
 // One direction: frames arrive in order, in a later turn of the event loop.
-struct Pipe : std::enable_shared_from_this<Pipe> {
+struct Pipe {
   explicit Pipe(bus::Clock& c) : clock(c) {}
 
   void send(std::string frame) {
     waiting.push_back(std::move(frame));
-    if (timer) return;
-    // Frames in flight arrive even if their sender is gone.
-    timer =
-        clock.after({}, [self = shared_from_this()] { std::shared_ptr<Pipe>(self)->deliver(); });
+    if (!timer) timer = clock.after({}, [this] { deliver(); });
   }
 
+  // A frame's handler may destroy this Pipe.
   void deliver() {
     timer.reset();
     auto frames = std::exchange(waiting, {});
-    auto to = target;
+    auto to = target.lock();
     for (const std::string& f : frames) {
       if (to) to->on_frame(f);
     }
@@ -30,22 +28,17 @@ struct Pipe : std::enable_shared_from_this<Pipe> {
 
   bus::Clock& clock;
   std::deque<std::string> waiting;
-  std::shared_ptr<Flow> target;  // until it is over
+  std::weak_ptr<Flow> target;
   std::unique_ptr<bus::Timer> timer;
 };
 
-std::shared_ptr<Flow> flow_on(bus::Clock& clock, std::shared_ptr<Pipe> out,
-                              const std::shared_ptr<Pipe>& in) {
-  auto flow = std::make_shared<Flow>(
-      clock, FlowOptions{},
-      [out](std::string frame) {
-        out->send(std::move(frame));
-        return true;
-      },
-      [weak = std::weak_ptr<Pipe>(in)] {
-        if (auto pipe = weak.lock()) pipe->target.reset();
-      });
-  in->target = flow;
+std::shared_ptr<Flow> flow_on(bus::Clock& clock, const std::shared_ptr<Pipe>& out, Pipe& in) {
+  auto send = [out](std::string frame) {
+    out->send(std::move(frame));
+    return true;
+  };
+  auto flow = std::make_shared<Flow>(clock, FlowOptions{}, send, nullptr);
+  in.target = flow;
   return flow;
 }
 
@@ -53,11 +46,13 @@ std::shared_ptr<Flow> flow_on(bus::Clock& clock, std::shared_ptr<Pipe> out,
 
 std::pair<std::unique_ptr<Stream>, std::unique_ptr<Stream>> make_pair(bus::Clock& clock) {
   auto requests = std::make_shared<Pipe>(clock), answers = std::make_shared<Pipe>(clock);
-  auto client = flow_on(clock, requests, answers), server = flow_on(clock, answers, requests);
+  auto client = flow_on(clock, requests, *answers), server = flow_on(clock, answers, *requests);
   server->accept(kWindowBytes);
   // Both ends exist already: no open frame is needed.
   client->await();
-  return {stream_on(client), stream_on(server)};
+  // Each Stream keeps both ends, so what was written arrives even if its writer is gone.
+  auto both = std::make_shared<std::array<std::shared_ptr<Flow>, 2>>(std::array{client, server});
+  return {stream_on({both, client.get()}), stream_on({both, server.get()})};
 }
 
 }  // namespace kubus::stream
