@@ -372,8 +372,8 @@ std::vector<Setting> node() { return {
 
 std::vector<Setting> node_object() { return {
   {"low-ports", "lowPorts", field<&C::low_ports>(), kNode, kWithRestart, "on|off",
-   "Whether users other than root can listen below port 1024 in a new Pod's own network (default "
-   "for a new node: on)", 0, 0, {"on", "off"}},
+   "Whether users other than root can listen below port 1024 in a new Pod's own network; off: the "
+   "runtime decides (default for a new node: on)", 0, 0, {"on", "off"}},
   {"free-dns-port", "freeDNSPort", field<&C::free_dns_port>(), kNode, kWithRestart, "on|off",
    "Whether the cluster's DNS listens on port 4253, so that other programs can have port 53 "
    "(default for a new node: on)", 0, 0, {"on", "off"}},
