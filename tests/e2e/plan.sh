@@ -10,7 +10,11 @@ plans() {
 }
 says() { expect "$1" echo "$out"; }
 # The changes other than renewals of Leases.
-changes() { kubus events --since 0 --routine -o json | jq -r 'select(.resource != "leases") | "\(.revision) \(.actor) \(.type) \(.resource)/\(.name) \(.changed)"'; }
+# All but the heartbeats of components and nodes.
+changes() {
+  kubus events --since 0 --routine -o json | jq -r 'select(.resource != "leases" and any(.changed[0] // "", .changed[]?; endswith(".lastHeartbeatTime") | not)) |
+    "\(.revision) \(.actor) \(.type) \(.resource)/\(.name) \(.changed)"'
+}
 problems() { kubus get problems -A -o json | jq -r '[.items[].spec | "\(.subject.name) \(.reason)"] | sort | join(",")'; }
 entry() { sed -n "s/^ *$1: //p" "$work/ann.yaml" | tr -d '"'; }
 api() {
