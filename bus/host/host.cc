@@ -26,6 +26,7 @@
 
 // Of tcmalloc, which most programs use; null without it.
 extern "C" void MallocExtension_ReleaseFreeMemory() __attribute__((weak));
+extern "C" void MallocExtension_MarkThreadIdle() __attribute__((weak));
 
 namespace kubus::bus {
 namespace {
@@ -159,8 +160,10 @@ struct Host::Impl {
   void post(std::function<void()> f) { boost::asio::post(loop, std::move(f)); }
 
   // A start needs more memory than what follows, as does much work at once, and the allocator keeps
-  // it.
+  // it. It also keeps what threads free for each other, in a cache that nothing empties. But a
+  // thread refills its own cache from there, so emptying the loop's lets both shrink.
   void release_memory() {
+    if (MallocExtension_MarkThreadIdle != nullptr) MallocExtension_MarkThreadIdle();
     if (MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();
     release_timer = clock.after(kReleaseInterval, [this] { release_memory(); });
   }
