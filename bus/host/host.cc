@@ -24,11 +24,11 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/schema/registry.h"
 
-// Of tcmalloc, which most programs use; null without it.
-extern "C" void MallocExtension_ReleaseFreeMemory() __attribute__((weak));
-extern "C" void MallocExtension_MarkThreadIdle() __attribute__((weak));
-
 namespace kubus::bus {
+
+// Of free_memory.cc; null in programs without tcmalloc.
+[[gnu::weak]] void release_free_memory();
+
 namespace {
 
 constexpr std::chrono::seconds kStart{2}, kReleaseInterval{60};
@@ -160,11 +160,9 @@ struct Host::Impl {
   void post(std::function<void()> f) { boost::asio::post(loop, std::move(f)); }
 
   // A start needs more memory than what follows, as does much work at once, and the allocator keeps
-  // it. It also keeps what threads free for each other, in a cache that nothing empties. But a
-  // thread refills its own cache from there, so emptying the loop's lets both shrink.
+  // it.
   void release_memory() {
-    if (MallocExtension_MarkThreadIdle != nullptr) MallocExtension_MarkThreadIdle();
-    if (MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();
+    if (release_free_memory != nullptr) release_free_memory();
     release_timer = clock.after(kReleaseInterval, [this] { release_memory(); });
   }
 

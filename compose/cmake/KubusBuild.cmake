@@ -122,7 +122,7 @@ endfunction()
 function(use_tcmalloc PROGRAM)
   if(NOT KUBUS_SANITIZE)
     target_link_libraries(${PROGRAM} PRIVATE ${KUBUS_TCMALLOC_LIBRARY})
-    target_sources(${PROGRAM} PRIVATE ${CMAKE_SOURCE_DIR}/bus/host/huge_pages.cc)
+    target_sources(${PROGRAM} PRIVATE ${CMAKE_SOURCE_DIR}/bus/host/huge_pages.cc ${CMAKE_SOURCE_DIR}/bus/host/free_memory.cc)
   endif()
 endfunction()
 
