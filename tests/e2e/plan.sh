@@ -9,8 +9,7 @@ plans() {
   [[ $rc == "$1" && $out == *"$2"* ]] || { say "FAILED: plan ${*:3} ended with $rc, not with $1 and \"$2\": $out"; exit 1; }
 }
 says() { expect "$1" echo "$out"; }
-# The changes other than renewals of Leases.
-# All but the heartbeats of components and nodes.
+# The changes other than the heartbeats of components and nodes.
 changes() {
   kubus events --since 0 --routine -o json | jq -r 'select(.resource != "leases" and any(.changed[0] // "", .changed[]?; endswith(".lastHeartbeatTime") | not)) |
     "\(.revision) \(.actor) \(.type) \(.resource)/\(.name) \(.changed)"'
