@@ -15,7 +15,7 @@ until_says() {
   for _ in $(seq 100); do
     out=$("$@" 2>&1) || true
     if [[ -z $text && -z $out ]] || [[ -n $text && $out == *"$text"* ]]; then return; fi
-    read -rt 0.1 <> <(:) || true
+    pause 0.1
   done
   say "FAILED: $* does not come to say \"$text\" but: $out"
   exit 1

@@ -14,7 +14,7 @@ wait_for() {
   shift
   for _ in $(seq 400); do
     grep -qF -- "$text" <<<"$("$@" 2>&1)" && return
-    read -rt 0.05 <> <(:) || true
+    pause 0.05
   done
   say "FAILED: $* does not come to say \"$text\" but: $("$@" 2>&1)"
   exit 1

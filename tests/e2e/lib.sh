@@ -91,8 +91,8 @@ eventually_gone() {
   say "FAILED: $* still succeeds, or fails for another reason: $out"
   exit 1
 }
-# pause SECONDS: the interval between two checks; never replaces a check.
-pause() { read -rt "$1" <> <(:) || true; }
+# pause SECONDS: the interval between two checks; never replaces a check. Without the subshell, `<(:)` would replace the caller's $!.
+pause() { (read -rt "$1" <> <(:)) || true; }
 # field POD PATH: prints the value at a path such as "status.containerStatuses.0.ready", or nothing.
 field() {
   kubus get pod "$1" -o json | python3 -c "import json, sys

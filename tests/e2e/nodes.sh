@@ -26,7 +26,7 @@ kubus patch node n1 --subresource status -p '{"status":{"conditions":[{"type":"R
 expect "condition met" kubus wait node/n1 --for 'jsonpath={.status.conditions[0].status}=True'
 for _ in $(seq 50); do
   taints n1 | grep -q not-ready || break
-  read -rt 0.02 <> <(:) || true
+  pause 0.02
 done
 taints n1 | grep -q not-ready && { say "FAILED: n1 is still tainted"; exit 1; }
 

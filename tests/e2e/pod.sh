@@ -34,7 +34,7 @@ expect ready kubus up
 printf 'apiVersion: v1\nkind: Pod\nmetadata:\n  name: later\nspec:\n  restartPolicy: Never\n  containers:\n  - name: c\n    image: kubus.local/web:1\n    imagePullPolicy: Never\n    command: ["/bin/sh", "-c", "exit 3"]\n' | kubus apply -f - >/dev/null
 for _ in $(seq 300); do
   [[ $(kubus get pod later -o json) == *'"phase": "Failed"'* ]] && break
-  read -rt 0.1 <> <(:) || true
+  pause 0.1
 done
 expect '"exitCode": 3' kubus get pod later -o json
 [[ $(pod_field containerID) == "$container" ]] || { say "FAILED: the container was replaced"; exit 1; }
@@ -45,7 +45,7 @@ say "the status explains why a Pod can't run"
 printf 'apiVersion: v1\nkind: Pod\nmetadata:\n  name: missing\nspec:\n  containers:\n  - name: c\n    image: kubus.local/nothing:1\n    imagePullPolicy: Never\n' | kubus apply -f - >/dev/null
 for _ in $(seq 100); do
   [[ $(kubus get pod missing) == *ErrImageNeverPull* ]] && break
-  read -rt 0.1 <> <(:) || true
+  pause 0.1
 done
 expect ErrImageNeverPull kubus get pod missing
 

@@ -96,7 +96,7 @@ expect created kubus create -f - < <(pod vip vip 1500m 'priorityClassName: high'
 for _ in $(seq 200); do
   nominated=$(kubus get pod vip -o json | sed -n 's/.*"nominatedNodeName": *"\([^"]*\)".*/\1/p')
   [[ -n $nominated ]] && break
-  read -rt 0.02 <> <(:) || true
+  pause 0.02
 done
 [[ -n $nominated ]] || { say "FAILED: no place is kept for vip"; exit 1; }
 victim=big-3

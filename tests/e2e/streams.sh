@@ -14,7 +14,7 @@ until_says() { # TEXT COMMAND…
   shift
   for _ in $(seq 300); do
     [[ $("$@" 2>&1) == *"$text"* ]] && return
-    read -rt 0.1 <> <(:) || true
+    pause 0.1
   done
   say "FAILED: $* never says $text but: $("$@" 2>&1)"
   exit 1
