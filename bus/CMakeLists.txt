@@ -1,7 +1,7 @@
 component(bus SRCS actors.cc subjects.cc ports/random.cc TESTS full_second_test.cc subjects_test.cc DEPS kubus_base)
 component(bus_event_stream SRCS event_stream_subjects.cc DEPS kubus_bus)
 component(bus_grants SRCS grants.cc TESTS grants_test.cc DEPS kubus_bus kubus_schema fmt::fmt)
-component(bus_nats SRCS nats/authorities.cc nats/jetstream.cc nats/keys.cc nats/nats_bus.cc nats/queue_config.cc nats/server_config.cc nats/tickets.cc DEPS kubus_bus kubus_bus_event_stream kubus_codec Boost::json OpenSSL::SSL ${KUBUS_NATS_LIBRARY})
+component(bus_nats SRCS nats/authorities.cc nats/jetstream.cc nats/keys.cc nats/nats_bus.cc nats/queue_config.cc nats/server_config.cc nats/tickets.cc nats/tls_io.cc DEPS kubus_bus kubus_bus_event_stream kubus_codec Boost::json OpenSSL::SSL ${KUBUS_NATS_LIBRARY})
 if(KUBUS_NATS_CLOSE_EVENT)
   set_source_files_properties(nats/nats_bus.cc PROPERTIES COMPILE_DEFINITIONS KUBUS_NATS_CLOSE_EVENT)
 endif()

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <cstdlib>
@@ -115,40 +116,77 @@ std::string make_certificates() {
   return stem;
 }
 
-// Accepts one client, and after the handshake sends what isn't TLS.
-void break_a_login(int listener, const std::string& certificate) {
-  int client = ::accept(listener, nullptr, nullptr);
-  ::close(listener);
-  std::string text = "INFO {\"tls_required\":true,\"max_payload\":1024}\r\n";
-  EXPECT_GT(::write(client, text.data(), text.size()), 0);
-  SSL_CTX* context = SSL_CTX_new(TLS_server_method());
-  SSL_CTX_use_certificate_chain_file(context, certificate.c_str());
-  SSL_CTX_use_PrivateKey_file(context, (certificate + ".key").c_str(), SSL_FILETYPE_PEM);
-  SSL* tls = SSL_new(context);
-  SSL_set_fd(tls, client);
-  EXPECT_EQ(SSL_accept(tls), 1);
-  EXPECT_GT(SSL_read(tls, text.data(), 1), 0);
-  EXPECT_GT(::write(client, text.data(), text.size()), 0);
-  SSL_free(tls);
-  SSL_CTX_free(context);
-  ::close(client);
-}
+// Accepts one client, and after the handshake does with it what no nats-server can be made to do.
+struct ScriptedTlsServer {
+  std::string folder = make_certificates(), certificate = folder + "/server", url;
+  std::thread thread;
+
+  explicit ScriptedTlsServer(std::function<void(SSL*)> script) {
+    int listener = ::socket(AF_INET, SOCK_STREAM, 0);
+    sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+    socklen_t size = sizeof address;
+    auto* generic = reinterpret_cast<sockaddr*>(&address);
+    EXPECT_TRUE(::bind(listener, generic, size) == 0 && ::listen(listener, 1) == 0 &&
+                ::getsockname(listener, generic, &size) == 0);
+    url = "tls://127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+    thread = std::thread(&ScriptedTlsServer::serve, this, listener, std::move(script));
+  }
+  ~ScriptedTlsServer() {
+    thread.join();
+    std::filesystem::remove_all(folder);
+  }
+
+  void serve(int listener, const std::function<void(SSL*)>& script) const {
+    int client = ::accept(listener, nullptr, nullptr);
+    ::close(listener);
+    std::string text = "INFO {\"tls_required\":true,\"max_payload\":1048576}\r\n";
+    EXPECT_GT(::write(client, text.data(), text.size()), 0);
+    SSL_CTX* context = SSL_CTX_new(TLS_server_method());
+    SSL_CTX_use_certificate_chain_file(context, certificate.c_str());
+    SSL_CTX_use_PrivateKey_file(context, (certificate + ".key").c_str(), SSL_FILETYPE_PEM);
+    SSL* tls = SSL_new(context);
+    SSL_set_fd(tls, client);
+    EXPECT_EQ(SSL_accept(tls), 1);
+    script(tls);
+    SSL_free(tls);
+    SSL_CTX_free(context);
+    ::close(client);
+  }
+};
 
 TEST(NatsBus, ALoginEndsWhenTlsFails) {
-  std::string stem = make_certificates();
-  int listener = ::socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
-  socklen_t size = sizeof address;
-  auto* generic = reinterpret_cast<sockaddr*>(&address);
-  ASSERT_EQ(::bind(listener, generic, size) + ::listen(listener, 1) +
-                ::getsockname(listener, generic, &size),
-            0);
-  std::jthread server(break_a_login, listener, stem + "/server");
-  Client client("tls://127.0.0.1:" + std::to_string(ntohs(address.sin_port)), "a", 100,
-                stem + "/server");
+  ScriptedTlsServer server([](SSL* tls) {
+    std::string text = "this is no record of TLS";
+    EXPECT_GT(SSL_read(tls, text.data(), 1), 0);
+    EXPECT_GT(::write(SSL_get_fd(tls), text.data(), text.size()), 0);
+  });
+  Client client(server.url, "a", 100, server.certificate);
   EXPECT_TRUE(client.run_until([&] { return !client.log.all.empty(); }));
   EXPECT_FALSE(client.bus.connected());
-  std::filesystem::remove_all(stem);
+}
+
+// A new key makes the reading thread change the state that the writing thread uses. The messages
+// also exceed the socket's buffers, so writes must wait.
+TEST(NatsBus, WritesArriveWhileTheReaderChangesTheStateOfTls) {
+  constexpr int64_t kMessages = 10'000, kSize = 1000;
+  std::atomic<int64_t> arrived = 0;
+  ScriptedTlsServer server([&](SSL* tls) {
+    std::string record(SSL3_RT_MAX_PLAIN_LENGTH, '\0');
+    for (size_t size = 0; arrived < kMessages * kSize;) {
+      if (SSL_read_ex(tls, record.data(), record.size(), &size) != 1) return;
+      std::string_view text(record.data(), size);
+      if (text.ends_with("PING\r\n")) SSL_write(tls, "PONG\r\n", 6);
+      arrived += std::ranges::count(text, '#');
+      if (arrived > 0 && SSL_key_update(tls, SSL_KEY_UPDATE_NOT_REQUESTED)) SSL_do_handshake(tls);
+    }
+  });
+  Client client(server.url, "a", 100, server.certificate);
+  ASSERT_TRUE(client.connect());
+  const std::string payload(kSize, '#');
+  for (int i = 0; i < kMessages; ++i)
+    ASSERT_TRUE(client.bus.publish(kSubjects.head({}), as_bytes(payload))) << i;
+  EXPECT_TRUE(client.run_until([&] { return !client.bus.connected(); }));
+  EXPECT_EQ(arrived, kMessages * kSize);
 }
 
 TEST(NatsBus, TrustsNoAuthorityOfTheSystem) {

@@ -20,6 +20,7 @@
 #include "bus/nats/silent_peer.h"
 #include "bus/nats/spare_reader.h"
 #include "bus/nats/spin_guard.h"
+#include "bus/nats/tls_io.h"
 #include "bus/overtaking.h"
 #include "schemas/lib/base/backoff.h"
 
@@ -277,7 +278,10 @@ natsStatus NatsBus::Impl::make_options(Login& login, natsOptions** out) const {
   set(natsOptions_SetMaxPendingMsgs(*out, 2'000'000));
   set(natsOptions_SetClosedCB(*out, on_nats_closed<Link>, link_number));
   set(natsOptions_SetErrorHandler(*out, on_nats_error<Link>, link_number));
-  if (!options.ca_file.empty()) set(trust_only(*out, options.ca_file));
+  if (!options.ca_file.empty()) {
+    set(trust_only(*out, options.ca_file));
+    set(share_tls_between_threads(*out));
+  }
   if (!options.cert_file.empty()) {
     set(natsOptions_LoadCertificatesChain(*out, options.cert_file.c_str(),
                                           options.key_file.c_str()));
