@@ -161,10 +161,5 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 # These measure time, or load the whole machine.
 set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)
 
-# Programs with a sanitizer are several times as slow.
-if(KUBUS_SANITIZE)
-  get_directory_property(tests TESTS)
-  set_tests_properties(${tests} PROPERTIES TIMEOUT 1800)
-endif()
-
+extend_timeouts_for_sanitizers()
 check_every_test_is_built()

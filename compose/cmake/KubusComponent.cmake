@@ -63,6 +63,14 @@ function(compile_as_test)
   endforeach()
 endfunction()
 
+# Call it after the last add_test() of a folder: programs with a sanitizer are several times as slow.
+function(extend_timeouts_for_sanitizers)
+  get_directory_property(tests TESTS)
+  if(KUBUS_SANITIZE AND tests)
+    set_tests_properties(${tests} PROPERTIES TIMEOUT 1800)
+  endif()
+endfunction()
+
 # test_tool(NAME SOURCE…): a program that tests or benchmarks run.
 function(test_tool NAME)
   add_executable(${NAME} ${ARGN})

@@ -5,3 +5,4 @@ use_tcmalloc(kubus-incidents)
 # One round; `tests/run long simulator` has more.
 add_test(NAME incidents COMMAND kubus-incidents --round 1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(incidents PROPERTIES LABELS sim TIMEOUT 900)
+extend_timeouts_for_sanitizers()

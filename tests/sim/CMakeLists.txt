@@ -37,3 +37,4 @@ add_test(NAME sim_same_seed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/same_seed $<TARG
 set_tests_properties(sim_same_seed PROPERTIES LABELS sim TIMEOUT 120)
 add_test(NAME sim_mutants_fit COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutate --fit)
 set_tests_properties(sim_mutants_fit PROPERTIES LABELS sim)
+extend_timeouts_for_sanitizers()
