@@ -14,6 +14,11 @@ changes() {
   kubus events --since 0 --routine -o json | jq -r 'select(.resource != "leases" and any(.changed[0] // "", .changed[]?; endswith(".lastHeartbeatTime") | not)) |
     "\(.revision) \(.actor) \(.type) \(.resource)/\(.name) \(.changed)"'
 }
+# A node lists its images up to half a minute after it has pulled them.
+lists_all_images() {
+  kubus get pods -A -o json | jq --argjson nodes "$(kubus get nodes -o json)" '[.items[].spec | [.nodeName, .containers[0].image]] -
+    [$nodes.items[] | .status.images[]?.names[] as $image | [.metadata.name, $image]] == []'
+}
 problems() { kubus get problems -A -o json | jq -r '[.items[].spec | "\(.subject.name) \(.reason)"] | sort | join(",")'; }
 entry() { sed -n "s/^ *$1: //p" "$work/ann.yaml" | tr -d '"'; }
 api() {
@@ -49,6 +54,7 @@ kubus apply -f - -f "$work/good.yaml" >/dev/null <<<'{apiVersion: v1, kind: Name
 kubus user create ann --role edit -n shop --kubeconfig "$work/ann.yaml" >/dev/null
 entry certificate-authority-data | base64 -d >"$work/ca"
 kubus rollout status deployment/api -n shop --timeout 60 >/dev/null
+eventually 60 true lists_all_images
 rests
 before=$(changes)
 
