@@ -9,11 +9,8 @@ plans() {
   [[ $rc == "$1" && $out == *"$2"* ]] || { say "FAILED: plan ${*:3} ended with $rc, not with $1 and \"$2\": $out"; exit 1; }
 }
 says() { expect "$1" echo "$out"; }
-# The changes other than the heartbeats of components and nodes.
-changes() {
-  kubus events --since 0 --routine -o json | jq -r 'select(.resource != "leases" and any(.changed[0] // "", .changed[]?; endswith(".lastHeartbeatTime") | not)) |
-    "\(.revision) \(.actor) \(.type) \(.resource)/\(.name) \(.changed)"'
-}
+# The changes other than renewals of Leases.
+changes() { kubus events --since 0 --routine -o json | jq -r 'select(.resource != "leases") | "\(.revision) \(.actor) \(.type) \(.resource)/\(.name) \(.changed)"'; }
 # A node lists its images up to half a minute after it has pulled them.
 lists_all_images() {
   kubus get pods -A -o json | jq --argjson nodes "$(kubus get nodes -o json)" '[.items[].spec | [.nodeName, .containers[0].image]] -
