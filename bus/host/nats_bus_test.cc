@@ -119,37 +119,40 @@ std::string make_certificates() {
 // Accepts one client, and after the handshake does with it what no nats-server can be made to do.
 struct ScriptedTlsServer {
   std::string folder = make_certificates(), certificate = folder + "/server", url;
+  SSL_CTX* context = SSL_CTX_new(TLS_server_method());
+  int listener = ::socket(AF_INET, SOCK_STREAM, 0);
   std::thread thread;
 
   explicit ScriptedTlsServer(std::function<void(SSL*)> script) {
-    int listener = ::socket(AF_INET, SOCK_STREAM, 0);
+    SSL_CTX_use_certificate_chain_file(context, certificate.c_str());
+    SSL_CTX_use_PrivateKey_file(context, (certificate + ".key").c_str(), SSL_FILETYPE_PEM);
     sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
     socklen_t size = sizeof address;
     auto* generic = reinterpret_cast<sockaddr*>(&address);
     EXPECT_TRUE(::bind(listener, generic, size) == 0 && ::listen(listener, 1) == 0 &&
                 ::getsockname(listener, generic, &size) == 0);
     url = "tls://127.0.0.1:" + std::to_string(ntohs(address.sin_port));
-    thread = std::thread(&ScriptedTlsServer::serve, this, listener, std::move(script));
+    thread = std::thread(&ScriptedTlsServer::serve, this, std::move(script));
   }
   ~ScriptedTlsServer() {
+    ::shutdown(listener, SHUT_RDWR);
     thread.join();
+    ::close(listener);
+    SSL_CTX_free(context);
     std::filesystem::remove_all(folder);
   }
 
-  void serve(int listener, const std::function<void(SSL*)>& script) const {
+  void serve(const std::function<void(SSL*)>& script) const {
     int client = ::accept(listener, nullptr, nullptr);
-    ::close(listener);
+    ::shutdown(listener, SHUT_RDWR);
+    ASSERT_GE(client, 0);
     std::string text = "INFO {\"tls_required\":true,\"max_payload\":1048576}\r\n";
     EXPECT_GT(::write(client, text.data(), text.size()), 0);
-    SSL_CTX* context = SSL_CTX_new(TLS_server_method());
-    SSL_CTX_use_certificate_chain_file(context, certificate.c_str());
-    SSL_CTX_use_PrivateKey_file(context, (certificate + ".key").c_str(), SSL_FILETYPE_PEM);
     SSL* tls = SSL_new(context);
     SSL_set_fd(tls, client);
     EXPECT_EQ(SSL_accept(tls), 1);
     script(tls);
     SSL_free(tls);
-    SSL_CTX_free(context);
     ::close(client);
   }
 };

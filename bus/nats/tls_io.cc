@@ -33,7 +33,7 @@ std::mutex* tls_mutex_of(SSL* connection) {
 // Runs one read or write under the mutex, and waits for the socket without it. libnats must not do
 // the waiting, because it would ask for the error while the other thread changes it.
 template <class Transfer>
-int transfer_exclusively(SSL* connection, Transfer transfer) {
+int transfer_exclusively(SSL* connection, int retry_ms, Transfer transfer) {
   std::mutex* mutex = kLibnatsLocksTls ? nullptr : tls_mutex_of(connection);
   if (mutex == nullptr) return transfer();
   while (true) {
@@ -50,7 +50,7 @@ int transfer_exclusively(SSL* connection, Transfer transfer) {
     pollfd socket{SSL_get_fd(connection), POLLIN, 0};
     if (error == SSL_ERROR_WANT_WRITE) socket.events = POLLOUT;
     lock.unlock();
-    ::poll(&socket, 1, -1);  // libnats shuts the socket down to end this
+    ::poll(&socket, 1, retry_ms);
   }
 }
 
@@ -59,13 +59,17 @@ int transfer_exclusively(SSL* connection, Transfer transfer) {
 extern "C" int SSL_read(SSL* connection, void* buffer, int size) {
   static const auto kOriginal =
       reinterpret_cast<decltype(&SSL_read)>(::dlsym(RTLD_NEXT, "SSL_read"));
-  return transfer_exclusively(connection, [&] { return kOriginal(connection, buffer, size); });
+  constexpr int kNever = -1;  // libnats shuts the socket down to end its reader
+  return transfer_exclusively(connection, kNever,
+                              [&] { return kOriginal(connection, buffer, size); });
 }
 
 extern "C" int SSL_write(SSL* connection, const void* buffer, int size) {
   static const auto kOriginal =
       reinterpret_cast<decltype(&SSL_write)>(::dlsym(RTLD_NEXT, "SSL_write"));
-  return transfer_exclusively(connection, [&] { return kOriginal(connection, buffer, size); });
+  constexpr int kRetryMs = 100;  // a write may wait for bytes that the reader then takes
+  return transfer_exclusively(connection, kRetryMs,
+                              [&] { return kOriginal(connection, buffer, size); });
 }
 
 namespace kubus::bus {
