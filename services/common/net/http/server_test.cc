@@ -257,6 +257,7 @@ TEST_F(ServerTest, MessagesOfAWebSocketMayHaveAnySize) {
   EXPECT_TRUE(client.got_text());
   EXPECT_EQ(beast::buffers_to_string(answer.data()), "2");
   client.close(websocket::close_code::normal);
+  in_loop([&] { socket.reset(); });
 }
 
 TEST_F(ServerTest, IdleConnectionsMakeRoomAndThoseWithoutCredentialsFirst) {
