@@ -24,7 +24,7 @@ void declare(Options* options) {
   options->text("namespace,n", "NAME", "Namespace of its objects (default: the project's name)");
   options->list("profile", "NAME", "Also start services with this profile");
   options->text("env-file", "FILE", "File with variables (default: .env beside the Compose file)");
-  options->on_by_default("wait", "up: wait until all services are healthy");
+  options->on_by_default("wait", "up: don't wait until all services are healthy");
   options->flag("detach,d", "up: has no effect, because services always run in the background");
   options->flag("build", "up: also build images that were imported already");
   options->text("builder", "NAME",

@@ -23,7 +23,7 @@ void declare(Options* options) {
   options->flag("now", "Same as --grace-period 1");
   options->flag("force", "Delete at once, without waiting for the node");
   options->text("cascade", "MODE", "Dependents: background, foreground or orphan", "background");
-  options->on_by_default("wait", "Wait until the objects are gone");
+  options->on_by_default("wait", "Don't wait until the objects are gone");
   options->flag("ignore-not-found", "Succeed if an object doesn't exist");
   options->flag("dry-run", "Check everything, delete nothing; client: only name the objects")
       .value = "client|server";

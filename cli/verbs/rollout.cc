@@ -26,7 +26,7 @@ void declare(Options* options) {
   options->number("to-revision", "N", "undo: go back to this revision; 0: the previous one", 0)
       .range(0, INT64_MAX);
   options->number("revision", "N", "history: show this revision", 0).range(0, INT64_MAX);
-  options->on_by_default("watch,w", "status: wait until the rollout ends");
+  options->on_by_default("watch,w", "status: don't wait until the rollout ends");
   add_timeout_option(options, "0");
 }
 
