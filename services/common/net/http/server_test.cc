@@ -184,6 +184,7 @@ TEST_F(ServerTest, AStreamThatIsDroppedHasNoEnd) {
   client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   client.read_until("\r\n\r\n");
   EXPECT_EQ(client.read_all(), "4\r\nhalf\r\n");
+  in_loop([&] { EXPECT_EQ(exchange, nullptr); });
 }
 
 TEST_F(ServerTest, CloseLetsRequestsEnd) {
