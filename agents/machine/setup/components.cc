@@ -162,9 +162,13 @@ ChildSpec containerd_of(const ClusterConfig& c, const Layout& layout) {
                  .environment = {{"NO_PROXY", hosts_without_proxy(c)}},
                  .stop_seconds = 10,
                  .uses_proxies = !is_trial(layout)};
-  if (spec.uses_proxies) return spec;
-  std::string relay = fmt::format("socks5://127.0.0.1:{}", kPullRelayPort);
-  spec.environment = {{"HTTP_PROXY", relay}, {"HTTPS_PROXY", relay}, {"NO_PROXY", c.address}};
+  if (!spec.uses_proxies) {
+    std::string relay = fmt::format("socks5://127.0.0.1:{}", kPullRelayPort);
+    spec.environment = {{"HTTP_PROXY", relay}, {"HTTPS_PROXY", relay}, {"NO_PROXY", c.address}};
+  }
+  // Go's heap profiler keeps each stack that it has ever sampled, and never frees that memory.
+  const char* debug = std::getenv("GODEBUG");
+  spec.environment["GODEBUG"] = debug != nullptr ? debug : "memprofilerate=0";
   return spec;
 }
 
