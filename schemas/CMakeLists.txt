@@ -3,6 +3,7 @@ flatbuffer_schema(rehearsal OBJECT_API FILES bus/rehearsal.fbs)
 target_link_libraries(kubus_schema_rehearsal PUBLIC kubus_schema_bus)
 flatbuffer_schema(audit OBJECT_API FILES bus/audit.fbs)
 target_link_libraries(kubus_schema_audit PUBLIC kubus_schema_bus)
+flatbuffer_schema(requests FILES bus/requests.fbs)
 flatbuffer_schema(machines FILES bus/machines.fbs bus/rotation.fbs)
 flatbuffer_schema(members FILES bus/members.fbs bus/replication.fbs)
 # Every schema of an API group belongs to the API: a new file is found by itself.
