@@ -11,6 +11,10 @@
 #include "services/history/inquiry/fields.h"
 #include "services/history/inquiry/source.h"
 
+namespace kubus::kept {
+class Gauges;
+}
+
 namespace kubus::explanation {
 
 // The sync of a GitOps tool. What is unknown is empty.
@@ -82,6 +86,9 @@ struct Explanation {
   WayBack way_back;
   std::vector<std::string> missing_rights;  // "get secrets in shop"
   int64_t now_ns = 0;                       // the time that ages refer to
+  std::string where;                        // the rules and Pods whose requests fail
+  std::vector<std::string> measured;        // sentences about load, processor time and requests
+  std::vector<std::string> unchecked;       // "requests that don't pass an Ingress"
 };
 
 struct Options {
@@ -94,6 +101,7 @@ struct Options {
   // Whether a list for the whole cluster tries the undo of each deleted namespace. Most are deleted
   // on purpose, and one plan can take many seconds.
   bool undo_of_namespaces = true;
+  kept::Gauges* gauges = nullptr;  // null: the nodes can't be asked, as for an export
 };
 
 // kNotFound: the object has no history. kForbidden: the reader may not read it.
@@ -104,6 +112,7 @@ struct Overview {
   size_t unexplained = 0;              // problems whose cause wasn't sought
   std::vector<Explanation> deletions;  // of namespaces, in the last hour
   std::vector<std::string> missing_rights;
+  std::vector<std::string> checked, unchecked;  // as in Explanation; only without problems
 };
 // Explains the problems of a namespace; "": of the whole cluster. kForbidden: the reader may not
 // list its Pods. kNotFound: there is no such namespace.

@@ -219,6 +219,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   std::vector<std::string> notes = e.notes;
   if (e.trigger) notes.insert(notes.begin(), trigger_text(*e.trigger, home));
   std::vector<Row> rows{{0, "", headline(e, ns)}};
+  rows.push_back({kGrounds, "where", e.where});
   if (e.root)
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
   bool uncut = e.fault != Fault::kNone;
@@ -236,6 +237,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   if (!e.output.empty())
     rows.push_back(uncut ? Row{kUnabridged, "last output", e.error, kMaxMessageLines}
                          : Row{4, "last output", gist_of(e.error), 2});
+  rows.push_back({kGrounds, "measured", fmt::format("{}", fmt::join(e.measured, " ")), 4});
   rows.push_back(cause_row(e));
   rows.push_back({uncut ? 6 : 8, " ", fmt::format("{}", fmt::join(notes, " ")), 2, true});
   rows.push_back({kGrounds, "evidence", e.evidence});
@@ -248,6 +250,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   add_others(e, &rows);
   if (!e.cause)
     rows.push_back({kGrounds, "checked", fmt::format("{}", fmt::join(e.checked, ", "))});
+  rows.push_back({kGrounds, "not checked", fmt::format("{}", fmt::join(e.unchecked, "; ")), 4});
   rows.push_back({2, "way back", way_back_text(e.way_back), 3, true});
   if (e.way_back.undo != 0) rows.push_back({5, " ", e.way_back.advice, 2, true});
   rows.push_back({6, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
@@ -428,6 +431,9 @@ json::object to_json(const Explanation& e) {
   }
   put(out, "evidence", e.evidence);
   out["checked"] = texts_json(e.checked);
+  put(out, "where", printable(e.where));
+  if (!e.measured.empty()) out["measured"] = texts_json(e.measured);
+  if (!e.unchecked.empty()) out["notChecked"] = texts_json(e.unchecked);
   if (e.fault != Fault::kNone) out["fault"] = e.fault == Fault::kMachine ? "machine" : "outside";
   out["otherChanges"] = std::move(others);
   out["notes"] = texts_json(e.notes);
@@ -447,6 +453,8 @@ json::object to_json(const Overview& overview) {
   for (const Explanation& one : overview.deletions) deletions.emplace_back(to_json(one));
   return {{"problems", std::move(problems)},
           {"deletions", std::move(deletions)},
+          {"checked", texts_json(overview.checked)},
+          {"notChecked", texts_json(overview.unchecked)},
           {"missingRights", texts_json(overview.missing_rights)}};
 }
 
