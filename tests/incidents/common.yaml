@@ -32,7 +32,9 @@ authors:
 macros:
   # NAME IMAGE: a Deployment with a ConfigMap and a Service, and what others may do to them.
   app:
-    - $who create configmap/$1: {metadata: {"...": metadata}, data: {PORT: "8080", BANNER: hello, LOCALE: en, "...": config}}
+    - $who create configmap/$1:
+        metadata: {"...": metadata}
+        data: {PORT: "8080", BANNER: hello, LOCALE: en, ADMIN_PORT: "7001", THUMBNAIL_SIZE: "64", MAIL_USER: post, "...": config}
     - $who create service/$1: {spec: {selector: {app: $name}, ports: [{port: 80, targetPort: 8080}]}}
     - $who create deployment/$1:
         metadata: {"...": metadata}
@@ -85,6 +87,8 @@ macros:
   drain: [$who cordon $1, $who evict node/$1]
   # Some time after a change, a harmless release starts new Pods.
   release: [meanwhile 1, wait 12, "$who env $1 RELEASE r${serial}"]
+  # NAME: ARGUMENTS
+  job: {$who create job/$1: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: app, image: "tool:1", args: $body}]}}}}}
   # POLICY APP CALLER
   admit:
     $who create networkpolicy/$1:
@@ -168,3 +172,9 @@ images:
   watcher:1: [*hello, *listen, {list: configmaps, every: 4, retry: true}]
   await:1: [{<<: *call, retry: true}, {exit: 0}]
   task:1: [*call, {exit: 0}]
+  tool:1: [{sleep: 2}, {exit: 0}]
+  # It checks a fact only when it starts.
+  picky:1: [{check: "${obstacle}", is: "", error: "${obstacle}"}, *listen]
+  mailer:1: [{check: "${SMTP_URL}", is: .+, error: "KeyError: SMTP_URL"}, {sleep: 40}, *listen]
+  store:1: [*listen, {check: "${trouble}", is: "", every: 1, error: "${trouble}"}]
+  shell:1: [{check: "${run}", is: serve, error: ""}, *listen]

@@ -38,11 +38,46 @@ json::object read_table(const std::string& folder, const std::string& only) {
   return out;
 }
 
+uint64_t seed_of(std::string_view name, int64_t number) {
+  auto seed = static_cast<uint64_t>(number);
+  for (char letter : name) seed = seed * 31 + static_cast<uint64_t>(letter);
+  return seed;
+}
+
+// A variation may make the cause unknown, and nothing worse.
+int judge_variations(const OptionValues& options, const json::object& common,
+                     const json::object& table) {
+  json::object choices = read_yaml(options.text("folder") + "/variations.yaml");
+  int64_t first = options.number("seed"), end = first + options.number("variations");
+  std::array<int, kGrades.size()> counts{};
+  int ran = 0, failed = 0;
+  for (const auto& row : table) {
+    std::string name(row.key());
+    for (int64_t seed = first; seed < end; ++seed, ++ran) {
+      Setup setup = varied({common, row.value().as_object(), seed_of(name, seed)}, choices);
+      Verdict verdict = try_incident(setup, false, options.flag("verbose"));
+      auto grade = static_cast<size_t>(verdict.grade);
+      ++counts[grade];
+      bool fails = verdict.grade > Grade::kUnknown;
+      failed += fails ? 1 : 0;
+      if (!fails && !options.flag("answers") && table.size() > 1) continue;
+      fmt::print("{}, seed {}: {}. {}\n{}\n{}\n", name, seed, kGrades[grade], verdict.complaint,
+                 setup.description, verdict.answer);
+      std::fflush(stdout);
+    }
+  }
+  fmt::print("{} variations of {} incidents:", ran, table.size());
+  for (size_t i = 0; i < counts.size(); ++i) fmt::print(" {} {},", counts[i], kGrades[i]);
+  fmt::print(" {} failed\n", failed);
+  return failed == 0 ? 0 : 1;
+}
+
 int judge(const OptionValues& options) {
   json::object common = read_yaml(options.text("folder") + "/common.yaml");
   json::object table = read_table(options.text("folder") + "/table", options.text("only"));
   if (options.flag("foresee")) return foresee(common, table);
   if (options.flag("guard")) return judge_guards(common, table, options.flag("verbose")), 0;
+  if (options.given("variations")) return judge_variations(options, common, table);
   auto first = static_cast<int>(options.number("round"));
   int64_t end = first + (options.given("round") ? 1 : options.number("rounds"));
   std::array<int, kGrades.size()> counts{};
@@ -52,7 +87,8 @@ int judge(const OptionValues& options) {
     const json::object& incident = row.value().as_object();
     Grade worst = Grade::kTrue;
     for (int round = first; round < end; ++round) {
-      Verdict verdict = try_incident(common, name, incident, round, options.flag("verbose"));
+      Verdict verdict = try_incident({common, incident, round == 0 ? 0 : seed_of(name, round)},
+                                     round == 1, options.flag("verbose"));
       bool marked = std::ranges::count(array_in(incident, "unknown"), json::value(round)) > 0;
       bool fails = verdict.grade != (marked ? Grade::kUnknown : Grade::kTrue);
       if (fails && verdict.grade == Grade::kTrue) verdict.complaint = "remove its mark `unknown`";
@@ -83,6 +119,9 @@ int main(int argc, char** argv) {
   options.number("rounds", "N", "Runs of each incident; the first has no harmless changes", 3)
       .range(1, 10'000);
   options.number("round", "N", "Run only this round").range(0, 10'000);
+  options.number("variations", "N", "Run this many variations of each incident instead")
+      .range(0, 10'000);
+  options.number("seed", "N", "The seed of the first variation", 1).range(1, 1'000'000);
   options.flag("guard", "Put the culprit's writes under Guards, and print what they revert");
   options.flag("foresee", "Plan the culprit's writes, and print what the plans foresee");
   options.flag("answers", "Also print the true answers");

@@ -80,7 +80,7 @@ struct Instruction {
   bool fail(const std::string& error) const {
     process.variables["error"] = error;
     std::string line = fields.contains("error") ? text("error") : error;
-    if (!line.empty()) print(line);
+    if (!line.empty()) print(rewritten(line, stage.output));
     process.status = 503;
     return flag_in(fields, "retry") ? false : exit(1, "Error");
   }

@@ -33,6 +33,15 @@ void insert_body(const json::value& body, json::value& into) {
 wire::RequestT request_of(const std::string& verb, const ObjectKey& key, const json::value& body,
                           kit::WriteOptions options) {
   if (verb == "delete") return kit::delete_request(key, std::nullopt, options);
+  if (verb == "exec") {
+    wire::RequestT request = kit::request_for(wire::Verb::Connect, key);
+    wire::OperationT& operation = *request.operations[0];
+    operation.subresource = verb;
+    operation.connect = std::make_unique<wire::ConnectT>();
+    operation.connect->command = json::value_to<std::vector<std::string>>(body);
+    operation.connect->out = true;
+    return request;
+  }
   if (verb == "create") {
     json::object object = body.is_null() ? json::object() : body.as_object();
     object["apiVersion"] = key.kind->api_version();
@@ -126,6 +135,9 @@ bool Script::run_direction(const Words& words, const json::value& body) {
     for (int i = std::stoi(words.at(1)); i > 0; --i) run(body);
   } else if (verb == "harmless") {
     harmless_.insert(harmless_.end(), body.as_array().begin(), body.as_array().end());
+  } else if (verb == "aside") {
+    if (is_harmless(body)) make_harmless_change(body);
+    wait(std::stoi(words.at(1)));
   } else if (verb == "meanwhile") {
     make_harmless_changes(std::stoi(words.at(1)));
   } else {
@@ -229,19 +241,27 @@ void Script::issue_certificate(int seconds) {
   stage_.facts.all["key"] = codec::base64(as_bytes(pair.key_pem));
 }
 
+bool Script::is_harmless(const json::value& steps) const {
+  return options_.without.empty() || !contains_match(plain(steps), options_.without);
+}
+
+void Script::make_harmless_change(const json::value& steps) {
+  in_harmless_change_ = true;
+  run(steps);
+  in_harmless_change_ = false;
+}
+
 void Script::make_harmless_changes(int count) {
   if (options_.seed == 0) return;
-  in_harmless_change_ = true;
   while (count > 0 && !harmless_.empty()) {
     auto* chosen = harmless_.begin() + random_() % harmless_.size();
     json::value change = *chosen;
     harmless_.erase(chosen);
-    if (!options_.without.empty() && contains_match(plain(change), options_.without)) continue;
+    if (!is_harmless(change)) continue;
     wait(static_cast<int>(random_() % 6));
-    run(change);
+    make_harmless_change(change);
     --count;
   }
-  in_harmless_change_ = false;
 }
 
 }  // namespace kubus::incidents

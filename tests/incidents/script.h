@@ -48,6 +48,8 @@ class Script {
   void evict();
   void issue_certificate(int seconds);
   void make_harmless_changes(int count);
+  bool is_harmless(const json::value& steps) const;
+  void make_harmless_change(const json::value& steps);
 
   Stage& stage_;
   const json::object& common_;

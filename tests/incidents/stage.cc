@@ -39,6 +39,7 @@ std::shared_ptr<void> open_store(bus::Ports ports) {
   store::StoreOptions options;
   options.cluster = ClusterName(kClusterName);
   options.state.cluster_id = kClusterName;
+  options.accesses.records = true;
   options.token_key = must(pki::make_signing_key()).key_pem;
   options.cluster_ca = must(pki::make_authority("ca", ports.clock.wall_seconds())).certificate_pem;
   options.state.read_keys = [keys] { return Result<secrets::KeyRing>(keys); };

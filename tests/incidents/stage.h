@@ -52,6 +52,7 @@ class Stage {
   int64_t now_seconds() const { return ports_.clock.wall_seconds(); }
 
   Facts facts;
+  Rewrites output;  // of each error that a program prints
 
  private:
   kit::Informer& informer(const schema::KindInfo& kind);

@@ -8,6 +8,7 @@
 #include <map>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/result.h"
@@ -35,6 +36,15 @@ inline std::string plain(const json::value& value) {
 
 inline bool contains_match(const std::string& text, const std::string& pattern) {
   return RE2::PartialMatch(text, pattern);
+}
+
+// Patterns with their replacements, which apply in this order.
+using Rewrites = std::vector<std::pair<std::string, std::string>>;
+
+inline std::string rewritten(std::string text, const Rewrites& rewrites) {
+  for (const auto& [pattern, replacement] : rewrites)
+    RE2::GlobalReplace(&text, pattern, replacement);
+  return text;
 }
 
 // Replaces each ${NAME}.

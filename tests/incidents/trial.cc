@@ -10,12 +10,32 @@
 namespace kubus::incidents {
 namespace {
 
-// Returns "ann deployment/web"; "" if the answer names no cause.
-std::string blamed_in(const json::object& answer) {
-  const json::object &cause = object_in(answer, "cause"), &object = object_in(cause, "object");
-  if (cause.empty()) return "";
-  return fmt::format("{} {}/{}", text_in(cause, "author"), to_lower(text_in(object, "kind")),
+// Returns "ann deployment/web"; "" for an empty change.
+std::string who_and_what(const json::object& change) {
+  const json::object& object = object_in(change, "object");
+  if (change.empty()) return "";
+  return fmt::format("{} {}/{}", text_in(change, "author"), to_lower(text_in(object, "kind")),
                      text_in(object, "name"));
+}
+
+std::string blamed_in(const json::object& answer) {
+  return who_and_what(object_in(answer, "cause"));
+}
+
+std::string flat_text_of(const json::object& answer) {
+  return rewritten(string_in(answer, "text"), {{R"(\s+)", " "}});
+}
+
+// An answer without a cause must have the culprit among its candidates.
+Verdict grade_candidates(const json::object& truth, const std::string& culprit,
+                         const json::object& answer) {
+  bool listed = std::ranges::any_of(array_in(answer, "otherChanges"), [&](const json::value& one) {
+    return !flag_in(one, "cleared") && RE2::FullMatch(who_and_what(one.as_object()), culprit);
+  });
+  if (!listed) return {Grade::kIncomplete, "the culprit is no candidate"};
+  if (!contains_match(flat_text_of(answer), string_in(truth, "lists")))
+    return {Grade::kIncomplete, "it doesn't list: " + string_in(truth, "lists")};
+  return {Grade::kUnknown, "it names no cause"};
 }
 
 std::string essence_of(const json::object& answer) {
@@ -40,15 +60,14 @@ Verdict grade_blame(const json::object& truth, const std::string& culprit,
   if (state != text_in(truth, "state")) return {Grade::kIncomplete, "its state is " + state};
   if (!culprit.empty() && text_in(answer, "certainty") == "noChange")
     return {Grade::kWrong, "it clears the culprit"};
-  if (!culprit.empty() && blamed.empty()) return {Grade::kUnknown, "it names no cause"};
+  if (!culprit.empty() && blamed.empty()) return grade_candidates(truth, culprit, answer);
   if (!RE2::FullMatch(fault, string_in(truth, "fault")))
     return {Grade::kUnknown, "it doesn't report the fault"};
   return {};
 }
 
 Verdict grade_details(const json::object& truth, const json::object& answer) {
-  std::string text = string_in(answer, "text");
-  RE2::GlobalReplace(&text, R"(\s+)", " ");
+  std::string text = flat_text_of(answer);
   for (const char* field : {"says", "advice"}) {
     if (!contains_match(text, string_in(truth, field)))
       return {Grade::kIncomplete, "it doesn't say: " + string_in(truth, field)};
@@ -62,13 +81,14 @@ Verdict grade_details(const json::object& truth, const json::object& answer) {
 
 class Trial {
  public:
-  Trial(const json::object& common, const json::object& incident, uint64_t seed, bool verbose)
-      : common_(common),
-        truth_(incident),
-        stage_(seed, object_in(common, "images")),
-        script_(stage_, common, {seed, string_in(incident, "without"), verbose}),
+  Trial(const Setup& setup, bool verbose)
+      : common_(setup.common),
+        truth_(setup.incident),
+        stage_(setup.seed, object_in(common_, "images")),
+        script_(stage_, common_, {setup.seed, string_in(truth_, "without"), verbose}),
         verbose_(verbose) {
-    for (const auto& field : object_in(common, "defaults"))
+    stage_.output = setup.output;
+    for (const auto& field : object_in(common_, "defaults"))
       truth_.emplace(field.key(), field.value());
   }
 
@@ -155,19 +175,16 @@ class Trial {
 
 }  // namespace
 
-Verdict try_incident(const json::object& common, const std::string& name,
-                     const json::object& incident, int round, bool verbose) {
+Verdict try_incident(const Setup& setup, bool with_export, bool verbose) {
   static const RE2 kFields(
       "given|before|works|when|after|ask|without|state|cause|proven|fault|says|advice|live|"
-      "repair|healed|unknown");
-  for (const auto& field : incident) {
+      "repair|healed|lists|unknown");
+  for (const auto& field : setup.incident) {
     if (std::string key(field.key()); !RE2::FullMatch(key, kFields))
       return {Grade::kUnstaged, "unknown field " + key};
   }
-  auto seed = static_cast<uint64_t>(round);
-  for (char letter : name) seed = seed * 31 + static_cast<uint64_t>(letter);
   try {
-    return Trial(common, incident, round == 0 ? 0 : seed, verbose).run(round == 1);
+    return Trial(setup, verbose).run(with_export);
   } catch (const StepFailed& error) {
     return {Grade::kUnstaged, error.what()};
   }

@@ -1,7 +1,7 @@
 // Stages one incident, asks `why`, and compares the answer with the truth.
 #pragma once
 
-#include "tests/incidents/text.h"
+#include "tests/incidents/variation.h"
 
 namespace kubus::incidents {
 
@@ -19,9 +19,7 @@ struct Verdict {
   std::string complaint = {}, answer = {};
 };
 
-// Round 0 has no harmless changes; each other round has its own. `verbose` prints the writes and
-// the answer's JSON.
-Verdict try_incident(const json::object& common, const std::string& name,
-                     const json::object& incident, int round, bool verbose);
+// `with_export` also asks two exports. `verbose` prints the writes and the answer's JSON.
+Verdict try_incident(const Setup& setup, bool with_export, bool verbose);
 
 }  // namespace kubus::incidents

@@ -40,7 +40,7 @@ anti-affinity:
             podAntiAffinity:
               requiredDuringSchedulingIgnoredDuringExecution:
                 - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}
-  when: [bob release web, up deployment/web 15, node without web, "ann cordon ${node}", bob release web]
+  when: [bob release web, [up deployment/web 15, node without web, "ann cordon ${node}"], bob release web]
   after: *soon
   without: taint
   cause: ann node/${node}
@@ -58,6 +58,7 @@ rollout-without-a-spare-node:
                 - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}
   before: [wait 20]
   when: [ann env web RELEASE r2]
+  without: env|restart|pod  # any rollout would be the cause
   after: [wait 20]
   cause: ann deployment/web
   says: no room beside the old
@@ -90,7 +91,7 @@ quota-lowered:
 quota-used-by-neighbour:
   given: [*quota, olga app batch web:1: {spec: {replicas: 1}}]
   when: [ann scale batch: 4, wait 5, bob release web]
-  without: (env|pod|restart) \S*batch  # its rollout would free a place
+  without: (env|pod|restart) \S*batch|pod-  # its rollout would free a place, and another Pod would take one
   after: *soon
   cause: ann deployment/batch
 

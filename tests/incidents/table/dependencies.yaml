@@ -161,9 +161,9 @@ neighbour-takes-all-connections:
     - olga app reports migrate:1: &database {config: {BACKEND: "db.example.net:5432"}}
     - olga app web migrate:1: *database
   when:
-    - ann scale reports: 4
-    - up deployment/reports
-    - facts: {db.example.net: "FATAL: sorry, too many clients already"}
+    - - ann scale reports: 4
+      - up deployment/reports
+      - facts: {db.example.net: "FATAL: sorry, too many clients already"}
     - whenever deployment/reports /spec/replicas 2: {facts: {db.example.net: up}}
     - bob release web
   cause: ann deployment/reports

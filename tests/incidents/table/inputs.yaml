@@ -151,3 +151,69 @@ number-multiplied:
   given: [olga app web preload:1: {config: {PRELOAD_ITEMS: "10"}, container: {resources: {limits: {memory: 256Mi}}}}]
   when: [ann config web PRELOAD_ITEMS 2000, bob container web: {image: "preload:2"}]
   cause: ann configmap/web
+
+# Nobody may be blamed while the repaired Pod starts.
+repair-is-under-way:
+  given: [olga app api web:1]
+  works: [up deployment/api 15]
+  when:
+    - olga create deployment/web:
+        spec:
+          strategy: {type: Recreate}
+          selector: {matchLabels: {app: web}}
+          template:
+            metadata: {labels: {app: web}}
+            spec: {containers: [{name: app, image: "mailer:1", args: [--PORT=8080], readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}}]}
+    - until pod/web-* /status/containerStatuses/0/restartCount 2
+    - bob env web SMTP_URL smtp://mail
+  after: [wait 14]
+  without: (env|restart|pod) \S*web  # a new Pod has no problem yet
+  healed: up deployment/web
+
+mistake-repeated:
+  given: [olga app web web:1: {spec: {strategy: {type: Recreate}}}]
+  when:
+    - &mistake ann env web PORT http
+    - wait 20
+    - ann container web: {env: [{name: PORT, $patch: delete}]}
+    - up deployment/web 20
+    - *mistake
+  cause: ann deployment/web
+
+mistake-repeated-between-two-starts:
+  when: [ann config web PORT http, ann restart deployment/web, wait 45, ann config web PORT 8080, wait 3, ann config web PORT http]
+  after: [wait 5]
+  without: env|restart|pod
+  cause: ann configmap/web
+
+# Without a probe, the new Pod replaces the old one before it ends.
+command-exits-silently:
+  given: &shell
+    - olga app api web:1
+    - olga app web shell:1: {config: {BACKEND: "http://api/"}, container: {args: [--run=serve], readinessProbe: null}}
+  when: [&exits {ann container web: {args: [--run=exit 1]}}]
+  cause: ann deployment/web
+
+command-exits-after-earlier-undo:
+  given: *shell
+  when: [bob container web: {args: [--run=srve]}, wait 20, bob container web: {args: [--run=serve]}, wait 5, bob restart deployment/web, up deployment/web 30, *exits]
+  cause: ann deployment/web
+
+sidecar-takes-the-port:
+  given: [olga app web picky:1]
+  when:
+    - carol config web PAGE_SIZE 30
+    - facts: {obstacle: "OSError: [Errno 98] Address already in use"}
+    - ann pod web: {containers: [{name: exporter, image: "web:1", args: [--PORT=8080]}]}
+  cause: ann deployment/web
+  lists: '"--PORT=8080".*kubus undo \d+.*"30".*kubus undo \d+'
+  unknown: [0, 1, 2]  # the error names neither change
+
+# Compose gives an image's name new content, and only an annotation shows that.
+release-behind-an-annotation:
+  given: [olga app web picky:1]
+  when:
+    - facts: {obstacle: bad}
+    - ann patch deployment/web: {spec: {template: {metadata: {annotations: {kubus.io/compose-inputs: "sha256:02"}}}}}
+  cause: ann deployment/web
+  unknown: [0, 1, 2]  # the record doesn't show what the annotation stands for

@@ -242,3 +242,7 @@ webhook-server-dies:
   after: [wait 30]
   fault: outside
   repair: bob delete validatingwebhookconfiguration/gate
+
+local-registry-down:
+  when: [facts: {pull: "failed to do request: dial tcp 127.0.0.1:5000: connect: connection refused"}, *upgrade]
+  fault: outside

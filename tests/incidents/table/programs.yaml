@@ -41,8 +41,17 @@ gitops:
   cause: .*argocd-application-controller deployment/web
   says: storefront
   advice: in Git.*badc0de
+  lists: in Git.*badc0de
   repair: {argo container web: {image: "caller:1"}}
   unknown: [2]  # the new Pods are also the first to read another setting
+
+gitops-release-lacks-module:
+  given: *argo
+  when: [*begin, argo container web: {image: "web:incomplete"}, *end]
+  cause: .*argocd-application-controller deployment/web
+  says: storefront
+  advice: in Git.*badc0de
+  repair: {argo container web: {image: "caller:1"}}
 
 gitops-innocent-commit:
   given: *argo
