@@ -1,5 +1,5 @@
-// The output of a container, as `kubus why` reads it. What it takes for errors, addresses and
-// variables must stand in the output.
+// The output of a container, as `kubus why` reads it. What it takes for errors and addresses
+// must stand in the output.
 #include "schemas/lib/base/strings.h"
 #include "services/history/explanation/clues.h"
 #include "tests/fuzz/input.h"
@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KUBUS_CHECK(is_quoted(line));
   KUBUS_CHECK(last_error_in(output).find('\n') == output.npos);
   Clues clues = clues_of({.aspect = kCrash, .clues = output});
-  KUBUS_CHECK(is_quoted(clues.address) && is_quoted(clues.lacking));
+  KUBUS_CHECK(is_quoted(clues.address));
   KUBUS_CHECK(clues.port >= 0 && clues.port <= UINT16_MAX);
   return 0;
 }

@@ -4,6 +4,7 @@
 
 #include "schemas/lib/base/phrases.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/inquiry/last_output.h"
 #include "services/history/inquiry/object_reads.h"
 
 namespace kubus::explanation {
@@ -44,6 +45,13 @@ std::string contrast_of(const Testimony& t) {
   return at_once ? "The last Pod without it worked, and the next failed from its start." : "";
 }
 
+// Whether the error on record was printed up to that revision already.
+bool had_same_error(const Testimony& t, Revision at) {
+  if (!t.clues.has_output || !t.problem.finding.pod) return false;
+  auto then = inquiry::last_outputs_like(t.reader, t.problem.finding.pod, at);
+  return then && !then->empty() && mentions(t.problem.clues, last_error_in(then->front().text));
+}
+
 }  // namespace
 
 void Testimony::compare_pods(Suspect* suspect) const {
@@ -60,9 +68,12 @@ void Testimony::compare_pods(Suspect* suspect) const {
     if (witness->failed_ns - change.time_ns > kFileSeconds * kSecond)
       return suspect->clear("The first container that failed had worked for minutes after it.");
   }
-  if (suspect->strength != Strength::kDiffers) return;
-  suspect->change.evidence = contrast_of(*this);
-  if (suspect->change.evidence.empty()) suspect->strength = Strength::kOpen;
+  if (suspect->strength < Strength::kPlausible) return;
+  std::string contrast = contrast_of(*this);
+  if (change.evidence.empty()) suspect->change.evidence = contrast;
+  if (contrast.empty() && suspect->needs_contrast) suspect->strength = Strength::kPlausible;
+  if (contrast.empty() && suspect->strength == Strength::kDiffers)
+    suspect->strength = Strength::kOpen;
 }
 
 std::optional<int64_t> Testimony::failed_before(const Suspect& suspect) const {
@@ -79,7 +90,7 @@ std::optional<int64_t> Testimony::failed_before(const Suspect& suspect) const {
   if (!then || then->missing != problem.finding.missing) return {};
   constexpr Aspects kEnds = kCrash | kMemory;
   bool ends = (aspect_of(then->reason) & kEnds) != 0 && (problem.aspect & kEnds) != 0;
-  if (then->reason != problem.finding.reason && !ends) return {};
+  if (then->reason != problem.finding.reason && !ends && !had_same_error(*this, before)) return {};
   int64_t age = change.time_ns / kSecond - then->start;
   if (problem.aspect == kProbe && age < 2) return {};
   // And none has started at first.

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
-#include "bus/kit/request_group.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
@@ -13,10 +12,10 @@
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/explanation/acts.h"
 #include "services/history/explanation/alibis.h"
 #include "services/history/explanation/changes.h"
 #include "services/history/explanation/dependencies.h"
-#include "services/history/explanation/gitops.h"
 #include "services/history/explanation/images.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
@@ -49,21 +48,11 @@ bool only_scales(const Change& change) {
          });
 }
 
-// Whether blaming one of the changes and undoing it covers the other too.
-bool belong_together(Reader& reader, const Change& a, const Change& b) {
-  if (a.author != b.author) return false;
-  if (share_commit(reader, a, b)) return true;
-  // An admission policy takes effect with its binding.
-  if (a.object.kind->group == "admissionregistration.k8s.io" && a.object.kind != b.object.kind &&
-      a.object.kind->group == b.object.kind->group)
-    return true;
-  if (a.by_helm && b.by_helm) return std::abs(a.time_ns - b.time_ns) < 10 * kSecond;
-  std::set<std::string> commands;
-  for (const Change* change : {&a, &b}) {
-    inquiry::Events one = reader.versions(change->object, 1, false, Revision(change->revision));
-    commands.emplace(one.empty() ? "" : kit::group_of(text_of(one[0]->request_id())));
-  }
-  return commands.size() == 1 && !commands.contains("");
+// Returns the deletion of the last object of that name, if it is deleted or terminating.
+std::optional<Change> deletion_of(Reader& reader, const ObjectKey& key) {
+  std::vector<Change> changes = changes_of(reader, key);
+  if (changes.empty() || changes.front().type != Change::Type::kDeleted) return std::nullopt;
+  return changes.front();
 }
 
 class Investigation {
@@ -91,29 +80,34 @@ class Investigation {
     suspects_ = suspects_among(reader_, problem_, inputs, baseline(),
                                problem_.aspect == kRouting ? nullptr : witness);
     for (Suspect& one : reverted_among(reader_, problem_, inputs, baseline()))
-      (one.over ? repaired_ : suspects_).push_back(std::move(one));
+      add_reverted(std::move(one));
     for (const Input& input : inputs) {
       if (input.named && input.key.name != "kube-root-ca.crt" &&
           !changes_of(reader_, input.key).empty())
         out_.checked.push_back(name(input.key));
     }
     hidden_inputs_ = reader_.refusals() > refusals;
-    if (hidden_inputs_) clues_.lacking.clear();  // one of them may have lost the variable
+    if ((problem_.aspect & kRunning) != 0) program_ = program_of(reader_, problem_, witness);
+    // An error with the address of a peer is about that peer, in any wording.
+    if (clues_.symptom == Symptom::kOther && !clues_.of_bug &&
+        mentions(program_.earlier, clues_.address))
+      clues_.symptom = Symptom::kNamesPeer;
     if (witness != nullptr && (problem_.aspect & kRunning) != 0 &&
         clues_.symptom == Symptom::kOther)
       new_content_ = new_content_of(reader_, problem_.finding, *witness);
     Testimony pods{reader_, problem_, clues_, witness, failing_since_};
-    if ((problem_.aspect & kRunning) != 0) program_ = program_of(reader_, problem_);
+    Dependencies around = follow_dependencies(reader_, problem_, clues_, witness,
+                                              creation_ ? creation_->revision : 0);
+    program_.peer_is_inside = !around.backends.empty() && around.only_inside;
     for (Suspect& one : suspects_) {
       weigh(problem_, clues_, program_, &one);
       pods.compare_pods(&one);
     }
-    Dependencies around = follow_dependencies(reader_, problem_, clues_, witness,
-                                              creation_ ? creation_->revision : 0);
     for (Suspect& one : around.suspects) add(std::move(one));
     out_.checked.insert(out_.checked.end(), around.checked.begin(), around.checked.end());
     clear_later_changes(pods);
     repeat_decision();
+    for (Suspect& one : around.acts) suspects_.push_back(std::move(one));
     conclude(around);
     list_others();
     if (out_.cause)
@@ -198,6 +192,20 @@ class Investigation {
       try_pods(some_pods_of(reader_, workload, Revision(all[i].change.revision - 1)));
   }
 
+  // A mistake that is made again after its undo counts once, as the later change.
+  void add_reverted(Suspect one) {
+    auto again = std::ranges::find_if(suspects_, [&](const Suspect& later) {
+      const auto &was = one.change.fields, &is = later.change.fields;
+      return later.change.object == one.change.object &&
+             later.change.revision > one.reversal->revision && !was.empty() && !is.empty() &&
+             was[0].path == is[0].path && was[0].after == is[0].after;
+    });
+    bool repeated = again != suspects_.end();
+    if (repeated && one.reversal->time_ns >= out_.since_ns)
+      first_tries_.emplace(again->change.revision, one);
+    (one.over || repeated ? repaired_ : suspects_).push_back(std::move(one));
+  }
+
   bool came_during_repaired(const Change& change) const {
     return std::ranges::any_of(repaired_, [&](const Suspect& fault) {
       return fault.change.revision < change.revision && change.revision < fault.reversal->revision;
@@ -221,15 +229,19 @@ class Investigation {
   void clear_later_changes(const Testimony& pods) {
     sort_suspects();
     size_t probes = 0;
-    int64_t since_ns = out_.since_ns;
     for (Suspect& one : suspects_) {
-      if (problem_.aspect == kCertificate && one.change.time_ns + kSecond < since_ns)
-        one.clear("The certificate was good then, and has only aged.");
+      if (problem_.aspect == kCertificate) {
+        auto then = reader_.diagnose(problem_.finding.subject, false, Revision(one.change.revision),
+                                     one.change.time_ns);
+        if (!then || then->reason != problem_.finding.reason)
+          one.clear("The certificate was good then, and has only aged.");
+      }
       // An earlier fault that has been repaired can have hidden a second one.
       if (one.change.cleared || came_during_repaired(one.change)) continue;
       std::optional<int64_t> start;
       if (probes++ < kMaxProbes) {
-        start = pods.failed_before(one);
+        auto first = first_tries_.find(one.change.revision);
+        start = pods.failed_before(first == first_tries_.end() ? one : first->second);
       } else if (one.change.time_ns > out_.since_ns + kSecond) {
         start = out_.since_ns / kSecond;
       }
@@ -337,8 +349,9 @@ class Investigation {
     } else if (problem_.aspect == kImage && clues_.unresolved && blame_creation()) {
       out_.certainty = Certainty::kInferred;
     } else if (!report_fault(around) && !blame_old_deletion() && !blame_creation() &&
-               !blame_rollout()) {
+               !blame_rollout() && !(lacks_room_ && creation_ && was_obstructed())) {
       blame_nobody();
+      point_beyond_record(around);
     }
   }
 
@@ -346,10 +359,9 @@ class Investigation {
   void report_new_content(Strength rival) {
     out_.evidence = fmt::format("The image {} has other content than in the last Pod that worked.",
                                 new_content_->image);
-    bool fits = clues_.of_code || !clues_.lacking.empty();
-    bool explained = clues_.has_output && !clues_.vague && !clues_.of_own_fault;
-    if (!fits && (rival != Strength::kNone || hidden_inputs_ ||
-                  (explained && program_.has_unrecorded_inputs))) {
+    if (!clues_.of_loading && (rival != Strength::kNone || hidden_inputs_ ||
+                               (program_.has_unrecorded_inputs && !clues_.of_bug))) {
+      if (new_content_->import) suspects_.push_back({*new_content_->import});
       out_.evidence += " Something else can be the cause too.";
       return;
     }
@@ -382,11 +394,12 @@ class Investigation {
 
   void list_others() {
     for (Suspect& one : suspects_) {
-      bool blamed = out_.cause && out_.cause->revision == one.change.revision;
+      bool blamed = out_.cause && out_.cause->revision == one.change.revision &&
+                    out_.cause->time_ns == one.change.time_ns;
       if (blamed || (one.reversal && one.strength < Strength::kDiffers) ||
-          out_.others.size() == kMaxOthers)
+          (out_.others.size() >= kMaxOthers && (out_.cause || one.change.cleared)))
         continue;
-      if (one.strength < Strength::kDiffers && !one.change.cleared)
+      if (one.strength < Strength::kPlausible && !one.change.cleared)
         one.change.evidence = "Nothing links it to the failure.";
       out_.others.push_back(one.change);
     }
@@ -406,7 +419,13 @@ class Investigation {
 
   bool report_fault(const Dependencies& around) {
     const Object& pod = problem_.finding.pod;
-    if (clues_.symptom == Symptom::kMachine && pod) {
+    bool doubts = !suspects_.empty() && suspects_.front().strength == Strength::kPlausible;
+    if (around.full_claim) {
+      out_.fault = Fault::kMachine;
+      out_.full_volume = name(*around.full_claim);
+      out_.evidence = "The error reports that no space is left, and the data is on this volume.";
+      repair_.by_hand = fmt::format("free space in {}, or enlarge its volume", out_.full_volume);
+    } else if (clues_.symptom == Symptom::kMachine && pod) {
       std::string node = pod.field("spec.nodeName").value_or("");
       if (waits_for_range(node)) {
         out_.evidence = fmt::format("node/{} has no Pod range, because all are in use.", node);
@@ -425,7 +444,7 @@ class Investigation {
       out_.evidence = "The registry can't be reached, or answers with an error of its own.";
       repair_.by_hand =
           "check the registry's name and state, or load the image with `kubus image import`";
-    } else if (!around.outside.empty()) {
+    } else if (!around.outside.empty() && !doubts) {
       out_.fault = Fault::kOutside;
       out_.evidence = around.outside;
       repair_.by_hand = "check that peer, and the network that leads to it";
@@ -471,10 +490,8 @@ class Investigation {
 
   // The missing object may have been deleted before the workload needed it.
   bool blame_old_deletion() {
-    if (!problem_.finding.missing) return false;
-    std::vector<Change> changes = changes_of(reader_, *problem_.finding.missing);
-    if (changes.empty() || changes.front().type != Change::Type::kDeleted) return false;
-    out_.cause = changes.front();
+    if (problem_.finding.missing) out_.cause = deletion_of(reader_, *problem_.finding.missing);
+    if (!out_.cause) return false;
     out_.evidence = "It removed what is missing.";
     out_.certainty = Certainty::kRecorded;
     repair_.undo = Repair::Undo::kHeals;
@@ -491,11 +508,10 @@ class Investigation {
     });
     weigh(problem_, clues_, program_, &one);
     *creation = one.change;
-    return clues_.symptom == Symptom::kOther &&
-           one.strength >= (memory ? Strength::kFits : Strength::kValueNamed);
+    return clues_.symptom == Symptom::kOther && one.strength >= Strength::kFits;
   }
 
-  // Whether the new workload would have had room shortly before. Either change may be the mistake.
+  // Whether the Pods would have had room before an older change. Either change may be the mistake.
   bool was_obstructed() {
     constexpr int64_t kShortly = 3600 * kSecond;
     if (!still_refused_) return false;
@@ -510,8 +526,7 @@ class Investigation {
     if (!result.breach) return false;
     add(suspect_of(problem_, check, result));
     sort_suspects();
-    out_.evidence =
-        "It has never worked, but would have before a recent change. Either can be the mistake.";
+    out_.evidence = "The Pods would have had room before an earlier change, which may be intended.";
     if (result.breach->by_cluster) blame(suspects_.front());
     return true;
   }
@@ -553,7 +568,33 @@ class Investigation {
     return true;
   }
 
+  // Names the places whose state the history doesn't have.
+  void point_beyond_record(const Dependencies& around) {
+    if (program_.has_unrecorded_inputs && !sees_execs(reader_))
+      out_.unchecked.emplace_back("exec, which needs `--audit-access on` and the right to audit");
+    if (around.backends.empty() || !witness_ || witness_->failed == 0) return;
+    for (const ObjectKey& key : around.backends) note("The Pods depend on {}.", name(key));
+    repair_.by_hand = fmt::format("check the backend's state and data: `kubus logs {}`",
+                                  name_in(around.backends[0], ""));
+  }
+
+  // Tools put a checksum into the template for content that the reader may not see.
+  void suspect_annotations() {
+    for (Change change : own_changes_) {
+      std::erase_if(change.fields, [](const inquiry::FieldChange& field) {
+        return !path_in_pod(field.path).starts_with("metadata.annotations") ||
+               field.path.ends_with("/restartedAt]");
+      });
+      if (!change.fields.empty() && witness_->created < change.revision &&
+          change.revision < failing_since_)
+        add({std::move(change)});
+    }
+    sort_suspects();
+  }
+
   void blame_nobody() {
+    if (witness_ && witness_->failed == 0 && (problem_.aspect & kRunning) != 0)
+      suspect_annotations();
     if (all_cleared()) out_.certainty = Certainty::kNoChange;
     if (problem_.output_lost) {
       out_.evidence =
@@ -561,7 +602,7 @@ class Investigation {
           "change to the failure.";
     } else if (!suspects_.empty()) {
       out_.evidence = all_cleared() ? "Each recent change of its inputs has an alibi."
-                                    : "Nothing links a recent change to the failure.";
+                                    : "The evidence is too weak to blame a change.";
     } else if (witness_ &&
                witness_->pod.uid() != (problem_.finding.pod ? problem_.finding.pod.uid() : "")) {
       if (out_.certainty == Certainty::kNoChange && problem_.finding.pod)
@@ -587,8 +628,9 @@ class Investigation {
   uint64_t failing_since_ = 0;  // the creation of the failing Pod
   std::optional<Witness> witness_;
   std::vector<Suspect> suspects_;
-  std::vector<Suspect> repaired_;  // the problem has outlasted their reversal
-  std::optional<Suspect> later_;   // the first suspect that came after the problem
+  std::vector<Suspect> repaired_;            // the problem has outlasted their reversal
+  std::optional<Suspect> later_;             // the first suspect that came after the problem
+  std::map<uint64_t, Suspect> first_tries_;  // by the revision that repeats them
   Program program_;
   std::optional<NewContent> new_content_;
   bool hidden_inputs_ = false;  // the reader may not read some
@@ -596,13 +638,6 @@ class Investigation {
   bool never_passed_ = false;   // it also fails without all changes since the witness
   Repair repair_;
 };
-
-// Returns the deletion of the last object of that name, if it is deleted or terminating.
-std::optional<Change> deletion_of(Reader& reader, const ObjectKey& key) {
-  std::vector<Change> changes = changes_of(reader, key);
-  if (changes.empty() || changes.front().type != Change::Type::kDeleted) return std::nullopt;
-  return changes.front();
-}
 
 // Returns the deletion of the object's namespace or of an owner that was under way at `revision`.
 std::optional<Change> enclosing_deletion(Reader& reader, const ObjectKey& key, uint64_t revision) {

@@ -30,7 +30,8 @@ Repair find_cause(Reader& reader, const Case& problem, Explanation* out);
 // Sets the same for an object that is deleted or terminating.
 Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out);
 
-// Sets `way_back`. `problem`: null for a deletion.
+// Sets `way_back`. Without a cause, also sets `undo` and `advice` of the `others` without an alibi.
+// `problem`: null for a deletion.
 void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out);
 
 // Returns `PORT "8080" → "80B0"`.

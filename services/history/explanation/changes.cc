@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "bus/kit/request_group.h"
 #include "bus/old_changes.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
+#include "services/history/explanation/gitops.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/request.h"
 
@@ -142,6 +144,22 @@ std::vector<Change> changes_of(Reader& reader, const ObjectKey& key) {
   }
   std::ranges::reverse(out);
   return out;
+}
+
+bool belong_together(Reader& reader, const Change& a, const Change& b) {
+  if (a.author != b.author || a.revision == 0 || b.revision == 0) return false;
+  if (share_commit(reader, a, b)) return true;
+  // An admission policy takes effect with its binding.
+  if (a.object.kind->group == "admissionregistration.k8s.io" && a.object.kind != b.object.kind &&
+      a.object.kind->group == b.object.kind->group)
+    return true;
+  if (a.by_helm && b.by_helm) return std::abs(a.time_ns - b.time_ns) < 10 * kSecond;
+  std::set<std::string> commands;
+  for (const Change* change : {&a, &b}) {
+    inquiry::Events one = reader.versions(change->object, 1, false, Revision(change->revision));
+    commands.emplace(one.empty() ? "" : kit::group_of(text_of(one[0]->request_id())));
+  }
+  return commands.size() == 1 && !commands.contains("");
 }
 
 Object last_version_of(Reader& reader, const ObjectKey& key) {

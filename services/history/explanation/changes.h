@@ -16,6 +16,9 @@ Change change_of(const kit::EventView& event);
 // is one field: "spec.taints[gpu]".
 std::vector<Change> changes_of(Reader& reader, const ObjectKey& key);
 
+// Whether blaming one of the changes and undoing it covers the other too.
+bool belong_together(Reader& reader, const Change& a, const Change& b);
+
 // Returns the newest version of a name, also of a deleted object.
 Object last_version_of(Reader& reader, const ObjectKey& key);
 

@@ -1,5 +1,7 @@
 #include "services/history/explanation/clues.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cctype>
 #include <utility>
@@ -21,51 +23,21 @@ constexpr const char* kFailureWords[] = {
     "unrecognized", "unsupported", "unexpected", "not set", "required", "must ", "timed out",
     "forbidden", "emerg", "illegal", "not implemented", "not supported", "not a ", "requires",
     "out of ", "too ", "exceed", "wrong", "abort"};
+// Texts of the C library, of Go and of busybox.
 constexpr const char* kUnreachableWords[] = {
     "connection refused", "econnrefused", "timed out", "i/o timeout", "no route to host",
-    "unreachable", "bad address", "no such host", "nxdomain", "t resolve", "name resolution",
-    "service not known", "t connect", "to connect", "t reach", "not reachable", "connection reset",
-    "dial tcp", "deadline exceeded", "connection timeout", "lost connection", "connection lost",
-    "connection to ", "no answer", "t answer", "not respond", "host not found", "unknownhost",
-    "enotfound", "etimedout", "no live upstreams", "closed the connection", "connection closed",
-    "broken pipe"};
-constexpr const char* kRejectedWords[] = {
-    "unauthorized", "forbidden", "authentication", "authorization", "access denied", "wrongpass",
-    "noauth", "password", "credential", "login failed", "invalid token", "api key", "x509",
-    "certificate verify", "certificate problem", "certificate has expired", "token has expired",
-    "token expired"};
-constexpr const char* kBadAnswerWords[] = {
-    "server returned error", "unavailable", "bad gateway", "gateway time", "internal server error",
-    "too many requests", "toomanyrequests", "rate limit", "read-only transaction",
-    "read only replica", "--read-only option", "database system is", "deadlock detected",
-    "lock wait timeout", "command not allowed", "misconf redis", "loading the dataset",
-    "maintenance", "quota exceeded"};
-constexpr const char* kCrowdWords[] = {"too many connections", "too many clients", "connection slots",
-    "max number of clients", "max_user_connections", "maximum number of connections"};
-// An HTTP status counts after one of these, or before " client error" or " server error".
-constexpr std::string_view kBeforeStatus[] = {"http ", "http/1.1 ", "http/1.0 ", "error ", "error: ",
-    "status ", "status: ", "status=", "status code ", "status code: ", "returned ", "answered "};
-constexpr const char* kDecayWords[] = {"expired", "corrupt", "checksum", "disk full", "lock file",
-    "stale", "too many open files", "bad file format", "damaged", "truncated", "wrong signature",
-    "disk image is malformed", "not a database", "valid checkpoint", "unexpected end of file",
-    "database is locked", "disk is full"};
-// The program objects to its code or its settings.
-constexpr const char* kOwnFaultWords[] = {
-    "panic", "nil pointer", "nullpointer", "segmentation", "segfault", "keyerror", "typeerror",
-    "valueerror", "attributeerror", "indexerror", "referenceerror", "zerodivision", "by zero",
-    "assert", "undefined", "not found", "no such", "not exist", "unknown", "unrecognized",
-    "unsupported", "not supported", "not implemented", "invalid", "illegal", "missing", "require",
-    "not set", "must ", "config", "setting", "option", "argument", "usage", "pars", "syntax",
-    "migration", "schema", "version", "permission denied", "read-only file", "bind"};
-// Settings rarely lead to these.
-constexpr const char* kCodeWords[] = {
-    "importerror", "modulenotfound", "nameerror", "indentationerror", "cannot find module",
-    "classnotfound", "noclassdeffound", "nosuchmethod", "unsupportedclassversion",
-    "exec format error", "loading shared librar", "symbol lookup error", "command not found",
-    "flag provided but not defined", "unknown flag", "unrecognized option",
-    "unrecognized arguments", "incompatible with server"};
-constexpr const char* kLackWords[] = {"keyerror", "not set", "missing", "require", "undefined",
-                                      "not defined", "unbound", "must be set"};
+    "unreachable", "bad address", "no such host", "name resolution", "service not known",
+    "connection reset", "dial tcp", "deadline exceeded"};
+constexpr const char* kRejectedWords[] = {"unauthorized", "forbidden", "authentication",
+    "authorization", "access denied", "password", "x509", "certificate verify"};
+constexpr std::string_view kBeforeStatus[] = {"http", "error", "status", "status code"};
+// The names that runtimes of languages have for mistakes.
+constexpr const char* kLoadingWords[] = {"importerror", "modulenotfound", "cannot find module",
+    "classnotfound", "noclassdeffound", "exec format error", "loading shared librar"};
+constexpr const char* kBugWords[] = {"nil pointer", "nullpointer", "segmentation", "keyerror",
+    "typeerror", "nameerror", "attributeerror", "indexerror", "referenceerror", "by zero"};
+// Structured logs quote these, whatever the error is.
+constexpr std::string_view kLevels[] = {"error", "warn", "warning", "fatal", "true", "false"};
 constexpr const char* kDiskWords[] = {"no space left", "input/output error", "the node was low on",
                                       "the node had condition"};
 constexpr const char* kRuntimeWords[] = {
@@ -76,10 +48,7 @@ constexpr const char* kRuntimeWords[] = {
 constexpr const char* kRefusedWords[] = {"refused"};
 constexpr const char* kLookupWords[] = {"no such host", "lookup ", "name resolution"};
 constexpr const char* kLateWords[] = {"timeout", "timed out", "deadline"};
-constexpr const char* kForbiddenWords[] = {"forbidden", " 403"};
-constexpr const char* kMemoryWords[] = {"memory", "killed"};
-constexpr const char* kBeforeHost[] = {"//", "@", "lookup ", "address '", "host: ", "host='",
-    "connect to ", "connecting to ", "server at \"", "host name \"", "ENOTFOUND "};
+constexpr char kBeforeHost[] = "//", kBeforeLookup[] = "lookup ", kExecProbe[] = "Probe.exec";
 constexpr char kBeforeClient[] = "client: ";  // in the errors of nginx
 // clang-format on
 
@@ -94,15 +63,19 @@ Symptom symptom_of_setup(const diagnosis::Finding& finding) {
                                                                          : Symptom::kOther;
 }
 
-// Returns the first status from 400 on that a lower-case text reports; 0 if there is none.
+// Returns the first status from 400 on that a text reports, as in "502 Bad Gateway"; 0 if there is
+// none.
 int http_status_in(std::string_view text) {
   constexpr size_t kDigits = 3;
   for (size_t at = text.find_first_of("45"); at != text.npos;
        at = text.find_first_of("45", at + 1)) {
-    std::string_view before = text.substr(0, at), rest = text.substr(at, kDigits + 1);
+    std::string_view rest = text.substr(at, kDigits + 2);
     if (std::min(rest.find_first_not_of("0123456789"), rest.size()) != kDigits) continue;
-    std::string_view after = text.substr(at + kDigits);
-    if (after.starts_with(" client error") || after.starts_with(" server error") ||
+    if (at > 0 && text[at - 1] != ' ' && text[at - 1] != '=') continue;
+    constexpr size_t kContext = 16;
+    size_t from = at - std::min(at, kContext);
+    std::string before = to_lower(trimmed(text.substr(from, at - from), " :="));
+    if ((rest.find(' ') == kDigits && std::isupper(static_cast<unsigned char>(rest.back()))) ||
         std::ranges::any_of(kBeforeStatus, [&](auto words) { return before.ends_with(words); }))
       return parse_integer<int>(rest.substr(0, kDigits)).value_or(0);
   }
@@ -116,17 +89,42 @@ bool continues_error(std::string_view line) {
   return text.starts_with(">>>") || (!frame && !numbers_after(text, "line ").empty());
 }
 
-// Returns a word such as SIGNING_KEY that the errors report as missing; "" if there is none.
-std::string lacking_variable_in(std::string errors) {
-  for (const std::string& word : words_of(errors)) {
-    if (word.find('_') == word.npos || !std::isupper(static_cast<unsigned char>(word[0])) ||
-        word.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") != word.npos)
-      continue;
-    // The codes of errors look the same, as in "ER_SECURE_TRANSPORT_REQUIRED".
-    errors.erase(errors.find(word), word.size());
-    return has_any(errors, kLackWords) && symptom_in(errors) == Symptom::kOther ? word : "";
+bool has_letter(std::string_view word) {
+  return std::ranges::any_of(word, [](unsigned char c) { return std::isalpha(c); });
+}
+
+// Returns the words that occur in at least `times` lines that belong to no error.
+std::set<std::string> routine_words_in(std::string_view output, std::string_view errors,
+                                       int times) {
+  std::map<std::string, int> counts;
+  std::set<std::string> out;
+  for (std::string_view line : split_text(output, '\n')) {
+    if (line.starts_with(' ') || has_any(line, kFailureWords) || has_phrase(errors, line)) continue;
+    for (const std::string& word : words_of(line)) {
+      if (++counts[word] == times) out.insert(word);
+    }
   }
-  return "";
+  return out;
+}
+
+// Probes connect to the Pod itself. Only a probe's command can fail at a peer.
+bool is_about_own_port(const diagnosis::Finding& finding) {
+  if (!finding.pod || !has_phrase(finding.message, phrase::kProbeFailed)) return false;
+  constexpr const char* kLocal[] = {"127.0.0.1", "localhost"};
+  return has_any(finding.message, kLocal) ||
+         mentions(finding.message, finding.pod.field("status.podIP").value_or("")) ||
+         std::ranges::none_of(inquiry::fields_of(finding.pod), [](const auto& field) {
+           return has_phrase(field.first, kExecProbe);
+         });
+}
+
+bool lacks_image(const diagnosis::Finding& finding) {
+  return has_any(containerd_error::without_names(finding.message),
+                 containerd_error::kImageMissing) ||
+         (finding.pod &&
+          std::ranges::any_of(inquiry::fields_of(finding.pod), [](const auto& field) {
+            return field.second == "ErrImageNeverPull" || field.second == "InvalidImageName";
+          }));
 }
 
 int port_after(std::string_view text, const std::string& host) {
@@ -139,18 +137,64 @@ int port_after(std::string_view text, const std::string& host) {
 
 }  // namespace
 
-std::vector<std::string> unrecorded_mounts_of(const Object& pod) {
+bool is_distinctive(std::string_view word) {
+  constexpr size_t kMinLength = 4;
+  auto is_hump = [](unsigned char a, unsigned char b) {
+    return std::islower(a) && std::isupper(b);
+  };
+  return word.size() >= kMinLength && has_letter(word) &&
+         (word.find_first_of("0123456789_./") != word.npos ||
+          std::ranges::adjacent_find(word, is_hump) != word.end());
+}
+
+bool is_quoted_in(std::string_view text, std::string_view word) {
+  return std::ranges::any_of(std::array{'\'', '"', '`'}, [&](char quote) {
+    return has_phrase(text, fmt::format("{0}{1}{0}", quote, word));
+  });
+}
+
+bool is_host_in(std::string_view text, const std::string& word) {
+  if (!has_letter(word)) return ip::parse_address(word) && mentions(text, word);
+  return mentions(text, kBeforeHost + word) ||
+         (mentions(text, word) && port_after(text, word) != 0);
+}
+
+Naming naming_of(std::string_view errors, const std::string& word, const std::string& key) {
+  constexpr size_t kPortDigits = 4, kMinPart = 3;
+  if (!mentions(errors, word) || std::ranges::count(kLevels, to_lower(word)) > 0)
+    return Naming::kNone;
+  if (is_distinctive(word) || is_host_in(errors, word)) return Naming::kExact;
+  bool quoted = is_quoted_in(errors, word), number = !has_letter(word);
+  if (number && word.size() >= kPortDigits && has_phrase(errors, ':' + word)) return Naming::kExact;
+  std::string lower = to_lower(errors), name = to_lower(key),
+              last = name.substr(name.rfind('_') + 1);
+  if (last.size() < kMinPart || last == to_lower(word))
+    return quoted ? Naming::kLoose : Naming::kNone;
+  if (quoted ? mentions(lower, last) : number && mentions(lower, last + " " + word))
+    return Naming::kExact;
+  return quoted || (!number && mentions(lower, name)) ? Naming::kLoose : Naming::kNone;
+}
+
+boost::json::array containers_of(const Object& holder) {
+  boost::json::object spec = references::pod_spec_of(holder.kind(), json_of(holder));
+  boost::json::array out = array_in(spec, "containers");
+  for (const auto& one : array_in(spec, "initContainers")) out.push_back(one);
+  return out;
+}
+
+std::map<std::string, std::string> unrecorded_mounts_of(const Object& pod) {
   boost::json::object spec = object_in(json_of(pod), "spec");
-  std::set<std::string_view> volumes;
+  std::map<std::string, std::string> claims, out;
   for (const auto& volume : array_in(spec, "volumes")) {
     for (const char* source : {"hostPath", "persistentVolumeClaim", "nfs"}) {
-      if (!value_in(volume, source).is_null()) volumes.insert(text_in(volume, "name"));
+      if (!value_in(volume, source).is_null())
+        claims[string_in(volume, "name")] = text_in(object_in(volume, source), "claimName");
     }
   }
-  std::vector<std::string> out;
   for (const auto& container : array_in(spec, "containers")) {
     for (const auto& mount : array_in(container, "volumeMounts")) {
-      if (volumes.contains(text_in(mount, "name"))) out.push_back(string_in(mount, "mountPath"));
+      auto claim = claims.find(string_in(mount, "name"));
+      if (claim != claims.end()) out[string_in(mount, "mountPath")] = claim->second;
     }
   }
   return out;
@@ -205,14 +249,10 @@ std::string last_error_in(std::string_view output) {
 
 Symptom symptom_in(std::string_view text) {
   if (has_any(text, kDiskWords)) return Symptom::kMachine;
-  int status = http_status_in(to_lower(text));
+  int status = http_status_in(text);
   if (has_any(text, kRejectedWords) || status == 401 || status == 403) return Symptom::kRejected;
-  if (has_any(text, std::span(kBadAnswerWords).first(1)) || has_any(text, kCrowdWords) ||
-      status == 429 || status >= 500)
-    return Symptom::kBadAnswer;
-  if (has_any(text, kUnreachableWords)) return Symptom::kUnreachable;
-  if (has_any(text, kBadAnswerWords)) return Symptom::kBadAnswer;
-  return has_any(text, kDecayWords) ? Symptom::kDecay : Symptom::kOther;
+  if (status != 0) return Symptom::kBadAnswer;
+  return has_any(text, kUnreachableWords) ? Symptom::kUnreachable : Symptom::kOther;
 }
 
 bool has_any(std::string_view text, std::span<const char* const> parts) {
@@ -243,10 +283,11 @@ std::vector<std::string> addresses_in(std::string_view text) {
     if (++candidates > kMaxCandidates) break;
     int port = port_after(text, word);
     // With one dot, it may be a place in a source file: "main.go:80".
-    bool host = (port != 0 && std::ranges::count(word, '.') > 1) ||
-                std::ranges::any_of(kBeforeHost, [&](const char* before) {
-                  return has_phrase(text, before + word);
-                });
+    bool domain = std::ranges::count(word, '.') > 1 && word == to_lower(word) &&
+                  std::isalpha(static_cast<unsigned char>(word.back()));
+    bool host =
+        has_phrase(text, kBeforeHost + word) || has_phrase(text, kBeforeLookup + word) ||
+        (domain && (port != 0 || is_quoted_in(text, word) || has_phrase(text, word + "\n")));
     if (port != kDnsPort && (host || ip::parse_address(word)) &&
         !has_phrase(text, kBeforeClient + word))
       out.push_back(word);
@@ -266,29 +307,24 @@ Clues clues_of(const Case& problem) {
   if (message.starts_with(phrase::kExitCode)) reported.erase(0, message.find(':'));
   out.errors = reported + "\n" + said;
   if (out.vague) out.errors += output.substr(output.rfind('\n') + 1);
-  out.of_data = std::ranges::any_of(unrecorded_mounts_of(problem.finding.pod),
-                                    [&](const auto& path) { return mentions(out.errors, path); });
   out.refused = has_any(out.errors, kRefusedWords);
   out.unresolved = has_any(out.errors, kLookupWords);
   out.late = has_any(out.errors, kLateWords);
-  out.forbidden = has_any(out.errors, kForbiddenWords);
-  out.of_memory = has_any(out.errors, kMemoryWords);
-  // The kubelet's own probes connect to the Pod, and to no peer of it.
-  std::string own =
-      problem.finding.pod ? problem.finding.pod.field("status.podIP").value_or("") : "";
-  constexpr const char* kLocal[] = {"127.0.0.1", "localhost"};
-  if (!mentions(reported, own) && !has_any(reported, kLocal)) said.insert(0, reported + "\n");
+  out.no_space = has_any(out.errors, std::span(kDiskWords).first(1));
+  said = out.errors.substr(is_about_own_port(problem.finding) ? reported.size() : 0);
   out.has_output = problem.output_lost || !output.empty() ||
                    (message.starts_with(phrase::kExitCode) && !reported.empty());
   if (problem.aspect == kSetup) out.symptom = symptom_of_setup(problem.finding);
   if ((problem.aspect & (kCrash | kProbe | kImage)) != 0) out.symptom = symptom_in(said);
-  out.crowded = has_any(out.errors, kCrowdWords);
-  out.of_code = has_any(out.errors, kCodeWords);
-  out.of_own_fault = out.of_code || has_any(out.errors, kOwnFaultWords);
-  out.lacking = lacking_variable_in(said);
+  out.no_image = problem.aspect == kImage && out.symptom != Symptom::kUnreachable &&
+                 lacks_image(problem.finding);
+  if (out.no_image) out.symptom = Symptom::kOther;
+  out.of_loading = has_any(out.errors, kLoadingWords);
+  out.of_bug = out.of_loading || has_any(out.errors, kBugWords);
+  out.routine = routine_words_in(output, out.errors, out.symptom == Symptom::kOther ? 2 : 1);
   std::vector<std::string> all = addresses_in(said);
-  std::erase(all, own);
-  if (out.of_peer() && !all.empty()) {
+  if (problem.finding.pod) std::erase(all, problem.finding.pod.field("status.podIP").value_or(""));
+  if (!all.empty()) {
     out.address = all.back();  // names sort after numbers, and say more
     out.port = port_after(said, out.address);
   }

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/json_reading.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
+#include "services/history/explanation/acts.h"
 #include "services/history/explanation/changes.h"
 #include "services/history/inquiry/points.h"
 
@@ -19,17 +20,9 @@ namespace json = boost::json;
 
 constexpr size_t kMaxPeers = 8, kMaxHops = 3, kMaxForeignNames = 16;
 constexpr std::string_view kServiceDomain = ".svc";
-constexpr const char* kShellStarts[] = {"sh\n-", "sh\n/"};  // as commands_of() joins them
 constexpr uint32_t kMaxServices = 500;
 constexpr int64_t kNoticeSeconds = 90;  // for a caller to fail after its backend
-
-json::array containers_of(const Case& problem) {
-  const Object& holder = problem.finding.pod ? problem.finding.pod : problem.workload;
-  json::object spec = references::pod_spec_of(holder.kind(), json_of(holder));
-  json::array out = array_in(spec, "containers");
-  for (const json::value& one : array_in(spec, "initContainers")) out.push_back(one);
-  return out;
-}
+constexpr int64_t kRecently = 600 * kSecond;
 
 std::string commands_of(const json::value& container) {
   std::string out;
@@ -42,28 +35,28 @@ std::string commands_of(const json::value& container) {
   return out;
 }
 
-// Returns the names and values of the variables and of the ConfigMaps' entries.
-std::vector<std::pair<std::string, std::string>> settings_of(Reader& reader, const Case& problem) {
-  std::vector<std::pair<std::string, std::string>> out;
-  for (const json::value& container : containers_of(problem)) {
-    for (const auto& variable : array_in(container, "env"))
-      out.emplace_back(string_in(variable, "name"), string_in(variable, "value"));
-  }
-  for (const references::Reference& one :
-       references::references_of(problem.workload.kind(), json_of(problem.workload))) {
-    if (one.target.kind->builtin_resource() != "configmaps") continue;
-    json::object map = json_of(reader.get(one.target));
-    for (const auto& entry : object_in(map, "data"))
-      out.emplace_back(entry.key(), bare_text(entry.value()));
-  }
+// Returns the objects of one resource that a Pod or a workload names.
+std::vector<references::Reference> named_of(const Object& holder, std::string_view resource) {
+  auto out = references::references_of(holder.kind(), json_of(holder));
+  std::erase_if(out, [&](const auto& one) {
+    return one.target.kind->builtin_resource() != resource ||
+           one.target.name == "kube-root-ca.crt" || one.use == references::Use::kImages;
+  });
   return out;
 }
 
-// Returns the texts in which a program gets the addresses of others.
-std::string configuration_of(Reader& reader, const Case& problem) {
+// Returns the texts in which a program gets the addresses of others, each on a line.
+std::string configuration_of(Reader& reader, const Object& holder, Revision at = {}) {
   std::string out;
-  for (const json::value& container : containers_of(problem)) out += commands_of(container);
-  for (const auto& setting : settings_of(reader, problem)) out.append(setting.second).append("\n");
+  for (const json::value& container : containers_of(holder)) {
+    out += commands_of(container);
+    for (const auto& variable : array_in(container, "env"))
+      out.append(text_in(variable, "value")) += '\n';
+  }
+  for (const references::Reference& one : named_of(holder, "configmaps")) {
+    json::object map = json_of(reader.get(one.target, at));
+    for (const auto& entry : object_in(map, "data")) out.append(bare_text(entry.value())) += '\n';
+  }
   return out;
 }
 
@@ -83,12 +76,40 @@ bool is_host_of(const Object& service, const json::object& spec, std::string_vie
       });
 }
 
-// Whether a shell's `echo` computes nothing, and writes only for people to read.
-bool only_prints(std::string_view statement) {
-  constexpr const char* kComputes[] = {"$(", "|", ":?"};
-  constexpr const char* kForPeople[] = {">&2", "/dev/", ".html", ".log"};
-  return !has_any(statement, kComputes) &&
-         (statement.find('>') == statement.npos || has_any(statement, kForPeople));
+// Returns the Services that a namespace has or had in the period, and those that a word names.
+std::map<ObjectKey, Object> services_around(Reader& reader, Period period, const std::string& ns,
+                                            const std::set<std::string>& words) {
+  const schema::KindInfo& kind = schema::builtin_kind("", "services");
+  std::map<ObjectKey, Object> out;
+  for (uint64_t at : {uint64_t{0}, period.last, period.first}) {
+    for (const Object& one : reader.list(kind, ns, "", kMaxServices, Revision(at)))
+      out.emplace(one.key(), one);
+  }
+  std::map<bool, size_t> tried;
+  for (const std::string& word : words) {
+    std::vector<std::string> labels = split(word.substr(0, word.find(kServiceDomain)), '.');
+    bool sure = has_phrase(word, kServiceDomain);
+    if (labels.size() < 2 || (labels.size() > 2 && !sure) || labels.back() == ns) continue;
+    if (tried[sure]++ >= kMaxForeignNames) continue;
+    ObjectKey key{&kind, labels.back(), labels[labels.size() - 2]};
+    // The word may be the name of a file, and then no right is missing.
+    Reader guess(reader, reader.options());
+    if (Object one = last_version_of(sure ? reader : guess, key)) out.emplace(key, one);
+  }
+  return out;
+}
+
+// Returns the Pod's claim that the errors are about. A path without a root is taken to be in it.
+std::optional<ObjectKey> claim_meant_by(const std::string& errors, const Object& pod) {
+  constexpr const char* kRoots[] = {" /", "\"/", "'/"};
+  auto mounts = unrecorded_mounts_of(pod);
+  for (const auto& [path, claim] : mounts) {
+    if (!claim.empty() &&
+        (mentions(errors, path) || (mounts.size() == 1 && !has_any(errors, kRoots))))
+      return ObjectKey{&schema::builtin_kind("", "persistentvolumeclaims"), std::string(pod.ns()),
+                       claim};
+  }
+  return std::nullopt;
 }
 
 struct Peer {
@@ -116,45 +137,28 @@ class Trail {
 
   Dependencies run() && {
     bool by_api = has_phrase(clues_.errors, phrase::kForbiddenUser);
-    if (clues_.forbidden)
+    if (clues_.no_space) out_.full_claim = claim_meant_by(clues_.errors, problem_.finding.pod);
+    if (!by_api && !out_.full_claim) visit(problem_, 1);
+    if (by_api || (clues_.symptom == Symptom::kRejected && out_.backends.empty()))
       decide(permission_check(reader_, problem_, period_),
-             by_api ? Strength::kProven : Strength::kFits);
-    if (!by_api && clues_.symptom != Symptom::kMachine) visit(problem_, 1);
+             by_api ? Strength::kProven : Strength::kPlausible);
+    suspect_acts();
     return std::move(out_);
   }
 
  private:
   std::string name(const ObjectKey& key) const { return name_in(key, problem_.finding.subject.ns); }
 
-  // Returns the Services of the caller's namespace, also deleted ones, and those that a word names.
-  std::map<ObjectKey, Object> services_around(const std::string& ns,
-                                              const std::set<std::string>& words) {
-    const schema::KindInfo& kind = schema::builtin_kind("", "services");
-    std::map<ObjectKey, Object> out;
-    for (uint64_t at : {uint64_t{0}, period_.last, period_.first}) {
-      for (const Object& one : reader_.list(kind, ns, "", kMaxServices, Revision(at)))
-        out.emplace(one.key(), one);
-    }
-    std::map<bool, size_t> tried;
-    for (const std::string& word : words) {
-      std::vector<std::string> labels = split(word.substr(0, word.find(kServiceDomain)), '.');
-      bool sure = has_phrase(word, kServiceDomain);
-      if (labels.size() < 2 || (labels.size() > 2 && !sure) || labels.back() == ns) continue;
-      if (tried[sure]++ >= kMaxForeignNames) continue;
-      ObjectKey key{&kind, labels.back(), labels[labels.size() - 2]};
-      // The word may be the name of a file, and then no right is missing.
-      Reader guess(reader_, reader_.options());
-      if (Object one = last_version_of(sure ? reader_ : guess, key)) out.emplace(key, one);
-    }
-    return out;
-  }
-
   std::vector<Peer> peers_of(const Case& caller, const std::string& configuration) {
     std::string ns(caller.workload.ns());
     std::set<std::string> said = words_of(clues_.errors), words = words_of(configuration);
+    // A Service can have a common word as its name.
+    std::erase_if(said, [&](const std::string& word) {
+      return naming_of(clues_.errors, word, "") == Naming::kNone;
+    });
     words.insert(said.begin(), said.end());
     std::vector<Peer> out;
-    for (const auto& entry : services_around(ns, words)) {
+    for (const auto& entry : services_around(reader_, period_, ns, words)) {
       const Object& service = entry.second;
       json::object spec = object_in(json_of(service), "spec");
       auto is_host = [&](const std::string& word) { return is_host_of(service, spec, ns, word); };
@@ -173,18 +177,25 @@ class Trail {
   }
 
   void visit(const Case& caller, size_t hops) {
-    std::string configuration = configuration_of(reader_, caller);
+    std::string configuration = configuration_of(reader_, caller.finding.pod);
     std::vector<Peer> peers = peers_of(caller, configuration);
     bool any_addressed = std::ranges::any_of(peers, &Peer::addressed);
-    std::string address = hops == 1 && !any_addressed ? clues_.address : "";
+    std::string address = hops == 1 && !any_addressed && clues_.of_peer() ? clues_.address : "";
     // An address that the configuration lacks may be an earlier one of a Service.
     bool elsewhere =
         !address.empty() && (mentions(configuration, address) || !ip::parse_address(address));
     if (any_addressed || elsewhere)
       std::erase_if(peers, [](const Peer& peer) { return !peer.addressed; });
     for (const Peer& peer : peers) visit_peer(caller, peer, hops);
-    if (clues_.crowded && hops == 1 && peers.size() <= 1)
-      suspect_more_clients(peers.empty() ? address : std::string(peers[0].service.name()));
+    if (hops == 1) {
+      std::vector<std::string> hosts = addresses_in(configuration);
+      std::erase_if(hosts,
+                    [](const std::string& host) { return has_phrase(host, kServiceDomain); });
+      out_.only_inside = any_addressed || hosts.empty();
+      for (const Peer& peer : peers) hosts.emplace_back(peer.service.name());
+      hosts_ = std::move(hosts);
+      if (!hosts_.empty()) suspect_more_clients();
+    }
     bool all_external = std::ranges::all_of(peers, &Peer::external);
     if (!all_external || (hops > 1 && peers.empty())) return;
     if (std::vector<std::string> all = addresses_in(configuration);
@@ -206,13 +217,8 @@ class Trail {
 
   // A policy drops packets, so a peer that answers or refuses was reached.
   bool may_be_blocked() const {
-    return clues_.symptom == Symptom::kOther ||
+    return clues_.symptom == Symptom::kOther || clues_.symptom == Symptom::kNamesPeer ||
            (clues_.symptom == Symptom::kUnreachable && !clues_.refused);
-  }
-
-  static ObjectKey endpoints_key(const Object& service) {
-    return {&schema::builtin_kind("", "endpoints"), std::string(service.ns()),
-            std::string(service.name())};
   }
 
   std::vector<Object> slices_of(const Object& service, Revision at = {}) {
@@ -241,25 +247,15 @@ class Trail {
                     (clues_.symptom == Symptom::kBadAnswer && hops == 1);
     if (peer.addressed)
       return clues_.symptom == Symptom::kUnreachable ? Strength::kProven : Strength::kNamed;
-    if (answered || clues_.symptom == Symptom::kDecay) return Strength::kOpen;
-    if (clues_.of_peer() || broke_) return Strength::kNamed;
-    if (is_awaited(peer)) return Strength::kFits;
-    return clues_.has_output ? Strength::kOpen : Strength::kDiffers;
-  }
-
-  // Whether the command of an init container that doesn't end names the peer.
-  bool is_awaited(const Peer& peer) const {
-    return problem_.finding.reason == diagnosis::Reason::kInitWaiting &&
-           std::ranges::any_of(containers_of(problem_), [&](const json::value& container) {
-             return text_in(container, "name") == problem_.finding.container &&
-                    mentions(commands_of(container), peer.service.name());
-           });
+    if (answered || clues_.symptom == Symptom::kMachine) return Strength::kOpen;
+    if (broke_ || (clues_.of_peer() && hops > 1)) return Strength::kNamed;
+    bool waits = problem_.finding.reason == diagnosis::Reason::kInitWaiting;
+    return waits || clues_.of_peer() || !clues_.has_output ? Strength::kDiffers : Strength::kOpen;
   }
 
   void visit_peer(const Case& caller, const Peer& peer, size_t hops) {
     ObjectKey key = peer.service.key();
     Strength link = link_to(peer, hops);
-    if (hops == 1 && suspect_service_variables(peer)) return;
     if (decide(service_check(reader_, key, caller.workload.key(), period_), link)) return;
     suspect_redirections(peer);
     if (peer.external) {
@@ -270,61 +266,75 @@ class Trail {
     }
     auto last = last_backend_of(reader_, key);
     Object backend = last ? reader_.get(whole_of(reader_, last->pod)) : Object();
+    if (!last && clues_.has_output && !clues_.of_peer()) return;  // it has never been needed
     auto finding = reader_.diagnose(backend ? backend.key() : key, true);
     bool in_time =
         finding && (peer.addressed || finding->start <= onset_ns_ / kSecond + kNoticeSeconds);
-    if (in_time && !finding->working_pod && link >= Strength::kDiffers && !out_.failing) {
+    if (in_time && !finding->working_pod && (broke_ || link >= Strength::kDiffers) &&
+        !out_.failing) {
       out_.failing = finding;
     } else if (backend) {
       Case inner{{}, backend, kCrash, problem_.clues};
       inner.finding.subject = backend.key();
       inner.finding.pod = last->pod;
+      if (hops == 1) out_.backends.push_back(backend.key());
+      if (clues_.no_space && !out_.full_claim)
+        out_.full_claim = claim_meant_by(clues_.errors, last->pod);
+      check_certificates(last->pod);
       suspect_inputs(inner, peer);
       if (hops < kMaxHops && clues_.symptom != Symptom::kRejected) visit(inner, hops + 1);
     }
   }
 
-  // Suspects a recent scaling of the caller, or of a neighbour that names the same host.
-  void suspect_more_clients(const std::string& host) {
+  // A backend stays ready when its certificate expires.
+  void check_certificates(const Object& pod) {
+    for (const references::Reference& one : named_of(pod, "secrets")) {
+      if (one.use != references::Use::kFiles || out_.failing) continue;
+      auto finding = reader_.diagnose(one.target, true);
+      if (finding && finding->reason == diagnosis::Reason::kCertificateExpired &&
+          (broke_ ? std::abs(onset_ns_ / kSecond - finding->start) <= kNoticeSeconds
+                  : clues_.symptom == Symptom::kRejected))
+        out_.failing = finding;
+    }
+  }
+
+  bool shares_peer(const Object& holder) {
+    std::string configuration = configuration_of(reader_, holder);
+    return std::ranges::any_of(hosts_,
+                               [&](const auto& host) { return mentions(configuration, host); });
+  }
+
+  // Nothing measures the load on a peer, so its new clients are only candidates.
+  void suspect_more_clients() {
     constexpr uint32_t kMaxClients = 50;
-    constexpr int64_t kSoonSeconds = 600;
     for (const Object& client : reader_.list(schema::builtin_kind("apps", "deployments"),
                                              problem_.finding.subject.ns, "", kMaxClients)) {
-      if (client.key() != problem_.workload.key() &&
-          !mentions(configuration_of(reader_, {{}, client}), host))
+      if (clues_.of_bug || client.revision().value() <= period_.last || !shares_peer(client))
         continue;
       for (Change& change : changes_after(reader_, {client.key()}, period_.last)) {
         std::erase_if(change.fields, [&](const inquiry::FieldChange& field) {
-          return field.path != "spec.replicas" ||
-                 weight_of(client.kind(), field, kAdmission) == 0 ||
-                 field.after != value_in(object_in(json_of(client), "spec"), "replicas");
+          return field.path != "spec.replicas" || !field.before ||
+                 weight_of(client.kind(), field, kAdmission) == 0;
         });
-        bool recent = onset_ns_ - change.time_ns < kSoonSeconds * kSecond;
-        if (change.fields.empty() || change.by_cluster || !recent) continue;
-        change.evidence = "It added clients, and the server accepts no more connections.";
-        out_.suspects.push_back({.change = std::move(change), .strength = Strength::kNamed});
+        if (change.fields.empty() || change.by_cluster || change.time_ns < onset_ns_ - kRecently)
+          continue;
+        change.evidence = "It added clients of the same peer.";
+        out_.suspects.push_back({.change = std::move(change), .strength = Strength::kPlausible});
       }
     }
   }
 
-  // A Pod gets variables such as REDIS_PORT=tcp://… for each Service of its namespace, and a
-  // program may have a setting of that name. Returns whether a new Service did that harm.
-  bool suspect_service_variables(const Peer& peer) {
-    std::string value =
-        fmt::format("tcp://{}:", text_in(object_in(json_of(peer.service), "spec"), "clusterIP"));
-    if (clues_.of_peer() || !has_phrase(clues_.errors, value)) return false;
-    for (Change& change : changes_after(reader_, {peer.service.key()}, period_.last)) {
-      if (change.type != Change::Type::kCreated) continue;
-      change.fields.clear();
-      change.evidence =
-          "The error has the value of a variable that Pods get for this Service, unless they set "
-          "enableServiceLinks: false.";
-      Suspect one{
-          .change = std::move(change), .read_once = true, .strength = Strength::kValueNamed};
-      out_.suspects.push_back(std::move(one));
-      return true;
+  void suspect_acts() {
+    const ObjectKey own = problem_.workload.key();
+    std::string known = own.ns + " " + configuration_of(reader_, problem_.finding.pod);
+    for (Change& act : acts_between(reader_, own.ns, onset_ns_ - kRecently, onset_ns_ + kSecond)) {
+      Object place = act.object == own ? Object() : last_version_of(reader_, act.object);
+      if (!place) continue;
+      bool reaches =
+          shares_peer(place) || std::ranges::count(out_.backends, whole_of(reader_, place)) > 0;
+      bool at_once = broke_ && act.time_ns >= onset_ns_ - kNoticeSeconds * kSecond;
+      out_.acts.push_back(reaches ? weigh_act(act, clues_, known, at_once) : Suspect{act});
     }
-    return false;
   }
 
   // The check may pass only since the last failure, as after an undo. Sets `repair` to that change.
@@ -366,7 +376,7 @@ class Trail {
   void suspect_redirections(const Peer& peer) {
     std::vector<ObjectKey> keys{peer.service.key()};
     if (peer.external) {
-      keys.push_back(endpoints_key(peer.service));
+      keys.push_back({&schema::builtin_kind("", "endpoints"), keys[0].ns, keys[0].name});
       for (const Object& slice : slices_of(peer.service, Revision(period_.last)))
         keys.push_back(slice.key());
     }
@@ -382,13 +392,19 @@ class Trail {
                had_value(change.object, field);
       });
       bool gone = change.type == Change::Type::kDeleted && !object;
-      if (change.by_cluster || (change.fields.empty() && !gone)) continue;
+      if (change.by_cluster) continue;
+      if (change.fields.empty() && !gone) {
+        if (change.type == Change::Type::kCreated && peer.addressed)
+          out_.suspects.push_back({.change = std::move(change), .strength = Strength::kOpen});
+        continue;
+      }
       change.evidence =
           fmt::format("It changed where {} leads, which the Pods call. They worked before.",
                       name(peer.service.key()));
       Suspect one{std::move(change)};
       one.replaces = one.change.type == Change::Type::kCreated;
-      one.strength = peer.addressed || clues_.of_peer() ? Strength::kNamed : Strength::kDiffers;
+      one.strength =
+          peer.addressed || (clues_.of_peer() && broke_) ? Strength::kNamed : Strength::kDiffers;
       out_.suspects.push_back(std::move(one));
     }
   }
@@ -409,7 +425,10 @@ class Trail {
     std::vector<Input> inputs = inputs_of(reader_, backend, nullptr);
     std::erase_if(inputs, [](const Input& input) { return !input.named; });
     out_.checked.push_back(fmt::format("{} and its inputs", name(key)));
-    Program program = program_of(reader_, backend);
+    Program program = program_of(reader_, backend, nullptr);
+    program.earlier = configuration_of(reader_, problem_.finding.pod);
+    program.peer_is_inside = true;
+    program.has_unrecorded_inputs = false;  // its Pods have started well
     uint64_t baseline = std::min(period_.last, served ? served->started : period_.last);
     for (Suspect& one : suspects_among(reader_, backend, inputs, baseline, nullptr)) {
       one.of_backend = true;
@@ -439,6 +458,7 @@ class Trail {
   bool broke_;  // a container that worked has failed
   Period period_;
   int64_t onset_ns_;
+  std::vector<std::string> hosts_;  // of its direct peers
   std::set<ObjectKey> seen_;
   Dependencies out_;
 };
@@ -451,45 +471,43 @@ Dependencies follow_dependencies(Reader& reader, const Case& problem, const Clue
   return Trail(reader, problem, clues, witness, created).run();
 }
 
-Program program_of(Reader& reader, const Case& problem) {
+std::vector<ObjectKey> services_called_by(Reader& reader, const Object& pod) {
+  std::string ns(pod.ns());
+  std::set<std::string> words = words_of(configuration_of(reader, pod));
+  std::vector<ObjectKey> out;
+  for (const auto& entry : services_around(reader, {}, ns, words)) {
+    const Object& service = entry.second;
+    json::object spec = object_in(json_of(service), "spec");
+    auto is_host = [&](const std::string& word) { return is_host_of(service, spec, ns, word); };
+    if (std::ranges::any_of(words, is_host) && !selection_of(service)(pod) &&
+        reader.get(entry.first))
+      out.push_back(entry.first);
+  }
+  return out;
+}
+
+Program program_of(Reader& reader, const Case& problem, const Witness* witness) {
+  const Object& holder = problem.finding.pod ? problem.finding.pod : problem.workload;
   Program out;
-  std::string all;
-  for (const json::value& container : containers_of(problem)) {
-    std::string commands = commands_of(container);
-    all += commands;
-    if (!problem.finding.container.empty() &&
-        text_in(container, "name") != problem.finding.container)
-      continue;
-    out.is_script |= has_any(commands, kShellStarts);
+  for (const json::value& container : containers_of(holder)) {
     for (const char* probe : {"readinessProbe", "livenessProbe", "startupProbe"}) {
-      if (out.probe_path.empty())
-        out.probe_path = text_in(object_in(object_in(container, probe), "httpGet"), "path");
+      for (const auto& way : object_in(container, probe))
+        out.probed.insert(
+            {string_in(way.value(), "path"), std::to_string(number_in(way.value(), "port"))});
     }
   }
-  constexpr const char* kPeerNames[] = {"_host", "_url",     "_uri",   "_addr",
-                                        "dsn",   "endpoint", "backend"};
+  std::erase_if(out.probed, [](const std::string& target) { return target.size() < 2; });
+  out.configuration = configuration_of(reader, holder);
+  if (witness != nullptr)
+    out.earlier = configuration_of(reader, witness->pod, Revision(witness->started));
   constexpr size_t kMaxScanned = 32 << 10;
-  std::string configuration = configuration_of(reader, problem);
+  // A Secret can hide the address of the peer that an error is about.
+  bool has_error = problem.clues.size() > problem.finding.message.size();
   out.has_unrecorded_inputs = !unrecorded_mounts_of(problem.finding.pod).empty() ||
-                              configuration.size() > kMaxScanned ||
-                              !addresses_in(configuration).empty();
-  for (const auto& [name, value] : settings_of(reader, problem)) {
-    if (value.find('$') != value.npos) all.append(value).append("\n");
-    out.variables.append(name).append("\n");
-    out.has_unrecorded_inputs |= has_any(name, kPeerNames);
-  }
-  // A variable that is only printed changes nothing.
-  constexpr std::string_view kEcho = "echo ";
-  std::string_view rest = all;
-  for (size_t at = rest.find(kEcho); at != rest.npos; at = rest.find(kEcho)) {
-    out.text += rest.substr(0, at);
-    rest.remove_prefix(at);
-    std::string_view statement = rest.substr(0, rest.find_first_of(";\n"));
-    statement = statement.substr(0, std::min(statement.find("&&"), statement.find("||")));
-    (only_prints(statement) ? out.printed : out.text).append(statement).append("\n");
-    rest.remove_prefix(statement.size());
-  }
-  out.text += rest;
+                              out.configuration.size() > kMaxScanned ||
+                              (has_error && !named_of(holder, "secrets").empty()) ||
+                              !addresses_in(out.configuration).empty() ||
+                              !services_called_by(reader, holder).empty();
   return out;
 }
 

@@ -12,13 +12,22 @@ struct Dependencies {
   std::optional<diagnosis::Finding> failing;  // of a backend
   std::string outside;  // a sentence, if the peer that fails is outside the cluster
   std::vector<std::string> checked;
+  std::vector<Suspect> acts;            // the Jobs and execs before the failure, weighed
+  std::vector<ObjectKey> backends;      // the workloads that it calls directly
+  bool only_inside = false;             // no peer outside the cluster can be the one that fails
+  std::optional<ObjectKey> full_claim;  // its own or a backend's
 };
 
 // `witness`: of the caller; may be null. `created`: the revision of the caller's creation.
 Dependencies follow_dependencies(Reader& reader, const Case& problem, const Clues& clues,
                                  const Witness* witness, uint64_t created);
 
-Program program_of(Reader& reader, const Case& problem);
+// Returns the existing Services that a Pod's variables, command and ConfigMaps name, except those
+// that select the Pod itself. It also accepts a workload.
+std::vector<ObjectKey> services_called_by(Reader& reader, const Object& pod);
+
+// `witness` may be null.
+Program program_of(Reader& reader, const Case& problem, const Witness* witness);
 // Returns the breach of a repetition as a suspect that is proven.
 Suspect suspect_of(const Case& problem, const Check& check, const Repetition& result);
 

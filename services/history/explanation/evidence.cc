@@ -1,10 +1,8 @@
 #include "services/history/explanation/evidence.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
 
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
@@ -17,48 +15,11 @@
 namespace kubus::explanation {
 namespace {
 
-// clang-format off
-constexpr const char* kAddressNames[] = {"host", "url", "uri", "addr", "port", "endpoint", "server",
-                                         "upstream", "backend", "dsn", "proxy", "listen", "://"};
-constexpr const char* kLoginNames[] = {"pass", "pw", "token", "secret", "auth", "user", "cred",
-                                       "key", "cert", "tls", "crt"};
-constexpr const char* kSizeNames[] = {"size", "mem", "heap", "cache", "buffer", "batch", "worker",
-                                      "thread", "mb", "xmx"};
-// Settings that describe a program or its looks. They count only if an error names them.
-constexpr const char* kLabelNames[] = {"release", "build", "commit", "revision", "log_", "verbos",
-                                       "owner", "team", "banner", "theme", "greeting", "title"};
-// Errors have these words whatever their cause is.
-constexpr std::string_view kCommonWords[] = {
-    "error", "warn", "warning", "info", "debug", "fatal", "true", "false", "yes", "no", "on", "off",
-    "http", "https", "tcp", "failed", "sh", "bin", "exec", "exit", "the", "not", "to", "is", "in",
-    "of", "for", "and", "with", "name", "value", "file", "server", "host", "container"};
-// Numbers that say nothing about the need for memory.
-constexpr const char* kNoSizeNames[] = {"time", "sec", "_ms", "ttl", "interval", "delay", "port",
-                                        "_id", "version", "date", "price", "retr"};
-// What a credential opens, by the words of its name and by the words of a refusal.
-struct Realm {
-  std::string_view names, errors;  // separated by commas
-};
-constexpr Realm kRealms[] = {
-    {"db,database,pg,postgres,sql,maria",
-     "postgres,psycopg,sql,pq:,authentication failed for user,access denied for user"},
-    {"db,redis,valkey,cache,queue", "redis,wrongpass,noauth"},
-    {"db,mongo", "mongo"},
-    {"amqp,rabbit,broker,queue,kafka", "amqp,rabbit,access_refused,kafka"},
-    {"smtp,mail", "smtp,mail"},
-    {"aws,s3,minio,bucket,storage", "s3,bucket,accesskey,signaturedoesnotmatch"},
-    {"session,cookie,csrf,jwt,signing", "session,cookie,csrf,jwt,signature"},
-    {"sentry,datadog,analytics,metrics,slack", "sentry,datadog,analytics,metrics,slack"}};
-// clang-format on
-
 struct Weight {
   Strength strength = Strength::kNone;
   std::string evidence = {};
+  bool needs_contrast = false;
 };
-
-bool is_number(std::string_view word) {
-  return word.find_first_not_of("0123456789") == std::string_view::npos;
-}
 
 // Returns the lines of one value that the other lacks, without comments.
 std::string lines_only_in(const std::optional<boost::json::value>& one,
@@ -71,25 +32,6 @@ std::string lines_only_in(const std::optional<boost::json::value>& one,
       out.append(out.empty() ? "" : "\n").append(line);
   }
   return out;
-}
-
-bool has_one_of(const std::string& text, std::string_view list) {
-  return std::ranges::any_of(split_text(list, ','),
-                             [&](std::string_view part) { return has_phrase(text, part); });
-}
-
-// Whether the names show that a credential is for something else than what refuses the login.
-bool is_for_other_realm(const std::string& names, const std::string& errors) {
-  bool names_one = false, refused_by_one = false;
-  for (const Realm& realm : kRealms) {
-    bool named = has_one_of(names, realm.names), refuses = has_one_of(errors, realm.errors);
-    if (named && refuses) return false;
-    names_one |= named;
-    refused_by_one |= refuses;
-  }
-  // Databases take no tokens, and servers on the web no passwords of databases.
-  if (refused_by_one) return names_one || has_one_of(names, "token,api_key,api-key,apikey");
-  return names_one && has_one_of(errors, "401,403");
 }
 
 // Returns the first and the last line, from 1 on, in which a file differs from its earlier version.
@@ -113,8 +55,7 @@ class Scales {
         resource_(suspect.change.object.kind->builtin_resource()),
         plain_(field_path::without_brackets(field.path)),
         added_(lines_only_in(field.after, field.before)),
-        removed_(lines_only_in(field.before, field.after)),
-        said_(words_of(clues.errors)) {
+        removed_(lines_only_in(field.before, field.after)) {
     if (resource_ == "configmaps" || resource_ == "secrets") {
       names_ = {std::string(last_name_of(field.path))};
       add_variables();
@@ -130,17 +71,11 @@ class Scales {
     if (in("Probe.")) return of_probe();
     if (in("resources.") || resource_ == "limitranges") return of_limit();
     if (in("metadata.") || in("terminationGrace") || resource_ == "networkpolicies") return {};
-    Weight named = by_name(), fitting = by_kind();
-    // Old Pods survive much that only a start meets. So if anything that the history lacks can have
-    // changed, a mere difference needs an error that points to the program itself.
-    bool explained = clues_.has_output && !clues_.vague && problem_.aspect != kMemory;
-    if (fitting.strength == Strength::kDiffers && program_.has_unrecorded_inputs && explained &&
-        !clues_.of_own_fault)
-      fitting = {Strength::kOpen};
-    if (clues_.of_data && fitting.strength == Strength::kDiffers && !in("volume") &&
-        !in("securityContext") && resource_ != "persistentvolumeclaims")
-      fitting = {Strength::kOpen};
-    return named.strength > fitting.strength && !is_named_in_passing() ? named : fitting;
+    if (field_.after && field_.before && added_ == removed_) return {};  // only comments
+    // Programs print their version and their settings beside errors that have other causes.
+    Weight named = in("ontainers.image") || clues_.vague ? Weight() : by_name(),
+           fitting = by_kind();
+    return named.strength >= fitting.strength ? named : fitting;
   }
 
  private:
@@ -151,55 +86,48 @@ class Scales {
 
   // Adds the variables that get their value from the key.
   void add_variables() {
-    boost::json::object whole = json_of(problem_.workload);
-    for (const char* list : {"initContainers", "containers"}) {
-      for (const auto& container :
-           array_in(references::pod_spec_of(problem_.workload.kind(), whole), list)) {
-        for (const auto& variable : array_in(container, "env")) {
-          for (const auto& source : object_in(variable, "valueFrom")) {
-            if (text_in(source.value(), "key") == names_.front() &&
-                text_in(source.value(), "name") == suspect_.change.object.name)
-              names_.push_back(string_in(variable, "name"));
-          }
+    for (const auto& container : containers_of(problem_.workload)) {
+      for (const auto& variable : array_in(container, "env")) {
+        for (const auto& source : object_in(variable, "valueFrom")) {
+          if (text_in(source.value(), "key") == names_.front() &&
+              text_in(source.value(), "name") == suspect_.change.object.name)
+            names_.push_back(string_in(variable, "name"));
         }
       }
     }
   }
 
-  static bool is_telling(const std::string& word) {
-    return word.size() >= (is_number(word) ? 3 : 2) &&
-           std::ranges::count(kCommonWords, to_lower(word)) == 0;
-  }
-
-  // Returns a word of the errors that is in `text` and not in `other`; "" if there is none.
-  std::string said_word(const std::string& text, const std::string& other) const {
-    constexpr size_t kFewWords = 2;
+  // Returns the word of `text` that the errors name most clearly. A word that is also in `other`
+  // can have come from there.
+  std::pair<Naming, std::string> named_in(const std::string& text, const std::string& other) const {
+    if (text.find_first_of(" \n") == text.npos && words_of(text).size() > 1 &&
+        is_distinctive(text) && mentions(clues_.errors, text) && !mentions(other, text))
+      return {Naming::kExact, text};
+    std::pair<Naming, std::string> out;
     std::set<std::string> words = words_of(text);
-    for (const std::string& word : words_of(other)) words.erase(word);
-    for (const std::string& word : words) {
-      bool prose = words.size() > kFewWords &&
-                   std::ranges::all_of(word, [](unsigned char c) { return std::islower(c); });
-      bool own_name = word == problem_.workload.name() || word == problem_.workload.ns();
-      if (said_.contains(word) && is_telling(word) && !prose && !own_name) return word;
+    std::vector<std::string> keys = keys_of_lines();
+    std::string key = !keys.empty() ? keys[0] : is_setting() ? names_.back() : "";
+    for (const std::string& word : words_of(clues_.errors)) {
+      if (!words.contains(word) || word == problem_.workload.name() ||
+          word == problem_.workload.ns() ||
+          (mentions(other, word) && !has_phrase(other, word + "://")))
+        continue;
+      Naming naming = naming_of(clues_.errors, word, key);
+      // A peer's answer has words of its own.
+      bool foreign =
+          naming == Naming::kLoose && clues_.symptom != Symptom::kOther &&
+          !(clues_.symptom == Symptom::kUnreachable && is_quoted_in(clues_.errors, word));
+      bool routine = clues_.routine.contains(word) && !is_host_in(clues_.errors, word);
+      if (naming > out.first && !foreign && !routine) out = {naming, word};
     }
-    return "";
+    return out;
   }
 
-  bool is_quoted() const {
-    return !added_.empty() && std::ranges::any_of(std::array{'\'', '"'}, [&](char quote) {
-      return has_phrase(clues_.errors, fmt::format("{0}{1}{0}", quote, added_));
-    });
-  }
-
-  // "POOL_SIZE" is also named by "pool size".
-  bool says_name(std::string name) const {
-    if (!is_telling(name)) return false;
-    if (said_.contains(name)) return true;
-    std::string errors = to_lower(clues_.errors);
-    for (std::string* text : {&name, &errors})
-      std::ranges::replace_if(
-          *text, [](char c) { return c == '_' || c == '-'; }, ' ');
-    return name.find(' ') != name.npos && mentions(errors, to_lower(name));
+  bool says_name(const std::string& name) const {
+    if (!mentions(clues_.errors, name) || clues_.routine.contains(name)) return false;
+    bool is_variable = name != to_lower(name);
+    return is_distinctive(name) || (is_variable && field_.before && !field_.after) ||
+           ((is_variable || suspect_.of_backend) && is_quoted_in(clues_.errors, name));
   }
 
   // Returns the keys of the changed lines, if the setting is a file.
@@ -217,10 +145,9 @@ class Scales {
   // before it, after which parsers notice a mistake. 0: there is none.
   size_t named_line() const {
     if (!suspect_.mounted || !is_setting() || !field_.before || !field_.after) return 0;
-    if (added_.empty() && removed_.empty()) return 0;  // only comments
     auto [first, last] = changed_lines(bare_text(*field_.before), bare_text(*field_.after));
     std::vector<size_t> lines = numbers_after(clues_.errors, names_.front() + ":");
-    if (lines.empty() && said_.contains(names_.front()))
+    if (lines.empty() && mentions(clues_.errors, names_.front()))
       lines = numbers_after(clues_.errors, "line ");
     bool fits = !lines.empty() && first <= lines.back() && lines.back() <= last + 1;
     return fits ? lines.back() : 0;
@@ -233,11 +160,8 @@ class Scales {
         return Weight{strength, fmt::format("The error names {}.", what)};
       return Weight{strength, fmt::format("The error names {}, \"{}\".", what, word)};
     };
-    bool whole =
-        is_telling(added_) && words_of(added_).size() > 1 && mentions(clues_.errors, added_);
-    std::string word = whole || is_quoted() ? added_ : said_word(added_, removed_);
-    bool is_key = is_setting() && word == names_.front();
-    if (!word.empty() && !is_key) return names(Strength::kValueNamed, "its new value", word);
+    auto [naming, word] = named_in(added_, removed_ + "\n" + program_.earlier);
+    if (naming == Naming::kExact) return names(Strength::kValueNamed, "its new value", word);
     for (const std::string& key : keys_of_lines()) {
       if (says_name(key)) return names(Strength::kValueNamed, "a line that it changed", key);
     }
@@ -247,132 +171,62 @@ class Scales {
     for (const std::string& name : names_) {
       if (says_name(name)) return names(Strength::kNamed, "its key", name);
     }
-    word = said_word(removed_, added_);
-    return word.empty() ? Weight() : names(Strength::kNamed, "what it removed", word);
+    if (naming == Naming::kLoose) return names(Strength::kFits, "its new value", word);
+    std::tie(naming, word) = named_in(removed_, added_ + "\n" + program_.configuration);
+    return naming == Naming::kExact ? names(Strength::kNamed, "what it removed", word) : Weight();
   }
 
-  bool is_about(std::span<const char* const> topic) const {
-    auto has = [&](const std::string& text) { return has_any(text, topic); };
-    return std::ranges::any_of(names_, has) || has(added_) || has(removed_);
-  }
-
-  bool bears_on_symptom() const {
-    // The name of an image only looks like an address or a credential: "auth-server:2".
-    if (in("ontainers.image")) return false;
-    switch (clues_.symptom) {
-      case Symptom::kRejected:
-        if (is_setting() && is_for_other_realm(to_lower(fmt::format("{}", fmt::join(names_, " "))),
-                                               to_lower(clues_.errors)))
-          return false;
-        return resource_ == "secrets" || in("secret") || in("erviceAccount") ||
-               is_about(kLoginNames);
-      case Symptom::kUnreachable:
-      case Symptom::kBadAnswer:
-        return in("spec.dns") || in("spec.host") || is_about(kAddressNames) ||
-               mentions(added_, clues_.address) || added_.find(':') != added_.npos ||
-               (resource_ == "secrets" && clues_.symptom == Symptom::kBadAnswer);
-      default:
-        return resource_ == "secrets" || in("volume");
-    }
-  }
-
-  bool is_read() const {
-    auto read = [&](const std::string& name) { return mentions(program_.text, name); };
-    bool new_line = suspect_.mounted && field_.before && is_addition();
-    return (!new_line && std::ranges::any_of(names_, read)) ||
-           std::ranges::any_of(keys_of_lines(), read);
-  }
-
-  // Programs print settings beside errors that have other causes.
-  bool is_named_in_passing() const {
-    if (is_setting() && !is_read()) {
-      if (clues_.vague || mentions(program_.printed, names_.back())) return true;
-      if (has_any(names_.front(), kLabelNames) && !is_quoted() && !said_.contains(names_.back()))
-        return true;
-    }
-    // A backend's answer can name one of its own limits.
-    if (suspect_.of_backend && clues_.symptom == Symptom::kBadAnswer) return false;
-    return clues_.symptom != Symptom::kOther && !bears_on_symptom() && !is_quoted();
-  }
-
-  // Whether the change is of a kind that leads to such a failure.
+  // Whether the changed field, whatever its name and value, leads to such a failure.
   Weight by_kind() const {
-    if (is_setting() && field_.after && field_.before && added_.empty() && removed_.empty())
-      return {};
-    bool unseen = is_setting() && !is_read();
-    if (unseen && !suspect_.mounted && has_any(names_.front(), kLabelNames)) return {};
-    if (unseen && program_.is_script)
-      return {suspect_.mounted && !is_addition() ? Strength::kOpen : Strength::kNone};
-    if (problem_.aspect == kMemory && is_setting()) return of_size(unseen);
-    constexpr const char* kListenNames[] = {"bind", "listen"};
-    if (suspect_.of_backend && clues_.refused && is_about(kListenNames))
-      return {Strength::kFits, "It changed where that listens, and connections are refused."};
-    if (const std::string& path = program_.probe_path;
-        problem_.aspect == kProbe && path.size() > 1 && mentions(removed_, path) &&
-        !mentions(added_, path))
-      return {Strength::kFits,
-              fmt::format("It removed {}, which the failing probe requests.", path)};
-    if (clues_.of_code && (in("volumeMounts") || in("workingDir") ||
-                           (is_setting() && names_.back().ends_with("PATH"))))
-      return {Strength::kFits, "It changed where the program finds its code, which fails."};
-    if (in("ontainers.image") && clues_.symptom != Symptom::kMachine) {
-      if (clues_.of_code)
+    auto fits = [](std::string evidence) {
+      return Weight{Strength::kFits, std::move(evidence), true};
+    };
+    for (const std::string& target : program_.probed) {
+      if (problem_.aspect == kProbe && !clues_.of_peer() && (is_setting() || is_command()) &&
+          mentions(removed_, target) && !mentions(added_, target))
         return {Strength::kFits,
-                "It changed the image, and the error is about the program's code."};
-      if (!clues_.lacking.empty() && !mentions(program_.variables, clues_.lacking))
-        return {Strength::kFits,
-                fmt::format("The new image needs {}, which the Pods don't get.", clues_.lacking)};
+                fmt::format("It removed {}, which the failing probe requests.", target)};
     }
-    constexpr const char* kNoRight[] = {"permission denied", "read-only", "not permitted"};
+    if (clues_.of_loading && (in("ontainers.image") || in("volumeMounts") || in("workingDir") ||
+                              (is_setting() && names_.back().ends_with("PATH"))))
+      return fits("It changed the code or its place, and new Pods can't load it.");
+    constexpr const char* kNoRight[] = {"permission denied", "read-only file", "not permitted"};
     if ((in("securityContext") || in("readOnly") || in("Mode")) && has_any(clues_.errors, kNoRight))
-      return {Strength::kFits,
-              "It changed the container's rights, and the error is about a right."};
-    if (clues_.symptom != Symptom::kOther) return by_symptom(unseen);
-    bool refused = clues_.refused || !has_phrase(clues_.errors, phrase::kProbeFailed);
-    constexpr const char* kPortNames[] = {"port", "listen", "bind"};
-    if (problem_.aspect == kProbe && refused && is_setting() && is_about(kPortNames) &&
-        !is_addition() && (!unseen || is_number(added_)))
-      return {Strength::kFits, "It changed a port, and the probe fails."};
+      return fits("It changed the container's rights, and new Pods lack a right.");
+    if (clues_.symptom == Symptom::kUnreachable && (in("spec.dns") || in("spec.host")))
+      return fits("It changed the network of the Pods, and new Pods can't connect.");
+    // A Secret can have the address or the credentials, but an outside peer can have changed too.
+    if (clues_.of_peer() && (resource_ == "secrets" || in("secret") || in("erviceAccount"))) {
+      if (clues_.symptom != Symptom::kRejected || !program_.peer_is_inside)
+        return {Strength::kPlausible};
+      return fits(
+          "It changed a credential, and a login within the cluster fails since it was read.");
+    }
+    // An error without an address can be about the one that was changed.
+    bool nameless =
+        clues_.symptom == Symptom::kUnreachable && clues_.address.empty() && is_setting();
+    if (clues_.of_peer() && !is_addition() && (nameless || !addresses_in(removed_ + "\n").empty()))
+      return {Strength::kPlausible};
+    return {clues_.symptom == Symptom::kOther ? as_difference() : Strength::kOpen};
+  }
+
+  // Returns kDiffers if the change can be blamed for being the only one.
+  Strength as_difference() const {
+    if (problem_.aspect == kMemory && is_setting()) {
+      auto before = Quantity::parse(removed_), after = Quantity::parse(added_);
+      return before && after && *before < *after ? Strength::kDiffers : Strength::kOpen;
+    }
+    // Old Pods survive many faults of peers and files that only a start meets.
+    if (program_.has_unrecorded_inputs && problem_.aspect != kMemory && !clues_.of_bug &&
+        (clues_.has_output || !is_command()))
+      return is_setting() ? Strength::kOpen : Strength::kPlausible;
     // A program that explains its failure would name a setting that it objects to.
     bool may_explain = clues_.has_output || problem_.aspect == kProbe;
-    if (unseen && (is_addition() || may_explain) && resource_ != "secrets")
-      return {Strength::kOpen};
+    if (is_setting() && (is_addition() || may_explain)) return Strength::kOpen;
     bool typical = weight_of(*suspect_.change.object.kind, field_, kCrash) == kTypical;
-    return {typical || in("volumeMounts") || in("workingDir") || in("lifecycle") || in("Deadline")
-                ? Strength::kDiffers
-                : Strength::kOpen};
-  }
-
-  Weight of_size(bool unseen) const {
-    auto before = Quantity::parse(removed_), after = Quantity::parse(added_);
-    if (before && after && *after < *before) return {};
-    auto grew = [&](int times) {
-      if (!before || !after || before->is_zero()) return false;
-      Quantity bound = *before;
-      while (--times > 0) bound = bound + *before;
-      return bound <= *after;
-    };
-    if (is_about(kSizeNames) && (!unseen || grew(3)))
-      return {Strength::kFits, "It changed a size, and the container runs out of memory."};
-    if (grew(10) && !is_about(kNoSizeNames))
-      return {Strength::kFits, "It multiplied a number, and the container runs out of memory."};
-    return {unseen ? Strength::kOpen : Strength::kDiffers};
-  }
-
-  Weight by_symptom(bool unseen) const {
-    // A longer script has the addresses and credentials that it had.
-    if (is_command() && field_.before &&
-        std::ranges::includes(words_of(added_), words_of(removed_)))
-      return {Strength::kOpen};
-    if (!clues_.of_peer() || !bears_on_symptom() || (unseen && is_addition()))
-      return {Strength::kOpen};
-    if (clues_.symptom == Symptom::kRejected)
-      return {Strength::kFits, "It changed a credential, and the error is a refused login."};
-    // A program has many addresses. One that the error doesn't name counts only if the command
-    // uses it, or if it is a port or a secret that the error can't be compared with.
-    bool hidden = is_number(added_) && (added_.empty() ? clues_.address.empty() : clues_.port == 0);
-    if (unseen && !hidden) return {Strength::kOpen};
-    return {Strength::kFits, "It changed the settings of a connection, and a request fails."};
+    return typical || in("volumeMounts") || in("workingDir") || in("lifecycle") || in("Deadline")
+               ? Strength::kDiffers
+               : Strength::kOpen;
   }
 
   Weight of_probe() const {
@@ -389,41 +243,37 @@ class Scales {
       bool matters = in("timeout") ? clues_.late : !in("readinessProbe");
       return {stricter && matters ? Strength::kDiffers : Strength::kNone};
     }
-    // The error has the port and the path of a new probe, whatever is wrong with it.
-    Weight named = field_.before ? by_name() : Weight();
-    return named.strength == Strength::kValueNamed
-               ? named
-               : Weight{Strength::kFits, "It changed the probe that fails."};
+    return {Strength::kFits, "It changed the probe that fails."};
   }
 
   Weight of_limit() const {
     std::string_view name = last_name_of(field_.path);
     bool killed = has_phrase(problem_.finding.message, fmt::format("{}137", phrase::kExitCode));
-    if (name == "memory" &&
-        (problem_.aspect == kMemory || killed || (clues_.of_memory && !clues_.of_peer())))
+    if (name == "memory" && (problem_.aspect == kMemory || killed))
       return {Strength::kFits,
               "It set a lower memory limit, and the container runs out of memory."};
-    if (name == "cpu" && problem_.aspect == kProbe && clues_.late) return {Strength::kOpen};
+    if (name == "memory" || (name == "cpu" && clues_.late)) return {Strength::kOpen};
     return name == "ephemeral-storage" ? by_name() : Weight();
   }
 
   Weight of_image() const {
-    bool down = clues_.symptom == Symptom::kUnreachable || clues_.symptom == Symptom::kBadAnswer;
     if (clues_.symptom == Symptom::kMachine) return {};
     if (plain_.ends_with(".image")) {
-      auto registry = [](const std::string& image) { return image.substr(0, image.find('/') + 1); };
       // Imported images have names of registries that don't exist.
       if (clues_.unresolved && has_phrase(clues_.errors, added_))
         return {
             Strength::kNamed,
             "The node lacks the image that it set, and the name of its registry doesn't resolve."};
-      if (down && (removed_.empty() || registry(added_) == registry(removed_))) return {};
-      // A registry that refuses the login refuses every tag.
-      auto repository = [](const std::string& image) { return image.substr(0, image.rfind(':')); };
-      if (clues_.symptom == Symptom::kRejected && repository(added_) == repository(removed_))
+      // A registry that fails does so for each image, and one that refuses a login for each tag.
+      auto source = [&](const std::string& image) {
+        return image.substr(
+            0, clues_.symptom == Symptom::kRejected ? image.rfind(':') : image.find('/') + 1);
+      };
+      if (!clues_.no_image && (removed_.empty() || source(added_) == source(removed_)))
         return {Strength::kOpen};
       if (!has_phrase(clues_.errors, added_)) return {Strength::kDiffers};
-      return {Strength::kValueNamed, "The image that it set is the one that the node can't get."};
+      return {clues_.no_image ? Strength::kValueNamed : Strength::kNamed,
+              "The image that it set is the one that the node can't get."};
     }
     if (in("imagePullPolicy")) return {Strength::kDiffers};
     if (clues_.symptom != Symptom::kRejected ||
@@ -466,7 +316,9 @@ class Scales {
     if ((in("nodeSelector") || in("nodeAffinity")) && mentions(finding.message, phrase::kSelector))
       return {Strength::kFits, "It changed the choice of nodes, and no node matches."};
     bool typical = weight_of(*suspect_.change.object.kind, field_, problem_.aspect) == kTypical;
-    return {typical && resource_ != "nodes" ? Strength::kDiffers : Strength::kOpen};
+    // A fault of the machine also stops only new containers.
+    return {typical && resource_ != "nodes" && problem_.aspect != kSetup ? Strength::kDiffers
+                                                                         : Strength::kOpen};
   }
 
   const Case& problem_;
@@ -476,7 +328,6 @@ class Scales {
   const inquiry::FieldChange& field_;
   std::string_view resource_;
   std::string plain_, added_, removed_;
-  std::set<std::string> said_;
   std::vector<std::string> names_;  // of a setting: its key, and the variables that have its value
 };
 
@@ -489,8 +340,6 @@ Weight weight_of_whole(const Case& problem, const Clues& clues, const Suspect& s
     return {Strength::kFits, "It removed a credential, and the error is a refused login."};
   if (problem.finding.missing || clues.symptom != Symptom::kOther || problem.aspect == kImage)
     return {};
-  if (key.name != problem.workload.name() && mentions(clues.errors, key.name))
-    return {Strength::kNamed, "The error names the object."};
   return {suspect.named ? Strength::kDiffers : Strength::kNone};
 }
 
@@ -507,6 +356,7 @@ void weigh(const Case& problem, const Clues& clues, const Program& program, Susp
     std::swap(fields[0], fields[i]);
   }
   suspect->strength = best.strength;
+  suspect->needs_contrast = best.needs_contrast;
   suspect->change.evidence = std::move(best.evidence);
 }
 

@@ -7,15 +7,14 @@
 
 namespace kubus::explanation {
 
-// How a container is started: its command, arguments, probes and mounted ConfigMaps.
+// How a container is started, and what it depends on.
 struct Program {
-  std::string text;
-  std::string printed;     // the arguments of `echo`, which `text` lacks
-  bool is_script = false;  // a shell runs the text, so it shows which variables are read
-  std::string variables;   // the names that it gets, as far as they are outside Secrets
-  std::string probe_path;  // of its first HTTP probe
-  // It has files that outlive it, or talks to others. The history shows no changes of either.
+  std::set<std::string> probed;  // the ports and paths of its probes
+  // All its commands and settings, now and when it last worked.
+  std::string configuration, earlier;
+  // It has files that outlive it, or may talk to others. The history shows no changes of either.
   bool has_unrecorded_inputs = false;
+  bool peer_is_inside = false;  // the inputs of the peer that it fails at are on record
 };
 
 // Sets the suspect's strength and evidence, and puts the field that they are about first. For

@@ -28,23 +28,35 @@ Strength strength_of(const std::string& key, const char* value, const std::strin
 }
 
 TEST(Evidence, CountsWhatAnErrorNames) {
-  EXPECT_EQ(strength_of("COLOR", "teal", "unknown color teal"), Strength::kValueNamed);
-  EXPECT_EQ(strength_of("POOL_SIZE", "0", "fatal: pool size must be positive"), Strength::kNamed);
+  EXPECT_EQ(strength_of("COLOR", "teal", "unknown color 'teal'"), Strength::kValueNamed);
+  EXPECT_EQ(strength_of("COLOR", "teal", "unknown color teal"), Strength::kFits);
+  EXPECT_EQ(strength_of("POOL_SIZE", "0", "fatal: POOL_SIZE must be positive"), Strength::kNamed);
+  EXPECT_EQ(strength_of("LISTEN", "8O", "httpd: bad address '8O'"), Strength::kFits);
+}
+
+TEST(Evidence, BlamesNobodyForACommonWordOrANumber) {
+  EXPECT_EQ(strength_of("RATE_LIMIT", "9", "error: rate limit reached"), Strength::kOpen);
+  EXPECT_EQ(strength_of("START_PAGE", "orders", "panic: no orders"), Strength::kOpen);
+  EXPECT_EQ(strength_of("MAIL_USER", "post", "error: 401 Unauthorized"), Strength::kOpen);
+  EXPECT_EQ(strength_of("ROWS", "500", "error: 500 orders are late"), Strength::kOpen);
+  EXPECT_EQ(strength_of("LEVEL", "error", R"({"level":"error"})"), Strength::kOpen);
 }
 
 TEST(Evidence, IgnoresWhatIsOnlyPrinted) {
   for (const char* output :
        {"color teal", "color teal\npanic: no orders", "[teal] db: connection refused"})
     EXPECT_LT(strength_of("COLOR", "teal", output), Strength::kDiffers) << output;
-  EXPECT_EQ(strength_of("COLOR", "teal", "fatal: no orders (teal)", {"serve", "echo $COLOR", true}),
-            Strength::kNone);
+  EXPECT_EQ(strength_of("COLOR", "teal", "fatal: no orders (teal)"), Strength::kOpen);
+  EXPECT_EQ(strength_of("TAG", "v2.1", "v2.1 up\nv2.1 serves\nv2.1 fatal: no orders"),
+            Strength::kOpen);
   EXPECT_LT(strength_of("COUNT", "137", "panic: no orders"), Strength::kDiffers);
 }
 
-TEST(Evidence, BlamesAnAddressOnlyIfTheErrorOrTheCommandHasIt) {
+TEST(Evidence, BlamesAnAddressOnlyIfItIsNewAndTheErrorHasIt) {
   EXPECT_EQ(strength_of("DOCS_URL", "http://docs/", "download timed out"), Strength::kOpen);
-  EXPECT_EQ(strength_of("URL", "http://docs/", "download timed out", {"wget $URL", "", true}),
-            Strength::kFits);
+  EXPECT_EQ(strength_of("URL", "http://docs/", "docs:80 timed out"), Strength::kValueNamed);
+  EXPECT_EQ(strength_of("URL", "http://docs/", "docs:80 timed out", {.earlier = "docs"}),
+            Strength::kOpen);
 }
 
 TEST(Evidence, CountsALimitThatABackendNamesInItsAnswer) {
@@ -54,15 +66,14 @@ TEST(Evidence, CountsALimitThatABackendNamesInItsAnswer) {
 }
 
 TEST(Evidence, TakesNoUsageTextForARefusedLogin) {
-  EXPECT_EQ(strength_of("PORT", "", "Usage: httpd\n\t-r REALM\tBasic Authentication",
-                        {"httpd -p $PORT", "", true}),
-            Strength::kDiffers);
+  EXPECT_EQ(symptom_in(failure_lines("Usage: httpd\n\t-r REALM\tBasic Authentication")),
+            Symptom::kOther);
 }
 
 TEST(Evidence, BlamesNoSettingForAFileOfTheNodeUnlessItIsNamed) {
-  Program program{"serve $FILE", "", true};
+  Program program{.has_unrecorded_inputs = true};
   EXPECT_EQ(strength_of("FILE", "new", "can't open /data/ledger", program), Strength::kOpen);
-  EXPECT_EQ(strength_of("FILE", "ledger", "can't open /data/ledger", program),
+  EXPECT_EQ(strength_of("FILE", "ledger.db", "can't open /data/ledger.db", program),
             Strength::kValueNamed);
 }
 
@@ -73,14 +84,6 @@ TEST(Clues, KeepTheLinesThatContinueAnError) {
   EXPECT_EQ(last_error_in("IllegalStateException: closed\n\tat Main.run(Main.java:7)\n"),
             "IllegalStateException: closed");
   EXPECT_EQ(failure_lines("10.0.0.1 - - [28/Dec/2026] \"GET /errors HTTP/1.1\" 503 -\n"), "");
-}
-
-TEST(Clues, TakeNoCodeOfAnErrorForAVariable) {
-  auto lacking = [](const char* output) {
-    return clues_of({.aspect = kCrash, .clues = output}).lacking;
-  };
-  EXPECT_EQ(lacking("fatal: DB_PASSWORD is not set"), "DB_PASSWORD");
-  EXPECT_EQ(lacking("Error: ER_SECURE_TRANSPORT_REQUIRED"), "");
 }
 
 TEST(Clues, ReadTheStatusOfAnAnswerAndNoOtherNumber) {

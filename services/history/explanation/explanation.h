@@ -41,6 +41,10 @@ struct Change {
   // Of a change in Explanation::others: whether it has an alibi, and why it isn't blamed.
   bool cleared = false;
   std::string evidence = {};
+  // Of such a change without an alibi, if no cause is known: as in WayBack.
+  uint64_t undo = 0;
+  std::string advice = {};
+  bool act = false;  // a Job or an exec, whose effects no undo reverts
 };
 
 enum class Certainty : uint8_t {
@@ -77,6 +81,7 @@ struct Explanation {
   std::optional<Change> cause;
   Fault fault = Fault::kNone;  // only without a cause
   std::string evidence;        // sentences: what shows the cause or fault, or why none is known
+  std::string full_volume;     // "persistentvolumeclaim/data", if that is the fault
   std::vector<std::string> checked;   // "configmap/api-config", "the placement on 3 nodes"
   std::optional<Change> last_change;  // of a healthy object, by a person or a program
   std::optional<Change> trigger;      // the later change with which `cause` took effect
@@ -119,7 +124,8 @@ struct Overview {
 Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
                              const Options& options);
 
-// Returns up to 12 lines of up to 100 columns, and more for the message of an operator or a fault.
+// Returns up to 12 lines of up to 100 columns, and more for the message of an operator or a fault,
+// and for the candidates of an unknown cause.
 // Safe for terminals. Names of objects outside the namespace `ns` are followed by "-n NAMESPACE".
 std::string to_text(const Explanation& explanation, const std::string& ns);
 // Returns each incident once: a node with the workloads that it affects, a Pod without its claim.

@@ -60,8 +60,12 @@ std::optional<NewContent> new_content_of(Reader& reader, const diagnosis::Findin
   // Only "NAME@DIGEST" is the same on all nodes.
   std::string before = id_of(witness.pod), now = id_of(finding.pod);
   size_t was = before.find('@'), is = now.find('@');
-  if (was == before.npos || is == now.npos || before.substr(was) == now.substr(is))
-    return std::nullopt;
+  bool comparable = was != before.npos && is != now.npos;
+  if (comparable ? before.substr(was) == now.substr(is) : before == now) return std::nullopt;
+  // Somebody may have imported the other content, so the right to see that is needed now.
+  size_t refusals = reader.refusals();
+  reader.list(schema::builtin_kind("kubus.io", "images"), "", "", 0);
+  if (!comparable || reader.refusals() > refusals) return std::nullopt;
   return NewContent{name, before};
 }
 

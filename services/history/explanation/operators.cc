@@ -7,6 +7,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/json_reading.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -74,8 +75,7 @@ std::vector<Change> edits_in_force(Reader& reader, const ObjectKey& key,
 // Whether the text has the field's new value. Single characters and flags occur by chance.
 bool has_new_value(std::string_view text, const inquiry::FieldChange& field) {
   if (!field.after || field.after->is_bool()) return false;
-  std::string value = field.after->is_string() ? std::string(field.after->get_string())
-                                               : boost::json::serialize(*field.after);
+  std::string value = bare_text(*field.after);
   return value.size() > 1 && mentions(text, value);
 }
 
@@ -200,23 +200,18 @@ class CustomCase {
   }
 
   Linked link_of(const Change& change, const inquiry::FieldChange& field) const {
-    constexpr const char* kComplaints[] = {
-        "invalid", "unsupported", "not supported", "not allowed", "must ", "toobig",
-        "too big", "too large",   "too small",     "validation",  "parse", "decrypt"};
-    constexpr size_t kMinStem = 4;
+    std::string name(last_name_of(field.path));
     // The errors of connections are full of numbers.
-    if (has_new_value(finding_.message, field) && (field.after->is_string() || !is_foreign()))
+    if (field.after &&
+        naming_of(finding_.message, bare_text(*field.after), name) != Naming::kNone &&
+        (field.after->is_string() || !is_foreign()))
       return {kValueNamed, "The operator's message has the value that this change set."};
     if (!within(kPromptDelay, change)) return kUnlinked;
     if (change.object.kind->confidential && symptom_ == Symptom::kRejected)
       return {kFits, "Credentials were refused within a minute of this change of its Secret."};
     if (is_foreign()) return kUnlinked;
-    std::string stem = to_lower(last_name_of(field.path));
-    if (stem.ends_with('s')) stem.pop_back();
-    if (stem.size() >= kMinStem && has_phrase(to_lower(finding_.message), stem))
-      return {kFieldNamed, "The operator's message names the field, and came within a minute."};
-    if (!has_any(finding_.message, kComplaints)) return kUnlinked;
-    return {kFits, "The operator rejected its input within a minute of this change."};
+    if (!mentions(finding_.message, is_distinctive(name) ? name : field.path)) return kUnlinked;
+    return {kFieldNamed, "The operator's message names the field, and came within a minute."};
   }
 
   // Whether the message is about a peer or a machine.

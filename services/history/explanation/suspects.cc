@@ -5,6 +5,7 @@
 
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/json_reading.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/history/explanation/changes.h"
 
@@ -13,13 +14,12 @@ namespace {
 
 using inquiry::FieldChange;
 
-// Added to the weight of a field if the clues have its value, its name, or its object's name.
+// Added to the weight of a field if the clues have its value or its name.
 constexpr int kValueClue = 4, kNameClue = 2;
 
 bool has_value(std::string_view clues, const std::optional<boost::json::value>& value) {
   if (!value || value->is_bool()) return false;
-  std::string text =
-      value->is_string() ? std::string(value->get_string()) : boost::json::serialize(*value);
+  std::string text = bare_text(*value);
   return text.size() >= 2 && mentions(clues, text);
 }
 
@@ -52,11 +52,6 @@ int score_of(const Case& problem, const Input& input, const FieldChange& field) 
     score += kNameClue;
   }
   return name.size() > 2 && mentions(problem.clues, name) ? score + kNameClue : score;
-}
-
-int score_of_object(const Case& problem, const ObjectKey& key) {
-  if (key == problem.finding.missing || key == problem.finding.related) return kValueClue;
-  return key != problem.workload.key() && mentions(problem.clues, key.name) ? kNameClue : 0;
 }
 
 // Components fill in objects all the time: a Pod's node, a claim's volume.
@@ -112,6 +107,11 @@ void drop_reverted(std::vector<Suspect>* changes) {
   }
 }
 
+const FieldChange* field_in(const Change& change, const std::string& path) {
+  auto found = std::ranges::find(change.fields, path, &FieldChange::path);
+  return found == change.fields.end() ? nullptr : &*found;
+}
+
 std::vector<Suspect> changes_in_force(Reader& reader, const Input& input, uint64_t baseline,
                                       const Witness* witness) {
   std::vector<Change> all = changes_of(reader, input.key);
@@ -121,9 +121,16 @@ std::vector<Suspect> changes_in_force(Reader& reader, const Input& input, uint64
     if (change->revision <= baseline) {
       if (change->type != Change::Type::kChanged) out.clear();
       if (witness == nullptr || change->type != Change::Type::kChanged) continue;
+      // What was taken back doesn't return when somebody changes the field again.
+      for (Suspect& earlier : out) {
+        std::erase_if(earlier.change.fields, [&](const FieldChange& field) {
+          const FieldChange* again = field_in(*change, field.path);
+          return again != nullptr && again->after == field.before;
+        });
+      }
       keep_fields_that_differ(*witness, reader.get(input.key), &*change);
     }
-    Suspect one{*change, 0, input.read_once, false};
+    Suspect one{*change, input.read_once, false};
     if (change->type == Change::Type::kCreated) {
       one.replaces = !out.empty() && out.back().change.type == Change::Type::kDeleted;
       appeared = !one.replaces;
@@ -159,19 +166,12 @@ int score_of_change(const Case& problem, const Input& input, Suspect* suspect) {
   return suspect->replaces && opaque ? std::max(score, weight_of(kind, problem.aspect)) : score;
 }
 
-void add_scored(const Case& problem, const Input& input, Suspect one, std::vector<Suspect>* out) {
-  one.score = score_of_change(problem, input, &one);
-  if (one.score == 0) return;
+void add_if_harmful(const Case& problem, const Input& input, Suspect one,
+                    std::vector<Suspect>* out) {
+  if (score_of_change(problem, input, &one) == 0) return;
   one.named = input.named;
   one.mounted = input.mounted;
-  // A controller's change often follows from a person's, as a taint from a cordon.
-  one.score += score_of_object(problem, input.key) - (one.change.by_cluster ? 1 : 0);
   out->push_back(std::move(one));
-}
-
-const FieldChange* field_in(const Change& change, const std::string& path) {
-  auto found = std::ranges::find(change.fields, path, &FieldChange::path);
-  return found == change.fields.end() ? nullptr : &*found;
 }
 
 // Whether the field had its new value at `revision` too. `all`: newest first.
@@ -239,9 +239,9 @@ std::vector<Suspect> reverted_among(Reader& reader, const Case& problem,
         auto part = part_reverted(left, *later);
         if (!part) continue;
         bool worked = change->revision <= baseline && baseline < later->revision;
-        Suspect one{*part, 0, input.read_once, false, *later};
+        Suspect one{*part, input.read_once, false, *later};
         one.over = !bears_on(problem, one, attempt);
-        if (!worked) add_scored(problem, input, one, &out);
+        if (!worked) add_if_harmful(problem, input, one, &out);
         if (left.type != Change::Type::kChanged) break;
         std::erase_if(left.fields, [&](const FieldChange& f) { return field_in(*part, f.path); });
       }
@@ -267,7 +267,7 @@ std::vector<Suspect> suspects_among(Reader& reader, const Case& problem,
   std::vector<Suspect> out;
   for (const Input& input : inputs) {
     for (Suspect& one : changes_in_force(reader, input, baseline, witness))
-      add_scored(problem, input, std::move(one), &out);
+      add_if_harmful(problem, input, std::move(one), &out);
   }
   std::ranges::sort(out, std::greater<>(), [](const Suspect& s) { return s.change.revision; });
   return out;

@@ -37,8 +37,9 @@ std::vector<ObjectKey> policies_named(Reader& reader, const Case& problem);
 enum class Strength : uint8_t {
   kNone,
   kOpen,        // nothing points to it, but it may have done harm
+  kPlausible,   // it can cause such a failure, but so can something that the record lacks
   kDiffers,     // it separates what worked from what fails
-  kFits,        // it is about what fails: a probe, a limit, an address, a credential
+  kFits,        // it is about what fails: a probe, a limit, a Secret, a quoted word
   kNamed,       // the error names its key or object
   kValueNamed,  // the error names what it set
   kProven,      // the repeated decision passes without it
@@ -46,16 +47,16 @@ enum class Strength : uint8_t {
 
 struct Suspect {
   Change change;  // has only the fields that can cause the problem
-  int score = 0;  // above kTypical: the clues point at it
   bool read_once = false;
   bool replaces = false;                // it creates an object in place of a deleted one
   std::optional<Change> reversal = {};  // the later change that took it back
   bool over = false;                    // it was taken back before the last failure
   bool named = false, mounted = false;  // as in Input
   Strength strength = Strength::kNone;
-  bool heals = true;         // false: the decision fails also after its undo
-  std::string restart = {};  // the command that makes a backend read the undo
-  bool of_backend = false;   // it is an input of a workload that the subject calls
+  bool heals = true;            // false: the decision fails also after its undo
+  std::string restart = {};     // the command that makes a backend read the undo
+  bool of_backend = false;      // it is an input of a workload that the subject calls
+  bool needs_contrast = false;  // its strength holds only if Pods worked without it
 
   void clear(std::string alibi) {
     strength = Strength::kNone;

@@ -102,30 +102,45 @@ bool is_item_key(const inquiry::FieldChange& field) {
 }
 
 // Returns the value from shortly before the first byte in which it differs from the other.
-std::string value_text(const json::value& value, const std::optional<json::value>& other) {
+std::string value_text(const json::value& value, const std::optional<json::value>& other,
+                       size_t columns) {
   std::string text = json::serialize(value);
-  if (text.size() <= kMaxValueColumns || !other) return clipped(text, kMaxValueColumns);
+  if (text.size() <= columns || !other) return clipped(text, columns);
   std::string theirs = json::serialize(*other);
   constexpr size_t kContext = 16;
   auto from = static_cast<size_t>(std::ranges::mismatch(text, theirs).in1 - text.begin());
-  if (from <= kContext) return clipped(text, kMaxValueColumns);
+  if (from <= kContext) return clipped(text, columns);
   for (from -= kContext; from > 0 && is_continuation(text[from]);) --from;
-  return clipped(fmt::format("…{}", text.substr(from)), kMaxValueColumns);
+  return clipped(fmt::format("…{}", text.substr(from)), columns);
 }
 
-std::string change_text(const Change& change, const std::string& ns, int64_t now_ns) {
-  constexpr size_t kMaxFields = 2;
+std::string field_text_within(const inquiry::FieldChange& field, size_t columns) {
+  std::string name = field_name(field.path);
+  if (!field.before && !field.after)
+    return field.path.starts_with("data") && name != "data" ? fmt::format("key {}", name) : name;
+  auto side = [&](const auto& value, const auto& other) {
+    return value ? value_text(*value, other, columns) : "(none)";
+  };
+  return fmt::format("{} {} → {}", name, side(field.before, field.after),
+                     side(field.after, field.before));
+}
+
+std::string change_text(const Change& change, const std::string& ns, int64_t now_ns,
+                        bool full = false) {
+  // A file or a new workload can be of any size, so even the full text has limits.
+  size_t max_fields = full ? 24 : 2, columns = full ? 400 : kMaxValueColumns;
   std::vector<std::string> fields;
   for (const inquiry::FieldChange& field : change.fields) {
     if (is_item_key(field) && !std::ranges::all_of(change.fields, is_item_key)) continue;
-    bool initial = change.type == Change::Type::kCreated && !field.before && field.after;
-    fields.push_back(
-        initial ? fmt::format("{} {}", field_name(field.path), value_text(*field.after, {}))
-                : field_text(field));
+    bool initial =
+        (change.act || change.type == Change::Type::kCreated) && !field.before && field.after;
+    fields.push_back(initial ? fmt::format("{} {}", field_name(field.path),
+                                           value_text(*field.after, {}, columns))
+                             : field_text_within(field, columns));
   }
   std::string out = short_text(change, ns, now_ns);
   if (fields.empty()) return out;
-  size_t more = fields.size() - std::min(fields.size(), kMaxFields);
+  size_t more = fields.size() - std::min(fields.size(), max_fields);
   fields.resize(fields.size() - more);
   if (more > 0) fields.push_back(fmt::format("and {} more", more));
   return fmt::format("{}: {}", out, fmt::join(fields, ", "));
@@ -174,6 +189,8 @@ Row cause_row(const Explanation& e) {
             change_text(*e.cause, e.subject.ns, e.now_ns)};
   }
   if (e.last_change) return {1, "last change", change_text(*e.last_change, e.subject.ns, e.now_ns)};
+  if (!e.full_volume.empty())
+    return {1, "cause", fmt::format("likely a fault of the storage: {} is full", e.full_volume)};
   if (e.fault != Fault::kNone)
     return {1, "cause",
             e.fault == Fault::kMachine ? "a fault of the machine"
@@ -201,8 +218,24 @@ std::string way_back_text(const WayBack& way) {
   return way.then.empty() ? out : fmt::format("{}, then {}", out, way.then);
 }
 
+// Adds each change without an alibi in full, with its way back. Returns whether there is one.
+bool add_candidates(const Explanation& e, std::vector<Row>* rows) {
+  size_t before = rows->size();
+  for (const Change& one : e.others) {
+    if (one.cleared) continue;
+    rows->push_back(
+        {kGrounds, "candidate", change_text(one, e.subject.ns, e.now_ns, true), SIZE_MAX});
+    rows->push_back({kGrounds, " ", one.evidence, SIZE_MAX});
+    if (one.undo != 0) rows->push_back({kGrounds, " ", fmt::format("kubus undo {}", one.undo)});
+    rows->push_back({kGrounds, " ", one.advice, SIZE_MAX});
+  }
+  return rows->size() > before;
+}
+
 // Without a cause, the reader has to judge the changes, and gets more of them.
 void add_others(const Explanation& e, std::vector<Row>* rows) {
+  bool unknown = !e.cause && e.fault == Fault::kNone && e.state == Explanation::State::kProblem;
+  if (unknown && add_candidates(e, rows)) return;
   size_t shown = std::min<size_t>(e.others.size(), e.cause ? 1 : 2);
   for (size_t i = 0; i < shown; ++i) {
     std::string text = e.others[i].evidence;
@@ -336,19 +369,14 @@ std::string name_in(const ObjectKey& key, const std::string& ns) {
 
 std::string short_text(const Change& change, const std::string& ns, int64_t now_ns) {
   static constexpr const char* kVerbs[] = {"created", "changed", "deleted"};
-  return fmt::format("{} {} {} at {}", change.author, kVerbs[static_cast<size_t>(change.type)],
+  return fmt::format("{} {} {} at {}", change.author,
+                     change.act && change.revision == 0 ? "ran a command in"
+                                                        : kVerbs[static_cast<size_t>(change.type)],
                      name_in(change.object, ns), inquiry::short_time(change.time_ns, now_ns));
 }
 
 std::string field_text(const inquiry::FieldChange& field) {
-  std::string name = field_name(field.path);
-  if (!field.before && !field.after)
-    return field.path.starts_with("data") && name != "data" ? fmt::format("key {}", name) : name;
-  auto side = [](const auto& value, const auto& other) {
-    return value ? value_text(*value, other) : "(none)";
-  };
-  return fmt::format("{} {} → {}", name, side(field.before, field.after),
-                     side(field.after, field.before));
+  return field_text_within(field, kMaxValueColumns);
 }
 
 std::string to_text(const Explanation& explanation, const std::string& ns) {
@@ -428,6 +456,8 @@ json::object to_json(const Explanation& e) {
     json::object& one = others.emplace_back(change_json(other)).as_object();
     one["cleared"] = other.cleared;
     put(one, "evidence", other.evidence);
+    if (other.undo != 0) one["undo"] = other.undo;
+    put(one, "advice", other.advice);
   }
   put(out, "evidence", e.evidence);
   out["checked"] = texts_json(e.checked);

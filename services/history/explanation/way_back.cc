@@ -206,6 +206,17 @@ struct Trial {
   bool alternative = false;  // the remark names another way back
 };
 
+// Returns a sentence about the objects that the undo deletes; "" if there are none.
+std::string deletions_by(const inquiry::UndoPlan& plan, const ObjectKey& target) {
+  std::vector<std::string> names;
+  for (const UndoStep& step : plan.steps) {
+    if (step.action == UndoStep::Action::kDelete)
+      names.insert(step.key == target ? names.begin() : names.end(), name_in(step.key, target.ns));
+  }
+  if (names.size() > 2) names = {names[0], fmt::format("{} more objects", names.size() - 1)};
+  return names.empty() ? "" : fmt::format("It deletes {}.", fmt::join(names, " and "));
+}
+
 std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
                          const ObjectKey& target) {
   auto widens = std::ranges::find_if(plan.steps, [&](const UndoStep& step) {
@@ -219,8 +230,7 @@ std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
   const UndoStep* other = nullptr;
   for (const UndoStep& step : plan.steps) {
     lost += step.lost ? 1 : 0;
-    bool acts = step.action == UndoStep::Action::kPatch || step.action == UndoStep::Action::kDelete;
-    if (!acts || step.key == target) continue;
+    if (step.action != UndoStep::Action::kPatch || step.key == target) continue;
     ++others;
     other = &step;
   }
@@ -232,11 +242,7 @@ std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
   }
   if (lost > 0) return fmt::format("It names {} that won't return entirely.", objects(lost));
   if (others == 0 || change.type == Change::Type::kDeleted) return "";
-  if (others == 1) {
-    return fmt::format("It also {} {}.",
-                       other->action == UndoStep::Action::kDelete ? "deletes" : "reverts",
-                       name_in(other->key, change.object.ns));
-  }
+  if (others == 1) return fmt::format("It also reverts {}.", name_in(other->key, change.object.ns));
   return fmt::format("It also reverts {} of the same command.", objects(others));
 }
 
@@ -257,7 +263,8 @@ Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
   if (step->action != UndoStep::Action::kNothing) {
     std::string remark =
         change.by_helm ? std::string(inquiry::kHelmWarning) : side_effects(*plan, change, target);
-    return {true, joined(on_file ? "A file allows no dry run of it." : "", " ", remark)};
+    remark = joined(on_file ? "A file allows no dry run of it." : "", " ", remark);
+    return {true, joined(deletions_by(*plan, target), " ", remark)};
   }
   if (!step->lost) return {};
   if (!has_phrase(step->note, phrase::kCannot))
@@ -267,11 +274,38 @@ Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
   return {false, fmt::format("ask an administrator to undo revision {}", change.revision), true};
 }
 
+constexpr char kActAdvice[] = "repair the data by hand: no undo reverts what a command did";
+
+void find_ways_of_candidates(Reader& reader, Explanation* out) {
+  constexpr size_t kMaxDryRuns = 16;
+  size_t tried = 0;
+  for (Change& one : out->others) {
+    if (one.cleared || one.undo != 0) continue;
+    one.advice = one.act ? kActAdvice : trace_delivery(reader, &one);
+    if (one.advice.empty()) one.advice = helm_rollback(reader, one);
+    // The nodes no longer have the earlier content of an Image.
+    if (!one.advice.empty() || one.object.kind->builtin_resource() == "images") continue;
+    Trial trial = tried++ < kMaxDryRuns
+                      ? try_undo(reader, one, one.object)
+                      : Trial{false, fmt::format("revision {} wasn't tried", one.revision)};
+    one.undo = trial.passed ? one.revision : 0;
+    one.advice = trial.remark;
+  }
+  std::string& advice = out->way_back.advice;
+  if (advice.starts_with(kNoWayKnown) && std::ranges::any_of(out->others, &Change::undo))
+    advice.replace(0, kNoWayKnown.size(), "undo one of these changes, or ");
+}
+
 }  // namespace
 
 void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out) {
   WayBack& way = out->way_back;
   way.advice = repair.by_hand.empty() && problem ? advice_for(*problem) : repair.by_hand;
+  if (!out->cause && reader.options().way_back) find_ways_of_candidates(reader, out);
+  if (out->cause && out->cause->act) {
+    way.advice = kActAdvice;
+    return;
+  }
   std::string in_git = out->cause ? trace_delivery(reader, &*out->cause) : "";
   if (out->trigger) trace_delivery(reader, &*out->trigger);
   if (out->reversal && problem != nullptr) {
@@ -312,8 +346,7 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
   way.undo = undone->revision;
   if (removes) {
     if (way.advice.starts_with(kNoWayKnown)) way.advice.erase(0, kNoWayKnown.size());
-    way.advice = fmt::format("It deletes {}. {}", name_in(whole, whole.ns),
-                             joined(trial.remark, " ", fmt::format("Or {}.", way.advice)));
+    way.advice = joined(trial.remark, " ", fmt::format("Or {}.", way.advice));
     return;
   }
   if (problem != nullptr) way.then = follow_up(*problem, repair, *undone);

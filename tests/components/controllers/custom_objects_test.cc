@@ -74,7 +74,7 @@ class CustomObjects : public ::testing::Test, public inquiry::Source {
   void report(const ObjectKey& key, std::string_view ready) {
     patch(key,
           fmt::format(R"({{"status": {{"conditions": [{{"type": "Ready", "status": "{}",
-      "reason": "TooBig", "message": "it doesn't fit"}}]}}}})",
+      "reason": "TooBig", "message": "spec.size doesn't fit"}}]}}}})",
                       ready),
           "status");
   }
@@ -254,7 +254,7 @@ TEST_F(CustomObjects, WhyNamesTheChangeBeforeTheCondition) {
   w_.run(seconds(10));
   auto answer = why(key("a"));
   EXPECT_EQ(answer.reason, "NotReady");
-  EXPECT_EQ(answer.message, "TooBig: it doesn't fit");
+  EXPECT_EQ(answer.message, "TooBig: spec.size doesn't fit");
   EXPECT_EQ(answer.way_back.undo, fault) << to_text(answer, "default");
   auto all = explanation::explain_all(*this, "default", {.patient = true});
   ASSERT_TRUE(all);

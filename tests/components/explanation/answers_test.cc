@@ -29,6 +29,8 @@ TEST_F(Why, BlamesNeitherOfTwoChangesUntilTheErrorNamesOne) {
   crash_new_pod("new");
   expect_cause(why(), 0, Certainty::kUnknown);
   EXPECT_THAT(text_, HasSubstr("doesn't separate 2 changes"));
+  EXPECT_THAT(text_, HasSubstr(fmt::format("kubus undo {}\n", broke)));
+  EXPECT_EQ(json::value(to_json(why())).at_pointer("/otherChanges/1/undo"), broke);
   crash("new", "invalid number 80B0");
   expect_cause(why(), broke, Certainty::kInferred);
   EXPECT_THAT(text_, HasSubstr("also changed  carl changed replicaset/api"));
@@ -266,7 +268,7 @@ class WhyCustom : public Why {
 
 TEST_F(WhyCustom, BlamesWhoBrokeTheObjectThatItNames) {
   uint64_t fault = edit("socket", R"({"spec":{"volts":0}})");
-  fail("socket", "no voltage");
+  fail("socket", "spec.volts: no voltage");
   wait(3600);
   add_lamp();
   fail("lamp");
@@ -305,7 +307,7 @@ TEST_F(WhyCustom, ShowsAllOfTheOperatorsMessage) {
   uint64_t fault = edit("socket", R"({"spec":{"volts":0}})");
   std::string message;
   for (int i = 0; i < 60; ++i) message += fmt::format("step{}: failed: ", i);
-  fail("socket", message + "set volts.");
+  fail("socket", message + "set spec.volts.");
   UserSource source(w_, "ann");
   std::string text = to_text(explain(source, the("socket"), {}).value(), "default");
   for (int i = 0; i < 60; ++i) EXPECT_THAT(text, HasSubstr(fmt::format("step{}:", i)));
@@ -540,6 +542,7 @@ TEST_F(Why, SuspectsAPolicyThatNoPodNames) {
              R"({"metadata":{"name":"deny"},"spec":{"podSelector":{},"policyTypes":["Egress"]}})");
   crash("only");
   expect_cause(why(), broke, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr("It deletes networkpolicy/deny."));
 }
 
 TEST_F(Why, ShowsHarmThatNoStatusShows) {
@@ -624,7 +627,7 @@ TEST_F(Why, KeepsLongAndHostileTextWithinItsLines) {
   change("ann", "configmaps", "settings",
          fmt::format(R"({{"data":{{"PORT":"{}\nport=2"}}}})", same));
   add_pod("new", "n1");
-  crash("new", fmt::format("\\u001b[2J\\n{0} {0} PORT", same).c_str());
+  crash("new", fmt::format("\\u001b[2J\\n{0} {0} 'PORT'", same).c_str());
   why();
   EXPECT_THAT(text_, HasSubstr("port=2"));
   EXPECT_THAT(text_, Not(HasSubstr("\x1b")));

@@ -48,6 +48,24 @@ TEST_F(Why, NoticesThatTheNameOfAnImageHasOtherContent) {
   EXPECT_FALSE(answer.cause) << text_;
   EXPECT_EQ(answer.fault, Fault::kOutside);
   EXPECT_THAT(text_, HasSubstr("example.com/api@sha256:01"));
+
+  w_.grant("eve", "default", "eve", R"({"apiGroups":["*"],"resources":["*"],"verbs":["*"]})");
+  answer = why("eve");
+  expect_cause(answer, 0, Certainty::kUnknown);
+  EXPECT_THAT(answer.missing_rights, testing::Contains("list images"));
+}
+
+TEST_F(Why, ListsADeletedJobWithoutAnUndo) {
+  run_pod("only");
+  create("bob", "jobs", R"({"metadata":{"name":"hook"},"spec":{"template":{"spec":{
+    "restartPolicy":"Never","containers":[{"name":"c","image":"i","args":["drop","all"]}]}}}})");
+  remove("bob", "jobs", "hook");
+  w_.patch("jobs", "default", "hook", R"({"metadata":{"finalizers":null}})");
+  ASSERT_FALSE(w_.get("jobs", "default", "hook"));
+  crash("only");
+  expect_cause(why(), 0, Certainty::kUnknown);
+  EXPECT_THAT(text_, HasSubstr(R"(command "drop all")"));
+  EXPECT_THAT(text_, Not(HasSubstr("kubus undo")));
 }
 
 TEST_F(Why, BlamesTheImportThatReplacedAnImage) {

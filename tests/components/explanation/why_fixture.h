@@ -140,7 +140,14 @@ class Why : public testing::Test {
     if (!answer) return {};
     text_ = to_text(*answer, "default");
     std::vector<std::string> lines = split(text_, '\n');
-    EXPECT_LE(lines.size(), 12U) << text_;
+    // The candidates of an unknown cause are listed in full, and the rest stays short.
+    size_t counted = 0;
+    bool of_candidate = false;
+    for (const std::string& line : lines) {
+      if (!line.starts_with("   ")) of_candidate = line.starts_with("  candidate");
+      counted += of_candidate ? 0 : 1;
+    }
+    EXPECT_LE(counted, 12U) << text_;
     for (const std::string& line : lines)
       EXPECT_LE(std::ranges::count_if(line, [](char c) { return (c & 0xC0) != 0x80; }), 100)
           << line;

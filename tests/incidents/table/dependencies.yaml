@@ -153,7 +153,8 @@ service-variable-shadows-setting:
   given: [olga app web linked:1]
   when: [ann create service/cache: {spec: {selector: {app: cache}, ports: [{port: 6379}]}}, bob release web]
   cause: ann service/cache
-  says: enableServiceLinks
+  lists: It deletes service/cache
+  unknown: [0, 1, 2]  # the record doesn't show which variables a program reads
 
 neighbour-takes-all-connections:
   given:
@@ -167,3 +168,4 @@ neighbour-takes-all-connections:
     - whenever deployment/reports /spec/replicas 2: {facts: {db.example.net: up}}
     - bob release web
   cause: ann deployment/reports
+  unknown: [0, 1, 2]  # nothing measures the connections

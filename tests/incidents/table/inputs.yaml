@@ -12,7 +12,7 @@ bad-argument:
 broken-release:
   when: [ann container web: {image: "web:broken"}]
   cause: ann deployment/web
-  unknown: [2]  # the new Pods are also the first to read another setting
+  unknown: [1, 2]  # a setting names an outside peer, or the new Pods also read another setting
 
 image-typo:
   when: [ann container web: {image: "web:22"}]
@@ -105,6 +105,7 @@ cache-enlarged:
   given: *cache
   when: [ann config web CACHE_MB 900, ann restart deployment/web]
   cause: ann configmap/web
+  unknown: [2]  # the new Pods are also the first to read another setting
 
 limit-range:
   given: [olga app web cache:1: {config: {CACHE_MB: "48"}}]
@@ -140,6 +141,7 @@ release-lacks-module:
 release-needs-variable:
   when: [bob config web LOCALE fr, ann container web: {image: "web:signing"}]
   cause: ann deployment/web
+  unknown: [0, 1, 2]  # the error names neither change
 
 error-names-the-line:
   given: [*file, olga app web file:1: *mounted]
@@ -151,6 +153,7 @@ number-multiplied:
   given: [olga app web preload:1: {config: {PRELOAD_ITEMS: "10"}, container: {resources: {limits: {memory: 256Mi}}}}]
   when: [ann config web PRELOAD_ITEMS 2000, bob container web: {image: "preload:2"}]
   cause: ann configmap/web
+  unknown: [0, 1, 2]  # the new image may need more memory too
 
 # Nobody may be blamed while the repaired Pod starts.
 repair-is-under-way:
@@ -202,9 +205,10 @@ command-exits-after-earlier-undo:
 sidecar-takes-the-port:
   given: [olga app web picky:1]
   when:
-    - carol config web PAGE_SIZE 30
-    - facts: {obstacle: "OSError: [Errno 98] Address already in use"}
-    - ann pod web: {containers: [{name: exporter, image: "web:1", args: [--PORT=8080]}]}
+    - carol config web ROWS_SHOWN 30
+    - - facts: {obstacle: "OSError: [Errno 98] Address already in use"}
+      - ann pod web: {containers: [{name: exporter, image: "web:1", args: [--PORT=8080]}]}
+      - whenever deployment/web /spec/template/spec/containers/1 null: {facts: {obstacle: ""}}
   cause: ann deployment/web
   lists: '"--PORT=8080".*kubus undo \d+.*"30".*kubus undo \d+'
   unknown: [0, 1, 2]  # the error names neither change
@@ -213,7 +217,7 @@ sidecar-takes-the-port:
 release-behind-an-annotation:
   given: [olga app web picky:1]
   when:
-    - facts: {obstacle: bad}
-    - ann patch deployment/web: {spec: {template: {metadata: {annotations: {kubus.io/compose-inputs: "sha256:02"}}}}}
+    - - facts: {obstacle: bad}
+      - ann patch deployment/web: {spec: {template: {metadata: {annotations: {kubus.io/compose-inputs: "sha256:02"}}}}}
   cause: ann deployment/web
   unknown: [0, 1, 2]  # the record doesn't show what the annotation stands for

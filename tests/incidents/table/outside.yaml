@@ -211,6 +211,7 @@ other-credential-rotated:
     - bob patch secret/logins: {stringData: {SMTP_PASSWORD: three}}
     - bob restart deployment/web
   fault: outside
+  unknown: [0, 1, 2]  # only the name of the key shows that it is for another server
 
 # The error has a line, but of a message and not of the file.
 message-is-no-json:

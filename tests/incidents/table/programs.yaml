@@ -3,6 +3,7 @@
 pipeline:
   when: [bob release web, up deployment/web 15, ci container web: {image: "web:broken"}]
   cause: serviceaccount:tools:ci deployment/web
+  unknown: [2]  # a harmless setting can be the cause too, or names an outside peer
 
 person-before-pipeline:
   when: [ann config web PORT http, wait 10, ci container web: {image: "web:2"}]
@@ -43,7 +44,7 @@ gitops:
   advice: in Git.*badc0de
   lists: in Git.*badc0de
   repair: {argo container web: {image: "caller:1"}}
-  unknown: [2]  # the new Pods are also the first to read another setting
+  unknown: [0, 1, 2]  # the error may be about the outside database
 
 gitops-release-lacks-module:
   given: *argo
