@@ -53,10 +53,10 @@ TEST(Evidence, IgnoresWhatIsOnlyPrinted) {
 }
 
 TEST(Evidence, BlamesAnAddressOnlyIfItIsNewAndTheErrorHasIt) {
-  EXPECT_EQ(strength_of("DOCS_URL", "http://docs/", "download timed out"), Strength::kOpen);
+  EXPECT_EQ(strength_of("DOCS_URL", "http://docs/", "download timed out"), Strength::kPlausible);
   EXPECT_EQ(strength_of("URL", "http://docs/", "docs:80 timed out"), Strength::kValueNamed);
   EXPECT_EQ(strength_of("URL", "http://docs/", "docs:80 timed out", {.earlier = "docs"}),
-            Strength::kOpen);
+            Strength::kPlausible);
 }
 
 TEST(Evidence, CountsALimitThatABackendNamesInItsAnswer) {
