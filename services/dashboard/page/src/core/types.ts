@@ -106,6 +106,8 @@ export interface Change {
   /** Set for a change that is only listed: whether it has an alibi, and what is known. */
   cleared?: boolean;
   evidence?: string;
+  /** The revision to undo, for a listed change that may be the cause. */
+  undo?: number;
 }
 
 export interface Diagnosis {
@@ -121,7 +123,11 @@ export interface Diagnosis {
   lastOutput: string[];
   certainty: string;
   evidence?: string;
+  /** The rules and Pods whose requests fail. */
+  where?: string;
+  measured?: string[];
   checked?: string[];
+  notChecked?: string[];
   fault?: 'machine' | 'outside';
   cause?: Change;
   trigger?: Change;
@@ -136,6 +142,8 @@ export interface Diagnosis {
 export interface Diagnoses {
   problems: Diagnosis[];
   deletions: Diagnosis[];
+  checked?: string[];
+  notChecked?: string[];
   missingRights: string[];
   notes?: string[];
 }

@@ -1,5 +1,5 @@
 import './explanation.css';
-import type { ReactNode } from 'react';
+import { Fragment, type ReactNode } from 'react';
 import { causeLabel } from '../core/causes';
 import { asSentence, count, formatValue, safe, sentence, withoutColours } from '../core/format';
 import { paramsOf } from '../core/kinds';
@@ -7,7 +7,7 @@ import { PHRASE } from '../core/phrases';
 import { isDown, reasonWords } from '../core/problem';
 import { useQuery } from '../core/query';
 import { useSession } from '../core/session';
-import type { Change, Diagnosis, Ref } from '../core/types';
+import type { Change, Diagnoses, Diagnosis, Ref } from '../core/types';
 import { restartAfterUndo } from '../core/writes';
 import { FieldChanges, SecretChanges } from './changes';
 import { HealthMark } from './health';
@@ -26,6 +26,27 @@ function Fact({ label, children }: { label: string; children: ReactNode }) {
       <dt>{label}</dt>
       <dd>{children}</dd>
     </div>
+  );
+}
+
+/** A fact in the server's words. Draws nothing without a text. */
+function Stated({ label, text }: { label: string; text?: string }) {
+  if (!text) return null;
+  return (
+    <Fact label={label}>
+      <p>
+        <Prose text={text} />
+      </p>
+    </Fact>
+  );
+}
+
+function Listed({ label, items = [] }: { label: string; items?: string[] }) {
+  if (items.length === 0) return null;
+  return (
+    <Fact label={label}>
+      <p className="muted">{safe(sentence(items.join('; ')))}</p>
+    </Fact>
   );
 }
 
@@ -99,22 +120,26 @@ function Cause({ diagnosis }: { diagnosis: Diagnosis }) {
   );
 }
 
-function Grounds({ diagnosis: { evidence, checked = [], cause } }: { diagnosis: Diagnosis }) {
+/** Without a cause, every change is a candidate, so none is left out. */
+function OtherChanges({ diagnosis: { otherChanges, cause, subject }, resolved }: ExplanationProps) {
+  if (otherChanges.length === 0) return null;
+  const listed = cause ? otherChanges.slice(0, MAX_OTHERS) : otherChanges;
+  const rest = otherChanges.length - listed.length;
   return (
-    <>
-      {evidence && (
-        <Fact label="Evidence">
-          <p>
-            <Prose text={evidence} />
-          </p>
-        </Fact>
-      )}
-      {!cause && checked.length > 0 && (
-        <Fact label="Checked">
-          <p className="muted">{safe(sentence(checked.join('; ')))}</p>
-        </Fact>
-      )}
-    </>
+    <Fact label="Also changed">
+      {listed.map((change) => (
+        <Fragment key={change.revision}>
+          <ChangeOf change={change} home={subject.namespace} />
+          {change.undo && !resolved ? (
+            <p className="explanation-undo">
+              <UndoButton revision={change.undo} what={`${change.author}'s change to ${change.object.name}`} />
+              <code className="muted">kubus undo {change.undo}</code>
+            </p>
+          ) : null}
+        </Fragment>
+      ))}
+      {rest > 0 && <p className="faint">and {count(rest, 'more change')}</p>}
+    </Fact>
   );
 }
 
@@ -169,10 +194,11 @@ function WayBack({ diagnosis, resolved }: { diagnosis: Diagnosis; resolved?: str
 }
 
 /** A missing right to read limits the diagnosis, and one to write the way back. */
-function MissingRights({ rights }: { rights: string[] }) {
+function Limits({ of: { missingRights: rights, notChecked = [] } }: { of: Diagnosis | Diagnoses }) {
   const reads = rights.filter((right) => /^(get|list|watch) /.test(right));
   const writes = rights.filter((right) => !reads.includes(right));
   const unread = new Set(reads.map((right) => right.replace(/^\w+ /, '')));
+  const forbidden = reads.length > 0 ? [`${[...unread].join(', ')}, which you may not read`] : [];
   return (
     <>
       {writes.length > 0 && (
@@ -180,11 +206,7 @@ function MissingRights({ rights }: { rights: string[] }) {
           <p className="muted">{safe(writes.join('; '))}</p>
         </Fact>
       )}
-      {reads.length > 0 && (
-        <Fact label="Not checked">
-          <p className="muted">{safe([...unread].join('; '))}, which you may not read</p>
-        </Fact>
-      )}
+      <Listed label="Not checked" items={[...notChecked, ...forbidden]} />
     </>
   );
 }
@@ -221,10 +243,9 @@ interface ExplanationProps {
 
 /** A diagnosis that the caller has read: what is wrong, the cause, and the way back. */
 export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
-  const { remaining, root, message, lastOutput, reversal, otherChanges, missingRights } = diagnosis;
+  const { remaining, root, message, lastOutput, reversal } = diagnosis;
   // An exit code says little beside the program's own words.
   const reported = lastOutput.length > 0 && message?.startsWith(PHRASE.exitCode) ? '' : message;
-  const home = diagnosis.subject.namespace;
   const file = useSession().mode === 'file';
   return (
     <section className="explanation" aria-label="Explanation">
@@ -235,6 +256,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
         </p>
       </div>
       <dl>
+        <Stated label="Where" text={diagnosis.where} />
         {root && (
           <Fact label="Because">
             <p>
@@ -242,13 +264,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
             </p>
           </Fact>
         )}
-        {reported && (
-          <Fact label="Reported">
-            <p>
-              <Prose text={reported} />
-            </p>
-          </Fact>
-        )}
+        <Stated label="Reported" text={reported} />
         {lastOutput.length > 0 && (
           <Fact label="Last output">
             <pre>{withoutColours(safe(lastOutput.join('\n')))}</pre>
@@ -259,8 +275,10 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
             <p className="muted">An exported file has no output of containers.</p>
           </Fact>
         )}
+        <Stated label="Measured" text={diagnosis.measured?.join(' ')} />
         <Cause diagnosis={diagnosis} />
-        <Grounds diagnosis={diagnosis} />
+        <Stated label="Evidence" text={diagnosis.evidence} />
+        {!diagnosis.cause && <Listed label="Checked" items={diagnosis.checked} />}
         {reversal && (
           <Fact label="Reverted">
             <p>
@@ -268,22 +286,36 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
             </p>
           </Fact>
         )}
-        {otherChanges.length > 0 && (
-          <Fact label="Also changed">
-            {otherChanges.slice(0, MAX_OTHERS).map((change) => (
-              <ChangeOf key={change.revision} change={change} home={home} />
-            ))}
-            {otherChanges.length > MAX_OTHERS && (
-              <p className="faint">and {count(otherChanges.length - MAX_OTHERS, 'more change')}</p>
-            )}
-          </Fact>
-        )}
+        <OtherChanges diagnosis={diagnosis} resolved={resolved} />
         <WayBack diagnosis={diagnosis} resolved={resolved} />
-        <MissingRights rights={missingRights} />
+        <Limits of={diagnosis} />
       </dl>
     </section>
   );
 }
+
+/** What an all-clear rests on. The answer inspects every object of the namespace or cluster, so events don't refresh it. */
+export function Checks({ namespace }: { namespace: string }) {
+  const query = useQuery<Diagnoses>('/diagnosis', { namespace }, { detail: true, concerns: () => false });
+  return (
+    <section className="card card-body explanation" aria-label="Checks">
+      <Loaded query={query} what="the checks">
+        {(answer) => (
+          <>
+            {answer.problems.map((one) => (
+              <ExplanationOf key={JSON.stringify(one.subject)} diagnosis={one} />
+            ))}
+            <dl>
+              <Listed label="Checked" items={answer.checked} />
+              <Limits of={answer} />
+            </dl>
+          </>
+        )}
+      </Loaded>
+    </section>
+  );
+}
+
 /** Reads the diagnosis of an object at the current moment. */
 export function useDiagnosis(object: Ref | undefined) {
   return useQuery<Diagnosis>(object ? '/diagnosis' : null, object && paramsOf(object), {

@@ -13,7 +13,7 @@ import { isProblem, type Query, useQuery, useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
 import type { Diagnosis, HistoryEvent, State } from '../core/types';
 import { FieldChanges, SecretChanges } from '../parts/changes';
-import { ExplanationOf } from '../parts/explanation';
+import { Checks, ExplanationOf } from '../parts/explanation';
 import { type Health, HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
 import { Link, ObjectLink } from '../parts/link';
@@ -73,6 +73,23 @@ function useAbsent(overview: Overview, namespace: string): boolean {
   return error?.code === 404 || data?.items.length === 0;
 }
 
+function ChecksButton() {
+  const [open, setOpen] = useParam('checks');
+  return (
+    <>
+      {' · '}
+      <button
+        type="button"
+        className="link"
+        aria-expanded={Boolean(open)}
+        onClick={() => setOpen(open ? undefined : 1)}
+      >
+        What was checked?
+      </button>
+    </>
+  );
+}
+
 function Headline({ overview, namespace }: { overview: Overview; namespace: string }) {
   const absent = useAbsent(overview, namespace);
   const blind = seesNoWorkloads(overview);
@@ -115,6 +132,7 @@ function Headline({ overview, namespace }: { overview: Overview; namespace: stri
         <h1>{title}</h1>
         <p className="muted number">
           {blind ? 'Ask an administrator for a role, or pick another namespace.' : facts.filter(Boolean).join(' · ')}
+          {problems === 0 && workloads.total > 0 && <ChecksButton />}
         </p>
       </div>
     </div>
@@ -316,6 +334,7 @@ function RecentChanges({ overview, namespace }: { overview: Overview; namespace:
 export function OverviewView() {
   const namespace = useNamespace();
   const overview = useOverview(namespace);
+  const [checks] = useParam('checks');
   return (
     <div className="page overview">
       <Loaded query={overview}>
@@ -326,6 +345,7 @@ export function OverviewView() {
               <Headline overview={data} namespace={namespace} />
               <div className="overview-columns">
                 <div className="overview-column">
+                  {checks && data.counts.problems === 0 && <Checks namespace={namespace} />}
                   <Standing overview={data} />
                   {hidden.length > 0 && (
                     <Note icon="lock">Left out, because you may not list them: {safe(hidden.join(', '))}.</Note>
