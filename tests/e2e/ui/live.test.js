@@ -42,7 +42,7 @@ function skipMinute() {
   Date.now = () => now() + 60_000;
 }
 
-uiTest('the repaired cluster is healthy, and then views request nothing but usage', async (ui) => {
+uiTest('the repaired cluster is healthy, and then views request nothing but measurements', async (ui) => {
   const overview = await ui.open('carol', '/ui/', { record: true });
   await overview.shows(overview.main, 'Everything is healthy');
   const tabs = [overview];
@@ -85,6 +85,6 @@ uiTest('the repaired cluster is healthy, and then views request nothing but usag
   const [own] = requests.splice(tabs.indexOf(live), 1);
   assert.deepEqual(requests.flat(), []);
   const charts = own.filter((url) => !url.includes('/apis/metrics.k8s.io/')).map((url) => new URL(url).pathname);
-  assert.deepEqual([...new Set(charts)], ['/history/v1/usage']);
-  assert.ok(charts.length <= 2, 'one read for the skipped minute, and one if a real minute has ended');
+  assert.deepEqual([...new Set(charts)].sort(), ['/history/v1/requests', '/history/v1/usage']);
+  assert.ok(charts.length <= 4, 'each has one read for the skipped minute, and one if a real minute has ended');
 });

@@ -9,6 +9,7 @@ import './rights.test.js';
 import './sessions.test.js';
 import './apply.test.js';
 import './operator.test.js';
+import './requests.test.js';
 import './live.test.js';
 
 const scenario = fileURLToPath(new URL('scenario', import.meta.url));

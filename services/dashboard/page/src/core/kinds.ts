@@ -175,6 +175,10 @@ export function isWorkload(resource: string): boolean {
   return WORKLOADS.includes(resource);
 }
 
+export function isRoute(resource: string): boolean {
+  return resource === 'ingresses.networking.k8s.io' || resource === 'httproutes.gateway.networking.k8s.io';
+}
+
 export function collectionPath(kind: Kind, namespace: string): string {
   const scope = kind.namespaced ? `/namespaces/${encodeURIComponent(namespace)}` : '';
   return `${kind.group ? '/apis' : '/api'}/${kind.apiVersion}${scope}/${kind.plural}`;

@@ -101,7 +101,7 @@ function Machine({ node }: { node: Mapping }) {
 function Body({ graph, node }: { graph: Graph; node?: Mapping }) {
   const { pods, pruned } = graph;
   const object = refOf(graph.subject);
-  const marks = useMarks(graph);
+  const marks = useMarks(graph.subject);
   const cut = pods && pods.total > pods.items.length;
   const unknown = pruned?.includes('pods')
     ? 'The history no longer has Pods for this moment.'

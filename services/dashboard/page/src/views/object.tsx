@@ -1,6 +1,6 @@
 import { useMemo } from 'react';
 import { safe } from '../core/format';
-import { findKind, paramsOf } from '../core/kinds';
+import { findKind, isRoute, paramsOf } from '../core/kinds';
 import { goTo, revisionOf, useMoment } from '../core/moment';
 import { useQuery, useRead } from '../core/query';
 import { useParam } from '../core/router';
@@ -21,6 +21,8 @@ import { type Absent, type Existing, isAbout, keyOf, readObject, type Stored } f
 import { SecretValues } from './object/secret';
 import { isSecret, withoutMetadata } from './object/shown';
 import { Versions } from './object/versions';
+import { AppLinks } from './workload/app_links';
+import { RouteCharts } from './workload/requests';
 import './object.css';
 
 function Header({ object, stored, absent }: { object: Ref; stored?: Stored; absent?: Absent }) {
@@ -45,6 +47,7 @@ function Header({ object, stored, absent }: { object: Ref; stored?: Stored; abse
           Belongs to <ObjectLink object={owner} view="object" />
         </span>
       ))}
+      {stored && isRoute(object.resource) && <AppLinks routes={[object]} />}
     </Heading>
   );
 }
@@ -131,6 +134,7 @@ function ObjectPage({ object }: { object: Ref }) {
     <div className="page">
       <Header object={object} stored={stored} absent={query.data?.object ? undefined : query.data} />
       {stored && <Problem object={object} />}
+      {stored && isRoute(object.resource) && <RouteCharts route={object} />}
       {refused ? (
         <Failure error={refused} />
       ) : (

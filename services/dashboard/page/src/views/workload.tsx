@@ -12,6 +12,7 @@ import { ObjectLink } from '../parts/link';
 import { Empty, Loaded, Note } from '../parts/states';
 import { Time } from '../parts/text';
 import { Heading } from './object/heading';
+import { AppLinks } from './workload/app_links';
 import { UsageCharts } from './workload/charts';
 import { WorkloadGraph } from './workload/graph';
 import { plural } from './workload/layout';
@@ -20,7 +21,8 @@ import { useMarks, withCause } from './workload/marks';
 import { Panel } from './workload/panel';
 import { LastOutputs, RecentChanges, RolloutPanel } from './workload/past';
 import { PodList } from './workload/pod_list';
-import type { Box, Graph } from './workload/types';
+import { RequestCharts } from './workload/requests';
+import type { Box, Graph, Role } from './workload/types';
 import { Usage } from './workload/usage';
 import './workload.css';
 
@@ -29,6 +31,12 @@ const AROUND = ['services', 'ingresses', 'httproutes', 'problems', 'lastoutputs'
 
 /** The roles `edit` and `view` never grant these, so a note about them would be under every graph. */
 const USUALLY_HIDDEN = ['httproutes', 'nodes', 'persistentvolumes'];
+
+/** The workloads that /requests answers for. */
+const SERVING = ['pods', 'deployments', 'statefulsets', 'daemonsets', 'replicasets'];
+
+const refsOf = ({ boxes }: Graph, role: Role) =>
+  boxes.filter((box) => box.role === role && box.name && box.health !== 'missing').map(refOf);
 
 function wordsOf(hidden: string): string {
   const kind = kinds.get().find((one) => one.plural === hidden)?.kind;
@@ -69,6 +77,9 @@ function Header({ object, graph }: { object: Ref; graph?: Graph }) {
         </span>
       )}
       {box?.detail && box.health !== 'problem' && <span>{safe(box.detail)}</span>}
+      {graph && (
+        <AppLinks routes={refsOf(graph, 'route')} services={refsOf(graph, 'service').map(({ name }) => name)} />
+      )}
     </Heading>
   );
 }
@@ -161,11 +172,13 @@ function GraphPanel({ graph }: { graph: Graph }) {
 
 function Body({ graph }: { graph: Graph }) {
   // A route or Service can have a problem of its own while the workload is well.
-  const troubled = ['workload', 'service', 'route'].flatMap((role) =>
-    graph.boxes.filter((box) => box.role === role && box.health === 'problem' && box.kind !== 'HTTPRoute'),
+  const suspect = ['workload', 'service', 'route'].flatMap((role) =>
+    graph.boxes.filter((box) => box.role === role && box.health === 'problem'),
   )[0];
-  const diagnosis = useDiagnosis(troubled && refOf(troubled));
-  const marks = useMarks(graph, diagnosis.data);
+  const diagnosis = useDiagnosis(suspect && refOf(suspect));
+  // The status of another controller's route can be bad without a diagnosis.
+  const troubled = suspect?.role === 'route' && diagnosis.data?.state === 'healthy' ? undefined : suspect;
+  const marks = useMarks(graph.partOf ?? graph.subject, diagnosis.data);
   const custom = isCustom(refOf(graph.subject).resource);
   const failing = graph.boxes.filter((box) => box.role === 'set' && box.health === 'problem').map((box) => box.name);
   const rollout = graph.rollout && <RolloutPanel rollout={graph.rollout} failing={failing} />;
@@ -182,6 +195,9 @@ function Body({ graph }: { graph: Graph }) {
         </div>
       )}
       <GraphPanel graph={withCause(graph, diagnosis.data)} />
+      {!custom && SERVING.includes(graph.subject.resource) && (
+        <RequestCharts object={refOf(graph.subject)} marks={marks} routed={refsOf(graph, 'route').length > 0} />
+      )}
       {!custom && <UsageCharts object={refOf(graph.subject)} marks={marks} />}
       {custom ? (
         <RecentChanges graph={graph} />

@@ -1,4 +1,4 @@
-// CPU and memory over the slider's range, with the moment, changes and problems.
+// Charts over the slider's range, with the moment, changes and problems.
 import { type PointerEvent, useRef, useState } from 'react';
 import { getHistory } from '../../core/api';
 import { asSentence, formatTime, safe, toMs } from '../../core/format';
@@ -9,7 +9,7 @@ import { useParam } from '../../core/router';
 import { clamp, fractionOf, type Span, ticksOf } from '../../core/scale';
 import { useSession } from '../../core/session';
 import { useSpan } from '../../core/span';
-import type { Ref } from '../../core/types';
+import type { HistoryEvent, Ref } from '../../core/types';
 import { HealthMark } from '../../parts/health';
 import { Note } from '../../parts/states';
 import { grab, seek } from '../../shell/travel';
@@ -19,14 +19,23 @@ import { formatCpu, formatMemory } from './quantity';
 import { runsOf, type Sample, type Series, sampleAt } from './series';
 import './charts.css';
 
-const MINUTE = 60_000;
-/** Nodes keep usage this long. */
+export const MINUTE = 60_000;
+/** Nodes keep their figures this long. */
 const KEPT_MS = 1440 * MINUTE;
-/** A minute's sample is requested this long after the minute. */
+/** A step's sample is requested this long after the step. */
 const SAMPLE_DELAY_MS = 5000;
 const MAX_TICKS = 5;
 
-/** `least` is the lowest top of a chart, so that noise stays flat. */
+export interface Measure<Field extends string> {
+  title: string;
+  field: Field;
+  /** The lowest top of the chart, so that noise stays flat. */
+  least: number;
+  format(value: number): string;
+  /** A second, dashed line. */
+  also?: { title: string; field: Field };
+}
+
 export const MEASURES = [
   { title: 'CPU', field: 'cpuMilli', least: 10, format: (milli: number) => formatCpu(milli / 1000) },
   { title: 'Memory', field: 'memoryBytes', least: 2 ** 20, format: formatMemory },
@@ -56,32 +65,46 @@ function Marks({ marks, span }: { marks: Mark[]; span: Span }) {
   return <>{visible.map(draw)}</>;
 }
 
-interface ChartProps {
-  measure: (typeof MEASURES)[number];
-  series: Series;
+interface ChartProps<Field extends string> {
+  measure: Measure<Field>;
+  series: Series<Field>;
+  /** The caption for a time without a sample. */
+  gap: string;
   span: Span;
   marks: Mark[];
   /** What a node has in total. It is the top of the chart. */
   capacity?: number;
-  /** The time under the pointer, in either chart. */
+  /** The time under the pointer, in any chart of the panel. */
   pointed?: number;
   onPoint(time?: number): void;
 }
 
-function Chart({ measure, series, span, marks, capacity, pointed, onPoint }: ChartProps) {
-  const { title, field, least, format } = measure;
+export function Chart<F extends string>({
+  measure,
+  series,
+  gap,
+  span,
+  marks,
+  capacity,
+  pointed,
+  onPoint,
+}: ChartProps<F>) {
+  const { title, field, least, format, also } = measure;
   const now = useNow();
   const { live } = useMoment();
-  const peak = Math.max(0, ...series.points.map((point) => point[field]));
-  const top = capacity ? Math.max(peak, capacity) : Math.max(peak * 1.2, least);
-  const x = (point?: Sample) => (1000 * fractionOf(span, toMs(point?.time ?? 0))).toFixed(1);
-  const y = (point: Sample) => (99 - (99 * point[field]) / top).toFixed(1);
+  const peakOf = (of: F) => Math.max(0, ...series.points.map((point) => point[of]));
+  const peak = peakOf(field);
+  const top = capacity ? Math.max(peak, capacity) : Math.max(peak * 1.2, also ? peakOf(also.field) * 1.2 : 0, least);
+  const x = (point?: Sample<F>) => (1000 * fractionOf(span, toMs(point?.time ?? 0))).toFixed(1);
+  const y = (value: number) => (99 - (99 * value) / top).toFixed(1);
   // `h0` gives a single sample a dot.
-  const line = (run: Sample[]) => `M${run.map((point) => `${x(point)} ${y(point)}`).join('L')}h0`;
+  const line = (run: Sample<F>[], of = field) => `M${run.map((point) => `${x(point)} ${y(point[of])}`).join('L')}h0`;
   // A label at an edge would be cut.
   const ticks = ticksOf(span, MAX_TICKS).filter(({ time }) => Math.abs(fractionOf(span, time) - 0.5) < 0.46);
   const runs = runsOf(series);
-  const sample = sampleAt(series, pointed ?? now);
+  // The time since the last read is no gap.
+  const unread = clamp(now - toMs(series.until ?? now), 0, series.stepSeconds * 1000);
+  const sample = sampleAt(series, pointed ?? now - unread);
   const timeOf = ({ clientX, currentTarget }: PointerEvent) => {
     const { left, width } = currentTarget.getBoundingClientRect();
     return span.start + ((clientX - left) / width) * (span.end - span.start);
@@ -97,8 +120,9 @@ function Chart({ measure, series, span, marks, capacity, pointed, onPoint }: Cha
         <span className="muted">{title}</span>
         {sample && <strong>{format(sample[field])}</strong>}
         {sample && capacity ? <span className="faint">of {format(capacity)}</span> : null}
-        <span className="faint grow">
-          {sample ? `at ${formatTime(sample.time).slice(0, 5)}` : 'not measured at this moment'}
+        {sample && also && <span className="muted chart-also">{`${also.title} ${format(sample[also.field])}`}</span>}
+        <span className="faint grow clip">
+          {sample ? `at ${formatTime(sample.time).slice(0, series.stepSeconds < 60 ? 8 : 5)}` : gap}
         </span>
         {runs.length > 0 && <span className="faint">peak {format(peak)}</span>}
       </figcaption>
@@ -113,7 +137,8 @@ function Chart({ measure, series, span, marks, capacity, pointed, onPoint }: Cha
           onPointerUp={choose}
         >
           <path className="chart-area" d={runs.map((run) => `${line(run)}V100H${x(run[0])}z`).join('')} />
-          <path d={runs.map(line).join('')} />
+          {also && <path className="chart-also" d={runs.map((run) => line(run, also.field)).join('')} />}
+          <path d={runs.map((run) => line(run)).join('')} />
           {sample && <path className="chart-dot" d={line([sample])} />}
         </svg>
         {!live && <div className="chart-later" style={{ left: percentOf(span, now) }} />}
@@ -127,45 +152,67 @@ function Chart({ measure, series, span, marks, capacity, pointed, onPoint }: Cha
   );
 }
 
-/** Returns the newest sampled minute, and keeps it until the moment passes it. A hidden tab's clock stands still. */
-function useSampledMinute(): number {
-  const minuteOf = (time: number) => Math.floor((time - SAMPLE_DELAY_MS) / MINUTE);
-  const [newest, shown] = [minuteOf(useClock()), minuteOf(useNow())];
+/** Returns the end of the newest sampled step, and keeps it until the moment passes it. A hidden tab's clock stands still. */
+function useSampledStep(stepMs: number): number {
+  const stepOf = (time: number) => stepMs * Math.floor((time - SAMPLE_DELAY_MS) / stepMs);
+  const [newest, shown] = [stepOf(useClock()), stepOf(useNow())];
   const kept = useRef(newest);
   if (shown > kept.current) kept.current = newest;
   return kept.current;
 }
 
-export type Amounts = Record<ChartProps['measure']['field'], number>;
-
-/** Asks the nodes once for each range, and again when the moment is later than their answer: live, once a minute. */
-export function UsageCharts({ object, marks, capacity }: { object: Ref; marks: Mark[]; capacity?: Amounts }) {
+/** Asks the nodes once for each range, and again when the moment is later than their answer: live, once in `stepMs`. */
+export function useSeries<F extends string>(
+  path: string,
+  object: Ref,
+  stepMs: number,
+  concerns = (_: HistoryEvent) => false,
+) {
   const file = useSession().mode === 'file';
   const [range] = useParam('range');
   const whole = useSpan();
   const span = { ...whole, start: Math.max(whole.start, whole.end - KEPT_MS) };
-  const minute = useSampledMinute();
-  const [pointed, onPoint] = useState<number>();
+  const step = useSampledStep(stepMs);
   const read = (_: unknown, signal: AbortSignal) => {
-    const since = new Date(span.start - MINUTE).toISOString();
+    const since = new Date(span.start - stepMs).toISOString();
     const until = span.following ? undefined : new Date(span.end).toISOString();
-    return getHistory<Series>('/usage', { ...paramsOf(object), since, until }, signal);
+    return getHistory<Series<F>>(path, { ...paramsOf(object), since, until }, signal);
   };
-  const options = { timeless: true, keep: true, background: true, detail: true, concerns: () => false };
-  const { data, error } = useRead(file ? null : `${range} ${span.following && minute}`, read, options);
+  const options = { timeless: true, keep: true, background: true, detail: true, pauseMs: SAMPLE_DELAY_MS, concerns };
+  return { ...useRead(file ? null : `${range} ${span.following && step}`, read, options), span, file };
+}
+
+export const LEGEND = (
+  <span className="workload-counts chart-legend">
+    <span>
+      <i /> Change
+    </span>
+    <HealthMark health="problem" label />
+  </span>
+);
+
+export function Warnings({ notes = [] }: { notes?: string[] }) {
+  return (
+    <>
+      {notes.map((note) => (
+        <Note key={note} icon="warning">
+          {safe(note)}
+        </Note>
+      ))}
+    </>
+  );
+}
+
+export type Amounts = Record<(typeof MEASURES)[number]['field'], number>;
+
+export function UsageCharts({ object, marks, capacity }: { object: Ref; marks: Mark[]; capacity?: Amounts }) {
+  const { data, error, span, file } = useSeries<keyof Amounts>('/usage', object, MINUTE);
+  const [pointed, onPoint] = useState<number>();
   const series = data ?? { points: [], stepSeconds: 60 };
   const failure = error?.code === 403 ? "You don't have permission to see usage." : error && asSentence(error.message);
   const absence = file ? 'Usage is not part of an export.' : !data && failure;
-  const legend = (
-    <span className="workload-counts chart-legend">
-      <span>
-        <i /> Change
-      </span>
-      <HealthMark health="problem" label />
-    </span>
-  );
   return (
-    <Panel title="Usage" aside={!absence && legend}>
+    <Panel title="Usage" aside={!absence && LEGEND}>
       {absence ? (
         <p className="card-body muted">{absence}</p>
       ) : (
@@ -173,16 +220,13 @@ export function UsageCharts({ object, marks, capacity }: { object: Ref; marks: M
           {MEASURES.map((measure) => (
             <Chart
               key={measure.title}
+              gap="not measured at this moment"
               capacity={capacity?.[measure.field]}
               {...{ measure, series, span, marks, pointed, onPoint }}
             />
           ))}
           {data?.points.length === 0 && <Note>This range has no measurement. Nodes measure once a minute.</Note>}
-          {data?.notes?.map((note) => (
-            <Note key={note} icon="warning">
-              {safe(note)}
-            </Note>
-          ))}
+          <Warnings notes={data?.notes} />
         </div>
       )}
     </Panel>

@@ -1,10 +1,10 @@
-// The changes and problems that a workload's or node's graph, charts and logs mark.
+// The changes and problems that a workload's, route's or node's graph, charts and logs mark.
 import { getHistory } from '../../core/api';
 import { causeLabel, describeChange } from '../../core/causes';
 import { safe } from '../../core/format';
-import { findKind, refOf } from '../../core/kinds';
+import { findKind, isRoute, refOf } from '../../core/kinds';
 import { isAuthored } from '../../core/markers';
-import { keyOf } from '../../core/overview';
+import { keyOf, type Subject } from '../../core/overview';
 import { reasonWords } from '../../core/problem';
 import { isProblem, useRead } from '../../core/query';
 import { useParam } from '../../core/router';
@@ -23,11 +23,14 @@ export interface Mark {
   text: string;
 }
 
-function marksIn({ rows, markers }: Timeline, key: string): Mark[] {
+function marksIn({ rows, markers }: Timeline, subject: Omit<Subject, 'kind'>): Mark[] {
+  const key = keyOf(subject);
   const row = rows.find((one) => keyOf(one) === key);
   const problems = row?.spans.filter(({ health }) => health === 'problem') ?? [];
   // A node has a row only if it had a problem.
-  const changes = row?.markers ?? markers.filter(({ object }) => keyOf(object) === key);
+  const own = row?.markers ?? markers.filter(({ object }) => keyOf(object) === key);
+  // Any change in a route's namespace can affect its requests, also one of a backend's database.
+  const changes = isRoute(refOf(subject).resource) ? markers : own;
   const marks = changes.map(
     (one): Mark => ({ type: 'change', revision: one.revision, time: msOf(one), text: safe(describeMarker(one)) }),
   );
@@ -45,15 +48,14 @@ function marksIn({ rows, markers }: Timeline, key: string): Mark[] {
   return marks.sort((a, b) => a.revision - b.revision);
 }
 
-/** Returns the marks in the slider's range, oldest first. A part of a workload has the marks of the workload. */
-export function useMarks(graph: Graph, { cause }: Partial<Diagnosis> = {}): Mark[] {
-  const subject = graph.partOf ?? graph.subject;
+/** Returns the marks in the slider's range, oldest first. */
+export function useMarks(subject: Omit<Subject, 'kind'>, { cause }: Partial<Diagnosis> = {}): Mark[] {
   const { namespace, name } = subject;
   const [range] = useParam('range');
   const read = async (_: unknown, signal: AbortSignal) =>
     marksIn(
       await getHistory('/timeline', { namespace, search: name.slice(0, 80), programs: true, ...spanParams() }, signal),
-      keyOf(subject),
+      subject,
     );
   const concerns = (event: HistoryEvent) => event.namespace === namespace && (isAuthored(event) || isProblem(event));
   const options = { timeless: true, keep: true, background: true, detail: true, pauseMs: 1000, concerns };

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { BOX_HEIGHT, layOut } from './layout';
 import { LogBuffer, MAX_CHARACTERS, MAX_LINE_LENGTH, MAX_LINES } from './log_buffer';
 import { formatCpu, formatMemory, parseQuantity } from './quantity';
-import { runsOf, sampleAt } from './series';
+import { runsOf, type Series, sampleAt } from './series';
 import type { Box, Role } from './types';
 
 const T = '2026-11-23T10:00:05';
@@ -100,7 +100,7 @@ test('a minute without a measurement is a gap, and no value comes from the futur
     cpuMilli: minute,
     memoryBytes: 0,
   }));
-  const series = { points, stepSeconds: 60 };
+  const series: Series<'cpuMilli'> = { points, stepSeconds: 60 };
   assert.deepEqual(
     runsOf(series).map(({ length }) => length),
     [2, 1],
