@@ -81,6 +81,7 @@ e2e_test(e2e_ui_guards ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_guards.sh)
 e2e_test(e2e_dashboard ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run SKIP DOWNLOADS)
 set_tests_properties(e2e_dashboard PROPERTIES TIMEOUT 600) # a browser is slow beside other tests
 e2e_test(e2e_login ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/login SKIP DOWNLOADS)
+e2e_test(e2e_client_requests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_requests.sh SKIP DOWNLOADS)
 e2e_test(e2e_memory ${CMAKE_CURRENT_SOURCE_DIR}/e2e/memory.sh SKIP)
 e2e_test(e2e_why ${CMAKE_CURRENT_SOURCE_DIR}/e2e/why.sh SKIP)
 e2e_test(e2e_replay ${CMAKE_CURRENT_SOURCE_DIR}/e2e/replay.sh)

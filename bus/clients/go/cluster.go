@@ -32,6 +32,7 @@ type Cluster struct {
 
 	mutex        sync.Mutex
 	calls        map[string]*pendingCall // by request id
+	watchers     map[*func(error)]bool
 	interruption chan struct{}
 	refusedSince time.Time
 }
@@ -46,6 +47,7 @@ func Connect(ctx context.Context, credentialsFile string) (*Cluster, error) {
 		prefix:       credentials.prefix(),
 		actor:        actorToken(credentials.Actor),
 		calls:        map[string]*pendingCall{},
+		watchers:     map[*func(error)]bool{},
 		interruption: make(chan struct{}),
 	}
 	c.replyTo = c.prefix + ".reply." + c.actor + "." + newID()
@@ -121,6 +123,21 @@ func (c *Cluster) onError(conn *nats.Conn, _ *nats.Subscription, err error) {
 		if denies(err, call.subject) {
 			call.deny()
 		}
+	}
+	for watcher := range c.watchers {
+		(*watcher)(err)
+	}
+}
+
+// watchErrors passes the bus server's errors to watcher, which must not block, until stop is called.
+func (c *Cluster) watchErrors(watcher func(error)) (stop func()) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	c.watchers[&watcher] = true
+	return func() {
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		delete(c.watchers, &watcher)
 	}
 }
 

@@ -34,6 +34,7 @@ class Listener:
     subject: str
     on_message: Callable[[Msg], Awaitable[None]]
     subscription: Subscription | None = None
+    on_denied: Callable[[], None] | None = None  # called when the server refuses the subject, also after a right is removed
 
 
 class Bus:
@@ -99,7 +100,7 @@ class Bus:
                 # nats-py writes a ping ahead of what it has buffered, so only the second one follows the subscription.
                 for _ in range(2):
                     await self._client.flush(_ANSWER_WITHIN_S)
-        if f'subscription to "{listener.subject.lower()}"' in self._last_error:
+        if self._denies(listener):
             await self.forget(listener)
             raise Error("Forbidden", f"{self.credentials.user} may not receive {listener.subject}")
 
@@ -109,6 +110,9 @@ class Bus:
         if listener.subscription:
             with contextlib.suppress(*_BROKEN):
                 await listener.subscription.unsubscribe()
+
+    def _denies(self, listener: Listener) -> bool:
+        return f'subscription to "{listener.subject.lower()}"' in self._last_error
 
     def _end(self, failure: Error) -> None:
         self.failure = self.failure or failure
@@ -160,6 +164,9 @@ class Bus:
         async def on_error(error: Exception) -> None:
             self._last_error = str(error).lower()
             log.debug("%s: %r", server, error)
+            for listener in self._listeners:
+                if listener.on_denied and self._denies(listener):
+                    listener.on_denied()
             if connecting:
                 raise error  # or nats-py would try this server again, and then report no reason
 

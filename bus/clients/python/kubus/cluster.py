@@ -2,7 +2,7 @@
 import asyncio
 import json
 import os
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar, overload
@@ -14,6 +14,7 @@ from .bus import Bus, Listener, log
 from .credentials import Credentials, tokens
 from .errors import Error
 from .feed import Event, Feed
+from .figures import RequestFigures, figures_of
 from .history import Change, ask, named
 from .schema import Kind, Object, kind_named, kind_of
 from .store import Store
@@ -69,6 +70,10 @@ class Cluster:
         if name or found.namespaced is False:
             namespace = found.namespace(namespace)
         return Feed(self._store, found, namespace, name, position=position, after=after, existing=existing and kind != "*", synced=synced)
+
+    def requests(self, *, namespace: str = "") -> AsyncGenerator[RequestFigures, None]:
+        """Yields the figures of the routes of one namespace or all. Figures are lost while the connection is down or 1,000 are unread."""
+        return figures_of(self._bus, namespace)
 
     @overload
     async def get(self, kind: str, name: str, *, namespace: str = "") -> Object: ...

@@ -29,6 +29,7 @@ import {
   type ObjectOf,
   pages,
 } from './kinds.js';
+import { figuresOf, type RequestFigures } from './requests.js';
 
 const MAX_CAUSES = 4;
 /** The store remembers the ids of requests for ten minutes. A later repetition could run twice. */
@@ -85,6 +86,11 @@ export class Cluster {
   /** Returns the changes of a kind, or with "*" of the entire cluster. */
   follow<K extends KindName>(kind: K, options: FollowOptions = {}): Feed<ObjectOf<K>> {
     return new Feed(this.connection, kind, options);
+  }
+
+  /** Yields the figures of the routes of one namespace or all. Figures are lost while the connection is down or 1,000 are unread. */
+  requests({ namespace }: { namespace?: string } = {}): AsyncGenerator<RequestFigures, void> {
+    return figuresOf(this.connection, namespace);
   }
 
   async get<K extends KindName>(

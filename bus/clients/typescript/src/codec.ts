@@ -306,6 +306,7 @@ interface Messages {
   Head: wire.Head;
   AdmissionRequest: wire.AdmissionRequest;
   AdmissionResponse: wire.AdmissionResponse;
+  RequestFigures: wire.RequestFigures;
 }
 
 export function encodeMessage<K extends keyof Messages>(type: K, message: Input<Messages[K]>): Uint8Array {

@@ -111,10 +111,10 @@ export class Connection {
   }
 
   /** Returns a function that unsubscribes. Subjects lack the cluster's prefix. */
-  subscribe(subject: string, take: (data: Uint8Array) => void): () => void {
+  subscribe(subject: string, take: (data: Uint8Array) => void, onDenied?: () => void): () => void {
     if (this.ended) throw this.ended;
     const subscription = this.bus.subscribe(`${this.prefix}.${subject}`, {
-      callback: (error, message) => void (error || take(message.data)),
+      callback: (error, message) => void (error ? onDenied?.() : take(message.data)),
     });
     return () => subscription.unsubscribe();
   }

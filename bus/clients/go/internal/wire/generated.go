@@ -358,6 +358,27 @@ type Request struct {
 	Impersonate *Identity   `fb:"12"`
 }
 
+type RequestFigures struct {
+	Namespace string       `fb:"0"`
+	Resource  string       `fb:"1"`
+	Name      string       `fb:"2"`
+	Node      string       `fb:"3"`
+	Start     int64        `fb:"4"`
+	Seconds   uint32       `fb:"5"`
+	Rows      []RequestRow `fb:"6"`
+}
+
+type RequestRow struct {
+	Rule         string   `fb:"0"`
+	Service      string   `fb:"1"`
+	Pod          string   `fb:"2"`
+	Statuses     []uint64 `fb:"3"`
+	Latencies    []uint64 `fb:"4"`
+	LatencySumMs uint64   `fb:"5"`
+	MissingPages uint64   `fb:"6"`
+	LastError    uint16   `fb:"7"`
+}
+
 type Ticket struct {
 	Endpoint     string `fb:"0"`
 	ServerKey    string `fb:"1"`

@@ -43,6 +43,8 @@ export interface Refusal { sequence: number; time: number; lastTime: number; cou
 export interface Replies { replies?: Array<Reply> }
 export interface Reply { version: number; id?: string; failure?: Failure; outcomes?: Array<Outcome>; timeMs: number }
 export interface Request { version: number; id?: string; deadlineMs: number; minRevision: number; dryRun: boolean; onBehalfOf?: Identity; lease?: string; epoch: number; cause?: Cause; atomic: boolean; operations?: Array<Operation>; source?: string; impersonate?: Identity }
+export interface RequestFigures { namespace?: string; resource?: string; name?: string; node?: string; start: number; seconds: number; rows?: Array<RequestRow> }
+export interface RequestRow { rule?: string; service?: string; pod?: string; statuses?: Array<number>; latencies?: Array<number>; latencySumMs: number; missingPages: number; lastError: number }
 export interface Ticket { endpoint?: string; serverKey?: string; clientKey?: string; clientSecret?: string; id?: string }
 
 /** @internal */
@@ -69,5 +71,7 @@ export const layouts = {
   Replies: '0:replies:*Reply',
   Reply: '0:version:u16:1 1:id:string 2:failure:Failure 3:outcomes:*Outcome 4:timeMs:i64:0',
   Request: '0:version:u16:1 1:id:string 2:deadlineMs:i64:0 3:minRevision:u64:0 4:dryRun:bool:0 5:onBehalfOf:Identity 6:lease:string 7:epoch:u64:0 8:cause:Cause 9:atomic:bool:0 10:operations:*Operation 11:source:string 12:impersonate:Identity',
+  RequestFigures: '0:namespace:string 1:resource:string 2:name:string 3:node:string 4:start:i64:0 5:seconds:u32:0 6:rows:*RequestRow',
+  RequestRow: '0:rule:string 1:service:string 2:pod:string 3:statuses:*u64 4:latencies:*u64 5:latencySumMs:u64:0 6:missingPages:u64:0 7:lastError:u16:0',
   Ticket: '0:endpoint:string 1:serverKey:string 2:clientKey:string 3:clientSecret:string 4:id:string',
 };
