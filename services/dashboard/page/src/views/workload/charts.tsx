@@ -102,8 +102,8 @@ export function Chart<F extends string>({
   // A label at an edge would be cut.
   const ticks = ticksOf(span, MAX_TICKS).filter(({ time }) => Math.abs(fractionOf(span, time) - 0.5) < 0.46);
   const runs = runsOf(series);
-  // The time since the last read is no gap.
-  const unread = clamp(now - toMs(series.until ?? now), 0, series.stepSeconds * 1000);
+  // The time since the last read is no gap. Live, an answer can also be newer than the clock's last tick.
+  const unread = clamp(now - toMs(series.until ?? now), live ? -Infinity : 0, series.stepSeconds * 1000);
   const sample = sampleAt(series, pointed ?? now - unread);
   const timeOf = ({ clientX, currentTarget }: PointerEvent) => {
     const { left, width } = currentTarget.getBoundingClientRect();
