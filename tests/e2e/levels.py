@@ -17,6 +17,8 @@ from collections.abc import Callable, Iterable
 ALLOWANCES = {"memory": (128, 0.01), "disk": (64, 0.01)}
 MIN_SAMPLES = 5  # in a period
 LOG_LIMIT_KIB = 3 * 10 * 1024  # at which one log is rotated away; all logs of a machine together must stay below it
+# Nine segments of 16 MiB, each of which ends after the entry that fills it. The size swings by a segment, which is eight allowances.
+REPLICATED_LOG_KIB = 9 * 17 * 1024
 # For kept logs and usage, with --keep-log-mib 1. That holds 15 Pods with up to 6 files each; running Pods and the latest minute add some.
 KEPT_LIMITS = {"disk": 1024, "files": 150}
 
@@ -26,6 +28,8 @@ def verdict(name: str, measure: str, values: list[int], levels: list[float]) -> 
         return "RESTARTED" if len(set(values)) > 1 else ""
     if measure == "disk" and name.endswith("/logs/"):
         return "GROWS" if max(values) > LOG_LIMIT_KIB else ""
+    if name.endswith("/store/log/"):
+        return "GROWS" if max(values) > REPLICATED_LOG_KIB else ""
     if name.endswith("/kubelet/kept/"):
         return "GROWS" if max(values) > KEPT_LIMITS[measure] else ""
     amount, share = ALLOWANCES.get(measure, (0, 0))
@@ -71,6 +75,8 @@ def self_test() -> None:
         ("a/store descriptors", lambda n: 20 + n // 20, "GROWS"),
         ("a/store/ disk", lambda n: 160_000 + 2000 * (n % 8), ""),
         ("a/store/ disk", lambda n: 160_000 + 2000 * (n % 8) + 200 * n, "GROWS"),
+        ("a/store/log/ disk", lambda n: 148_000 - 800 * (n % 20), ""),
+        ("a/store/log/ disk", lambda n: 148_000 - 800 * (n % 20) + 100 * n, "GROWS"),
         ("a/logs/ disk", lambda n: 20 * n, ""),
         ("a/logs/ disk", lambda n: 300 * n, "GROWS"),
         ("a/kubelet/kept/ disk", lambda n: min(20 * n, 1000), ""),

@@ -97,8 +97,8 @@ sample() {
     printf '%s\n' "$part pid $pid" "$part descriptors ${#descriptors[@]}"
     awk -v part="$part" '/^(RssAnon|VmSwap):/ { kib += $2 } /^Threads:/ { print part, "threads", $2 } END { print part, "memory", kib }' "/proc/$pid/status"
   done < <(echo "supervisor $(<"$work/$1/run/supervisor.pid")"; jq -r '.. | objects | select(.name and .pid) | "\(.name) \(.pid)"' "$work/$1/run/status.json")
-  # du counts each file once, so kubelet/ is without the kept logs and usage. Those have a limit instead of a level.
-  (cd "$work/$1" || exit; du -sxk -- kubelet/kept/ */ | awk '{ print $2, "disk", $1 }'; du -sx --inodes -- kubelet/kept/ */ | awk '{ print $2, "files", $1 }') 2>/dev/null
+  # du counts each file once, so kubelet/ is without the kept logs and usage, and store/ without the replicated log. Those have a limit instead of a level.
+  (cd "$work/$1" || exit; du -sxk -- kubelet/kept/ store/log/ */ | awk '{ print $2, "disk", $1 }'; du -sx --inodes -- kubelet/kept/ */ | awk '{ print $2, "files", $1 }') 2>/dev/null
   echo "machine processes $(processes_of "$1" | wc -l)"
   echo "machine mounts $(on "$1" cat /proc/self/mounts | wc -l)"
   echo "machine links $(on "$1" ip -o link | wc -l)"
