@@ -158,6 +158,9 @@ class Planner {
       annotate(*fresh_, kRevision, std::to_string(revision_));
       event_ = RolloutEvent::kFound;
     }
+    int64_t min_ready = int_in(spec_, "minReadySeconds").value_or(0);
+    if (min_ready != int_in(object_in(fresh_->value, "spec"), "minReadySeconds").value_or(0))
+      changes_of(*fresh_).min_ready = min_ready;
     for (const auto& a : object_in(object_in(o_.value, "metadata"), "annotations")) {
       if (inherited(a.key()) && a.value().is_string()) {
         annotate(*fresh_, a.key(), std::string(a.value().get_string()));
@@ -220,7 +223,7 @@ class Planner {
 
   struct Pending {
     const Set* set = nullptr;
-    std::optional<int64_t> replicas;
+    std::optional<int64_t> replicas, min_ready;
     json::object annotations;
   };
 
@@ -241,6 +244,7 @@ class Planner {
         patch["spec"] = json::object{{"replicas", *p.replicas}};
         event = event_of(*p.set, *p.replicas);
       }
+      if (p.min_ready) make_object(patch, "spec")["minReadySeconds"] = *p.min_ready;
       plan_.changes.push_back({p.set->object, json::serialize(patch), std::move(event)});
     }
     if (revision_ > 0 && o_.deployment.annotation(kRevision) != std::to_string(revision_)) {
