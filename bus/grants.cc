@@ -18,7 +18,8 @@ constexpr std::array kWords = {
     Word{"watch", Right::kWatch},       Word{"get", Right::kGet},
     Word{"history", Right::kHistory},   Word{"write", Right::kWrite},
     Word{"stream", Right::kStream},     Word{"admission", Right::kAdmission},
-    Word{"provider", Right::kProvider}, Word{"subscription", Right::kSubscription}};
+    Word{"provider", Right::kProvider}, Word{"subscription", Right::kSubscription},
+    Word{"requests", Right::kRequests}};
 
 constexpr size_t kMaxName = 253;
 
@@ -110,7 +111,7 @@ Result<Grant> parse_right(std::string_view text, const schema::Registry* kinds) 
   if (colon == std::string_view::npos || found == kWords.end())
     return wrong(text,
                  "a right begins with watch:, get:, history:, write:, stream:, admission:, "
-                 "provider: or subscription:");
+                 "provider:, subscription: or requests:");
   Grant grant{.right = found->right};
   std::string_view rest = text.substr(colon + 1);
   if (grant.right == Right::kAdmission || grant.right == Right::kProvider) {
@@ -118,11 +119,11 @@ Result<Grant> parse_right(std::string_view text, const schema::Registry* kinds) 
     grant.name = rest;
     return grant;
   }
-  if (grant.right == Right::kSubscription) {
+  if (grant.right == Right::kSubscription || grant.right == Right::kRequests) {
     if (rest == "*") return grant;
     if (rest.empty() ||
         rest.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != rest.npos)
-      return wrong(text, "subscription: must be followed by a namespace or *");
+      return wrong(text, fmt::format("{}: must be followed by a namespace or *", word));
     grant.ns = rest;
     return grant;
   }
@@ -136,7 +137,8 @@ Result<Grant> parse_right(std::string_view text, const schema::Registry* kinds) 
 }  // namespace
 
 bool Grant::covers(const schema::KindInfo& of, std::string_view in, std::string_view called) const {
-  if (right == Right::kAdmission || right == Right::kProvider || right == Right::kSubscription)
+  if (right == Right::kAdmission || right == Right::kProvider || right == Right::kSubscription ||
+      right == Right::kRequests)
     return false;
   if (kind == nullptr) return !of.confidential;
   return *kind == of && (ns.empty() || ns == in) && (name.empty() || name == called);

@@ -11,6 +11,7 @@
 //   admission:NAME   receive and answer admission requests with this name
 //   provider:NAME    receive and answer requests to the cloud provider with this name
 //   subscription:NS  receive what the Subscriptions of this namespace publish; `*` for all
+//   requests:NS      receive the figures of requests for this namespace's routes; `*` for all
 //
 // A custom kind is written as PLURAL.GROUP, and one object of a cluster-scoped one as …/_/NAME. So
 // the text alone gives the subjects, whatever is defined.
@@ -43,7 +44,8 @@ enum class Right : uint8_t {
   kStream,
   kAdmission,
   kProvider,
-  kSubscription
+  kSubscription,
+  kRequests
 };
 
 struct Grant {

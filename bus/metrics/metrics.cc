@@ -1,6 +1,5 @@
 #include "bus/metrics/metrics.h"
 
-#include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -8,14 +7,10 @@
 #include <filesystem>
 #include <fstream>
 
+#include "bus/metrics/registry.h"
+
 namespace kubus::metrics {
 namespace {
-
-// Never destroyed: threads may count while the process ends.
-prometheus::Registry& registry() {
-  static auto* const all = new prometheus::Registry();
-  return *all;
-}
 
 double seconds_of(const timeval& time) {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
@@ -39,6 +34,12 @@ void measure_process() {
 }
 
 }  // namespace
+
+// Never destroyed: threads may count while the process ends.
+prometheus::Registry& registry() {
+  static auto* const all = new prometheus::Registry();
+  return *all;
+}
 
 Counter& counter(const char* name, const char* help, const Labels& labels) {
   return prometheus::BuildCounter().Name(name).Help(help).Register(registry()).Add(labels);

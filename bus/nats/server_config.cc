@@ -11,6 +11,7 @@
 #include "bus/provider_subjects.h"
 #include "bus/questions.h"
 #include "bus/rehearsal_subjects.h"
+#include "bus/request_subjects.h"
 #include "bus/subscription_subjects.h"
 #include "bus/webhook_subjects.h"
 
@@ -71,6 +72,10 @@ void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
     p->subscribe.push_back(provider_requests(s, name).str());
   for (const std::string& ns : user.subscriptions)
     p->subscribe.push_back(subscription_messages(s, ns).str());
+  for (const std::string& ns : user.requests)
+    p->subscribe.push_back(request_figures_in(s, ns).str());
+  if (user.actor.starts_with("ingress:"))
+    p->publish.push_back(request_figures_from(s, node_of_agent(user.actor)).str());
   p->answers = !user.admissions.empty() || !user.providers.empty();
   if (!user.node.empty()) p->publish.push_back(s.heartbeat("balancer", user.node).str());
 }
@@ -310,6 +315,8 @@ Permissions all_permissions(const ClusterName& cluster, const BusUser& user) {
     p.subscribe.push_back(rehearsal_questions(subjects, "").str());
     p.publish.push_back(rehearsal_answers(subjects, "").str());
   }
+  if (user.role == Role::kAdmin || user.actor.starts_with("controllers"))
+    p.subscribe.push_back(request_figures_in(subjects, "").str());
   if (user.keeps_member) add_member_keeper(subjects, &p);
   if (user.serves_metrics) {
     p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());

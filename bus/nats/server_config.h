@@ -29,7 +29,8 @@ struct BusUser {
   bool follows_machines = false;  // receives the list of the control plane's machines
   bool keeps_member = false;      // speaks for a machine of a replicated control plane
   std::vector<std::string> subscriptions = {};  // kReader: namespaces; "" for all
-  std::string key = {};  // a public key that it can use instead of the password
+  std::string key = {};                    // a public key that it can use instead of the password
+  std::vector<std::string> requests = {};  // kReader: namespaces; "" for all
 };
 
 struct Permissions {

@@ -25,7 +25,7 @@ class RequestRow:
     statuses: list[int]  # five counts, for 1xx to 5xx
     latencies: list[int]  # counts by LATENCY_BOUNDS_MS, without the zeros at the end
     latency_sum_ms: int
-    missing_pages: int  # how many of the 4xx are a 404 for a page that used to answer
+    missing_pages: int  # how many of the 4xx are for a page that used to answer
     last_error: int  # the status of the last 5xx, or 0
 
 

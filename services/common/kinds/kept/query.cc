@@ -8,11 +8,16 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/pods/last_output.h"
+#include "services/common/kinds/requests/names.h"
 
 namespace kubus::kept {
 
 std::vector<std::string> Query::words() const {
-  return {std::to_string(until_ns), owner, of_node ? "node" : "pods", std::to_string(after)};
+  std::vector<std::string> out{std::to_string(until_ns), owner, of_node ? "node" : "pods",
+                               std::to_string(after)};
+  if (step_seconds != 0)
+    out.insert(out.end(), {std::to_string(step_seconds), detailed ? "rows" : "sums"});
+  return out;
 }
 
 std::optional<Query> Query::from(const std::vector<std::string>& words) {
@@ -21,7 +26,11 @@ std::optional<Query> Query::from(const std::vector<std::string>& words) {
   auto until = parse_integer<int64_t>(words[0]);
   auto after = parse_integer<uint64_t>(words[3]);
   if (!until || *until <= 0 || !after) return std::nullopt;
-  return Query{*until, words[1], words[2] == "node", *after};
+  Query out{*until, words[1], words[2] == "node", *after};
+  if (words.size() < kWords + 2) return out;
+  out.step_seconds = leading_integer<uint32_t>(words[kWords]);
+  out.detailed = words[kWords + 1] == "rows";
+  return out;
 }
 
 std::string owner_name(std::string_view kind, std::string_view name) {
@@ -48,6 +57,12 @@ bool has_usage(const schema::KindInfo& kind) {
                                                           "jobs",
                                                           "cronjobs"};
   return kind.stored && is_among(kResources, kind.builtin_resource());
+}
+
+bool has_requests(const schema::KindInfo& kind) {
+  std::string_view resource = kind.builtin_resource();
+  return requests::is_route(resource) || resource == "services" ||
+         (has_usage(kind) && (resource == "pods" || kind.group == "apps"));
 }
 
 }  // namespace kubus::kept

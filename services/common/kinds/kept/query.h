@@ -16,6 +16,14 @@ namespace kubus::kept {
 // earlier releases refuse them; they would ignore a new option of "log", and return the present.
 // kUsage is on pods or nodes, and its name is always the node to ask.
 inline constexpr const char *kLog = "kept-log", *kUsage = "kept-usage";
+// The name is the node here too. Without a name there is no ticket, and the outcome's
+// continue_token lists the nodes that serve routes, separated by commas. Both are on pods;
+// kAccessLog is on nodes for the requests that matched no rule. services/common/kinds/request_files
+// has the answers.
+inline constexpr const char *kRequests = "kept-requests", *kAccessLog = "access-log";
+inline bool is_about_requests(std::string_view subresource) {
+  return subresource == kRequests || subresource == kAccessLog;
+}
 
 // Of a Node whose kubelet answers: for how many hours it keeps logs and usage.
 inline constexpr const char* kHoursAnnotation = "kubus.io/keep-log-hours";
@@ -30,6 +38,9 @@ struct Query {
   // The store sets these two.
   bool of_node = false;  // the node's own usage instead of its Pods'
   uint64_t after = 0;    // only Pods that came to the node after this revision
+  // For kRequests, whose owner may also be a route or a Service.
+  uint32_t step_seconds = 0;
+  bool detailed = false;  // a row for each rule and Pod, instead of one for the route
 
   std::vector<std::string> words() const;
   // Returns nullopt if the words are malformed.
@@ -42,5 +53,7 @@ std::string owner_name(std::string_view kind, std::string_view name);
 std::vector<std::string> owners_of(const Object& pod);
 // Whether the kind is Pod, Node, or a built-in workload.
 bool has_usage(const schema::KindInfo& kind);
+// Whether requests are counted for it: a route, a Service, a Pod, or a workload of the group apps.
+bool has_requests(const schema::KindInfo& kind);
 
 }  // namespace kubus::kept
