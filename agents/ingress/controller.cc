@@ -1,14 +1,13 @@
 #include "agents/ingress/controller.h"
 
 #include <algorithm>
-#include <boost/json.hpp>
 
+#include "agents/ingress/routing/ingress_status.h"
 #include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/lib/base/backoff.h"
-#include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
-#include "schemas/networking/v1/networking_generated.h"
+#include "services/common/kinds/requests/names.h"
 
 namespace kubus::ingress {
 namespace {
@@ -19,24 +18,6 @@ constexpr bus::Duration kMaxRetry = 128 * kFirstRetry;
 constexpr bus::Duration kCheckPortsAgain = std::chrono::seconds(30);
 // A manifest may create an Ingress before its Service: that isn't worth an Event.
 constexpr bus::Duration kReportAfter = std::chrono::seconds(3);
-
-// Returns the patch that gives the status its addresses; "": it has them.
-std::string address_patch(const Object& ingress, const Addresses& addresses) {
-  if (!addresses.is_known()) return "";
-  const auto* status = ingress.as<networking::v1::Ingress>()->status();
-  const auto* balancer = status ? status->load_balancer() : nullptr;
-  std::set<std::string> listed;
-  if (balancer && balancer->ingress()) {
-    for (const auto* entry : *balancer->ingress()) listed.insert(string_of(entry->ip()));
-  }
-  std::set<std::string> wanted = addresses.updated(listed, true);
-  if (wanted == listed) return "";
-  boost::json::array list;
-  for (const std::string& address : wanted) list.push_back(boost::json::object{{"ip", address}});
-  boost::json::object patch;
-  patch["status"].emplace_object()["loadBalancer"].emplace_object()["ingress"] = std::move(list);
-  return boost::json::serialize(patch);
-}
 
 void report_failures(int in_a_row) {
   metrics::gauge(bus::kFailingRulesMetric, bus::kFailingRulesHelp,
@@ -128,6 +109,8 @@ void Controller::on_turn() {
     problems_.clear();
     reported_.clear();
     if (running_.id.empty()) return;
+    used_services_.clear();
+    report_targets({});
     busy_ = true;
     return dataplane_.stop([this](const Status& s) { on_applied({}, s); });
   }
@@ -138,6 +121,7 @@ void Controller::on_turn() {
   problems_ = std::move(routing.problems);
   if (problems_ != reported_ && !report_timer_)
     report_timer_ = ports_.clock.after(kReportAfter, [this] { report_problems(); });
+  report_targets(std::move(routing.model.rules));
   Plan plan = make_plan(running_, routing.model, options_.settings);
   Running next{plan.files.id, plan.slots};
   auto done = [this, next, findings = std::move(findings)](const Status& s) {
@@ -192,7 +176,7 @@ void Controller::on_applied(const Running& now, const Status& status) {
   failures_in_a_row_ = 0;
   report_failures(0);
   for (const auto& [key, ingress] : served_) {
-    if (!address_patch(ingress, nodes_.addresses()).empty()) status_.add(key);
+    if (!status_patch_of(ingress).empty()) status_.add(key);
   }
   if (waited) arm();
 }
@@ -206,11 +190,25 @@ void Controller::retry(const Error& error) {
   report_failures(failures_in_a_row_);
 }
 
+void Controller::report_targets(Rules rules) {
+  if (!options_.on_targets) return;
+  Targets targets{std::move(rules)};
+  for (const std::string& service : used_services_)
+    targets.add_service(service, services_->slices_of(service));
+  Object own_class = classes_.find("", requests::kOwnClass);
+  targets.logs_access = own_class && own_class.annotation(requests::kAccessLogAnnotation) == "on";
+  options_.on_targets(std::move(targets));
+}
+
+std::string Controller::status_patch_of(const Object& ingress) const {
+  return ingress_status_patch(ingress, nodes_.addresses(), problems_, options_.settings.http_port);
+}
+
 void Controller::report_status(kit::Pass& pass) {
   auto ingress = served_.find(pass.key());
   if (ingress == served_.end()) return;
   const Object& object = ingress->second;
-  std::string patch = address_patch(object, nodes_.addresses());
+  std::string patch = status_patch_of(object);
   // Other nodes write the same list.
   if (!patch.empty())
     pass.merge_patch(object.key(), std::move(patch), "status", object.uid(), object.revision());

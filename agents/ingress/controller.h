@@ -26,6 +26,7 @@ struct ControllerOptions {
   kit::ClientOptions client;
   std::string node;
   Settings settings;
+  std::function<void(Targets)> on_targets = {};  // gets them before haproxy does
 };
 
 class Controller {
@@ -45,6 +46,8 @@ class Controller {
   void retry(const Error& error);
   void report_status(kit::Pass& pass);
   void report_problems();
+  void report_targets(Rules rules);
+  std::string status_patch_of(const Object& ingress) const;
 
   bus::Ports ports_;
   Dataplane& dataplane_;

@@ -2,6 +2,8 @@
 
 #include "agents/ingress/controller.h"
 #include "agents/ingress/haproxy/haproxy.h"
+#include "agents/ingress/haproxy/report_reader.h"
+#include "agents/ingress/requests/counter.h"
 #include "bus/host/loop_socket.h"
 #include "bus/host/program.h"
 #include "services/common/host/os/haproxy_user.h"
@@ -21,6 +23,20 @@ int serve(const bus::HostProgram& program) {
                         2);
   bus::Host host(program.host_options());
   ingress::Haproxy haproxy(host.ports(), bus::socket_watcher(host.loop()), given.text("state"));
+  std::shared_ptr<requests::Appender> files;
+  if (given.has("requests"))
+    files = std::make_shared<requests::Appender>(
+        given.text("requests"), static_cast<uint64_t>(given.number("keep-log-mib")) << 20);
+  ingress::RequestCounter counter(host.ports(), ClusterName(credentials.cluster),
+                                  given.text("node"), files);
+  ingress::ReportReader reports(host.ports().clock, bus::socket_watcher(host.loop()),
+                                [&](std::string_view lines) { counter.add(lines); });
+  // Reports mean nothing until the rules are known.
+  auto on_targets = [&](ingress::Targets targets) {
+    counter.set_targets(std::move(targets));
+    if (Status s = reports.listen(given.text("state")); !s)
+      host.ports().log.warn(s.error().message);
+  };
   ingress::Controller controller(
       host.ports(), haproxy,
       {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
@@ -30,7 +46,8 @@ int serve(const bus::HostProgram& program) {
                     .https_port = static_cast<uint16_t>(given.number("https-port")),
                     .user = ::geteuid() == 0 ? haproxy_user().name : "",
                     .trusted_proxies = *trusted,
-                    .all_addresses = given.flag("all-addresses")}});
+                    .all_addresses = given.flag("all-addresses")},
+       .on_targets = on_targets});
   return host.run();
 }
 
@@ -46,6 +63,10 @@ int main(int argc, char** argv) {
   program.options.number("http-port", "PORT", "Port for HTTP", 80).range(1, UINT16_MAX);
   program.options.number("https-port", "PORT", "Port for HTTPS", 443).range(1, UINT16_MAX);
   program.options.text("trusted-proxies", "CIDR,…", "Proxies whose X-Forwarded headers count");
+  program.options.text("requests", "DIR",
+                       "Directory from which the kubelet serves figures and access logs");
+  program.options.number("keep-log-mib", "N", "The kubelet's option of this name", 1024)
+      .range(1, INT32_MAX);
   program.options.flag("remove", "Stop haproxy, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
   if (program.values().flag("remove")) {

@@ -4,11 +4,13 @@
 
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/requests/names.h"
 
 namespace kubus::ingress {
 namespace {
 
-constexpr std::string_view kLeaseNamespace = "kube-system", kLeasePrefix = "ingress-";
+constexpr std::string_view kLeaseNamespace = "kube-system",
+                           kLeasePrefix = requests::kServingLeasePrefix;
 constexpr std::chrono::seconds kRenewEvery{15};
 constexpr int kMaxMissed = 4;
 

@@ -1,11 +1,14 @@
 #include "agents/ingress/config/files.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
 #include "agents/ingress/config/choices.h"
 #include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handling.h"
+#include "agents/ingress/requests/report.h"
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/hex.h"
 #include "services/common/host/secrets/sha256.h"
@@ -45,11 +48,26 @@ constexpr const char* kDefaults = R"(defaults
 )";
 
 constexpr const char* kLastBackends = R"(backend none
+  http-request set-var-fmt(txn.backend) =%[req.fhdr(host,1),host_only,lower,rtrim(.),bytes(0,253),url_enc]
   http-request return status 404 content-type text/plain string "no Ingress or HTTPRoute has this host and path\n"
 backend broken
   http-request return status 500 content-type text/plain string "the HTTPRoute names no valid backend\n"
 backend closed
   http-request return status 500 content-type text/plain string "this path has a protection that can't be enforced\n"
+)";
+
+// A ring passes many lines in one write, and never makes a request wait.
+constexpr const char* kRing = R"(ring requests
+  format raw
+  maxlen {}
+  size 2097152
+  timeout connect 5s
+  timeout server 24d
+  server agent unix@{}/{}
+)";
+constexpr const char* kReporting = R"(  log ring@requests len {} format raw local0
+  option dontlognull
+  log-format "{}"
 )";
 
 std::string encode_host(const std::string& host) {
@@ -71,6 +89,9 @@ class Renderer {
 
   Files run(const Slots& slots) {
     std::string text = global();
+    // With a user, haproxy's root is the empty directory.
+    text += fmt::format(kRing, kMaxReportBytes, settings_.user.empty() ? kEmptyDirectory : ".",
+                        kReportSocket);
     text += kDefaults;
     text += frontends();
     text += kLastBackends;
@@ -107,7 +128,7 @@ class Renderer {
     auto add = [&](const std::string& name, const Frontend& f) {
       out += "frontend " + name + "\n  bind " + settings_.listen_address() + ":" +
              std::to_string(f.port) + (f.tls ? " ssl " + default_certificate(f.port) + tls : "") +
-             "\n" + trust() + routing(f);
+             "\n" + fmt::format(kReporting, kMaxReportBytes, kReportFormat) + trust() + routing(f);
     };
     add("http", {settings_.http_port, false, true});
     add("https", {settings_.https_port, true, true});
@@ -154,9 +175,12 @@ class Renderer {
 
   // The value of txn.backend. With trusted proxies, the request decides between the redirect before
   // the '+' and the backend after it.
-  std::string target(const Frontend& frontend, const std::string& backend, bool https_only) const {
-    if (!https_only || frontend.tls) return proxy_name(backend);
-    return kRedirectBackend + (settings_.trusted_proxies.empty() ? "" : "+" + proxy_name(backend));
+  template <class RouteOrOption>
+  std::string target(const Frontend& frontend, const RouteOrOption& to) const {
+    std::string rule = to.rule == 0 ? "" : fmt::format("{}{:x}", kRuleMark, to.rule);
+    std::string backend = proxy_name(to.backend) + rule;
+    if (!to.https_only || frontend.tls) return backend;
+    return kRedirectBackend + rule + (settings_.trusted_proxies.empty() ? "" : "+" + backend);
   }
 
   std::string choose_redirect(const Frontend& frontend) const {
@@ -188,8 +212,7 @@ class Renderer {
         choices.insert(*choice);
       if (needs_normal_paths(r.backend)) hosts[encode_host(r.host)].normalized = normalizes = true;
     }
-    for (const Route* r : routes)
-      add_route(*r, target(frontend, r->backend, r->https_only), &hosts[encode_host(r->host)]);
+    for (const Route* r : routes) add_route(*r, target(frontend, *r), &hosts[encode_host(r->host)]);
     std::string exact, prefix;
     std::map<std::string, std::string> targets;
     for (const auto& [host, paths] : hosts) {
@@ -200,18 +223,15 @@ class Renderer {
     }
     std::vector<std::string> lookups = find_host(targets);
     std::string further = find_path(exact, prefix, normalizes);
-    further += render_choices(
-        choices, [&](const Option& o) { return target(frontend, o.backend, o.https_only); });
+    further += render_choices(choices, [&](const Option& o) { return target(frontend, o); });
     further += choose_redirect(frontend);
-    // A variable costs each request an allocation.
-    if (lookups.size() == 1 && further.empty())
-      return headers(frontend) + "  use_backend %[" + lookups[0] + "]\n";
     std::string out, otherwise;
     for (const std::string& lookup : lookups) {
       out += "  http-request set-var(txn.backend) " + lookup + otherwise + "\n";
       otherwise = " unless { var(txn.backend) -m found }";
     }
-    return out + further + headers(frontend) + "  use_backend %[var(txn.backend)]\n";
+    return out + further + headers(frontend) +
+           fmt::format("  use_backend %[var(txn.backend),field(1,{})]\n", kRuleMark);
   }
 
   static void add_route(const Route& r, const std::string& backend, Paths* to) {

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -9,6 +10,8 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+
+#include "services/common/host/os/files.h"
 
 namespace kubus::ingress {
 namespace {
@@ -29,7 +32,8 @@ class Descriptor {
 };
 
 // Paths of sockets are short: the directory's is replaced by its descriptor.
-bool connect_to(int fd, const std::string& directory, const std::string& socket) {
+bool connect_to(int fd, const std::string& directory, const std::string& socket,
+                decltype(::connect) attach = ::connect) {
   Descriptor folder(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   std::string path = "/proc/self/fd/" + std::to_string(folder.get()) + "/" + socket;
   sockaddr_un address{};
@@ -38,7 +42,7 @@ bool connect_to(int fd, const std::string& directory, const std::string& socket)
   ::setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &kTimeout, sizeof kTimeout);
   ::setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &kTimeout, sizeof kTimeout);
   return folder.get() >= 0 &&
-         ::connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
+         attach(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
 }
 
 }  // namespace
@@ -65,6 +69,17 @@ Result<std::string> ask(const std::string& directory, const std::string& socket,
     out.append(room.data(), static_cast<size_t>(n));
   if (n < 0) return failed();
   return out;
+}
+
+Result<int> listen_at(const std::string& directory, const std::string& socket) {
+  std::string path = directory + "/" + socket;
+  ::unlink(path.c_str());
+  int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (connect_to(fd, directory, socket, ::bind) && ::chmod(path.c_str(), 0666) == 0 &&
+      ::listen(fd, SOMAXCONN) == 0)
+    return fd;
+  Descriptor failed(fd);
+  return errno_error("can't listen on " + path);
 }
 
 int listener_of(const std::string& directory, const std::string& socket) {

@@ -1,4 +1,4 @@
-// The sockets on which haproxy takes commands.
+// The sockets in haproxy's directory.
 #pragma once
 
 #include <string>
@@ -11,6 +11,9 @@ namespace kubus::ingress {
 // answers.
 Result<std::string> ask(const std::string& directory, const std::string& socket,
                         const std::string& commands);
+
+// Returns a descriptor that listens without blocking, for any user who can reach the directory.
+Result<int> listen_at(const std::string& directory, const std::string& socket);
 
 // The process that listens on the socket; 0: none, or one that starts or reloads.
 int listener_of(const std::string& directory, const std::string& socket);

@@ -45,13 +45,14 @@ bool is_acme_path(const std::string& path) {
 Annotated::Annotated(const Object& ingress, const Sources& sources, Routing* to)
     : ingress_(ingress), sources_(sources), to_(*to), annotations_(annotations_of(ingress)) {
   for (const nginx::Warning& w : annotations_.warnings)
-    report("Unsupported", "the annotation " + w.annotation + " " + w.text);
+    report("Unsupported", "the annotation " + w.annotation + " " + w.text,
+           w.closes || annotations_.canary);
   if (!annotations_.closed && !annotations_.password_secret.empty()) read_users();
   to_.model.header_bytes = std::max(to_.model.header_bytes, annotations_.header_bytes);
 }
 
-void Annotated::report(const char* reason, std::string message) {
-  to_.problems.insert({namespaced_name(ingress_), reason, std::move(message)});
+void Annotated::report(const char* reason, std::string message, bool refuses) {
+  to_.problems.insert({namespaced_name(ingress_), reason, std::move(message), refuses});
 }
 
 void Annotated::read_users() {
@@ -61,7 +62,8 @@ void Annotated::read_users() {
     users_ = std::move(found.users);
     if (!found.problem.empty())
       report("InvalidPasswords",
-             "the Secret " + name + ": " + found.problem + (users_.empty() ? kClosing : ""));
+             "the Secret " + name + ": " + found.problem + (users_.empty() ? kClosing : ""),
+             users_.empty());
   } else {
     report("SecretNotFound", "there is no Secret " + name + kClosing);
   }

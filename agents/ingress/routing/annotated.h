@@ -26,7 +26,7 @@ class Annotated {
                           const std::string& path, const std::string& pattern);
 
  private:
-  void report(const char* reason, std::string message);
+  void report(const char* reason, std::string message, bool refuses = true);
   void read_users();
   Handling handling_for(const std::string& path, const std::string& pattern) const;
   bool add_auth_backend(const std::string& host, Guards* guards);

@@ -98,7 +98,8 @@ class RuleReader {
                       .created = route_.meta().creation_timestamp().value_or(0),
                       .route = namespaced_name(route_),
                       .rule = rule_,
-                      .match = match_};
+                      .match = match_,
+                      .object = route_};
       std::string wrong;
       if (all > 0) wrong = read(*rule.matches()->Get(static_cast<unsigned>(match_)), &match);
       if (closed && !wrong.empty()) continue;

@@ -26,6 +26,7 @@ struct HttpMatch {
   int64_t created = 0;
   std::string route;
   size_t rule = 0, match = 0;
+  Object object;
 
   friend bool operator<(const HttpMatch& a, const HttpMatch& b);
 };

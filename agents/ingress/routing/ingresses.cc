@@ -84,8 +84,8 @@ class Router {
     own_ = &annotated_.at(key_);
   }
 
-  void report(const char* reason, std::string message) {
-    out_.problems.insert({key_, reason, std::move(message)});
+  void report(const char* reason, std::string message, bool refuses = true) {
+    out_.problems.insert({key_, reason, std::move(message), refuses});
   }
 
   bool uses_patterns() const {
@@ -145,7 +145,8 @@ class Router {
     Condition condition{
         .kind = Condition::Kind::kPlainPath, .value = std::move(pattern), .is_pattern = true};
     patterns_[route.host].push_back(
-        {route.path.size(), {{std::move(condition)}, route.backend, route.https_only}});
+        {route.path.size(),
+         {{std::move(condition)}, route.backend, route.https_only, rule_of(route)}});
   }
 
   // As with ingress-nginx, longer paths come first, whether they are regular expressions or not.
@@ -164,7 +165,10 @@ class Router {
         if (p.length >= route.path.size()) options.push_back(p.option);
       }
       if (options.empty()) continue;
-      options.push_back({{}, route.backend, std::exchange(route.https_only, false)});
+      options.push_back({{},
+                         route.backend,
+                         std::exchange(route.https_only, false),
+                         std::exchange(route.rule, 0)});
       route.backend = "choice/" + std::to_string(out_.model.choices.size());
       out_.model.choices[route.backend] = std::move(options);
     }
@@ -193,6 +197,12 @@ class Router {
     auto place = std::make_tuple(route.host, route.match, route.path);
     auto [claim, is_new] = claims_.try_emplace(std::move(place), Claim{route, key_});
     if (!is_new && reports) report_conflict(claim->second.ingress, route);
+    if (is_new && route.backend != kNoBackend) claim->second.route.rule = rule_of(route);
+  }
+
+  uint64_t rule_of(const Route& route) {
+    return add_rule(ingress_, route.host, route.path,
+                    route.match == PathMatch::kExact ? "exact" : "", &out_.model.rules);
   }
 
   void report_conflict(const std::string& owner, const Route& route) {
@@ -219,7 +229,7 @@ class Router {
       if (name.empty()) continue;
       TlsSecret secret = sources_.secret(std::string(ingress_.ns()) + "/" + name);
       if (secret.pem.empty()) {
-        report(secret.reason.c_str(), secret.message);
+        report(secret.reason.c_str(), secret.message, secret.reason != "SecretNotFound");
         continue;
       }
       Certificate certificate{{}, std::move(secret.pem)};
@@ -252,7 +262,7 @@ class Router {
                      const networking::v1::ServiceBackendPort* wanted) {
     Object service = sources_.service(key);
     if (!service) {
-      report("ServiceNotFound", "there is no Service " + key);
+      report("ServiceNotFound", "there is no Service " + key, false);
     } else if (service.field("spec.type") == "ExternalName") {
       report("Unsupported", "the Service " + key + " has the type ExternalName");
     } else if (const auto* found = wanted ? find_port(service, text_of(wanted->name()),
@@ -260,7 +270,7 @@ class Router {
                                           : nullptr) {
       add_backend(name, *found, sources_.slices(key), &out_.model);
     } else {
-      report("PortNotFound", "the Service " + key + " has no port " + port);
+      report("PortNotFound", "the Service " + key + " has no port " + port, false);
     }
   }
 

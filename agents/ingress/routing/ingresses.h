@@ -38,6 +38,7 @@ struct Sources {
 struct Problem {
   std::string ingress;  // NAMESPACE/NAME
   std::string reason, message;
+  bool refuses = false;  // requests fail for it, and the diagnosis can't tell from other objects
   friend auto operator<=>(const Problem&, const Problem&) = default;
 };
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/ingress/routing/rules.h"
 #include "services/common/kinds/nginx/annotations.h"
 
 namespace kubus::ingress {
@@ -43,6 +44,7 @@ struct Route {
   std::string backend;      // a key of Model::backends, handling or choices
   bool https_only = false;  // requests over plain HTTP are redirected
   uint16_t port = 0;        // on which the requests arrive; 0: the node's ports for Ingresses
+  uint64_t rule = 0;        // a key of Model::rules; 0: none, or the options decide
 };
 
 // What a request must have besides its host and path.
@@ -62,6 +64,7 @@ struct Option {
   std::vector<Condition> conditions;
   std::string backend;
   bool https_only = false;
+  uint64_t rule = 0;  // as in Route
   friend auto operator<=>(const Option&, const Option&) = default;
 };
 
@@ -148,6 +151,7 @@ struct Model {
   // By port: for clients that name no host, or one without a certificate.
   std::map<uint16_t, std::string> default_certificates;
   uint64_t header_bytes = 0;  // the most that an Ingress requests for the headers of a message
+  Rules rules;
 };
 
 }  // namespace kubus::ingress

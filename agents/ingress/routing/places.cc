@@ -30,7 +30,13 @@ void add_host(const Host& host, std::vector<HttpMatch> matches, const Places& ta
     std::vector<Option> options;
     for (const HttpMatch& m : matches) {
       if (!reaches(m, type, path)) continue;
+      // Rules with conditions can have the same path.
+      std::string number = m.conditions.empty() ? "" : "#" + std::to_string(m.rule + 1);
+      std::string details = std::to_string(host.port) + (m.type == Path::kExact ? " exact" : "");
+      for (const Condition& c : m.conditions) details += " " + c.name + "=" + c.value;
+      uint64_t rule = add_rule(m.object, host.name, m.path + number, details, &to->rules);
       for (Option option : m.options) {
+        option.rule = rule;
         option.conditions.insert(option.conditions.begin(), m.conditions.begin(),
                                  m.conditions.end());
         options.push_back(std::move(option));
@@ -38,14 +44,20 @@ void add_host(const Host& host, std::vector<HttpMatch> matches, const Places& ta
       if (m.conditions.empty()) break;
     }
     std::string backend = kNoBackend;
+    uint64_t rule = 0;
     if (!options.empty() && options[0].conditions.empty()) {
       backend = options[0].backend;
+      rule = options[0].rule;
     } else if (!options.empty()) {
       backend = "choice/" + std::to_string(to->choices.size());
       to->choices[backend] = std::move(options);
     }
-    to->routes.push_back(
-        {.host = host.name, .match = type, .path = path, .backend = backend, .port = host.port});
+    to->routes.push_back({.host = host.name,
+                          .match = type,
+                          .path = path,
+                          .backend = backend,
+                          .port = host.port,
+                          .rule = rule});
   }
 }
 

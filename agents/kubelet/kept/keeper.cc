@@ -14,6 +14,7 @@
 #include "agents/kubelet/units.h"
 #include "bus/kit/aside.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/requests/names.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -35,10 +36,10 @@ Keeper::Keeper(bus::Ports ports, Edges edges, Identity identity, KeepLimits limi
     : ports_(ports), edges_(edges), identity_(std::move(identity)), limits_(limits) {
   if (!identity_.on_disk()) return;
   std::string dir = identity_.state_dir + "/kept";
-  if (limits_.hours > 0) {
-    files_ = std::make_shared<KeptFiles>(dir);
+  files_ = std::make_shared<KeptFiles>(dir);
+  requests_dir_ = identity_.state_dir + requests::kFolder;
+  if (keeps_pods()) {
     run([](KeptFiles& files) { return files.load(); });
-    on_timeout();
   } else if (exists(dir)) {
     kit::run_aside(ports_, kKeptLane, [dir] {
       std::error_code code;
@@ -47,6 +48,7 @@ Keeper::Keeper(bus::Ports ports, Edges edges, Identity identity, KeepLimits limi
                   : Status();
     });
   }
+  on_timeout();
 }
 
 void Keeper::run(Job job, Then then) {
@@ -75,8 +77,11 @@ void Keeper::run_purged(Job job, Then then) {
       return;
     }
     run(
-        [job, marks = marks ? *marks : Object(), now = ports_.clock.wall_ns()](KeptFiles& files) {
-          Status purged = files.purge(kept::purges_in(marks), now);
+        [job, dir = requests_dir_, marks = marks ? *marks : Object(),
+         now = ports_.clock.wall_ns()](KeptFiles& files) {
+          kept::Purges purges = kept::purges_in(marks);
+          Status purged = files.purge(purges, now);
+          if (purged) purged = requests::purge_files(dir, purges);
           return purged && job ? job(files) : purged;
         },
         then);
@@ -87,7 +92,7 @@ void Keeper::run_purged(Job job, Then then) {
 // ---- keeping ----
 
 void Keeper::add(const Object& pod) {
-  if (!files_) return;
+  if (!keeps_pods()) return;
   KeptPod entry{std::string(pod.ns()), std::string(pod.name()), kept::owners_of(pod),
                 pod.revision().value()};
   run([uid = std::string(pod.uid()), entry](KeptFiles& files) {
@@ -96,7 +101,7 @@ void Keeper::add(const Object& pod) {
 }
 
 void Keeper::keep_log(const std::string& uid, const RunLog& log) {
-  if (!files_) return;
+  if (!keeps_pods()) return;
   int64_t now = ports_.clock.wall_ns();
   for (const std::string& file : log_files_of(log.path)) {
     std::string name =
@@ -116,7 +121,7 @@ void Keeper::keep_log(const std::string& uid, const RunLog& log) {
       return copied;
     });
   }
-  trim(limits_.bytes);
+  trim(limits_.bytes - requests_.figures);
 }
 
 // All nodes measure just after the full minute, so that their values can be added. The first
@@ -126,9 +131,12 @@ void Keeper::on_timeout() {
                           kMargin = std::chrono::milliseconds(100);
   bus::Duration rest = kMinute - bus::Duration(ports_.clock.wall_ns()) % kMinute + kMargin;
   timer_ = ports_.clock.after(timer_ ? rest : kSoon, [this] { on_timeout(); });
+  if (!keeps_pods() && !exists(requests_dir_)) return;
   run_purged({}, {});
+  trim_requests();
+  if (!keeps_pods()) return;
   measure();
-  trim(limits_.bytes);
+  trim(limits_.bytes - requests_.figures);
   std::set<std::string> here;
   for (const auto& [name, pod] : edges_.pods.all()) here.emplace(pod.uid());
   run([here, dir = identity_.pod_dir(""), node = identity_.node](KeptFiles& files) {
@@ -148,7 +156,7 @@ void Keeper::measure() {
       run([before = *std::move(last_), now](KeptFiles& files) {
         return record_usage(files, before, now);
       });
-      trim(limits_.bytes);
+      trim(limits_.bytes - requests_.figures);
     }
     last_ = std::move(now);
     measured_ = ports_.clock.now();
@@ -164,16 +172,34 @@ void Keeper::trim(uint64_t max_bytes) {
   });
 }
 
+void Keeper::trim_requests(std::optional<requests::Sizes> room) {
+  auto left = std::make_shared<requests::Sizes>();
+  run(
+      [left, room, dir = requests_dir_, now = ports_.clock.wall_seconds(),
+       limits = limits_](KeptFiles& files) {
+        *left =
+            requests::trim_files(dir, now, limits.hours * 3600,
+                                 room.value_or(requests::room_within(limits.bytes, files.bytes())));
+        left->figures = std::min(left->figures, limits.bytes);
+        return Status();
+      },
+      [this, left](const Status&) { requests_ = *left; });
+}
+
 bool Keeper::give_way() {
   constexpr std::chrono::seconds kMaxWait{15}, kPause{60};
   constexpr uint64_t kSmallBytes = 16 << 20;
   bus::Instant now = ports_.clock.now();
-  if (jobs_ == 0 && bytes_ == 0) {
+  if (jobs_ == 0 && bytes_ + requests_.figures + requests_.lines == 0) {
     giving_way_.reset();
     return false;
   }
   if (!giving_way_ || now - *giving_way_ > kPause) giving_way_ = now;
-  trim(bytes_ > kSmallBytes ? bytes_ / 2 : 0);
+  auto half = [&](uint64_t bytes) { return bytes > kSmallBytes ? bytes / 2 : 0; };
+  // Access logs go first.
+  trim_requests(
+      requests::Sizes{requests_.lines > 0 ? requests_.figures : half(requests_.figures), 0});
+  if (requests_.lines == 0) trim(half(bytes_));
   // Neither a slow disk nor a steady flow of new logs may hold back evictions.
   return now - *giving_way_ < kMaxWait;
 }
@@ -182,7 +208,7 @@ bool Keeper::give_way() {
 
 void Keeper::find_logs(const std::string& uid, Runtime::Done<std::vector<RunLog>> done) {
   auto logs = std::make_shared<std::vector<RunLog>>();
-  if (!files_) return done(*logs);
+  if (!keeps_pods()) return done(*logs);
   auto find = [uid, logs](KeptFiles& files) {
     if (!files.pods().contains(uid)) return Status();
     for (const auto& [name, file] : files.pods().at(uid).files) {
@@ -199,7 +225,7 @@ void Keeper::find_logs(const std::string& uid, Runtime::Done<std::vector<RunLog>
 
 void Keeper::read_usage(const std::string& ns, const kept::Query& query, int64_t since_ns,
                         Runtime::Done<std::string> done) {
-  if (!files_) return done(Error(Code::kNotFound, policy()));
+  if (!keeps_pods()) return done(Error(Code::kNotFound, policy()));
   auto text = std::make_shared<std::string>();
   auto read = [ns, query, since_ns, text, why = policy()](KeptFiles& files) -> Status {
     auto found =
@@ -213,8 +239,22 @@ void Keeper::read_usage(const std::string& ns, const kept::Query& query, int64_t
   });
 }
 
+void Keeper::read_requests(decltype(&requests::read_figures) read, requests::Inquiry inquiry,
+                           Runtime::Done<std::string> done) {
+  if (!files_) return done(std::string());
+  auto text = std::make_shared<std::string>();
+  run_purged(
+      [read, text, dir = requests_dir_, inquiry = std::move(inquiry)](KeptFiles&) {
+        *text = read(dir, inquiry);
+        return Status();
+      },
+      [text, done = std::move(done)](const Status& s) {
+        s ? done(std::move(*text)) : done(s.error());
+      });
+}
+
 std::string Keeper::policy() const {
-  if (files_)
+  if (keeps_pods())
     return fmt::format(
         "the node keeps up to {} h and {} MiB of logs and usage, unless its disk runs short",
         limits_.hours, limits_.bytes >> 20);

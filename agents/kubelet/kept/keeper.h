@@ -1,5 +1,5 @@
-// Keeps the logs of removed containers and the usage of each minute; see README.md. Loop thread
-// only.
+// Keeps the logs of removed containers, the usage of each minute, and requests; see README.md. Loop
+// thread only.
 #pragma once
 
 #include <functional>
@@ -12,6 +12,7 @@
 #include "agents/kubelet/pods/configs.h"
 #include "bus/kit/informer.h"
 #include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/request_files/answers.h"
 
 namespace kubus::kubelet {
 
@@ -51,6 +52,9 @@ class Keeper {
   // Returns the answer to a kept::kUsage as JSON.
   void read_usage(const std::string& ns, const kept::Query& query, int64_t since_ns,
                   Runtime::Done<std::string> done);
+  // Returns what `read` finds in the files of the Ingress agent.
+  void read_requests(decltype(&requests::read_figures) read, requests::Inquiry inquiry,
+                     Runtime::Done<std::string> done);
   // For errors: returns how long the node keeps logs and usage, or how to turn that on.
   std::string policy() const;
 
@@ -64,12 +68,17 @@ class Keeper {
   void on_timeout();
   void measure();
   void trim(uint64_t max_bytes);
+  // nullopt: to the room that the Pods leave.
+  void trim_requests(std::optional<requests::Sizes> room = {});
+  bool keeps_pods() const { return files_ && limits_.hours > 0; }
 
   bus::Ports ports_;
   Edges edges_;
   Identity identity_;
   KeepLimits limits_;
-  std::shared_ptr<KeptFiles> files_;        // null: nothing is kept
+  std::shared_ptr<KeptFiles> files_;  // null: the node has no disk
+  std::string requests_dir_;
+  requests::Sizes requests_;                // after their last trim
   uint64_t bytes_ = 0;                      // after the last job
   int jobs_ = 0;                            // that haven't finished
   std::optional<bus::Instant> giving_way_;  // since when

@@ -1,4 +1,4 @@
-// The part of StreamService that serves past logs and usage.
+// The part of StreamService that serves past logs, usage and requests.
 #include <fmt/format.h>
 
 #include <map>
@@ -37,15 +37,19 @@ void StreamService::serve_kept(const Command& c, Opened opened) {
   if (!query) return opened->end({Error(Code::kBadRequest, "the query is malformed")});
   auto waiting = hold(std::move(opened));
   if (c->operation == kept::kLog) return serve_kept_log(c, query->until_ns, waiting);
-  keeper_->read_usage(c->namespace_, *query, c->connect->since,
-                      [waiting](const Result<std::string>& text) {
-                        Opened client = std::move(waiting->client);
-                        if (waiting->gone) return;
-                        if (!text) return client->end({text.error()});
-                        client->open();
-                        client->write(stream::Channel::kOut, *text);
-                        client->end({});
-                      });
+  auto send = [waiting](const Result<std::string>& text) {
+    Opened client = std::move(waiting->client);
+    if (waiting->gone) return;
+    if (!text) return client->end({text.error()});
+    client->open();
+    client->write(stream::Channel::kOut, *text);
+    client->end({});
+  };
+  if (c->operation == kept::kUsage)
+    return keeper_->read_usage(c->namespace_, *query, c->connect->since, send);
+  keeper_->read_requests(
+      c->operation == kept::kAccessLog ? requests::read_access_log : requests::read_figures,
+      {c->namespace_, *query, c->connect->since, c->connect->tail_lines}, send);
 }
 
 void StreamService::serve_kept_log(const Command& c, int64_t until,

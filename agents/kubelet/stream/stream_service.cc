@@ -85,7 +85,8 @@ void StreamService::on_command(const bus::Message& message) {
 
 void StreamService::serve(const Command& command, Opened opened) {
   if (command->operation == "kubelet" && pages_) return pages_(std::move(opened));
-  if (keeper_ && (command->operation == kept::kLog || command->operation == kept::kUsage))
+  if (keeper_ && (command->operation == kept::kLog || command->operation == kept::kUsage ||
+                  kept::is_about_requests(command->operation)))
     return serve_kept(command, std::move(opened));
   if (!has_listed_())
     return await_lists(command, hold(std::move(opened)), ports_.clock.now() + kListsTime);

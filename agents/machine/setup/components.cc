@@ -30,6 +30,7 @@
 #include "services/common/host/os/programs.h"
 #include "services/common/host/pki/bundles.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/requests/names.h"
 
 namespace kubus::machine {
 namespace {
@@ -297,10 +298,12 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
           {"--state", layout.dns(), "--interface", layout.dns_interface(), "--port", dns_port}));
   if (connects_machines(c)) out->push_back(network_of(c, layout));
   if (!c.ingress) return;
-  out->push_back(own(
-      "ingress", layout, "ingress:" + c.node,
-      {"--node", c.node, "--state", layout.ingress(), "--address", c.address, "--http-port",
-       std::to_string(c.ingress_http_port), "--https-port", std::to_string(c.ingress_https_port)}));
+  out->push_back(
+      own("ingress", layout, "ingress:" + c.node,
+          {"--node", c.node, "--state", layout.ingress(), "--address", c.address, "--http-port",
+           std::to_string(c.ingress_http_port), "--https-port",
+           std::to_string(c.ingress_https_port), "--requests", layout.kubelet() + requests::kFolder,
+           "--keep-log-mib", std::to_string(c.keep_log_mib)}));
   if (c.ingress_on_all_addresses) out->back().argv.emplace_back("--all-addresses");
   if (!c.ingress_trusted_proxies.empty())
     out->back().argv.insert(out->back().argv.end(),

@@ -7,6 +7,8 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/networking/v1/networking_generated.h"
 #include "services/common/kinds/nginx/annotations.h"
+#include "services/common/kinds/requests/limits.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/store/kinds/checked.h"
 
 namespace kubus::store::kinds {
@@ -92,6 +94,11 @@ std::vector<std::string> route_warnings(const Context& ctx, const json::object& 
   std::vector<std::string> out;
   if (ctx.kind.builtin_resource() == "ingresses") out = ingress_warnings(ctx, object);
   if (ctx.kind.builtin_resource() == "httproutes") out = http_route_warnings(ctx, object);
+  auto limits = requests::parse_limits(text_in(
+      object_in(object_in(object, "metadata"), "annotations"), requests::kLimitsAnnotation));
+  if (!limits && requests::is_route(ctx.kind.builtin_resource()))
+    out.insert(out.begin(), keyed("metadata.annotations", requests::kLimitsAnnotation) + ": " +
+                                limits.error().message + "; the annotation is ignored");
   out.resize(std::min(out.size(), kMaxRouteWarnings));
   return out;
 }

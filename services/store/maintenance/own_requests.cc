@@ -12,6 +12,7 @@
 #include "services/common/host/pki/bundles.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/backups/restores.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/store/auth/default_roles.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/priorityclass.h"
@@ -118,7 +119,8 @@ json::object local_class() {
 }
 
 json::object ingress_class() {
-  json::object annotations{{"ingressclass.kubernetes.io/is-default-class", "true"}};
+  json::object annotations{{"ingressclass.kubernetes.io/is-default-class", "true"},
+                           {requests::kAccessLogAnnotation, "on"}};
   return {{"metadata", {{"name", "kubus"}, {"annotations", std::move(annotations)}}},
           {"spec", {{"controller", "kubus.io/ingress"}}}};
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/questions.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
@@ -161,9 +162,11 @@ bool has_write(const wire::Request& request, const schema::Registry& kinds) {
 
 bool connects_to_kept(const Scope& s) {
   if (s.op.verb() != Verb::Connect || s.kind == nullptr) return false;
-  if (s.kind->builtin_resource() == "nodes") return s.subresource == kept::kUsage && s.ns.empty();
+  if (s.kind->builtin_resource() == "nodes")
+    return (s.subresource == kept::kUsage || s.subresource == kept::kAccessLog) && s.ns.empty();
   return s.kind->builtin_resource() == "pods" &&
-         (s.subresource == kept::kUsage || s.subresource == kept::kLog);
+         (s.subresource == kept::kUsage || s.subresource == kept::kLog ||
+          kept::is_about_requests(s.subresource));
 }
 
 bool connects_for_backup(const Scope& s) {
@@ -171,12 +174,22 @@ bool connects_for_backup(const Scope& s) {
          s.kind->builtin_resource() == "nodes" && s.subresource == backups::kStream && s.ns.empty();
 }
 
+bool explainer_reads_figures(const Scope& s) {
+  return s.subresource == kept::kRequests &&
+         std::string_view(s.caller.actor).starts_with(bus::kExplainerPrefix);
+}
+
 Status authorize_kept(const Scope& s, std::string_view ns) {
   Access access{s.caller.actor, s.caller.identity, Verb::Get, s.kind, ns, s.name, "log"};
+  // The name is that of a node, which a right for one Pod must not match.
+  if (kept::is_about_requests(s.subresource)) access.name = "";
+  if (s.subresource == kept::kAccessLog && !s.kind->namespaced) access.subresource = "proxy";
   Status logs = s.env.authorizer.authorize(access, s.view());
   // Without logs, neither an actor of the bus nor the reader of a replay gets any stream.
   bool is_replay = !logs && logs.error().code == Code::kMethodNotAllowed;
-  if (s.subresource == kept::kLog || s.caller.identity == nullptr || is_replay) return logs;
+  if (s.subresource == kept::kLog || s.subresource == kept::kAccessLog ||
+      (s.caller.identity == nullptr && !explainer_reads_figures(s)) || is_replay)
+    return logs;
   access = {s.caller.actor, s.caller.identity, Verb::List,
             &schema::builtin_kind("metrics.k8s.io", s.kind->resource), ns};
   return s.env.authorizer.authorize(access, s.view());

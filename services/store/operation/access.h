@@ -16,6 +16,8 @@ Status authorize(const Scope& s);
 Status authorize_create(const Scope& s);
 // Whether the operation connects to the logs or usage that a node keeps.
 bool connects_to_kept(const Scope& s);
+// The explanation for a Subscription gets this one stream, although all its requests are dry runs.
+bool explainer_reads_figures(const Scope& s);
 // Checks such an operation against the permission to read present logs or usage in `ns`; "": in all
 // namespaces.
 Status authorize_kept(const Scope& s, std::string_view ns);

@@ -2,10 +2,13 @@
 // kubelet gets its message when the reply is sent.
 #include "bus/kit/feed.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/common/net/bytestream/keys.h"
 #include "services/store/admission/phases.h"
 #include "services/store/errors/errors.h"
@@ -60,11 +63,17 @@ struct Place {
   std::string endpoint, server_key;
 };
 
+bool is_lost_node(const Object& node) {
+  return status_of_condition(node.as<core::v1::Node>()->status(), "Ready") == "Unknown";
+}
+
 Result<Place> place_of(const Scope& s, std::string_view node) {
   const schema::KindInfo& kind = schema::builtin_kind("", "nodes");
   Stored stored = s.find(kind, "", node);
   if (!stored) return Error(Code::kUnavailable, "the node " + in_quotes(node) + " does not exist");
   Object object = stored.object(kind);
+  if (kept::is_about_requests(s.subresource) && is_lost_node(object))
+    return Error(Code::kUnavailable, "it is lost, so any requests that it has served are missing");
   if (connects_to_kept(s) && !object.annotation(kept::kHoursAnnotation))
     return Error(Code::kUnavailable,
                  "the kubelet of node " + in_quotes(node) +
@@ -96,7 +105,7 @@ Status check_options(const wire::Connect& c, std::string_view operation, bool dr
       (!c.command() || c.command()->size() != 1 || !wire::proxy_verb(text_of(c.command()->Get(0)))))
     return Error(Code::kMethodNotAllowed,
                  "the method must be GET, HEAD, OPTIONS, POST, PUT, PATCH or DELETE");
-  if (operation != "log" && operation != kept::kLog) return {};
+  if (operation != "log" && operation != kept::kLog && operation != kept::kAccessLog) return {};
   if (c.tail_lines().value_or(0) < 0)
     return Error(Code::kInvalid, "tailLines must not be negative");
   if (c.limit_bytes().value_or(1) < 1) return Error(Code::kInvalid, "limitBytes must be positive");
@@ -121,7 +130,7 @@ Status issue_ticket(Scope& s, std::string_view node, wire::StreamCommandT comman
   auto place = place_of(s, node);
   if (!place) return place.error();
   s.out->revision = s.view().revision();
-  if (s.dry_run) return {};
+  if (s.dry_run && !explainer_reads_figures(s)) return {};
 
   stream::KeyPair keys = stream::make_keys(s.env.ports.random);
   command.ticket = s.env.ports.random.uuid();
@@ -183,13 +192,51 @@ Result<std::string> choose_past_pod(const Scope& s, const kept::Query& query,
   return node;
 }
 
+// Whoever may read only one namespace can't look these up.
+Status list_serving_nodes(Scope& s) {
+  const schema::KindInfo& classes = schema::builtin_kind("networking.k8s.io", "ingressclasses");
+  Stored own = s.find(classes, "", requests::kOwnClass);
+  if (s.subresource == kept::kAccessLog &&
+      (!own || own.object(classes).annotation(requests::kAccessLogAnnotation) != "on"))
+    return Error(Code::kNotFound,
+                 "this cluster keeps no access logs; an administrator turns them on with `kubus "
+                 "annotate ingressclass kubus kubus.io/access-log=on --overwrite`");
+  const schema::KindInfo& leases = schema::builtin_kind("coordination.k8s.io", "leases");
+  ListQuery query{.kind = &leases, .ns = "kube-system", .limit = 0};
+  query.sink = [&](const Stored& stored) {
+    Object lease = stored.object(leases);
+    const auto* spec = lease.as<coordination::v1::Lease>()->spec();
+    // Other Ingress controllers elect their leaders with similar names.
+    if (spec && lease.name().starts_with(requests::kServingLeasePrefix) &&
+        s.find(schema::builtin_kind("", "nodes"), "",
+               text_of(spec->holder_identity()).substr(0, kMaxName)))
+      s.out->continue_token.append(text_of(spec->holder_identity())).append(",");
+    return true;
+  };
+  ListPage page;
+  s.out->revision = s.view().revision();
+  if (Status st = s.view().list(query, &page); !st || s.out->continue_token.empty()) return st;
+  // A lost node has no Lease any more, but an answer without it must not look complete.
+  ListQuery of_nodes{.kind = &schema::builtin_kind("", "nodes"), .limit = 0};
+  of_nodes.sink = [&](const Stored& stored) {
+    if (Object node = stored.object(*of_nodes.kind); is_lost_node(node))
+      s.out->continue_token.append(node.name()).append(",");
+    return true;
+  };
+  page = {};
+  return s.view().list(of_nodes, &page);
+}
+
 Status connect_to_kept(Scope& s, std::unique_ptr<wire::ConnectT> options) {
+  if (kept::is_about_requests(s.subresource) && s.name.empty()) return list_serving_nodes(s);
   auto query = kept::Query::from(options->command);
   if (!query || s.name.empty() || std::max(s.name.size(), options->container.size()) > kMaxName ||
       s.ns.size() > kMaxNs)
     return Error(Code::kBadRequest, "the request needs a time after 1970 and valid names");
   query->of_node = !s.kind->namespaced;
   query->after = pods_hidden_up_to(s);
+  if (s.subresource == kept::kAccessLog && s.ns.empty())
+    query->owner = query->of_node ? kept::owner_name("Node", s.name) : "";
   options->command = query->words();
   wire::StreamCommandT command;
   command.operation = s.subresource;

@@ -1,0 +1,34 @@
+// The line that haproxy writes for each request that has ended. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace kubus::ingress {
+
+// In haproxy's root directory.
+inline constexpr const char* kReportSocket = "requests.sock";
+inline constexpr size_t kMaxReportBytes = 1536;
+// The path comes last, because a long line is cut. It has no query.
+inline constexpr const char* kReportFormat =
+    "%[date(0,ms)] %ST %Tr %Ta %ts %B %[var(txn.backend)] %si %ci %HM %HPO";
+// txn.backend is BACKEND, kRuleMark and the rule's id; or else kHostMark and the requested host.
+inline constexpr char kRuleMark = '~', kHostMark = '=';
+
+// The status of a request whose client has left before the response.
+inline constexpr int kClientLeft = 499;
+
+// Views of the line.
+struct Report {
+  int64_t ended_ms = 0;
+  int status = 0;
+  uint64_t latency_ms = 0;  // until the response's headers
+  std::string_view bytes, client;
+  std::string_view target;   // txn.backend, a space, and the endpoint's address or "-"
+  std::string_view request;  // "GET /cart", as the client has sent it
+};
+
+std::optional<Report> parse_report(std::string_view line);
+
+}  // namespace kubus::ingress

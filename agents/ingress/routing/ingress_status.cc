@@ -1,0 +1,44 @@
+#include "agents/ingress/routing/ingress_status.h"
+
+#include <boost/json.hpp>
+
+#include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/object_meta.h"
+#include "schemas/networking/v1/networking_generated.h"
+#include "services/common/kinds/requests/names.h"
+
+namespace kubus::ingress {
+
+std::string ingress_status_patch(const Object& ingress, const Addresses& addresses,
+                                 const std::set<Problem>& problems, uint16_t http_port) {
+  if (!addresses.is_known()) return "";
+  const auto* status = ingress.as<networking::v1::Ingress>()->status();
+  const auto* balancer = status ? status->load_balancer() : nullptr;
+  std::set<std::string> listed;
+  std::string listed_error;
+  for (const auto* entry : Elements(balancer ? balancer->ingress() : nullptr)) {
+    listed.insert(string_of(entry->ip()));
+    for (const auto* port : Elements(entry->ports())) listed_error = string_of(port->error());
+  }
+  // Nodes learn of a change one after the other, so only the first one decides about the error.
+  std::string error = listed_error, name = namespaced_name(ingress);
+  if (*addresses.serving.begin() == addresses.own) {
+    error.clear();
+    for (auto p = problems.lower_bound({name}); p != problems.end() && p->ingress == name; ++p) {
+      if (p->refuses) error = std::string(requests::kRefusalPrefix) + p->reason;
+    }
+  }
+  std::set<std::string> wanted = addresses.updated(listed, true);
+  if (wanted == listed && error == listed_error) return "";
+  boost::json::array list;
+  for (const std::string& address : wanted) list.push_back(boost::json::object{{"ip", address}});
+  if (!error.empty())
+    list[0].as_object()["ports"].emplace_array().push_back(
+        boost::json::object{{"port", http_port}, {"protocol", "TCP"}, {"error", error}});
+  boost::json::object patch;
+  patch["status"].emplace_object()["loadBalancer"].emplace_object()["ingress"] = std::move(list);
+  return boost::json::serialize(patch);
+}
+
+}  // namespace kubus::ingress
