@@ -502,6 +502,9 @@ class Round {
 
   // A Problem can close while the Pods are replaced, and then open again.
   bool is_new_problem(const ObjectKey& problem, const std::string& reason) const {
+    // Requests also fail for causes that no revert repairs, and their Problems open late.
+    if (std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0)
+      return false;
     if (auto former = found_.former_reasons.find(problem); former != found_.former_reasons.end()) {
       if (former->second == reason ||
           (diagnosis::is_restart_reason(former->second) && diagnosis::is_restart_reason(reason)))

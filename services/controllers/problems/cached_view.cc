@@ -81,7 +81,8 @@ bus::Duration time_until(bus::Clock& clock, int64_t second) {
 CachedView::CachedView(Shared& shared, OnDirty on_dirty)
     : shared_(shared),
       on_dirty_(std::move(on_dirty)),
-      pod_index_(shared.informers.index("", "pods")) {
+      pod_index_(shared.informers.index("", "pods")),
+      alarms_(shared, [this](const ObjectKey& route) { on_dirty_(route, {}); }) {
   for (const schema::KindInfo* kind : diagnosis::subject_kinds()) {
     bool partly = kind->confidential || kind->builtin_name() == "ConfigMap";
     kit::Informer& informer = partly ? shared.informers.metadata(kind->group, kind->resource)
@@ -90,6 +91,8 @@ CachedView::CachedView(Shared& shared, OnDirty on_dirty)
   }
   follow(shared.informers.of("discovery.k8s.io", "endpointslices"), false);
   follow(shared.informers.of("storage.k8s.io", "storageclasses"), false);
+  follow(shared.informers.of("gateway.networking.k8s.io", "gateways"), false);
+  follow(shared.informers.of("networking.k8s.io", "ingressclasses"), false);
   for (const char* resource : {"problems", "clusterproblems"}) {
     kit::Informer& informer = shared.informers.of("kubus.io", resource);
     informers_[informer.options().kind->number] = &informer;
@@ -135,6 +138,11 @@ void CachedView::on_object(const kit::Informer::Change& change, bool subjects) {
     count_deadline(change.before, -1, revision);
     on_pod(key_of(any), change.now, revision);
     return arm_pod_timer();
+  }
+  if (!change.now && readers_.contains(object_topic(kind, any.ns(), any.name()))) {
+    constexpr size_t kMaxDeletions = 256;
+    deletions_.emplace_front(any.key(), shared_.ports.clock.wall_seconds());
+    if (deletions_.size() > kMaxDeletions) deletions_.pop_back();
   }
   notify(object_topic(kind, any.ns(), any.name()), revision);
   if (std::string topic = group_topic(change.before); !topic.empty()) {
@@ -281,6 +289,17 @@ std::optional<Object> CachedView::find(const ObjectKey& key) {
   if (!informers_.contains(key.kind->number)) return std::nullopt;
   subscribe(object_topic(*key.kind, key.ns, key.name));
   return lookup(key);
+}
+
+int64_t CachedView::deleted_at(const ObjectKey& key) {
+  auto found = std::ranges::find(deletions_, key, &std::pair<ObjectKey, int64_t>::first);
+  return found == deletions_.end() ? 0 : found->second;
+}
+
+std::optional<diagnosis::BadRequests> CachedView::bad_requests(const Object& route) {
+  auto alarm = alarms_.of(route);
+  if (!alarm) return std::nullopt;
+  return diagnosis::BadRequests{static_cast<size_t>(alarm->signal), alarm->since};
 }
 
 // With the indexes, the diagnosis of one subject needs no list.

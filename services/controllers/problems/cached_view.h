@@ -3,6 +3,7 @@
 // the other objects of a namespace, except to build an index once. Loop thread only.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -14,6 +15,7 @@
 #include "services/controllers/controller.h"
 #include "services/controllers/index.h"
 #include "services/controllers/problems/by_pod_labels.h"
+#include "services/controllers/problems/request_alarms.h"
 #include "services/history/diagnosis/indexes.h"
 
 namespace kubus::controllers::problems {
@@ -42,6 +44,9 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   std::optional<Objects> selected(const schema::KindInfo& kind, std::string_view ns,
                                   const selectors::LabelSelector& selector) override;
   int64_t last_deadline(std::string_view ns) override;
+  int64_t deleted_at(const ObjectKey& key) override;
+  std::optional<diagnosis::BadRequests> bad_requests(const Object& route) override;
+  RequestAlarms& alarms() { return alarms_; }
 
  private:
   struct PodEntry {
@@ -67,6 +72,9 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   Shared& shared_;
   OnDirty on_dirty_;
   const ObjectIndex& pod_index_;
+  RequestAlarms alarms_;
+  // The last deletions of objects that a subject has read, with their times; newest first.
+  std::deque<std::pair<ObjectKey, int64_t>> deletions_;
   std::map<uint16_t, kit::Informer*> informers_;  // by the kind's number
   // Of kinds that `informers_` has as metadata: the whole objects that hold certificates.
   std::map<uint16_t, std::unique_ptr<kit::Informer>> parts_;

@@ -120,7 +120,8 @@ class Problems : public Controller {
   }
   void reconcile(kit::Pass& pass);
   bool is_still_there(const Object& problem, const Object& subject);
-  void update(kit::Pass& pass, const Object& problem, json::object spec);
+  void update(kit::Pass& pass, const Object& problem, json::object wanted);
+  json::object problem_of(const Object& subject, const diagnosis::Finding& finding);
   void resolve(kit::Pass& pass, const Object& problem);
 
   bus::Clock& clock_;
@@ -183,9 +184,7 @@ void Problems::reconcile(kit::Pass& pass) {
   if (!problem || problem.terminating()) {
     paces_.erase(pass.key());
     if (problem || !finding || early) return;
-    return pass.create(*place.kind, place.ns,
-                       json::object{{"metadata", json::object{{"name", place.name}}},
-                                    {"spec", problem_spec(subject, *finding)}});
+    return pass.create(*place.kind, place.ns, problem_of(subject, *finding));
   }
   // Names and groups have dots, so two subjects can have one name for their Problem.
   if (ObjectKey holder = subject_of(problem, kinds_); holder != key && holder != place) return;
@@ -195,7 +194,15 @@ void Problems::reconcile(kit::Pass& pass) {
   if (!finding) return resolve(pass, problem);
   paces_[pass.key()].resolved.reset();
   if (!early && !means_the_same(problem, subject, *finding, kinds_))
-    update(pass, problem, problem_spec(subject, *finding));
+    update(pass, problem, problem_of(subject, *finding));
+}
+
+json::object Problems::problem_of(const Object& subject, const diagnosis::Finding& finding) {
+  json::object metadata{{"name", diagnosis::problem_key(finding.subject).name}};
+  if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
+    metadata["annotations"].emplace_object()[kAlarmAnnotation] =
+        annotation_of(*view_.alarms().of(subject));
+  return {{"metadata", std::move(metadata)}, {"spec", problem_spec(subject, finding)}};
 }
 
 // Any write to a subject starts its time of grace again, which is no reason to close its Problem.
@@ -205,7 +212,7 @@ bool Problems::is_still_there(const Object& problem, const Object& subject) {
   return finding && means_the_same(problem, subject, *finding, kinds_);
 }
 
-void Problems::update(kit::Pass& pass, const Object& problem, json::object spec) {
+void Problems::update(kit::Pass& pass, const Object& problem, json::object wanted) {
   Pace& pace = paces_[pass.key()];
   if (pace.written) {
     bus::Duration passed = clock_.now() - *pace.written;
@@ -213,8 +220,7 @@ void Problems::update(kit::Pass& pass, const Object& problem, json::object spec)
     pace.pause = passed > 2 * kMaxPause ? kFirstPause : backoff_delay(pace.pause, kMaxPause, 1);
   }
   pace.written = clock_.now();
-  pass.merge_patch(problem.key(), json::serialize(json::object{{"spec", std::move(spec)}}), "",
-                   problem.uid());
+  pass.merge_patch(problem.key(), json::serialize(wanted), "", problem.uid());
 }
 
 void Problems::resolve(kit::Pass& pass, const Object& problem) {

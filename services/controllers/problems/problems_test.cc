@@ -1,6 +1,7 @@
 // The controller of Problems on a simulated bus. What is a problem is tested with the diagnosis.
 #include <gtest/gtest.h>
 
+#include "bus/request_subjects.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/controllers/problems/cached_view.h"
@@ -57,6 +58,37 @@ TEST_F(ProblemsTest, WritesOnceForALoopOfCrashes) {
   EXPECT_EQ(after(30), "") << "the last run lasts";
   pass(600);
   EXPECT_EQ(writes(), 2U);
+}
+
+TEST_F(ProblemsTest, WritesFailingRequestsOnceAlsoAcrossARestart) {
+  put("ingresses", "shop", R"("spec":{})");
+  auto serve = [&](int seconds, uint64_t errors) {
+    requests::Figures figures{{"d", "ingresses", "shop"}, "n", 0, 2, {}};
+    figures.rows[{"a.b/"}].statuses = {0, 20 - errors, 0, 0, errors};
+    bus::Subjects subjects(c.client_options("test").cluster);
+    for (; seconds > 0; seconds -= 2, pass(2))
+      c.host("test").ports().bus.publish(
+          bus::request_figures(subjects, "d", "ingresses", "shop", "n"), as_bytes(encode(figures)));
+    return after(0);
+  };
+  const char* failing = "ingress.shop RequestsFailing: Too many of its requests fail;";
+  EXPECT_EQ(serve(60, 0), "");
+  EXPECT_EQ(serve(12, 10), failing);
+  start();
+  EXPECT_EQ(serve(600, 10), failing);
+  EXPECT_EQ(after(3600), failing) << "without figures nothing is known";
+  EXPECT_EQ(serve(24, 0), "");
+  EXPECT_EQ(writes(), 2U);
+}
+
+TEST_F(ProblemsTest, StartsWhenWhatIsMissingWasDeleted) {
+  put("services", "web", R"("spec":{"ports":[{"port":80}]})");
+  put("ingresses", "shop", R"("spec":{"defaultBackend":{"service":{"name":"web"}}})");
+  pass(100);
+  int64_t deleted = now();
+  c.store.erase(key("services", "web"));
+  ASSERT_NE(after(5), "");
+  EXPECT_EQ(diagnosis::spec_of(c.store.find(key("problems", "ingress.shop")))->start(), deleted);
 }
 
 TEST_F(ProblemsTest, SlowsDownWhileTheMeaningAlternates) {

@@ -32,6 +32,8 @@ void blame_claims(View& view, Finding* finding);
 // `consequences`: also if the finding only follows from that of another subject.
 Verdict check_service(View& view, const Object& service, bool consequences);
 Verdict check_ingress(View& view, const Object& ingress, bool consequences);
+// For an Ingress or an HTTPRoute. Includes check_ingress().
+Verdict check_route(View& view, const Object& route, bool consequences);
 Verdict check_node(View& view, const Object& node);
 Verdict check_store(View& view, const Object& ns);
 Verdict check_backups(View& view, const Object& report);
@@ -42,6 +44,8 @@ Verdict check_deletion(View& view, const Object& object);
 
 // Returns a finding whose impact has no counter.
 Finding finding_of(const Object& subject, Reason reason, std::string impact, int64_t start);
+// Returns when the finding began, as exactly as the view knows.
+int64_t start_of(View& view, const Object& subject, const Finding& finding);
 int64_t creation_of(const Object& object);
 // Returns when the object was last written, as its managed fields record it.
 int64_t last_write_of(const Object& object);

@@ -7,6 +7,7 @@
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/diagnosis/indexes.h"
 
 namespace kubus::diagnosis {
 namespace {
@@ -20,7 +21,7 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   if (std::ranges::count(subject_kinds(), subject.kind().number, &schema::KindInfo::number) == 0)
     return {};
   if (kind == "Service") return check_service(view, subject, consequences);
-  if (kind == "Ingress") return check_ingress(view, subject, consequences);
+  if (kind == "Ingress" || kind == "HTTPRoute") return check_route(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
   if (kind == "Node") return check_node(view, subject);
   if (kind == "Namespace") return check_store(view, subject);
@@ -31,15 +32,8 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   return {};
 }
 
-// A state shows only the latest of many crashes. The Problem has the time of the first.
 Verdict with_recorded_start(View& view, const Object& subject, Verdict finding) {
-  if (!finding) return {};
-  auto problem = view.find(problem_key(finding->subject));
-  const auto* spec = problem && *problem ? spec_of(*problem) : nullptr;
-  if (!spec || !spec->subject() || text_of(spec->subject()->uid()) != subject.uid()) return finding;
-  std::string_view before = text_of(spec->reason()), now = name_of(finding->reason);
-  if (before == now || (is_restart_reason(before) && is_restart_reason(now)))
-    finding->start = std::min(finding->start, spec->start().value_or(finding->start));
+  if (finding) finding->start = start_of(view, subject, *finding);
   return finding;
 }
 
@@ -67,8 +61,9 @@ std::string_view name_of(Reason reason) {
       "QuotaExceeded",      "PodsRefused",  "RolloutStuck",     "JobFailed",
       "NoBackends",         "NodeNotReady", "NodeFull",         "CertificateExpiring",
       "CertificateExpired", "StoreFull",    "DrainBlocked",     "ScalingLimited",
-      "ScalingFailed",      "NotReady",     "BackupFailed",     "BackupOverdue"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kBackupOverdue) + 1);
+      "ScalingFailed",      "NotReady",     "BackupFailed",     "BackupOverdue",
+      "RequestsFailing",    "PagesMissing", "RequestsSlow",     "NotServed"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kNotServed) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
 
@@ -84,6 +79,21 @@ Finding finding_of(const Object& subject, Reason reason, std::string impact, int
   out.summary = out.impact = std::move(impact);
   out.start = start;
   return out;
+}
+
+// A state shows only the latest of many crashes, and not when a missing object was deleted. The
+// Problem has the right time.
+int64_t start_of(View& view, const Object& subject, const Finding& finding) {
+  int64_t start = finding.start;
+  auto* indexes = dynamic_cast<Indexes*>(&view);
+  if (indexes && finding.missing) start = std::max(start, indexes->deleted_at(*finding.missing));
+  auto problem = view.find(problem_key(finding.subject));
+  const auto* spec = problem && *problem ? spec_of(*problem) : nullptr;
+  if (!spec || !spec->subject() || text_of(spec->subject()->uid()) != subject.uid()) return start;
+  std::string_view before = text_of(spec->reason()), now = name_of(finding.reason);
+  if (before != now && !(is_restart_reason(before) && is_restart_reason(now))) return start;
+  int64_t recorded = spec->start().value_or(start);
+  return finding.missing ? recorded : std::min(start, recorded);
 }
 
 int64_t creation_of(const Object& object) {
@@ -160,6 +170,7 @@ const std::vector<const schema::KindInfo*>& subject_kinds() {
       &builtin_kind("autoscaling", "horizontalpodautoscalers"),
       &builtin_kind("", "Service"),
       &builtin_kind("networking.k8s.io", "Ingress"),
+      &builtin_kind("gateway.networking.k8s.io", "HTTPRoute"),
       &builtin_kind("", "PersistentVolumeClaim"),
       &builtin_kind("", "ConfigMap"),
       &builtin_kind("", "Secret"),

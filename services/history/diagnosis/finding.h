@@ -1,6 +1,7 @@
 // What is wrong with one subject.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -40,7 +41,14 @@ enum class Reason : uint8_t {
   kNotReady,      // of a custom object
   kBackupFailed,  // this and the next: of the ConfigMap with a machine's report
   kBackupOverdue,
+  kRequestsFailing,  // this and the next three: of an Ingress or HTTPRoute
+  kPagesMissing,
+  kRequestsSlow,
+  kNotServed,
 };
+// In the order of requests::kSignals.
+inline constexpr std::array kRequestReasons = {Reason::kRequestsFailing, Reason::kPagesMissing,
+                                               Reason::kRequestsSlow};
 
 // "OutOfMemory": the reason as Problems and JSON output name it.
 std::string_view name_of(Reason reason);

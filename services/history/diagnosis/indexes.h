@@ -1,9 +1,17 @@
-// What a View may also offer, so that a diagnosis reads no list of a namespace.
+// What a View may also offer, so that a diagnosis reads no list of a namespace, and what only a
+// follower of the cluster knows.
 #pragma once
 
 #include "services/history/diagnosis/view.h"
 
 namespace kubus::diagnosis {
+
+struct BadRequests {
+  size_t signal = 0;  // an index of kRequestReasons
+  int64_t start = 0;
+};
+// Returns what the Problem records about the route's requests. It may be empty.
+std::optional<BadRequests> bad_requests_in(const Object& problem, const Object& route);
 
 class Indexes {
  public:
@@ -14,6 +22,9 @@ class Indexes {
                                                 const selectors::LabelSelector& selector) = 0;
   // Returns the latest deletionTimestamp of the namespace's Pods; 0: none has one.
   virtual int64_t last_deadline(std::string_view ns) = 0;
+  // Returns when an object that the subject needs was deleted; 0: unknown.
+  virtual int64_t deleted_at(const ObjectKey& key) = 0;
+  virtual std::optional<BadRequests> bad_requests(const Object& route) = 0;
 };
 
 // Returns the metadata of a Pod, or of a workload's template for Pods; null if there is none.

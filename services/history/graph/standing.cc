@@ -46,8 +46,12 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Can't scale",
                                                 "Not ready",
                                                 "Backup failed",
-                                                "Backup overdue"};
-  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kBackupOverdue) + 1);
+                                                "Backup overdue",
+                                                "Requests fail",
+                                                "Pages missing",
+                                                "Slow",
+                                                "Not served"};
+  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kNotServed) + 1);
   return kWords[static_cast<size_t>(reason)];
 }
 

@@ -1,0 +1,107 @@
+#include "services/controllers/problems/request_alarms.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "bus/request_subjects.h"
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/kinds/requests/names.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/indexes.h"
+
+namespace kubus::controllers::problems {
+namespace {
+
+std::optional<requests::Alarm> alarm_in(const Object& problem, const Object& route) {
+  auto bad = diagnosis::bad_requests_in(problem, route);
+  if (!bad) return std::nullopt;
+  std::string_view text = problem.annotation(kAlarmAnnotation).value_or("");
+  auto usual = parse_real(take_until(&text, ' '));
+  auto bucket = parse_integer<size_t>(take_until(&text, ' '));
+  if (!usual || !(*usual >= 0 && *usual <= 1) || !bucket || *bucket >= requests::kBuckets)
+    return std::nullopt;
+  return requests::Alarm{requests::kSignals[bad->signal], std::string(text),
+                         std::max<int64_t>(bad->start, 0), *usual, *bucket};
+}
+
+}  // namespace
+
+std::string annotation_of(const requests::Alarm& alarm) {
+  return fmt::format("{:.4f} {} {}", alarm.usual, alarm.bucket, alarm.rule);
+}
+
+RequestAlarms::RequestAlarms(Shared& shared, std::function<void(const ObjectKey&)> on_change)
+    : shared_(shared),
+      on_change_(std::move(on_change)),
+      ingresses_(shared.informers.of("networking.k8s.io", "ingresses")),
+      http_routes_(shared.informers.of("gateway.networking.k8s.io", "httproutes")),
+      problems_(shared.informers.of("kubus.io", "problems")) {
+  Informers& all = shared.informers;
+  // New Pods show in the EndpointSlices.
+  for (kit::Informer* informer :
+       {&ingresses_, &http_routes_, &all.of("discovery.k8s.io", "endpointslices"),
+        &all.metadata("", "configmaps"), &all.metadata("", "secrets")}) {
+    informer->on_change([this](const kit::Informer::Change& c) {
+      if (!c.now && c.before) states_.erase(c.before.key());
+      if (c.now && revision_of(c)) changed_[std::string(c.now.ns())] = shared_.ports.clock.now();
+    });
+  }
+  all.of("", "namespaces").on_change([this](const kit::Informer::Change& c) {
+    if (!c.now && c.before) changed_.erase(std::string(c.before.name()));
+  });
+  subscription_ = shared.ports.bus.subscribe(bus::request_figures_in(shared.client.subjects(), ""),
+                                             [this](const bus::Message& m) { on_message(m); });
+}
+
+Object RequestAlarms::find(const requests::RouteName& route) const {
+  if (!requests::is_route(route.resource)) return {};
+  return (route.resource == "ingresses" ? ingresses_ : http_routes_).find(route.ns, route.name);
+}
+
+RequestAlarms::State& RequestAlarms::state_of(const Object& route) {
+  State& state = states_[route.key()];
+  bool is_new = state.uid != route.uid();
+  if (is_new) state = {std::string(route.uid()), {}};
+  state.detector.set_limits(
+      requests::limits_in(route.annotation(requests::kLimitsAnnotation).value_or("")));
+  if (!is_new) return state;
+  ObjectKey place = diagnosis::problem_key(route.key());
+  if (auto alarm = alarm_in(problems_.find(place.ns, place.name), route))
+    state.detector.resume(*alarm, shared_.ports.clock.wall_seconds());
+  return state;
+}
+
+// Figures count for the interval in which they arrive, so the clocks of nodes needn't be right.
+void RequestAlarms::on_message(const bus::Message& message) {
+  auto figures = requests::decode(as_text(message.payload.view()));
+  if (!figures || !problems_.synced() || !find(figures->route)) return;
+  // A rule's name ends up in the Problem, whose readers may not read the route. So it is a hash.
+  for (const auto& [place, tally] : figures->rows)
+    arrived_[figures->route][fmt::format("{:x}", std::hash<std::string>()(place.rule))] += tally;
+  if (timer_) return;
+  constexpr bus::Duration kInterval = std::chrono::seconds(requests::kIntervalSeconds),
+                          kTransit = std::chrono::milliseconds(500);
+  bus::Duration now(shared_.ports.clock.wall_ns());
+  timer_ = shared_.ports.clock.after(kInterval - (now - kTransit) % kInterval,
+                                     [this] { on_interval(); });
+}
+
+void RequestAlarms::on_interval() {
+  constexpr std::chrono::minutes kShortly{5};
+  timer_.reset();
+  bus::Clock& clock = shared_.ports.clock;
+  for (const auto& [name, rules] : std::exchange(arrived_, {})) {
+    Object route = find(name);
+    if (!route) continue;
+    requests::Detector& detector = state_of(route).detector;
+    auto before = detector.alarm();
+    auto changed = changed_.find(name.ns);
+    detector.add(clock.wall_seconds(), rules,
+                 changed != changed_.end() && clock.now() - changed->second < kShortly);
+    if (detector.alarm() != before) on_change_(route.key());
+  }
+}
+
+}  // namespace kubus::controllers::problems

@@ -1,0 +1,49 @@
+// Sums the figures of all Ingress agents, and runs a Detector for each route. A process that
+// doesn't lead does so too, so that it knows the routes' past when it takes over. Loop thread only.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "services/common/kinds/requests/detector.h"
+#include "services/controllers/controller.h"
+
+namespace kubus::controllers::problems {
+
+// Of a Problem: what a process that starts needs to continue its alarm.
+inline constexpr const char* kAlarmAnnotation = "kubus.io/request-alarm";
+std::string annotation_of(const requests::Alarm& alarm);
+
+class RequestAlarms {
+ public:
+  RequestAlarms(Shared& shared, std::function<void(const ObjectKey& route)> on_change);
+  RequestAlarms(const RequestAlarms&) = delete;
+
+  std::optional<requests::Alarm> of(const Object& route) {
+    return state_of(route).detector.alarm();
+  }
+
+ private:
+  struct State {
+    std::string uid;
+    requests::Detector detector;
+  };
+  State& state_of(const Object& route);
+  Object find(const requests::RouteName& route) const;
+  void on_message(const bus::Message& message);
+  void on_interval();
+
+  Shared& shared_;
+  std::function<void(const ObjectKey&)> on_change_;
+  kit::Informer &ingresses_, &http_routes_, &problems_;
+  std::map<ObjectKey, State> states_;
+  std::map<requests::RouteName, std::map<std::string, requests::Tally>> arrived_;  // by rule
+  std::map<std::string, bus::Instant, std::less<>> changed_;                       // by namespace
+  std::unique_ptr<bus::Timer> timer_;
+  std::unique_ptr<bus::Subscription> subscription_;
+};
+
+}  // namespace kubus::controllers::problems
