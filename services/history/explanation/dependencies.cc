@@ -194,7 +194,7 @@ class Trail {
       out_.only_inside = any_addressed || hosts.empty();
       for (const Peer& peer : peers) hosts.emplace_back(peer.service.name());
       hosts_ = std::move(hosts);
-      if (!hosts_.empty()) suspect_more_clients();
+      if (!hosts_.empty() && !clues_.refused && !clues_.unresolved) suspect_more_clients();
     }
     bool all_external = std::ranges::all_of(peers, &Peer::external);
     if (!all_external || (hops > 1 && peers.empty())) return;
@@ -433,8 +433,10 @@ class Trail {
     for (Suspect& one : suspects_among(reader_, backend, inputs, baseline, nullptr)) {
       one.of_backend = true;
       weigh(backend, clues_, program, &one);
+      // A password can also change outside the record, so a refused login must follow at once.
+      constexpr int64_t kAtOnce = 10 * kSecond;
       if (one.strength == Strength::kOpen && clues_.of_peer() &&
-          clues_.symptom != Symptom::kRejected) {
+          (clues_.symptom != Symptom::kRejected || onset_ns_ - one.change.time_ns < kAtOnce)) {
         weigh(backend, {.has_output = true}, program, &one);
       }
       bool linked = peer.addressed || clues_.of_peer() || !clues_.has_output;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
 
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
@@ -40,6 +41,11 @@ std::pair<size_t, size_t> changed_lines(const std::string& before, const std::st
   auto first = static_cast<size_t>(std::ranges::mismatch(now, was).in1 - now.begin()) + 1;
   auto same = std::mismatch(now.rbegin(), now.rend(), was.rbegin(), was.rend()).first;
   return {first, std::max(first, static_cast<size_t>(now.rend() - same))};
+}
+
+bool holds_json(const boost::json::value& setting) {
+  boost::system::error_code malformed;
+  return boost::json::parse(bare_text(setting), malformed).is_structured();
 }
 
 // Weighs one field of a change.
@@ -187,6 +193,9 @@ class Scales {
         return {Strength::kFits,
                 fmt::format("It removed {}, which the failing probe requests.", target)};
     }
+    if (is_setting() && names_.front().ends_with(".json") && clues_.symptom == Symptom::kOther &&
+        field_.before && field_.after && holds_json(*field_.before) && !holds_json(*field_.after))
+      return fits("The file was valid JSON before, and no longer is.");
     if (clues_.of_loading && (in("ontainers.image") || in("volumeMounts") || in("workingDir") ||
                               (is_setting() && names_.back().ends_with("PATH"))))
       return fits("It changed the code or its place, and new Pods can't load it.");

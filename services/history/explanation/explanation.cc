@@ -17,6 +17,8 @@
 #include "services/history/explanation/clues.h"
 #include "services/history/explanation/gitops.h"
 #include "services/history/explanation/operators.h"
+#include "services/history/explanation/request_cause.h"
+#include "services/history/explanation/request_findings.h"
 #include "services/history/explanation/stuck.h"
 #include "services/history/explanation/webhooks.h"
 #include "services/history/inquiry/last_output.h"
@@ -94,7 +96,7 @@ std::optional<Finding> with_undeclared_port(Reader& reader, const Object& servic
   return out;
 }
 
-std::optional<Finding> problem_of(Reader& reader, const ObjectKey& key) {
+std::optional<Finding> problem_in_state(Reader& reader, const ObjectKey& key) {
   auto finding = reader.diagnose(key, true);
   if (finding || reader.options().patient) return finding;
   finding = reader.diagnose(key, false);
@@ -116,6 +118,11 @@ std::optional<Finding> problem_of(Reader& reader, const ObjectKey& key) {
   if (auto drain = blocked_drain_of(reader, object)) return drain;
   return key.kind->builtin_resource() == "services" ? without_backends(reader, object)
                                                     : std::nullopt;
+}
+
+std::optional<Finding> problem_of(Reader& reader, const Object& object) {
+  auto finding = problem_in_state(reader, object.key());
+  return finding || reader.options().patient ? finding : request_finding_of(reader, object);
 }
 
 // Returns the last lines of the finding's container. Adds a note if a file lacks them.
@@ -199,6 +206,9 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
     out->fault = finding.reason == kBackupFailed ? Fault::kOutside : Fault::kMachine;
     return {};
   }
+  if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
+    return find_request_cause(reader, problem, out);
+  if (finding.reason == kNotServed) return find_refusal_cause(reader, problem, out);
   if (finding.reason == kNotReady) return find_custom_cause(reader, problem, out);
   if (finding.reason == kScalingLimited || finding.reason == kScalingFailed)
     return find_scaling_cause(reader, problem, out);
@@ -206,8 +216,11 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   Repair repair = find_cause(reader, problem, out);
   blame_preemptor(reader, problem, out, &repair);
   refine_waiting_cause(reader, problem, out, &repair);
-  if (!out->cause && out->fault == Fault::kNone && (problem.aspect & kRunning) != 0)
+  if (!out->cause && out->fault == Fault::kNone && (problem.aspect & kRunning) != 0) {
     note_older_inputs(reader, problem.workload, out);
+    note_load(traffic_of(reader, problem.workload), finding.start, out);
+    note_throttling(reader, finding.pod, out);
+  }
   return repair;
 }
 
@@ -373,6 +386,7 @@ Explanation of_healthy(Reader& reader, const Object& object) {
   out.missing_rights = reader.take_missing_rights();
   if (out.last_change) out.others = changes_around(reader, object, out.last_change->revision);
   describe_hold(reader, object, &out);
+  describe_checks(reader, object, &out);
   note_older_inputs(reader, object, &out);
   return out;
 }
@@ -464,7 +478,7 @@ Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const
   if (!found) {
     out = of_deletion(reader, key, false);
     if (reader.status() && !out.cause) return found.error();
-  } else if (auto finding = problem_of(reader, key)) {
+  } else if (auto finding = problem_of(reader, found->front())) {
     out = of_problem(reader, *finding);
   } else if (found->front().terminating()) {
     out = of_deletion(reader, key, true);
@@ -486,6 +500,7 @@ Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
   out.missing_rights = reader.take_missing_rights();
   if (auto cut = missing_majority(reader, {&schema::builtin_kind("", "pods"), ns, ""}))
     out.problems.push_back(*std::move(cut));
+  if (!options.patient) add_request_findings(reader, ns, &*findings, &out);
   size_t explained = 0;
   for (const Finding& finding : *findings) {
     // What only follows from a listed node costs no search.

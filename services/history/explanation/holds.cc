@@ -186,6 +186,8 @@ std::optional<Repair> describe_balancer(Reader& reader, const Object& service, E
   return repair;
 }
 
+}  // namespace
+
 std::optional<Repair> describe_class(Reader& reader, const Object& ingress, Explanation* out) {
   auto class_of = [](const Object& version) {
     return ObjectKey{&schema::builtin_kind("networking.k8s.io", "ingressclasses"), "",
@@ -204,8 +206,6 @@ std::optional<Repair> describe_class(Reader& reader, const Object& ingress, Expl
       fmt::format("create {}, or name one that exists", name_in(class_of(ingress), ""));
   return repair;
 }
-
-}  // namespace
 
 void describe_hold(Reader& reader, const Object& object, Explanation* out) {
   using Describe = std::optional<Repair> (*)(Reader&, const Object&, Explanation*);

@@ -78,8 +78,15 @@ std::vector<ObjectKey> policies_named(Reader& reader, const Case& problem) {
 
 std::vector<Input> inputs_of(Reader& reader, const Case& problem, const Witness* witness) {
   std::vector<Input> out{{problem.workload.key(), true, false, {}}};
+  // Admission adds volumes to a Pod that its template doesn't show.
+  auto volumes = [](const Object& pod) {
+    return array_in(object_in(json_of(pod), "spec"), "volumes").size();
+  };
+  bool admitted_differently = witness != nullptr && problem.finding.pod &&
+                              volumes(witness->pod) != volumes(problem.finding.pod);
   for (references::Reference& one : references_in(problem)) {
-    if ((aspects_of(one.use) & problem.aspect) == 0) continue;
+    bool shapes_pod = admitted_differently && one.use == references::Use::kAdmission;
+    if ((aspects_of(one.use) & problem.aspect) == 0 && !shapes_pod) continue;
     if (weight_of(*one.target.kind, problem.aspect) == 0) continue;
     bool once = one.use == references::Use::kEnvironment || one.use == references::Use::kFiles;
     add_input({std::move(one.target), true, once, std::move(one.keys),

@@ -73,12 +73,14 @@ void note_older_inputs(Reader& reader, const Object& workload, Explanation* out)
         std::ranges::count_if(*pods, [&](const Object& pod) { return has_missed(pod, changes); });
     if (count == 0) continue;
     noted.insert(input.target);
-    out->notes.insert(out->notes.begin(),
-                      fmt::format("{} started with an older version of {}{}.",
-                                  count == 1 ? "One Pod" : fmt::format("{} Pods", count),
-                                  name_in(input.target, out->subject.ns),
-                                  input.use == kFiles ? "; a program may not read it again"
-                                                      : "; a restart loads the new one"));
+    out->notes.insert(
+        out->notes.begin(),
+        fmt::format("{} started with an older version of {}{}.",
+                    count == 1 ? "One Pod" : fmt::format("{} Pods", count),
+                    name_in(input.target, out->subject.ns),
+                    input.use == kFiles ? "; a program may not read it again"
+                    : out->state == Explanation::State::kHealthy ? "; a restart loads the new one"
+                                                                 : ""));
     if (std::ranges::count(out->others, changes[0].revision, &Change::revision) == 0)
       out->others.push_back(changes[0]);
   }

@@ -61,6 +61,7 @@ constexpr Effect kEffects[] = {
     {"configmaps", "binaryData", kCrash | kProbe | kSetup, kMemory | kProgress},
     {"secrets", "data", kCrash | kProbe | kSetup | kImage | kCertificate, kMemory | kProgress},
     {"serviceaccounts", "imagePullSecrets", kAdmission, kImage | kSetup},
+    {"serviceaccounts", "automountServiceAccountToken", kCrash | kProbe},
     {"persistentvolumeclaims", "spec", kStorage, kPlacement | kSetup | kCrash},
     {"persistentvolumes", "spec", kStorage, kPlacement | kSetup},
     {"storageclasses", "provisioner", kStorage},

@@ -59,6 +59,8 @@ std::optional<Explanation> missing_majority(Reader& reader, const ObjectKey& rea
 // If an object without a problem is held in a state that may be intended, such as a pause: sets the
 // summary, the cause and the way back.
 void describe_hold(Reader& reader, const Object& object, Explanation* out);
+// Sets the summary and the cause if the class of the Ingress doesn't exist.
+std::optional<Repair> describe_class(Reader& reader, const Object& ingress, Explanation* out);
 
 // ---- older_inputs.cc ----
 

@@ -268,8 +268,9 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
               : Row{6, "reported", gist_of(e.message), 3});
   }
   if (!e.output.empty())
-    rows.push_back(uncut ? Row{kUnabridged, "last output", e.error, kMaxMessageLines}
-                         : Row{4, "last output", gist_of(e.error), 2});
+    rows.push_back(uncut || !e.where.empty()
+                       ? Row{kUnabridged, "last output", e.error, kMaxMessageLines}
+                       : Row{4, "last output", gist_of(e.error), 2});
   rows.push_back({kGrounds, "measured", fmt::format("{}", fmt::join(e.measured, " ")), 4});
   rows.push_back(cause_row(e));
   rows.push_back({uncut ? 6 : 8, " ", fmt::format("{}", fmt::join(notes, " ")), 2, true});

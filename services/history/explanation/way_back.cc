@@ -293,7 +293,7 @@ void find_ways_of_candidates(Reader& reader, Explanation* out) {
   }
   std::string& advice = out->way_back.advice;
   if (advice.starts_with(kNoWayKnown) && std::ranges::any_of(out->others, &Change::undo))
-    advice.replace(0, kNoWayKnown.size(), "undo one of these changes, or ");
+    advice = advice.substr(kNoWayKnown.size()) + " before you undo a candidate";
 }
 
 }  // namespace
@@ -301,6 +301,12 @@ void find_ways_of_candidates(Reader& reader, Explanation* out) {
 void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out) {
   WayBack& way = out->way_back;
   way.advice = repair.by_hand.empty() && problem ? advice_for(*problem) : repair.by_hand;
+  // A slow start looks like a failing probe, and the last change may be a repair.
+  if (!out->cause && problem && problem->aspect == kProbe &&
+      !reader.diagnose(problem->finding.subject, true)) {
+    way.advice = "none yet: the Pod may still be starting, so ask again in a moment";
+    return;
+  }
   if (!out->cause && reader.options().way_back) find_ways_of_candidates(reader, out);
   if (out->cause && out->cause->act) {
     way.advice = kActAdvice;

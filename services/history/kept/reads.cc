@@ -22,15 +22,9 @@ using Nodes = std::set<std::string>;
 
 Result<stream::Ticket> request_ticket(inquiry::Source& source, const ObjectKey& key,
                                       const char* subresource, wire::ConnectT options) {
-  wire::RequestT request = kit::request_for(wire::Verb::Connect, key);
-  request.operations[0]->subresource = subresource;
-  request.operations[0]->connect = std::make_unique<wire::ConnectT>(std::move(options));
-  auto answer = source.call(std::move(request));
-  if (answer) return stream::ticket_of(answer->outcome());
-  if (!answer.error().message.ends_with(fmt::format(" have no {}", subresource)))
-    return answer.error();
-  return Error(Code::kUnavailable,
-               "the store is of an earlier release, without past logs and usage; upgrade it");
+  auto answer = connect(source, key, subresource, std::move(options));
+  if (!answer) return answer.error();
+  return stream::ticket_of(answer->outcome());
 }
 
 // Adds the nodes of the object's present Pods.
@@ -94,36 +88,63 @@ Result<stream::Ticket> log_ticket(inquiry::Source& source, const std::string& ns
                         std::move(options));
 }
 
-Result<inquiry::Notes> read_usage(inquiry::Source& source, const Fetch& fetch,
-                                  const UsageRequest& request, const OnUsage& on_usage) {
+Result<kit::Answer> connect(inquiry::Source& source, const ObjectKey& key, const char* subresource,
+                            wire::ConnectT options) {
+  wire::RequestT request = kit::request_for(wire::Verb::Connect, key);
+  request.operations[0]->subresource = subresource;
+  request.operations[0]->connect = std::make_unique<wire::ConnectT>(std::move(options));
+  auto answer = source.call(std::move(request));
+  if (answer || !answer.error().message.ends_with(fmt::format(" have no {}", subresource)))
+    return answer;
+  return Error(
+      Code::kUnavailable,
+      fmt::format("the store is of an earlier release, without {}; upgrade it",
+                  is_about_requests(subresource) ? "figures of requests" : "past logs and usage"));
+}
+
+Result<inquiry::Notes> ask_nodes(inquiry::Source& source, const Fetch& fetch,
+                                 const NodeQuestions& questions, const OnText& on_text) {
   constexpr size_t kNodesAtOnce = 32;
-  const schema::KindInfo& kind = schema::builtin_kind("", request.query.of_node ? "nodes" : "pods");
-  wire::ConnectT options;
-  options.command = request.query.words();
-  options.since = request.since_ns;
+  const auto& [place, subresource, options] = questions;
   inquiry::Notes missing;
-  for (auto node = request.nodes.begin(); node != request.nodes.end();) {
+  for (auto node = options.begin(); node != options.end();) {
     Tickets tickets;
-    for (auto next = node; next != request.nodes.end() && tickets.size() < kNodesAtOnce; ++next) {
-      auto ticket = request_ticket(source, {&kind, request.ns, *next}, kUsage, options);
+    for (auto next = node; next != options.end() && tickets.size() < kNodesAtOnce; ++next) {
+      auto ticket =
+          request_ticket(source, {place.kind, place.ns, next->first}, subresource, next->second);
       if (!ticket && ticket.error().code != Code::kUnavailable) return ticket.error();
       tickets.push_back(std::move(ticket));
     }
     auto texts = fetch(tickets);
     if (!texts) return texts.error();
     for (const Result<std::string>& text : *texts) {
-      boost::system::error_code ignored;
-      boost::json::value answer = text ? boost::json::parse(*text, ignored) : nullptr;
-      if (answer.is_object()) {
-        on_usage(*node, std::move(answer));
-      } else {
-        missing.push_back(printable(fmt::format(
-            "node {}: {}", *node, text ? "the answer is malformed" : text.error().message)));
-      }
-      ++node;
+      const std::string& name = (node++)->first;
+      if (text && on_text(name, *text)) continue;
+      std::string why = text ? "the answer is malformed" : text.error().message;
+      // An earlier kubelet looks for a Pod with the node's name.
+      if (!text && text.error().code == Code::kNotFound && is_about_requests(subresource))
+        why = "it runs an earlier release, which counts no requests";
+      missing.push_back(printable(fmt::format("node {}: {}", name, why)));
     }
   }
   return missing;
+}
+
+Result<inquiry::Notes> read_usage(inquiry::Source& source, const Fetch& fetch,
+                                  const UsageRequest& request, const OnUsage& on_usage) {
+  NodeQuestions questions{
+      {&schema::builtin_kind("", request.query.of_node ? "nodes" : "pods"), request.ns, ""}};
+  for (const std::string& node : request.nodes) {
+    questions.options[node].command = request.query.words();
+    questions.options[node].since = request.since_ns;
+  }
+  return ask_nodes(source, fetch, questions, [&](const std::string& node, const std::string& text) {
+    boost::system::error_code ignored;
+    boost::json::value answer = boost::json::parse(text, ignored);
+    if (!answer.is_object()) return false;
+    on_usage(node, std::move(answer));
+    return true;
+  });
 }
 
 Result<boost::json::array> read_series(inquiry::Source& source, const Fetch& fetch,

@@ -3,6 +3,7 @@
 
 #include <boost/json/array.hpp>
 #include <boost/json/value.hpp>
+#include <map>
 #include <set>
 
 #include "schemas/bus/envelope_generated.h"
@@ -16,6 +17,21 @@ namespace kubus::kept {
 Result<stream::Ticket> log_ticket(inquiry::Source& source, const std::string& ns,
                                   const std::string& pod, wire::ConnectT options, int64_t at_ns);
 
+// Sends a Connect with one of the subresources of query.h.
+Result<kit::Answer> connect(inquiry::Source& source, const ObjectKey& key, const char* subresource,
+                            wire::ConnectT options);
+
+struct NodeQuestions {
+  ObjectKey place;  // the kind and the namespace
+  const char* subresource = kUsage;
+  std::map<std::string, wire::ConnectT> options;  // by node
+};
+// Returns false if the text is malformed.
+using OnText = std::function<bool(const std::string& node, const std::string& text)>;
+// Passes on the answer of each node, and returns a line for each node that has none.
+Result<inquiry::Notes> ask_nodes(inquiry::Source& source, const Fetch& fetch,
+                                 const NodeQuestions& questions, const OnText& on_text);
+
 struct UsageRequest {
   std::set<std::string> nodes;
   std::string ns;  // "": all
@@ -23,7 +39,7 @@ struct UsageRequest {
   int64_t since_ns = 0;  // 0: one measurement
 };
 using OnUsage = std::function<void(const std::string& node, boost::json::value answer)>;
-// Passes on the answer of each node, and returns a line for each node that has none.
+// The same for usage.
 Result<inquiry::Notes> read_usage(inquiry::Source& source, const Fetch& fetch,
                                   const UsageRequest& request, const OnUsage& on_usage);
 

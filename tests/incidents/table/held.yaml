@@ -82,7 +82,6 @@ ingress-class-misspelled:
   when: [ann patch ingress/shop: {spec: {ingressClassName: edge}}, bob label ingress/shop team checkout]
   after: *soon
   ask: ingress/shop
-  state: healthy
   cause: ann ingress/shop
   healed: until ingress/shop /spec/ingressClassName main
 

@@ -1,0 +1,401 @@
+#include "services/history/explanation/request_cause.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+
+#include "schemas/lib/base/printable.h"
+#include "services/history/explanation/acts.h"
+#include "services/history/explanation/changes.h"
+#include "services/history/explanation/clues.h"
+#include "services/history/explanation/new_output.h"
+#include "services/history/explanation/request_suspects.h"
+#include "services/history/explanation/scene.h"
+#include "services/history/explanation/stuck.h"
+
+namespace kubus::explanation {
+namespace {
+
+std::string plain_text_of(const std::optional<boost::json::value>& value) {
+  return !value               ? ""
+         : value->is_string() ? std::string(value->get_string())
+                              : boost::json::serialize(*value);
+}
+
+// Returns a name or value of the field that is in the text, and that is unlikely to be there by
+// chance; "": none.
+std::string named_by(const std::string& text, const std::string& usual,
+                     const inquiry::FieldChange& field) {
+  std::string after = plain_text_of(field.after);
+  std::set<std::string> was = words_of(plain_text_of(field.before)), is = words_of(after), words;
+  std::ranges::set_symmetric_difference(was, is, std::inserter(words, words.end()));
+  words.emplace(last_name_of(field.path));
+  for (const std::string& word : words) {
+    bool stands_out = is_distinctive(word) || (is.contains(word) && is_quoted_in(text, word));
+    if (stands_out && mentions(text, word) && !mentions(usual, word)) return word;
+  }
+  bool is_path = after.size() > 3 && after.find('/') != after.npos;
+  return is_path && text.find(after) != text.npos && usual.find(after) == usual.npos ? after : "";
+}
+
+bool only_restarts(const Change& change) {
+  return change.type == Change::Type::kChanged &&
+         std::ranges::all_of(change.fields, [](const inquiry::FieldChange& field) {
+           return path_in_pod(field.path).starts_with("metadata.annotations");
+         });
+}
+
+bool takes_back(const Change& later, const Change& change) {
+  if (later.object != change.object || later.revision <= change.revision || change.fields.empty())
+    return false;
+  return std::ranges::all_of(change.fields, [&](const inquiry::FieldChange& field) {
+    auto same = std::ranges::find(later.fields, field.path, &inquiry::FieldChange::path);
+    // The values of Secrets aren't known.
+    return same != later.fields.end() && same->after == field.before &&
+           (field.before || field.after || later.by_undo);
+  });
+}
+
+class RequestInquiry {
+ public:
+  RequestInquiry(Reader& reader, const Case& problem, const Traffic& traffic, Explanation* out)
+      : reader_(reader),
+        problem_(problem),
+        traffic_(traffic),
+        rise_(*traffic.rise),
+        out_(*out),
+        path_(path_of(reader, problem.workload, traffic)) {}
+
+  Repair run() {
+    describe();
+    read_logs();
+    std::vector<ObjectKey> inputs;
+    for (TimedChange& one : changes_on_path(reader_, path_, rise_, &inputs)) weigh(std::move(one));
+    for (const ObjectKey& key : inputs) out_.checked.push_back(name(key));
+    std::ranges::stable_sort(suspects_, std::greater<>(), [](const Weighed& one) {
+      return std::pair(one.rank(), one.change.time_ns);
+    });
+    bool separates = !suspects_.empty() && suspects_[0].fit == Fit::kSeparates;
+    if (!separates) repair_.root = failing_backend();
+    if (repair_.root) {
+      out_.checked.clear();
+      out_.measured.clear();
+      return repair_;
+    }
+    conclude();
+    constexpr size_t kMaxListed = 8;
+    for (size_t i = out_.cause ? 1 : 0; i < std::min(suspects_.size(), kMaxListed); ++i)
+      out_.others.push_back(suspects_[i].change);
+    return repair_;
+  }
+
+ private:
+  using Fit = TimedChange::Fit;
+  struct Weighed : TimedChange {
+    bool named = false;  // by the new lines of a log
+    // A restart only brings in what something else has changed.
+    std::tuple<Fit, bool, Fit, bool> rank() const {
+      return std::tuple(std::min(fit, Fit::kInTime), !only_restarts(change), fit, named);
+    }
+  };
+
+  std::string name(const ObjectKey& key) const { return name_in(key, out_.subject.ns); }
+
+  void describe() {
+    out_.where = where_text(path_, out_.subject.ns);
+    out_.unchecked = traffic_.unchecked;
+    if (traffic_.known) out_.unchecked.pop_back();  // other requests only matter for an all-clear
+    if (rise_.bad_of(rise_.after) == 0) return;
+    crowded_ = note_load(traffic_, rise_.start, &out_);
+    if (out_.subject != problem_.finding.subject) return;
+    out_.summary = impact_of(rise_);
+    out_.since_ns = rise_.start * kSecond;
+    if (rise_.before.total() > 0)
+      out_.remaining = "Before, it was " + requests::percent_text(rise_.share_in(rise_.before));
+    if (!rise_.lasts) out_.remaining = "The latest requests are answered well";
+  }
+
+  // The deepest tier with a new error is where the failure starts.
+  void read_logs() {
+    constexpr long kMaxShown = 10;
+    for (const Tier& tier : path_.tiers) {
+      const SeenPod* sample = tier.sample();
+      if (sample == nullptr || !path_.reaches_pods) continue;
+      note_throttling(reader_, sample->pod, &out_);
+      auto former = std::ranges::find_if(tier.pods, &SeenPod::was_there);
+      const Object& measure =
+          sample->was_there || former == tier.pods.end() ? sample->pod : former->pod;
+      auto output = new_output_of(reader_, sample->pod, measure, rise_.start - 1);
+      if (!output) continue;
+      usual_ += output->earlier;
+      // Without the earlier log, no word is known to be new.
+      if (output->has_past) news_ += fmt::format("{}\n", fmt::join(output->lines, "\n"));
+      if (output->error.empty()) continue;
+      if (output->has_past) errors_ += output->error + "\n";
+      deepest_ = {&tier, output->error};
+      if (!out_.error.empty() || tier.depth > 0) continue;
+      out_.error = output->error;
+      auto end = std::ranges::find(output->lines, output->error) + 1;
+      out_.output.assign(end - std::min(kMaxShown, end - output->lines.begin()), end);
+    }
+    if (deepest_.first != nullptr && deepest_.first->depth > 0)
+      out_.measured.push_back(printable(fmt::format(
+          "Since then, {} logs: {:.200}", name(deepest_.first->workload), deepest_.second)));
+  }
+
+  Clues clues_in(const std::string& errors) const {
+    Case seen = problem_;
+    seen.finding.message.clear();
+    seen.clues = "\n" + errors;
+    return clues_of(seen);
+  }
+
+  // Returns text whose words are no news: the earlier logs, and the path's Services.
+  std::string known_text() {
+    std::string out = fmt::format("{}\n{}\n", usual_, fmt::join(path_.rules, " "));
+    for (const auto& [service, depth] : path_.services)
+      out += boost::json::serialize(json_of(reader_.get(service)));
+    return out;
+  }
+
+  void weigh(TimedChange timed) {
+    Weighed& one = suspects_.emplace_back(Weighed{std::move(timed)});
+    if (one.change.act) {
+      constexpr int64_t kRunSeconds = 30;
+      bool at_once =
+          rise_.earliest != 0 && one.change.time_ns / kSecond + kRunSeconds >= rise_.earliest;
+      Suspect act =
+          weigh_act(one.change, clues_in(errors_), known_text(), at_once && !errors_.empty());
+      if (act.strength >= Strength::kFits) one = {{act.change, Fit::kInTime}, true};
+      return;
+    }
+    std::vector<inquiry::FieldChange>& fields = one.change.fields;
+    for (auto field = fields.begin(); field != fields.end() && one.fit != Fit::kCleared; ++field) {
+      // A new Pod may print its settings, so only errors count against those.
+      bool of_route = path_.routes.contains(one.change.object);
+      std::string word = named_by(of_route ? news_ : errors_, usual_, *field);
+      if (word.empty()) continue;
+      one.named = true;
+      one.change.evidence += fmt::format(" New lines of the log name \"{}\".", word);
+      std::rotate(fields.begin(), field, field + 1);
+      return;
+    }
+  }
+
+  // A backend that had its problem long before, while requests were good, isn't the reason.
+  std::optional<diagnosis::Finding> failing_backend() {
+    constexpr int64_t kNearSeconds = 90;
+    auto fits = [&](const std::optional<diagnosis::Finding>& found) {
+      return found && found->subject != out_.subject &&
+             found->start > rise_.earliest - kNearSeconds &&
+             found->start < rise_.latest + kNearSeconds;
+    };
+    for (const auto& [service, depth] : path_.services) {
+      auto found = reader_.diagnose(service, false);
+      if (fits(found) || (found && depth == 0 && !path_.reaches_pods)) return found;
+    }
+    for (const Tier& tier : path_.tiers) {
+      // New Pods that never became ready have got no requests.
+      auto found = reader_.diagnose(tier.workload, true);
+      auto served = [&](const SeenPod& one) {
+        return (one.was_there || one.fails) && found->pod && one.pod.uid() == found->pod.uid();
+      };
+      if (fits(found) && std::ranges::any_of(tier.pods, served)) return found;
+    }
+    return std::nullopt;
+  }
+
+  // Returns an address in the new errors that is none of the path.
+  std::string outside_peer() {
+    std::string inside = known_text();
+    for (const std::string& address : addresses_in(deepest_.second)) {
+      bool of_service = std::ranges::any_of(path_.services, [&](const auto& one) {
+        return address.starts_with(one.first.name + "." + one.first.ns);
+      });
+      // Errors also name clients, which are in the Pods' network.
+      std::string own = deepest_.first->sample()->pod.field("status.podIP").value_or("");
+      if (!own.empty() && address.starts_with(own.substr(0, own.find('.', own.find('.') + 1) + 1)))
+        continue;
+      if (!of_service && !mentions(inside, address)) return address;
+    }
+    return "";
+  }
+
+  // Returns why the first suspect can't be blamed; "": it can.
+  std::string doubt() {
+    constexpr int64_t kMaxGapSeconds = 90;
+    const Weighed& first = suspects_[0];
+    auto rivals = std::count_if(suspects_.begin() + 1, suspects_.end(), [&](const Weighed& other) {
+      return other.rank() == first.rank() && !belong_together(reader_, first.change, other.change);
+    });
+    if (rivals > 0)
+      return fmt::format("The figures don't separate {} changes, so none is blamed.", rivals + 1);
+    if (reader_.lacks_rights() && !first.named)
+      return "An input that you may not read can have changed too, so none is blamed.";
+    if (only_restarts(first.change))
+      return "It began with a restart, which has changed nothing on record.";
+    if (first.fit == Fit::kSeparates) return "";
+    if (rise_.latest - rise_.earliest > kMaxGapSeconds)
+      return "There were too few requests to tell when it began.";
+    if (crowded_ && (rise_.signal == requests::Signal::kLatency || rise_.after.last_error > 500))
+      return "The load rose at the same time.";
+    if (first.named) return "";
+    if (std::ranges::any_of(suspects_, [&](const Weighed& other) {
+          return other.named ||
+                 (other.change.act && other.change.time_ns >= rise_.earliest * kSecond);
+        }))
+      return "Something else that happened then can be the cause too.";
+    bool guards_access = first.change.object.kind->confidential ||
+                         first.change.object.kind->builtin_resource() == "networkpolicies";
+    if (std::string peer = outside_peer(); !peer.empty() && !guards_access)
+      return fmt::format("The error is about {}, which no change names.", peer);
+    return "";
+  }
+
+  bool blame_volume() {
+    if (deepest_.first == nullptr || !clues_in(deepest_.second).no_space) return false;
+    std::set<std::string> claims;
+    for (const auto& [mount, claim] : unrecorded_mounts_of(deepest_.first->sample()->pod))
+      claims.insert(claim);
+    claims.erase("");
+    out_.fault = Fault::kMachine;
+    out_.full_volume = claims.size() == 1
+                           ? name({&schema::builtin_kind("", "persistentvolumeclaims"),
+                                   deepest_.first->workload.ns, *claims.begin()})
+                           : "a volume of " + name(deepest_.first->workload);
+    repair_.by_hand = "free space on that volume, or make it larger";
+    return true;
+  }
+
+  void conclude() {
+    Fit best = suspects_.empty() ? Fit::kCleared : suspects_[0].fit;
+    if (best != Fit::kSeparates && blame_volume()) return;
+    const Tier* tier = deepest_.first != nullptr ? deepest_.first
+                       : path_.tiers.empty()     ? nullptr
+                                                 : path_.tiers.data();
+    if (tier != nullptr)
+      repair_.by_hand =
+          fmt::format("none is known; read `kubus logs {}`", name_in(tier->workload, ""));
+    if (crowded_) repair_.by_hand = "add Pods, or reduce the load";
+    if (best < Fit::kInTime) {
+      out_.evidence =
+          rise_.earliest == 0
+              ? "No figures show a time when it worked."
+              : "No change on the path of these requests took effect when they turned bad.";
+      if (!sees_execs(reader_))
+        out_.unchecked.emplace_back("exec, which needs `--audit-access on` and the right to audit");
+      // What keeps requests from any Pod can lie in objects that aren't on the path.
+      bool saw_all =
+          path_.complete && path_.reaches_pods && !path_.tiers.empty() && !reader_.lacks_rights();
+      if (best == Fit::kCleared && rise_.earliest != 0 && saw_all)
+        out_.certainty = Certainty::kNoChange;
+      std::string peer = outside_peer();
+      if (peer.empty()) return;
+      out_.evidence += fmt::format(" The error is about {}.", peer);
+      if (rise_.earliest == 0 || !saw_all || std::ranges::any_of(suspects_, &Weighed::named))
+        return;
+      out_.fault = Fault::kOutside;
+      repair_.by_hand = "check that peer, and the network that leads to it";
+      return;
+    }
+    out_.evidence = doubt();
+    if (!out_.evidence.empty()) return;
+    const Weighed& first = suspects_[0];
+    out_.cause = first.change;
+    out_.evidence = first.change.evidence;
+    out_.certainty = best == Fit::kSeparates ? Certainty::kRecorded : Certainty::kInferred;
+    choose_repair(first);
+  }
+
+  void choose_repair(const Weighed& cause) {
+    if (cause.restart && cause.restart->kind->group == "apps")
+      repair_.then = "kubus rollout restart " + name_in(*cause.restart, "");
+    auto reversal = std::ranges::find_if(
+        suspects_, [&](const Weighed& later) { return takes_back(later.change, cause.change); });
+    if (!rise_.lasts) {
+      repair_.by_hand = "none is needed; the Problem ends if requests stay good";
+    } else if (reversal != suspects_.end()) {
+      repair_.by_hand =
+          fmt::format("{} has reverted it; {}", reversal->change.author,
+                      repair_.then.empty() ? "wait until that has taken effect everywhere"
+                                           : "now run " + repair_.then);
+    } else {
+      repair_.by_hand = "revert by hand what it has changed";
+      if (!cause.change.act) repair_.undo = Repair::Undo::kHeals;
+    }
+    if (reversal != suspects_.end()) suspects_.erase(reversal);
+  }
+
+  Reader& reader_;
+  const Case& problem_;
+  const Traffic& traffic_;
+  const requests::Rise& rise_;
+  Explanation& out_;
+  RequestPath path_;
+  bool crowded_ = false;
+  std::string usual_, news_, errors_;  // of all tiers' logs: before the rise, and new since
+  std::pair<const Tier*, std::string> deepest_;  // with its error
+  std::vector<Weighed> suspects_;
+  Repair repair_;
+};
+
+}  // namespace
+
+Repair find_request_cause(Reader& reader, const Case& problem, Explanation* out) {
+  Traffic traffic = traffic_of(reader, problem.workload);
+  return traffic.rise ? RequestInquiry(reader, problem, traffic, out).run() : Repair();
+}
+
+// The agents refuse a route as soon as they see the reason. So the cause is the last change of its
+// inputs before that, if it was made just then.
+Repair find_refusal_cause(Reader& reader, const Case& problem, Explanation* out) {
+  constexpr int64_t kPromptSeconds = 3;
+  const diagnosis::Finding& finding = problem.finding;
+  bool lacks_class = finding.missing && finding.missing->kind->builtin_name() == "IngressClass";
+  if (auto proven = lacks_class ? describe_class(reader, problem.workload, out) : std::nullopt)
+    return *proven;
+  std::vector<ObjectKey> inputs{finding.subject};
+  for (const auto& one :
+       references::references_of(*finding.subject.kind, json_of(problem.workload))) {
+    if (mentions(finding.message, one.target.name)) inputs.push_back(one.target);
+  }
+  for (const auto& key : {finding.missing, finding.related}) {
+    if (key) inputs.push_back(*key);
+  }
+  std::vector<Change> changes = changes_after(reader, inputs, 0);
+  std::erase_if(changes, [&](const Change& change) {
+    auto touches = [&](const auto& field) { return can_touch_requests(change.object, field); };
+    if (change.type == Change::Type::kChanged && std::ranges::none_of(change.fields, touches))
+      return true;
+    int64_t lead = finding.start - change.time_ns / kSecond;
+    return lead < 0 || lead > kPromptSeconds ||
+           reader.diagnose(finding.subject, false, Revision(change.revision - 1), change.time_ns)
+                   .value_or(diagnosis::Finding())
+                   .reason == finding.reason;
+  });
+  Repair repair{.by_hand = "correct what is reported"};
+  out->evidence = "No change of the route or of what it names came just before.";
+  if (changes.empty()) return repair;
+  const Change& last = *std::ranges::max_element(changes, {}, &Change::revision);
+  auto is_rival = [&](const Change& other) {
+    return other.type != Change::Type::kCreated && other.author != last.author;
+  };
+  if (std::ranges::any_of(changes, is_rival)) {
+    out->evidence = "Several people made changes just before, so none is blamed.";
+    out->others = std::move(changes);
+    return repair;
+  }
+  out->cause = last;
+  out->certainty = Certainty::kInferred;
+  out->evidence = "The problem began right after it.";
+  if (out->cause->type == Change::Type::kCreated) {
+    out->cause->fields.clear();
+  } else {
+    repair.undo = Repair::Undo::kHeals;
+  }
+  return repair;
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,256 @@
+#include "services/history/explanation/request_suspects.h"
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/selectors/selectors.h"
+#include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/requests/names.h"
+#include "services/history/explanation/acts.h"
+#include "services/history/explanation/changes.h"
+#include "services/history/explanation/dependencies.h"
+#include "services/history/explanation/scene.h"
+#include "services/history/inquiry/points.h"
+
+namespace kubus::explanation {
+namespace {
+
+class Timing {
+ public:
+  Timing(Reader& reader, const RequestPath& path, const requests::Rise& rise,
+         std::vector<ObjectKey>* checked)
+      : reader_(reader), path_(path), rise_(rise), checked_(*checked) {}
+
+  std::vector<TimedChange> run() {
+    std::set<std::string> namespaces;
+    for (const ObjectKey& route : path_.routes) {
+      for (const Change& change : changes_of_input(route)) {
+        if (!only_adds_other_rules(change)) add_at_once(change);
+      }
+    }
+    for (const auto& [service, depth] : path_.services) {
+      add_at_once(service);
+      namespaces.insert(service.ns);
+    }
+    for (const Tier& tier : path_.tiers) add_inputs_of(tier);
+    for (const std::string& ns : namespaces) {
+      add_surroundings(ns);
+      for (const Change& act :
+           acts_between(reader_, ns, (onset() - kLateSeconds) * kSecond, rise_.latest * kSecond)) {
+        // Nothing shows that it has touched the path.
+        add({act}, Fit::kOpen, "It ran shortly before.");
+      }
+    }
+    return std::move(out_);
+  }
+
+ private:
+  using Fit = TimedChange::Fit;
+  // Agents and kubelets apply a change within the first time. Programs may notice it only later.
+  static constexpr int64_t kPromptSeconds = 3, kLateSeconds = 120, kRecentSeconds = 3600;
+
+  int64_t onset() const { return rise_.earliest != 0 ? rise_.earliest : rise_.start; }
+
+  // A new rule can't harm the requests that still match the same old rules.
+  bool only_adds_other_rules(const Change& change) const {
+    auto adds = [](const inquiry::FieldChange& field) {
+      return !field.before && field.after && field.path.starts_with("spec.rules");
+    };
+    return change.type == Change::Type::kChanged &&
+           change.object.kind->builtin_name() == "Ingress" && path_.same_rules &&
+           std::ranges::all_of(change.fields, adds);
+  }
+
+  std::vector<Change> changes_of_input(const ObjectKey& key) {
+    std::vector<Change> all = changes_after(reader_, {key}, 0), out;
+    if (!all.empty() && std::ranges::count(checked_, key) == 0) checked_.push_back(key);
+    for (Change& change : all) {
+      std::erase_if(change.fields,
+                    [&](const auto& field) { return !can_touch_requests(key, field); });
+      if (change.type != Change::Type::kChanged || !change.fields.empty())
+        out.push_back(std::move(change));
+    }
+    return out;
+  }
+
+  void add(TimedChange one, Fit fit, std::string evidence) {
+    Change& change = one.change;
+    bool old = change.time_ns / kSecond < onset() - kRecentSeconds;
+    bool set_up = change.type == Change::Type::kCreated && !change.act &&
+                  change.object.kind->builtin_resource() != "networkpolicies";
+    // The good requests came after the creation of their own route, however soon.
+    bool has_worked = set_up && rise_.before.total() > 0 &&
+                      change.time_ns / kSecond < rise_.earliest + requests::kIntervalSeconds;
+    if (has_worked || (fit < Fit::kInTime && (old || set_up))) return;
+    one.fit = fit;
+    change.cleared = fit == Fit::kCleared;
+    change.evidence = std::move(evidence);
+    auto known = std::ranges::find_if(out_, [&](const TimedChange& other) {
+      return other.change.object == change.object && other.change.time_ns == change.time_ns;
+    });
+    if (known == out_.end()) return out_.push_back(std::move(one));
+    if (fit > known->fit) *known = std::move(one);
+  }
+
+  // It took effect at some time from `from` to `to`.
+  void add_by_time(TimedChange one, int64_t from, int64_t to) {
+    if (from >= rise_.latest)
+      return add(one, Fit::kCleared, "The bad requests began before it took effect.");
+    if (rise_.earliest == 0)
+      return add(one, Fit::kOpen, "No figures show good requests before it.");
+    if (to >= rise_.earliest)
+      return add(one, Fit::kInTime, "Requests were answered well until it took effect.");
+    add_outlived(one, to);
+  }
+
+  void add_outlived(const TimedChange& one, int64_t effect) {
+    // Only a program can fail late by a change. A route or a Service has no state.
+    std::string_view resource = one.change.object.kind->builtin_resource();
+    bool soon =
+        effect + kLateSeconds >= onset() && !requests::is_route(resource) && resource != "services";
+    add(one, soon ? Fit::kOpen : Fit::kCleared,
+        soon ? "At first, requests were answered well with it."
+             : "Requests were answered well with it.");
+  }
+
+  void add_at_once(const Change& change) {
+    bool only_some = std::ranges::any_of(path_.tiers, [](const Tier& tier) {
+      return std::ranges::any_of(tier.pods, &SeenPod::fails) &&
+             std::ranges::any_of(tier.pods, &SeenPod::answers);
+    });
+    if (only_some && change.time_ns / kSecond >= onset() - kPromptSeconds &&
+        change.time_ns / kSecond < rise_.latest)
+      return add({change}, Fit::kOpen, "Some Pods answer well with it.");
+    add_by_time({change}, change.time_ns / kSecond, change.time_ns / kSecond + kPromptSeconds);
+  }
+  void add_at_once(const ObjectKey& key) {
+    for (const Change& change : changes_of_input(key)) add_at_once(change);
+  }
+
+  // For what a Pod gets when it is created, or, with `read_at_start`, when a container starts.
+  void add_by_pods(const Change& change, const Tier& tier, bool read_at_start) {
+    constexpr int64_t kStartSeconds = 15;
+    TimedChange one{change, {}, read_at_start ? std::optional(tier.workload) : std::nullopt};
+    int64_t first = INT64_MAX, first_ready = INT64_MAX;
+    uint64_t good_with = 0;
+    bool fails_with = false, fails_without = false, answers_without = false, was_everywhere = true;
+    for (const SeenPod& pod : tier.pods) {
+      if (pod.created < change.revision &&
+          !(read_at_start && pod.started > change.time_ns / kSecond)) {
+        fails_without |= pod.fails;
+        answers_without |= pod.answers;
+        was_everywhere &= !pod.was_there;
+        continue;
+      }
+      first = std::min(first, pod.created > change.revision
+                                  ? pod.pod.meta().creation_timestamp().value_or(0)
+                                  : pod.started);
+      if (pod.ready != 0) first_ready = std::min(first_ready, pod.ready);
+      fails_with |= pod.fails;
+      good_with += rise_.judged_of(pod.before) - rise_.bad_of(pod.before) +
+                   (pod.answers ? rise_.judged_of(pod.after) : 0);
+    }
+    if (first == INT64_MAX) return add(one, Fit::kCleared, "No running Pod has it.");
+    if (first >= rise_.latest || rise_.earliest == 0) return add_by_time(one, first, first);
+    if (requests::rules_out(good_with, path_.share)) return add_outlived(one, first);
+    if (fails_without) return add(one, Fit::kOpen, "Pods without it fail too.");
+    if (fails_with && answers_without)
+      return add(one, Fit::kSeparates,
+                 "The Pods with it fail, and at the same time those without it answered well.");
+    // Earlier Pods, which are gone, have had it too.
+    if (was_everywhere && change.time_ns / kSecond < first - kLateSeconds)
+      return add_outlived(one, change.time_ns / kSecond);
+    if (fails_with && !was_everywhere) return add_by_time(one, first, rise_.latest);
+    if (first_ready == INT64_MAX) return add(one, Fit::kOpen, "No Pod with it is ready.");
+    add_by_time(one, first, first_ready + (was_everywhere ? kPromptSeconds : kStartSeconds));
+  }
+
+  void add_inputs_of(const Tier& tier) {
+    for (const Change& change : changes_of_input(tier.workload)) {
+      auto in_pod = [](const inquiry::FieldChange& field) {
+        return !path_in_pod(field.path).empty();
+      };
+      if (std::ranges::any_of(change.fields, in_pod)) add_by_pods(change, tier, false);
+      if (change.fields.empty() || !std::ranges::all_of(change.fields, in_pod)) add_at_once(change);
+    }
+    const SeenPod* sample = tier.sample();
+    if (sample == nullptr) return;
+    for (const auto& reference :
+         references::references_of(sample->pod.kind(), json_of(sample->pod))) {
+      bool mounted = reference.use == references::Use::kFiles;
+      if ((!mounted && reference.use != references::Use::kEnvironment) ||
+          reference.target.name == "kube-root-ca.crt")
+        continue;
+      for (Change& change : changes_of_input(reference.target)) {
+        std::erase_if(change.fields, [&](const inquiry::FieldChange& field) {
+          return !reference.keys.empty() && field.path != "data" &&
+                 std::ranges::count(reference.keys, last_name_of(field.path)) == 0;
+        });
+        if (change.fields.empty() && change.type == Change::Type::kChanged) continue;
+        add_by_pods(change, tier, true);
+        if (mounted) add_at_once(change);
+      }
+    }
+  }
+
+  template <class Test>
+  bool any_pod(const std::string& ns, Test test) const {
+    return std::ranges::any_of(path_.tiers, [&](const Tier& tier) {
+      return tier.workload.ns == ns && tier.sample() && test(tier.sample()->pod);
+    });
+  }
+
+  // Policies apply without being named, and a deleted Service is on no path any more.
+  void add_surroundings(const std::string& ns) {
+    auto earlier = inquiry::revision_of(reader_, {0, (onset() - kLateSeconds) * kSecond});
+    std::vector<ObjectKey> keys;
+    for (const auto* kind : {&schema::builtin_kind("networking.k8s.io", "networkpolicies"),
+                             &schema::builtin_kind("", "services")})
+      add_changed(reader_, *kind, ns, earlier ? earlier->value() : 0, path_.calm.value(), &keys);
+    for (const ObjectKey& key : keys) {
+      auto selector = selectors::LabelSelector::from_value(
+          object_in(object_in(json_of(last_version_of(reader_, key)), "spec"), "podSelector"));
+      auto selects = [&](const Object& pod) {
+        return selector &&
+               selector->matches([&](std::string_view label) { return pod.label(label); });
+      };
+      auto calls = [&](const Object& pod) {
+        return mentions(boost::json::serialize(json_of(pod)["spec"]), key.name);
+      };
+      bool is_service = key.kind->builtin_resource() == "services";
+      if (is_service && reader_.get(key)) continue;
+      if (is_service ? any_pod(ns, calls) : any_pod(ns, selects)) {
+        add_at_once(key);
+      } else if (std::vector<Change> all = changes_of(reader_, key);
+                 is_service && !all.empty() && all[0].time_ns < rise_.latest * kSecond) {
+        add({all[0]}, Fit::kOpen, "The Pods may have called it.");
+      }
+    }
+  }
+
+  Reader& reader_;
+  const RequestPath& path_;
+  const requests::Rise& rise_;
+  std::vector<ObjectKey>& checked_;
+  std::vector<TimedChange> out_;
+};
+
+}  // namespace
+
+bool can_touch_requests(const ObjectKey& object, const inquiry::FieldChange& field) {
+  if (field.path == "spec.replicas" && field.before && field.after)
+    return field.after->to_number<double>() < field.before->to_number<double>();
+  if (!field.path.starts_with("metadata."))
+    return object.kind->group != "apps" || !path_in_pod(field.path).empty();
+  return requests::is_route(object.kind->builtin_resource()) &&
+         field.path.find("kubernetes.io/") != std::string::npos;
+}
+
+std::vector<TimedChange> changes_on_path(Reader& reader, const RequestPath& path,
+                                         const requests::Rise& rise,
+                                         std::vector<ObjectKey>* checked) {
+  return Timing(reader, path, rise, checked).run();
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,46 @@
+// Reads what the nodes have measured and logged, with one reader's rights. Blocks. A node that
+// doesn't answer is waited for only once, and equal questions about requests are sent once.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "services/common/kinds/requests/figures.h"
+#include "services/history/kept/reads.h"
+
+namespace kubus::kept {
+
+struct Measured {
+  std::vector<requests::Figures> figures;  // of all nodes, oldest first
+  inquiry::Notes missing;                  // a line for each node without an answer
+};
+
+class Gauges {
+ public:
+  Gauges(inquiry::Source& source, Fetch fetch) : source_(source), fetch_(std::move(fetch)) {}
+  virtual ~Gauges() = default;
+
+  // Steps start at `since`, in Unix seconds. `ns` "": all. kUnavailable: no node has answered.
+  virtual Result<Measured> requests(const std::string& ns, const Query& query, int64_t since);
+  // Returns the last lines of a container's log in that range.
+  virtual Result<std::string> log(const ObjectKey& pod, const std::string& container,
+                                  int64_t since_ns, int64_t until_ns);
+  // Returns the millicores of a Pod's containers in the last minute that was measured by then.
+  virtual std::map<std::string, int64_t> cpu(const Object& pod, int64_t at_ns);
+
+ private:
+  Result<Texts> fetch(Tickets tickets);
+
+  inquiry::Source& source_;
+  Fetch fetch_;
+  std::map<std::string, Error> silent_;  // by endpoint
+  std::map<std::vector<std::string>, Measured> answers_;
+};
+
+// Returns the nodes that serve routes. `place`: pods with a namespace, or nodes; see kAccessLog.
+Result<std::set<std::string>> serving_nodes(inquiry::Source& source, const ObjectKey& place,
+                                            const char* subresource);
+
+}  // namespace kubus::kept

@@ -1,0 +1,130 @@
+// Failing requests with Ready Pods. The test plays the nodes; tests/e2e/machines/requests.sh has
+// real ones.
+#include "services/history/kept/gauges.h"
+#include "tests/components/explanation/why_fixture.h"
+
+namespace kubus::explanation {
+namespace {
+
+class ScriptedGauges : public kept::Gauges {
+ public:
+  using Gauges::Gauges;
+  Result<kept::Measured> requests(const std::string&, const kept::Query&, int64_t) override {
+    return measured;
+  }
+  Result<std::string> log(const ObjectKey&, const std::string&, int64_t since_ns,
+                          int64_t) override {
+    return "error 17: an old complaint\n" +
+           (since_ns == 0 ? "" : new_lines + "error 18: an old complaint\n");
+  }
+  kept::Measured measured;
+  std::string new_lines;
+};
+
+class WhyRequests : public Why {
+ protected:
+  WhyRequests() {
+    create(
+        "ann", "services",
+        R"({"metadata":{"name":"api"},"spec":{"selector":{"app":"api"},"ports":[{"port":80}]}})");
+    create("ann", "ingresses", R"({"metadata":{"name":"shop"},"spec":{"defaultBackend":
+                                   {"service":{"name":"api","port":{"number":80}}}}})");
+    run_pod("api-old");
+    serve(200, {{"api-old", 200}});
+  }
+
+  // `statuses`: by Pod.
+  void serve(int seconds, const std::map<std::string, int>& statuses, int per_interval = 10) {
+    for (; seconds > 0; seconds -= 2) {
+      requests::Figures& one = gauges_.measured.figures.emplace_back();
+      one = {{"default", "ingresses", "shop"}, "", source_.now_ns() / 1'000'000'000, 2, {}};
+      for (const auto& [pod, status] : statuses) {
+        for (int i = 0; i < per_interval; ++i) one.rows[{"*/", "api", pod}].count(status, 5);
+      }
+      wait(2);
+    }
+  }
+  Explanation ask(const ObjectKey& about = key("ingresses", "shop")) {
+    auto answer = explain(source_, about, {.gauges = &gauges_});
+    text_ = answer ? to_text(*answer, "default") : answer.error().message;
+    return answer ? *answer : Explanation();
+  }
+
+  UserSource source_{w_, "ann"};
+  ScriptedGauges gauges_{source_, nullptr};
+};
+
+TEST_F(WhyRequests, NoProblemSaysWhatWasChecked) {
+  EXPECT_EQ(ask().state, Explanation::State::kHealthy);
+  EXPECT_THAT(text_, HasSubstr("Of 1000 requests in the last 5 minutes, 0 got 5xx"));
+  EXPECT_THAT(text_, HasSubstr("not checked   requests that don't pass an Ingress"));
+  gauges_.new_lines = "error: job 1 failed\nerror: job 2 failed\nerror: job 3 failed\n";
+  EXPECT_EQ(ask(key("replicasets", "api")).error, "error: job 3 failed") << text_;
+}
+
+TEST_F(WhyRequests, SuddenSilenceIsNoAllClear) {
+  wait(30);
+  EXPECT_THAT(ask().summary, HasSubstr("no request has ended"));
+}
+
+TEST_F(WhyRequests, OldPodsThatAnswerProveARelease) {
+  uint64_t release = set_container("ann", "image", "api:2");
+  run_pod("api-new");
+  change("bob", "services", "api", R"({"spec":{"sessionAffinity":"ClientIP"}})");
+  serve(20, {{"api-old", 200}, {"api-new", 500}});
+  gauges_.new_lines = "KeyError: 'PAYMENT_URL'\n";
+  for (const ObjectKey& about :
+       {key("ingresses", "shop"), key("services", "api"), key("replicasets", "api")}) {
+    expect_cause(ask(about), release, Certainty::kRecorded);
+    EXPECT_THAT(text_, HasSubstr("50 % of its requests fail with 500"));
+    EXPECT_THAT(text_, HasSubstr("last output   KeyError: 'PAYMENT_URL'"));
+  }
+}
+
+TEST_F(WhyRequests, AReleaseIsNotBlamedIfOldPodsFailToo) {
+  set_container("bob", "image", "api:2");
+  run_pod("api-new");
+  serve(20, {{"api-old", 500}, {"api-new", 500}});
+  EXPECT_FALSE(ask().cause) << text_;
+  EXPECT_THAT(text_, HasSubstr("Pods without it fail too"));
+}
+
+TEST_F(WhyRequests, AReleaseThatHasAnsweredAndAnUnreadSettingAreCleared) {
+  set_container("bob", "image", "api:2");
+  run_pod("api-new");
+  serve(200, {{"api-new", 200}});
+  change("carl", "configmaps", "settings", R"({"data":{"PORT":"81"}})");
+  serve(20, {{"api-new", 500}});
+  EXPECT_EQ(ask().certainty, Certainty::kNoChange) << text_;
+}
+
+TEST_F(WhyRequests, ARestartOnlyBringsInAnEarlierSetting) {
+  uint64_t setting = change("ann", "configmaps", "settings", R"({"data":{"PORT":"81"}})");
+  serve(200, {{"api-old", 200}});
+  restart("bob");
+  run_pod("api-new");
+  serve(20, {{"api-new", 502}});
+  expect_cause(ask(), setting, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr("then kubus rollout restart"));
+}
+
+TEST_F(WhyRequests, ACommonWordDoesNotSeparateTwoChanges) {
+  change("ann", "configmaps", "settings", R"({"data":{"PORT":"pool"}})");
+  set_container("bob", "image", "api:2");
+  run_pod("api-new");
+  serve(20, {{"api-new", 500}});
+  gauges_.new_lines = "error: the pool is empty\n";
+  Explanation answer = ask();
+  EXPECT_FALSE(answer.cause) << text_;
+  EXPECT_EQ(std::ranges::count_if(answer.others, [](const Change& c) { return c.undo != 0; }), 2);
+}
+
+TEST_F(WhyRequests, AChangeDuringACrowdIsNotBlamed) {
+  change("bob", "services", "api", R"({"spec":{"sessionAffinity":"ClientIP"}})");
+  serve(30, {{"api-old", 504}}, 100);
+  EXPECT_FALSE(ask().cause) << text_;
+  EXPECT_THAT(text_, HasSubstr("The load rose from 5.0 to 50.0"));
+}
+
+}  // namespace
+}  // namespace kubus::explanation
