@@ -8,6 +8,7 @@
 #include "schemas/lib/base/printable.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/points.h"
 
@@ -38,7 +39,9 @@ Status add_purge_mark(Session& session, const std::string& mark, bool dry_run) {
 
 Status purge_logs_and_usage(Session& session, const ObjectKey& key, bool known, bool dry_run) {
   bool of_namespace = key.kind->builtin_resource() == "namespaces";
-  if (!of_namespace && !kept::has_usage(*key.kind)) return {};
+  if (!of_namespace && !kept::has_usage(*key.kind) &&
+      !requests::is_route(key.kind->builtin_resource()))
+    return {};
   std::string shown = inquiry::display_name(*key.kind, key.name);
   std::string what = "the logs and usage that nodes keep of " + shown;
   // The mark is written even if no Node keeps anything: a deleted one can return with its files.

@@ -99,4 +99,15 @@ std::unique_ptr<stream::StreamDialer> open_dialer(Session& session) {
   return std::make_unique<stream::StreamClient>(session.host().loop(), ports);
 }
 
+kept::Fetch fetch_for(Session& session) {
+  return [&session,
+          dialer = std::shared_ptr<stream::StreamDialer>()](const kept::Tickets& tickets) mutable {
+    if (!dialer) dialer = open_dialer(session);
+    std::optional<kept::Collector> collector;
+    return session.await<kept::Texts>([&](auto done) {
+      collector.emplace(session.host().ports().clock, *dialer, tickets, std::move(done));
+    });
+  };
+}
+
 }  // namespace kubus::cli

@@ -6,6 +6,7 @@
 #include "cli/command/session.h"
 #include "schemas/bus/envelope_generated.h"
 #include "services/common/net/bytestream/ports.h"
+#include "services/history/kept/collector.h"
 
 namespace kubus::cli {
 
@@ -29,5 +30,7 @@ Result<stream::Ticket> ticket_for_log(Session& session, const PodName& pod, wire
                                       int64_t at_ns);
 // Returns what connects with the session's tickets: to kubelets, or through the gateway.
 std::unique_ptr<stream::StreamDialer> open_dialer(Session& session);
+// Returns what reads the nodes' short answers. The session must outlive it.
+kept::Fetch fetch_for(Session& session);
 
 }  // namespace kubus::cli

@@ -3,6 +3,8 @@
 #include <cstdio>
 
 #include "cli/history/arguments.h"
+#include "cli/objects/resources.h"
+#include "cli/requests/access_log.h"
 #include "cli/streams/pod_logs.h"
 #include "cli/streams/pod_streams.h"
 #include "cli/streams/recorded_log.h"
@@ -11,6 +13,7 @@
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/requests/names.h"
 
 namespace kubus::cli::verb_logs {
 namespace {
@@ -28,6 +31,8 @@ void declare(Options* options) {
   options->text("container,c", "NAME", "Container; needed if the Pod has several");
   options->number("tail", "N", "Only the last N lines; -1: all", -1).range(-1, INT64_MAX);
   options->text("since", "TIME", "Only lines that are younger, as in 90s, 5m or 1h30m");
+  options->flag("unmatched",
+                "The requests that matched no Ingress or HTTPRoute; for administrators");
   options->flag("timestamps", "Start each line with its time");
   options->number("limit-bytes", "N", "Print at most N bytes; 0: no limit", 0).range(0, INT64_MAX);
 }
@@ -81,12 +86,37 @@ Status print_selected(Session& session, const Invocation& call, wire::ConnectT c
   return print_pod_logs(session, requests);
 }
 
+std::optional<ObjectKey> route_named(const Invocation& call) {
+  std::string_view name = call.words.empty() ? "" : std::string_view(call.words[0]);
+  const schema::KindInfo* kind = schema::builtin_registry().by_user_word(take_until(&name, '/'));
+  if (name.empty() || kind == nullptr || !requests::is_route(kind->builtin_resource()))
+    return std::nullopt;
+  return ObjectKey{kind, call.options.text("namespace"), std::string(name)};
+}
+
+Status print_requests(Session& session, const Invocation& call, const wire::ConnectT& connect,
+                      const ReadPoint& at) {
+  if (Status s = refuse_options(call, {"container", "previous", "selector"},
+                                "doesn't apply to an access log");
+      !s)
+    return s;
+  auto route = route_named(call);
+  // With --at it may have been deleted.
+  if (route && !at.revision) {
+    auto found = session.get(*route);
+    if (!found && found.error().code != Code::kForbidden) return found.error();
+  }
+  return print_access_log(session, route, connect, at.time_ns);
+}
+
 Status run(const Invocation& call) {
-  bool selects = call.options.has("selector");
+  bool selects = call.options.has("selector"), unmatched = call.options.flag("unmatched");
+  if (unmatched && !call.words.empty())
+    return Error(Code::kBadRequest, "--unmatched can't be combined with a name");
   if (selects && !call.words.empty())
     return Error(Code::kBadRequest, "-l can't be combined with a name");
   if (!selects && call.options.flag("prefix")) return Error(Code::kBadRequest, "--prefix needs -l");
-  if (!selects && call.words.size() != 1)
+  if (!selects && !unmatched && call.words.size() != 1)
     return Error(Code::kBadRequest, "name a Pod or its owner, as in `kubus logs deployment/web`");
   if (call.options.has("at") && call.options.flag("follow"))
     return Error(Code::kBadRequest, "--at can't be combined with --follow");
@@ -97,6 +127,7 @@ Status run(const Invocation& call) {
   if (!at) return at.error();
   auto connect = connect_of(call, at->time_ns);
   if (!connect) return connect.error();
+  if (unmatched || route_named(call)) return print_requests(**session, call, *connect, *at);
   if (selects) return print_selected(**session, call, *std::move(connect), *at);
   auto pod = pod_of(**session, call.words[0], call.options.text("namespace"), at->revision);
   if (!pod) return pod.error();
@@ -132,13 +163,15 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "logs",
     .group = VerbGroup::kContainers,
-    .summary = "Print the logs of a container",
-    .usage = {"logs POD|KIND/NAME [options]", "logs -l SELECTOR [options]"},
+    .summary = "Print the logs of a container, or the access log of a route",
+    .usage = {"logs POD|KIND/NAME [options]", "logs -l SELECTOR [options]",
+              "logs --unmatched [options]"},
     .examples = {{"kubus logs -f web"},
                  {"kubus logs -f -l app=web --prefix"},
                  {"kubus logs --tail 20 --timestamps deployment/web"},
                  {"kubus logs deployment/web --at -2h --tail 50"},
                  {"kubus logs web-6d4f9-x2k8p --at 0s", "the entire last log of a deleted Pod"},
+                 {"kubus logs -f ingress/shop", "its requests on all nodes"},
                  {"kubus logs --previous -c sidecar web"}},
     .declare = declare,
     .run = run,

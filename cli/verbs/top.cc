@@ -11,11 +11,13 @@
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
+#include "cli/requests/route_table.h"
 #include "cli/streams/pod_streams.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/quantity.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/history/kept/reads.h"
 
 namespace kubus::cli::verb_top {
@@ -30,6 +32,7 @@ void declare(Options* options) {
   add_namespace_options(options);
   options->text("selector,l", "SELECTOR", "Only objects with these labels");
   options->flag("containers", "Show each container of Pods");
+  options->flag("pods", "Show each rule and Pod of Ingresses or HTTPRoutes");
   options->text(
       "at", "POINT",
       "The last measurement up to this revision, time or age; nodes keep one for each minute");
@@ -49,16 +52,9 @@ Result<Answers> ask_nodes(Session& session, const std::set<std::string>& nodes, 
     if (!stats) return stats.error();
     return Answers{*std::move(stats)};
   }
-  auto dialer = open_dialer(session);
-  auto fetch = [&](const kept::Tickets& tickets) {
-    std::optional<kept::Collector> collector;
-    return session.await<kept::Texts>([&](auto done) {
-      collector.emplace(session.host().ports().clock, *dialer, tickets, std::move(done));
-    });
-  };
   Answers out;
   auto missing = kept::read_usage(
-      session, fetch, {nodes, of_pods ? s.ns : "", {at.time_ns, "", !of_pods}},
+      session, fetch_for(session), {nodes, of_pods ? s.ns : "", {at.time_ns, "", !of_pods}},
       [&](const std::string& node, json::value answer) { out.stats[node] = std::move(answer); });
   if (!missing) return missing.error();
   if (missing->empty()) return out;
@@ -163,21 +159,31 @@ Status run(const Invocation& call) {
   if (!selections) return selections.error();
   const Selection& s = selections->front();
   bool of_pods = s.kind->builtin_resource() == "pods";
-  if (selections->size() > 1 || !s.kind->group.empty() ||
-      (!of_pods && s.kind->builtin_resource() != "nodes"))
-    return Error(Code::kBadRequest, "`kubus top` shows nodes or pods");
+  bool of_routes = requests::is_route(s.kind->builtin_resource());
+  bool of_usage = s.kind->group.empty() && (of_pods || s.kind->builtin_resource() == "nodes");
+  if (selections->size() > 1 || (!of_routes && !of_usage))
+    return Error(Code::kBadRequest,
+                 "`kubus top` shows nodes or pods, or the requests of ingresses or httproutes");
+  if (Status unfit =
+          refuse_options(call, {of_routes ? "containers" : "pods"}, "doesn't apply to this kind");
+      !unfit)
+    return unfit;
   auto session = open_session(call);
   if (!session) return session.error();
   auto at = read_point(**session, call);
   if (!at) return at.error();
   const std::string& labels = call.options.text("selector");
-  auto objects = inquiry::read_objects(**session, {s.kind, s.ns, {}}, labels, "", at->revision);
+  auto objects = inquiry::read_objects(
+      **session, {s.kind, s.ns, of_routes ? s.names : std::vector<std::string>()}, labels, "",
+      at->revision);
   if (!objects) return objects.error();
   if (!s.names.empty()) {
     std::erase_if(*objects, [&](const Object& n) {
       return std::find(s.names.begin(), s.names.end(), n.name()) == s.names.end();
     });
   }
+  if (of_routes)
+    return print_route_table(**session, {s.ns, *objects, at->time_ns, call.options.flag("pods")});
   if (of_pods) return print_pods(**session, call, s, *objects, *at);
   std::set<std::string> names;
   for (const Object& node : *objects) names.emplace(node.name());
@@ -192,12 +198,13 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "top",
     .group = VerbGroup::kNodes,
-    .summary = "Show the CPU and memory usage of nodes or Pods",
-    .usage = {"top nodes|pods [NAME…] [options]"},
+    .summary = "Show the usage of nodes or Pods, or the requests of routes",
+    .usage = {"top nodes|pods|ingresses|httproutes [NAME…] [options]"},
     .examples = {{"kubus top nodes"},
                  {"kubus top pods -A"},
                  {"kubus top pods --at 03:15"},
-                 {"kubus top pods -l app=web --containers"}},
+                 {"kubus top pods -l app=web --containers"},
+                 {"kubus top ingresses --pods", "rate, errors and latency in the last minute"}},
     .declare = declare,
     .run = run,
 };

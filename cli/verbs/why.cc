@@ -5,9 +5,12 @@
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
+#include "cli/requests/subjects.h"
+#include "cli/streams/pod_streams.h"
 #include "schemas/lib/base/numbers.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/inquiry/causes.h"
+#include "services/history/kept/gauges.h"
 
 namespace kubus::cli::verb_why {
 namespace {
@@ -26,8 +29,9 @@ bool wants_trace(const Invocation& call) {
          !call.options.text("since").empty() || call.options.text("output") == "dot";
 }
 
-explanation::Options options_at(const ReadPoint& at) {
+explanation::Options options_at(const ReadPoint& at, kept::Gauges* gauges = nullptr) {
   explanation::Options out;
+  out.gauges = gauges;
   out.at = at.revision;
   out.time_ns = at.time_ns;
   return out;
@@ -55,8 +59,12 @@ bool print_webhooks(Session& session, const ReadPoint& at, const ObjectKey* conf
 
 void print_overview(const explanation::Overview& all, const std::string& ns) {
   std::fputs(to_text(all, ns).c_str(), stdout);
+  std::fflush(stdout);
   for (const std::string& right : all.missing_rights)
     std::fprintf(stderr, "note: not checked, because you may not %s\n", right.c_str());
+  for (const std::string& what : all.checked) std::fprintf(stderr, "checked: %s\n", what.c_str());
+  for (const std::string& what : all.unchecked)
+    std::fprintf(stderr, "not checked: %s\n", what.c_str());
 }
 
 Status answer_all(Session& session, const Invocation& call, const ReadPoint& at) {
@@ -65,7 +73,8 @@ Status answer_all(Session& session, const Invocation& call, const ReadPoint& at)
   bool everywhere = call.options.flag("all-namespaces");
   std::string own = call.options.text("namespace");
   std::string ns = call.options.given("namespace") && !everywhere ? own : "";
-  explanation::Options options = options_at(at);
+  kept::Gauges gauges(session, fetch_for(session));
+  explanation::Options options = options_at(at, &gauges);
   options.undo_of_namespaces = call.options.text("output") == "json";  // scripts may rely on it
   auto all = explanation::explain_all(session, ns, options);
   if (!all && all.error().code == Code::kForbidden && ns.empty() && !everywhere)
@@ -110,10 +119,13 @@ Status answer_one(Session& session, const Invocation& call, const ObjectKey& key
     print_tree(*tree, output);
     return {};
   }
-  auto answer = explanation::explain(session, key, options_at(at));
+  kept::Gauges gauges(session, fetch_for(session));
+  auto answer = explanation::explain(session, key, options_at(at, &gauges));
   if (!answer) return answer.error();
   if (output == "text") {
-    if (!print_webhooks(session, at, &key)) std::fputs(to_text(*answer, key.ns).c_str(), stdout);
+    if (!print_webhooks(session, at, &key))
+      std::fputs(to_text(*answer, key.ns.empty() ? "" : call.options.text("namespace")).c_str(),
+                 stdout);
     return {};
   }
   // The released form is the list of changes. The object's newest one carries the answer.
@@ -132,12 +144,41 @@ uint64_t revision_in(const std::vector<std::string>& words) {
   return words.size() == 1 ? parse_integer<uint64_t>(words[0]).value_or(0) : 0;
 }
 
+// Of several objects with the name, it returns the first that has a problem.
+Result<ObjectKey> subject_for(Session& session, const Invocation& call, const ReadPoint& at) {
+  const std::string &word = call.words[0], &ns = call.options.text("namespace");
+  if (word.find("://") != word.npos) {
+    auto route =
+        route_for_url(session, word, call.options.given("namespace") ? ns : "", at.revision);
+    return route || route.error().code != Code::kForbidden
+               ? route
+               : route_for_url(session, word, ns, at.revision);
+  }
+  auto keys = objects_called(session, word, ns, at.revision);
+  if (!keys) return keys.error();
+  if (keys->empty())
+    return Error(
+        Code::kBadRequest,
+        "nothing that you may read in the namespace " + ns + " is called \"" + word +
+            "\"; name one object, as in `kubus why deployment/shop`, or a URL with http://");
+  kept::Gauges gauges(session, fetch_for(session));
+  explanation::Options options = options_at(at, &gauges);
+  options.output = options.way_back = false;
+  for (const ObjectKey& key : *keys) {
+    auto answer = explanation::explain(session, key, options);
+    if (answer && answer->state != explanation::Explanation::State::kHealthy) return key;
+  }
+  return keys->front();
+}
+
 Status run(const Invocation& call) {
   std::string output = call.options.text("output");
   if (output != "text" && output != "json" && output != "dot")
     return Error(Code::kBadRequest, "-o must be text, json or dot");
   uint64_t revision = revision_in(call.words);
-  auto key = call.words.empty() || revision != 0 ? ObjectKey() : one_object(call, "why");
+  bool lacks_kind = call.words.size() == 1 && (call.words[0].find('/') == std::string::npos ||
+                                               call.words[0].find("://") != std::string::npos);
+  auto key = call.words.empty() || lacks_kind ? ObjectKey() : one_object(call, "why");
   if (!key) return key.error();
   auto session = open_session(call);
   if (!session) return session.error();
@@ -145,6 +186,8 @@ Status run(const Invocation& call) {
   if (revision != 0) return trace_revision(**session, call, revision);
   auto at = read_point(**session, call);
   if (!at) return at.error();
+  if (lacks_kind) key = subject_for(**session, call, *at);
+  if (!key) return key.error();
   return call.words.empty() ? answer_all(**session, call, *at)
                             : answer_one(**session, call, *key, *at);
 }
@@ -155,7 +198,7 @@ extern const Verb kVerb{
     .name = "why",
     .group = VerbGroup::kHistory,
     .summary = "Show what is wrong, who caused it, and the way back",
-    .usage = {"why [KIND/NAME] [options]", "why REVISION [options]"},
+    .usage = {"why [KIND/NAME|NAME|URL] [options]", "why REVISION [options]"},
     .details =
         "Without an argument, lists the problems of all namespaces, or of the one that you name or "
         "may read. \"cause\" is proven; \"likely cause\" has evidence and no alibi. An undo is "
@@ -164,6 +207,7 @@ extern const Verb kVerb{
         "changes and their causes; the last one with `asked` has the member `answer`.",
     .examples = {{"kubus why"},
                  {"kubus why deployment/shop"},
+                 {"kubus why https://shop.example.com/cart"},
                  {"kubus why service/shop --at -10m"},
                  {"kubus why pod/shop-5d8c6d7b9f-x2x7l --trace"},
                  {"kubus why deployment/shop --field spec.template"},

@@ -1,7 +1,11 @@
 #include "services/gateway/monitoring.h"
 
+#include "bus/kit/requests.h"
 #include "bus/metrics/replies.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/kinds/kept/query.h"
 #include "services/gateway/api/answers.h"
+#include "services/gateway/api/requests.h"
 #include "services/gateway/http/forwarding.h"
 
 namespace kubus::gateway {
@@ -107,19 +111,35 @@ void Monitoring::answer(std::shared_ptr<Exchange> exchange) {
     return exchange->respond(200, kPrometheusText, metrics::text());
   if (actor.size() > kMaxActor)
     return answer_error(*exchange, Error(Code::kBadRequest, "component or node is too long"));
-  scrape(actor, std::move(exchange));
+  if (!actor.starts_with("ingress")) return scrape(actor, std::move(exchange), "");
+  // Every user may read metrics, but the series of requests name the routes of all namespaces.
+  wire::RequestT check =
+      kit::request_for(wire::Verb::Connect, {&schema::builtin_kind("", "pods"), "", ""});
+  check.operations[0]->subresource = kept::kRequests;
+  check.operations[0]->connect = std::make_unique<wire::ConnectT>();
+  set_identity(exchange->request(), &check);
+  client_.call(std::move(check), [this, actor, exchange](Result<kit::Answer> answer) {
+    scrape(actor, exchange,
+           answer && kit::status_of(answer->outcome()) ? "" : "kubus_ingress_request");
+  });
 }
 
-void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exchange) {
+void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exchange,
+                        std::string_view hidden) {
   constexpr std::chrono::seconds kPatience{5};
   auto scrape = scrapes_.emplace(scrapes_.end());
   // The server replies without a text if nobody has subscribed.
-  auto finish = [this, scrape, actor, exchange](std::string_view text) {
+  auto finish = [this, scrape, actor, exchange, hidden](std::string_view text) {
     if (text.empty()) {
       answer_error(*exchange,
                    Error(Code::kUnavailable, "the component \"" + actor + "\" doesn't answer"));
     } else {
-      exchange->respond(200, kPrometheusText, std::string(text));
+      std::string shown;
+      while (!text.empty()) {
+        std::string_view line = take_until(&text, '\n');
+        if (hidden.empty() || !line.starts_with(hidden)) shown.append(line).append("\n");
+      }
+      exchange->respond(200, kPrometheusText, std::move(shown));
     }
     scrapes_.erase(scrape);
   };

@@ -38,7 +38,9 @@ class Monitoring {
     std::unique_ptr<bus::Subscription> reply;
     std::unique_ptr<bus::Timer> timeout;
   };
-  void scrape(const std::string& actor, std::shared_ptr<Exchange> exchange);
+  // Leaves out the series whose names start with the literal `hidden`, unless it is empty.
+  void scrape(const std::string& actor, std::shared_ptr<Exchange> exchange,
+              std::string_view hidden);
 
   bus::Ports ports_;
   kit::Client& client_;

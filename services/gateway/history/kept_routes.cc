@@ -1,10 +1,11 @@
 #include "services/gateway/history/kept_routes.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/history/kept/reads.h"
+#include "services/history/kept/gauges.h"
 
 namespace kubus::gateway::history {
 namespace {
@@ -43,26 +44,76 @@ Answer answer_logs(const Question& q) {
                              {"text", repaired_utf8(*texts->front())}};
 }
 
-Answer answer_usage(const Question& q) {
+struct KeptRange {
+  int64_t since_ns = 0, until_ns = 0;
+
+  boost::json::object with_points(int64_t step_seconds, boost::json::array points) const {
+    return {{"since", codec::format_micro_time(since_ns / 1'000)},
+            {"until", codec::format_micro_time(until_ns / 1'000)},
+            {"stepSeconds", step_seconds},
+            {"points", std::move(points)}};
+  }
+};
+
+Result<KeptRange> kept_range_of(const Question& q) {
   constexpr int64_t kHourNs = 3'600'000'000'000;
-  if (!q.fetch) return without_nodes();
-  auto key = q.arguments.object();
-  if (!key) return key.error();
-  if (!kept::has_usage(*key->kind))
-    return bad_parameter("kind", "must be pods, nodes or a built-in kind that creates Pods");
   auto until = time_parameter(q, "until", q.source.now_ns());
   if (!until) return until.error();
   auto since = q.arguments.text("since") == "0" ? Result<int64_t>(1)
                                                 : time_parameter(q, "since", *until - kHourNs);
   if (!since) return since.error();
   if (*since > *until) return bad_parameter("since", "is after \"until\"");
-  *since = std::max(*since, *until - kept::kMaxHours * kHourNs);
-  auto points = kept::read_series(q.source, q.fetch, *key, *since, *until, q.notes);
+  return KeptRange{std::max(*since, *until - kept::kMaxHours * kHourNs), *until};
+}
+
+Answer answer_usage(const Question& q) {
+  if (!q.fetch) return without_nodes();
+  auto key = q.arguments.object();
+  if (!key) return key.error();
+  if (!kept::has_usage(*key->kind))
+    return bad_parameter("kind", "must be pods, nodes or a built-in kind that creates Pods");
+  auto range = kept_range_of(q);
+  if (!range) return range.error();
+  auto points =
+      kept::read_series(q.source, q.fetch, *key, range->since_ns, range->until_ns, q.notes);
   if (!points) return points.error();
-  return boost::json::object{{"since", codec::format_micro_time(*since / 1'000)},
-                             {"until", codec::format_micro_time(*until / 1'000)},
-                             {"stepSeconds", 60},
-                             {"points", *std::move(points)}};
+  return range->with_points(60, *std::move(points));
+}
+
+Answer answer_requests(const Question& q) {
+  constexpr int64_t kSecondNs = 1'000'000'000;
+  if (!q.fetch) return without_nodes();
+  auto key = q.arguments.object();
+  if (!key) return key.error();
+  if (!kept::has_requests(*key->kind))
+    return bad_parameter("kind",
+                         "must be ingresses, httproutes, services, pods or a kind of the group "
+                         "apps that creates Pods");
+  auto range = kept_range_of(q);
+  if (!range) return range.error();
+  int64_t since = range->since_ns / kSecondNs;
+  int64_t step = q.source.now_ns() / kSecondNs - since <= requests::kRecentSeconds ? 10 : 60;
+  since -= since % step;
+  kept::Query query{.until_ns = range->until_ns,
+                    .owner = kept::owner_name(key->kind->kind, key->name),
+                    .step_seconds = static_cast<uint32_t>(step)};
+  auto measured = kept::Gauges(q.source, q.fetch).requests(key->ns, query, since);
+  if (!measured) return measured.error();
+  q.notes->insert(q.notes->end(), measured->missing.begin(), measured->missing.end());
+  for (const requests::Figures& one : measured->figures) step = std::max(step, one.seconds);
+  std::map<int64_t, requests::Tally> sums;
+  for (const requests::Figures& one : measured->figures)
+    sums[one.start - (one.start - since) % step] += one.sum();
+  boost::json::array points;
+  for (const auto& [start, sum] : sums) {
+    points.push_back(boost::json::object{{"time", codec::format_time(start)},
+                                         {"requests", sum.total()},
+                                         {"clientErrors", sum.client_errors()},
+                                         {"serverErrors", sum.errors()},
+                                         {"medianMs", std::lround(std::ceil(sum.quantile_ms(0.5)))},
+                                         {"p95Ms", std::lround(std::ceil(sum.quantile_ms(0.95)))}});
+  }
+  return range->with_points(step, std::move(points));
 }
 
 }  // namespace
@@ -87,6 +138,17 @@ Route usage_route() {
           "The CPU and memory of a Pod, a workload or a node, by the minute", answer_usage,
           {{"kind", kKind, "pods, nodes or a built-in kind that creates Pods", true},
            {"namespace", kNamespace, "Required except for a node"},
+           {"name", kText, "The object's name", true, 253},
+           {"since", kPoint, "The start of the range (default: an hour before its end)"},
+           {"until", kPoint, "Its end (default: now)"}}};
+}
+
+Route requests_route() {
+  using enum Parameter::Type;
+  return {"GET", "/history/v1/requests", "Requests",
+          "The requests that the Ingress has counted for a route or its backend", answer_requests,
+          {{"kind", kKind, "ingresses, httproutes, services, pods or a workload of apps", true},
+           {"namespace", kNamespace, "The object's namespace", true},
            {"name", kText, "The object's name", true, 253},
            {"since", kPoint, "The start of the range (default: an hour before its end)"},
            {"until", kPoint, "Its end (default: now)"}}};

@@ -1,4 +1,4 @@
-// The routes that nodes answer: past logs and usage.
+// The routes that nodes answer: past logs, usage and requests.
 #pragma once
 
 #include "services/gateway/history/routes.h"
@@ -7,5 +7,6 @@ namespace kubus::gateway::history {
 
 Route logs_route();
 Route usage_route();
+Route requests_route();
 
 }  // namespace kubus::gateway::history

@@ -7,6 +7,7 @@
 #include "services/gateway/history/questions.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/graph/graph.h"
+#include "services/history/kept/gauges.h"
 #include "services/history/undo/authorship.h"
 #include "services/history/undo/undo.h"
 
@@ -57,6 +58,8 @@ Answer answer_diagnosis(const Question& q) {
   auto at = inquiry::resolve_point(q.source, a.point("at"), {}, q.notes);
   if (!at) return at.error();
   explanation::Options options;
+  kept::Gauges gauges(q.source, q.fetch);
+  if (q.fetch) options.gauges = &gauges;
   options.at = at->revision;
   options.time_ns = at->time_ns;
   options.output = a.flag("output", true);

@@ -108,6 +108,7 @@ std::vector<Route> all_routes() {
         {"offset", kNumber, "Pods to skip in the list"}}},
       logs_route(),
       usage_route(),
+      requests_route(),
       overview_route(),
       timeline_route(),
       {"POST", "/history/v1/undo", "Undo", "Undo a change, or show how it would be undone",

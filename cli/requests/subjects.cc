@@ -1,0 +1,99 @@
+#include "cli/requests/subjects.h"
+
+#include <fmt/format.h>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "services/common/net/url/url.h"
+#include "services/history/inquiry/object_reads.h"
+
+namespace kubus::cli {
+namespace {
+
+constexpr const char *kIngressGroup = "networking.k8s.io",
+                     *kHttpRouteGroup = "gateway.networking.k8s.io";
+
+// How well a rule fits: by its host first, then by its path. 0: not at all.
+using Fit = std::pair<size_t, size_t>;
+
+size_t host_fit(std::string_view rule, std::string_view host) {
+  if (rule == host) return SIZE_MAX;
+  return rule.empty() || (rule.starts_with("*.") && host.ends_with(rule.substr(1)))
+             ? rule.size() + 1
+             : 0;
+}
+
+// A regular expression counts with its literal start.
+size_t path_fit(std::string_view rule, std::string_view type, const std::string& path) {
+  if (type == "Exact") return rule == path ? SIZE_MAX : 0;
+  std::string start(rule.substr(0, rule.find_first_of("([*+?|$\\")));
+  if (start.size() < rule.size() && start.ends_with('.')) start.pop_back();
+  if (start.size() == rule.size() && !start.ends_with('/')) start += '/';
+  return (path + "/").starts_with(start) ? start.size() + 1 : 0;
+}
+
+Fit fit_of(const Object& route, const std::string& host, const std::string& path) {
+  boost::json::object spec = object_in(codec::to_value(route.kind(), route.bytes()), "spec");
+  Fit out = spec.contains("defaultBackend") ? Fit(1, 1) : Fit();
+  size_t of_hostnames = array_in(spec, "hostnames").empty() ? 1 : 0;
+  for (const auto& name : array_in(spec, "hostnames"))
+    of_hostnames = std::max(of_hostnames, host_fit(name.as_string(), host));
+  for (const auto& rule : array_in(spec, "rules")) {
+    size_t of_host =
+        route.kind().group == kIngressGroup ? host_fit(text_in(rule, "host"), host) : of_hostnames;
+    out = std::max(out, {of_host, 0});
+    for (const auto& one : array_in(object_in(rule, "http"), "paths"))
+      out =
+          std::max(out, {of_host, path_fit(text_in(one, "path"), text_in(one, "pathType"), path)});
+    for (const auto& match : array_in(rule, "matches")) {
+      const auto& one = object_in(match, "path");
+      out = std::max(out, {of_host, path_fit(text_in(one, "value"), text_in(one, "type"), path)});
+    }
+  }
+  return out;
+}
+
+}  // namespace
+
+Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
+                                const std::string& ns, Revision at) {
+  auto parts = targets::parse_url(url.substr(0, url.find_first_of("?#")), targets::UrlBytes::kAny);
+  if (!parts) return parts.error();
+  std::string host = to_lower(trimmed(parts->host, "."));
+  Result<ObjectKey> out = Error(
+      Code::kNotFound, fmt::format("no Ingress or HTTPRoute{}{} has the host {}; `kubus events "
+                                   "--people` shows whether somebody has changed or deleted one",
+                                   ns.empty() ? "" : " in the namespace ", ns, host));
+  Fit best{0, SIZE_MAX};
+  for (auto [group, resource] :
+       {std::pair(kIngressGroup, "ingresses"), std::pair(kHttpRouteGroup, "httproutes")}) {
+    auto routes =
+        inquiry::read_objects(source, {&schema::builtin_kind(group, resource), ns, {}}, "", "", at);
+    if (!routes) return out ? out : routes.error();
+    for (const Object& route : *routes) {
+      Fit fit = fit_of(route, host, parts->target);
+      if (fit > best) out = route.key();
+      best = std::max(best, fit);
+    }
+  }
+  return out;
+}
+
+Result<std::vector<ObjectKey>> objects_called(inquiry::Source& source, const std::string& name,
+                                              const std::string& ns, Revision at) {
+  std::vector<ObjectKey> out;
+  for (const char* word :
+       {"deployments", "statefulsets", "daemonsets", "cronjobs", "jobs", "pods", "ingresses",
+        "httproutes", "services", "persistentvolumeclaims", "nodes"}) {
+    const schema::KindInfo* kind = schema::builtin_registry().by_user_word(word);
+    auto found =
+        inquiry::read_objects(source, {kind, kind->namespaced ? ns : "", {name}}, "", "", at);
+    if (found) out.push_back(found->front().key());
+    if (!found && found.error().code != Code::kNotFound && found.error().code != Code::kForbidden)
+      return found.error();
+  }
+  return out;
+}
+
+}  // namespace kubus::cli
