@@ -1,4 +1,6 @@
-"""Measures Ingresses: failed requests during rolling updates, and the speed relative to a haproxy that is configured by hand."""
+"""Measures Ingresses: failed requests during rolling updates, the speed relative to other configurations of haproxy, and Problems."""
+import http.client
+import itertools
 import json
 import pathlib
 import re
@@ -39,9 +41,33 @@ SAME_HEADERS = """http-request set-header X-Forwarded-For %[src]
   http-request set-header X-Forwarded-Host %[req.hdr(host)]
   http-request set-header X-Forwarded-Port {port}
   http-request set-header X-Forwarded-Proto http"""
+# What version 0.2.0 (f0d876ce) writes for one Ingress. Its agent has no work for a request, so this alone decides its rate.
+UNCOUNTED = """  timeout http-request 10s
+  timeout http-keep-alive 60s
+  timeout queue 5s
+  timeout tunnel 1h
+  balance roundrobin
+  retries 3
+  option redispatch 1
+  option idle-close-on-response
+global
+  tune.bufsize 34816
+frontend http
+  bind 127.0.0.1:{port}
+  http-request set-header X-Forwarded-Host %[req.fhdr(host,1)]
+  http-request set-header X-Forwarded-For %[src]
+  http-request set-header X-Real-IP %[req.fhdr(x-forwarded-for,1)]
+  http-request set-header X-Forwarded-Port {port}
+  http-request set-header X-Forwarded-Proto http
+  use_backend %[req.fhdr(host,1),host_only,lower,rtrim(.),map_str({hosts},none)]
+backend web
+  server 1 127.0.0.1:{first}
+  server 2 127.0.0.1:{second}
+"""
 ANSWERS = """frontend answers
   bind 127.0.0.1:{first}
   bind 127.0.0.1:{second}
+  http-request return status 500 if {{ path /fail }}
   http-request return status 200 content-type text/plain string "{text}"
 """
 
@@ -103,21 +129,43 @@ def requests_per_s(port: int) -> float:
     return float(speed[1]) if speed else 0
 
 
+def seconds_to_problem(bench: ModuleType, cluster: Any, port: int, name: str) -> float:
+    """Sends ten requests a second to a new Ingress. After half a minute, every second one fails."""
+    apply(bench, cluster, ingress(name, f"{name}.example", "fixed"))
+    failing = time.monotonic() + 30
+    look = [bench.BIN / "kubus", "get", "problem", f"ingress.{name}", "--state", cluster.state]
+    for number in itertools.count(-300):
+        time.sleep(max(0, failing + number / 10 - time.monotonic()))
+        connection = http.client.HTTPConnection("127.0.0.1", port)
+        connection.request("GET", "/fail" if number >= 0 and number % 2 == 0 else "/", headers={"Host": f"{name}.example"})
+        connection.getresponse().read()
+        connection.close()
+        if number > 1200:
+            raise SystemExit("no Problem has opened within two minutes")
+        if number > 0 and number % 2 and subprocess.run(look, capture_output=True, check=False).returncode == 0:
+            break
+    return time.monotonic() - failing
+
+
 def measure_speed(bench: ModuleType, directory: str, cluster: Any, seconds: int, out: dict[str, Any]) -> None:
     """All proxies send the same requests to the same servers, in turn."""
-    few, same, first, second = free_ports(4)
+    few, same, uncounted, first, second = free_ports(5)
     servers = [start_haproxy(directory, "answers", ANSWERS.format(first=first, second=second, text="x" * 100))]
     for port, headers in ((few, FEW_HEADERS), (same, SAME_HEADERS.format(port=same))):
         text = BY_HAND.format(port=port, first=first, second=second, headers=headers)
         servers.append(start_haproxy(directory, f"by-hand-{port}", text))
+    hosts = pathlib.Path(directory) / "hosts.map"
+    hosts.write_text(f"{HOST} web\n")
+    servers.append(start_haproxy(directory, "uncounted", UNCOUNTED.format(port=uncounted, hosts=hosts, first=first, second=second)))
     settings = json.loads((pathlib.Path(cluster.state) / "config.json").read_text())
-    ports = {"ingress": settings["ingressHTTPPort"], "few": few, "same": same}
+    ports = {"ingress": settings["ingressHTTPPort"], "few": few, "same": same, "uncounted": uncounted}
     apply(bench, cluster, *fixed_service([first, second]), ingress("fixed", HOST, "fixed"))
     try:
         for name in ports:
             while not requests_per_s(ports[name]):
                 time.sleep(0.1)
         rounds = [{name: requests_per_s(port) for name, port in ports.items()} for _ in range(ROUNDS_PER_SECOND * seconds)]
+        out["requests.problem_s"] = round(statistics.median(seconds_to_problem(bench, cluster, ports["ingress"], name) for name in "abc"), 1)
     finally:
         for server in servers:
             server.terminate()
@@ -125,12 +173,14 @@ def measure_speed(bench: ModuleType, directory: str, cluster: Any, seconds: int,
     if failed := {name for r in rounds for name in r if not r[name]}:
         raise SystemExit(f"requests failed through these proxies: {', '.join(sorted(failed))}")
     out["ingress.requests_per_s"] = round(statistics.median(r["ingress"] for r in rounds))
+    out["requests.ingress_ratio"] = round(statistics.median(r["ingress"] / r["uncounted"] for r in rounds), 2)
     for suffix, other in (("", "few"), ("_with_same_headers", "same")):
         out[f"ingress.ratio_to_haproxy{suffix}"] = round(statistics.median(r["ingress"] / r[other] for r in rounds), 2)
 
 
 def measure(bench: ModuleType, directory: str, seconds: int, out: dict[str, Any]) -> None:
     """Starts a cluster whose node serves Ingresses on loopback addresses."""
+    out.update(json.loads(bench.output(bench.BIN / "alarm-load")))
     options = ("--address", "127.0.0.1", "--ingress", "on", "--ingress-http-port", "0", "--ingress-https-port", "0")
     cluster = bench.Cluster(f"{directory}/ingress", node=True, args=options)
     try:
