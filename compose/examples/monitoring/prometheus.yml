@@ -16,7 +16,7 @@ scrape_configs:
       - {source_labels: [__address__], target_label: instance}
       - &api {target_label: __address__, replacement: "127.0.0.1:6443"}
 
-  # A job for each agent of the nodes. Add images, network and ingress in the same way, if they run.
+  # A job for each agent of the nodes. Add images, network and ingress in the same way, if they run: ingress has the requests.
   - job_name: kubus-kubelet
     <<: &agent
       scheme: https
