@@ -9,6 +9,7 @@
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/controllers/controllers.h"
+#include "services/controllers/nodelifecycle/plan.h"
 
 namespace kubus::controllers {
 namespace {
@@ -178,6 +179,20 @@ TEST_F(NodeLifecycleTest, ConditionsAndCordonsBecomeTaints) {
         R"({"metadata":{"name":"n0"},"status":{"conditions":[{"type":"Ready","status":"True"}]}})");
   c.world.run_for(seconds(1));
   EXPECT_THAT(taints("n0"), IsEmpty());
+}
+
+TEST_F(NodeLifecycleTest, ANodeBehindNatIsProbedOnlyOnceItHasPublishedItsKey) {
+  auto target_with = [&](const std::string& annotations) {
+    c.put("nodes", "",
+          R"({"metadata":{"name":"far","annotations":{)" + annotations +
+              R"(}},"status":{"addresses":[{"type":"InternalIP","address":"198.19.0.7"}]}})");
+    return nodelifecycle::facts_of(c.store.find({&schema::builtin_kind("", "nodes"), "", "far"}))
+        .target.address;
+  };
+  std::string wireguard = R"("kubus.io/pod-network":"wireguard")";
+  EXPECT_EQ(target_with(""), "198.19.0.7") << "without WireGuard it is an ordinary address";
+  EXPECT_EQ(target_with(wireguard), "");
+  EXPECT_EQ(target_with(wireguard + R"(,"kubus.io/wireguard-key":"k")"), "198.19.0.7");
 }
 
 TEST_F(NodeLifecycleTest, ANodeWithABlockedTunnelGetsNeitherRequestsNorPods) {

@@ -165,9 +165,16 @@ bool is_unreachable(const Object& node) {
 
 Reachability::Facts facts_of(const Object& node) {
   KubeletAddress kubelet = kubelet_address(*node.as<core::v1::Node>());
-  return {.target = {kubelet.address, kubelet.port},
+  // Until a machine behind NAT has published its key, no other has a route to its address.
+  auto address = ip::parse_address(kubelet.address);
+  bool in_tunnel_range = address && agents::tunnel_range().contains(*address);
+  bool awaits_route = in_tunnel_range &&
+                      node.annotation(agents::kPodNetworkAnnotation) == agents::kWireguardNetwork &&
+                      !node.annotation(agents::kWireguardKeyAnnotation);
+  return {.target = {awaits_route ? "" : kubelet.address, kubelet.port},
           .marked = is_unreachable(node),
-          .given_up = condition_of(node, "Ready") == "Unknown"};
+          .given_up = condition_of(node, "Ready") == "Unknown",
+          .in_tunnel_range = in_tunnel_range};
 }
 
 std::optional<ReachChange> reach_change(const Object& node, Reach verdict, int64_t now) {

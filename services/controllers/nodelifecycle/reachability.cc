@@ -66,7 +66,9 @@ void Reachability::put(std::string_view node, Facts facts) {
   }
   if (facts.target != machine.facts.target) {
     machine.answers = false;
-    machine.probed.reset();
+    // The network agent learns the way into the tunnel at the same moment. A test before it has
+    // set the route would leave by the default route.
+    machine.probed = facts.in_tunnel_range ? std::optional(ports_.clock.now()) : std::nullopt;
     machine.round.reset();
   }
   machine.facts = std::move(facts);

@@ -29,6 +29,7 @@ class Reachability {
     ProbeTarget target = {};
     bool marked = false;    // as unreachable
     bool given_up = false;  // it was silent for the grace period: only a heartbeat brings it back
+    bool in_tunnel_range = false;  // as the address of a machine behind NAT is
   };
   using OnVerdict = std::function<void(const std::string& node)>;
 

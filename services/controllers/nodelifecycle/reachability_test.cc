@@ -93,6 +93,19 @@ TEST_F(ReachabilityTest, FindsAPulledCableAndItsReturnWithoutAHeartbeat) {
   EXPECT_EQ(found, Names{"1"});
 }
 
+TEST_F(ReachabilityTest, AMachineBehindNatIsTestedOnlyAfterItsRouteHasHadTime) {
+  machines.resize(2);
+  monitor.put("0", {});
+  monitor.put("1", {});
+  monitor.set_listening(true);
+  run(3s);
+  monitor.put("1", {.target = {"1"}, .in_tunnel_range = true});
+  run(1900ms);
+  EXPECT_EQ(requests, 0U);
+  run(1500ms);
+  EXPECT_GT(requests, 0U);
+}
+
 TEST_F(ReachabilityTest, ARebootedMachineReturnsOnceItsKubeletHasCheckedThePods) {
   start(3);
   cut(1);

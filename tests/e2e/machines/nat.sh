@@ -44,8 +44,9 @@ stop_capture() {
   kill "$capture_pid"
   wait "$capture_pid" || true
 }
-# captured FILTER: the number of such packets.
-captured() { tcpdump -nr "$work/capture" "$1" 2>/dev/null | wc -l; }
+# packets FILTER: a line for each such packet. captured FILTER: their number.
+packets() { tcpdump -nr "$work/capture" "$1" 2>/dev/null; }
+captured() { packets "$1" | wc -l; }
 # in_capture TEXT…: those of the texts that it contains.
 in_capture() { grep -aoF "${@/#/-e}" "$work/capture" | sort -u | xargs || true; }
 

@@ -63,7 +63,7 @@ eventually_gone 1 fetch b "${ip[a]}:8080"
 stop_capture
 kill -CONT "$agent"
 equal "" in_capture secret-text "from a" "from b" "from c"
-equal 0 captured "net 10.244.0.0/16 or net 198.19.0.0/16 or udp port 8472"
+equal "" packets "net 10.244.0.0/16 or net 198.19.0.0/16 or udp port 8472"
 # The capture has the large file. Its packets can't be counted: newer versions of wireguard-go send many as one.
 tunnelled=$(tcpdump -qnr "$work/capture" udp port 4228 2>/dev/null | awk '{ bytes += $NF } END { print bytes + 0 }')
 say "the tunnel carried $tunnelled bytes in $(captured "udp port 4228") packets"
