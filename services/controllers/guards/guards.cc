@@ -97,7 +97,9 @@ class Guards : public Controller {
     });
     for (const char* resource : {"problems", "clusterproblems"}) {
       shared.informers.of("kubus.io", resource).on_change([this](const kit::Informer::Change& c) {
-        if (c.now && (!c.before || c.before.uid() != c.now.uid())) on_problem(c.now.key());
+        if (c.now && (!c.before || c.before.uid() != c.now.uid() ||
+                      c.before.field("spec.reason") != c.now.field("spec.reason")))
+          on_problem(c.now.key());
       });
     }
   }

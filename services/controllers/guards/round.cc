@@ -94,6 +94,12 @@ bool is_passing(const Error& error) {
          error.code == Code::kTooManyRequests;
 }
 
+// Requests also fail for causes that no revert repairs, and their Problems open late. So such a
+// Problem neither causes a revert nor hides another one.
+bool is_about_requests(std::string_view reason) {
+  return std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0;
+}
+
 class Round {
  public:
   Round(const RoundPorts& ports, const ObjectKey& key, Findings* findings)
@@ -352,13 +358,14 @@ class Round {
       if (!open) return open.error();
       for (const Object& problem : *open) {
         auto subject = found_.subjects.find(problem.key());
-        if (subject == found_.subjects.end()) continue;
+        std::string reason = problem.field("spec.reason").value_or("");
+        if (subject == found_.subjects.end() || is_about_requests(reason)) continue;
         auto finding = reason_at(subject->second, Revision(first_revision() - 1));
         if (!finding && finding.error().code != Code::kExpired) return finding.error();
         if (finding && finding->empty()) {
           found_.lingering.insert(problem.key());
         } else {
-          found_.former_reasons[problem.key()] = problem.field("spec.reason").value_or("");
+          found_.former_reasons[problem.key()] = reason;
         }
       }
     }
@@ -502,9 +509,7 @@ class Round {
 
   // A Problem can close while the Pods are replaced, and then open again.
   bool is_new_problem(const ObjectKey& problem, const std::string& reason) const {
-    // Requests also fail for causes that no revert repairs, and their Problems open late.
-    if (std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0)
-      return false;
+    if (is_about_requests(reason)) return false;
     if (auto former = found_.former_reasons.find(problem); former != found_.former_reasons.end()) {
       if (former->second == reason ||
           (diagnosis::is_restart_reason(former->second) && diagnosis::is_restart_reason(reason)))

@@ -144,6 +144,25 @@ TEST_F(GuardController, KeepsTheCommandDespiteOldAndForeignProblemsAndThenDisapp
   EXPECT_FALSE(guard());
 }
 
+TEST_F(GuardController, IsNotBlindedByAProblemOfRequests) {
+  auto route = [](const char* to) {
+    return GuardedWrite{
+        "ingresses", "shop",
+        fmt::format(
+            R"({{"spec":{{"defaultBackend":{{"service":{{"name":"{}","port":{{"number":80}}}}}}}}}})",
+            to)};
+  };
+  put({route("lost")});
+  open("ingress.shop", "RequestsSlow");
+  put(guarded({route("missing")}), "bob");
+  run();
+  ASSERT_EQ(state(), "Watching ");
+  ASSERT_TRUE(patch("problems", "shop", "ingress.shop", R"({"spec":{"reason":"NoBackends"}})", "",
+                    "controllers"));
+  run();
+  EXPECT_EQ(state(), "Reverted Problem");
+}
+
 TEST_F(GuardController, WatchesWhatSelectorsPoliciesQuotasAndBindingsAffect) {
   put({service("web", "web"),
        app("caller", "c:1", "", "deployments",
