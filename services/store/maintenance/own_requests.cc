@@ -118,9 +118,9 @@ json::object local_class() {
           {"volumeBindingMode", "WaitForFirstConsumer"}};
 }
 
-json::object ingress_class() {
-  json::object annotations{{"ingressclass.kubernetes.io/is-default-class", "true"},
-                           {requests::kAccessLogAnnotation, "on"}};
+json::object ingress_class(bool in_new_cluster) {
+  json::object annotations{{"ingressclass.kubernetes.io/is-default-class", "true"}};
+  if (in_new_cluster) annotations[requests::kAccessLogAnnotation] = "on";
   return {{"metadata", {{"name", "kubus"}, {"annotations", std::move(annotations)}}},
           {"spec", {{"controller", "kubus.io/ingress"}}}};
 }
@@ -259,7 +259,8 @@ std::optional<Payload> first_objects(const View& view, const FirstObjects& optio
   if (!view.head({&storage, "", "", ""})) add_create(storage, "", local_class(), &request);
   const auto& ingress = schema::builtin_kind("networking.k8s.io", "ingressclasses");
   if (options.ingress && !view.head({&ingress, "", "", ""}))
-    add_create(ingress, "", ingress_class(), &request);
+    add_create(ingress, "", ingress_class(!view.find(core("namespaces"), "", "kube-system")),
+               &request);
   const auto& gateway = schema::builtin_kind("gateway.networking.k8s.io", "gatewayclasses");
   if (options.ingress && !view.head({&gateway, "", "", ""}))
     add_create(gateway, "", gateway_class(), &request);

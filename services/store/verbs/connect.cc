@@ -192,15 +192,18 @@ Result<std::string> choose_past_pod(const Scope& s, const kept::Query& query,
   return node;
 }
 
-// Whoever may read only one namespace can't look these up.
-Status list_serving_nodes(Scope& s) {
+Status check_access_log_is_on(Scope& s) {
   const schema::KindInfo& classes = schema::builtin_kind("networking.k8s.io", "ingressclasses");
   Stored own = s.find(classes, "", requests::kOwnClass);
-  if (s.subresource == kept::kAccessLog &&
-      (!own || own.object(classes).annotation(requests::kAccessLogAnnotation) != "on"))
+  if (!own || own.object(classes).annotation(requests::kAccessLogAnnotation) != "on")
     return Error(Code::kNotFound,
                  "this cluster keeps no access logs; an administrator turns them on with `kubus "
                  "annotate ingressclass kubus kubus.io/access-log=on --overwrite`");
+  return {};
+}
+
+// Whoever may read only one namespace can't look these up.
+Status list_serving_nodes(Scope& s) {
   const schema::KindInfo& leases = schema::builtin_kind("coordination.k8s.io", "leases");
   ListQuery query{.kind = &leases, .ns = "kube-system", .limit = 0};
   query.sink = [&](const Stored& stored) {
@@ -228,6 +231,8 @@ Status list_serving_nodes(Scope& s) {
 }
 
 Status connect_to_kept(Scope& s, std::unique_ptr<wire::ConnectT> options) {
+  if (Status st = s.subresource == kept::kAccessLog ? check_access_log_is_on(s) : Status(); !st)
+    return st;
   if (kept::is_about_requests(s.subresource) && s.name.empty()) return list_serving_nodes(s);
   auto query = kept::Query::from(options->command);
   if (!query || s.name.empty() || std::max(s.name.size(), options->container.size()) > kMaxName ||
