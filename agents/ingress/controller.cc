@@ -127,6 +127,7 @@ void Controller::on_turn() {
   auto done = [this, next, findings = std::move(findings)](const Status& s) {
     if (s) gateways_.report(findings);
     on_applied(next, s);
+    if (!s && running_.id.empty()) report_no_proxy(findings);
   };
   if (!plan.reload && plan.commands.empty()) return done({});
   busy_ = true;
@@ -190,6 +191,27 @@ void Controller::retry(const Error& error) {
   report_failures(failures_in_a_row_);
 }
 
+bool Controller::has_no_proxy() const {
+  return failures_in_a_row_ >= bus::kFailuresReported && nodes_.none_serves();
+}
+
+// Without haproxy there are no figures either, so only the routes' status can show the outage.
+void Controller::report_no_proxy(Findings findings) {
+  nodes_.withdraw();
+  if (!has_no_proxy()) return;
+  for (auto& [route, parents] : findings.routes) {
+    for (ParentFindings& parent : parents)
+      parent.conditions = {{"Accepted", false, kNoProxyReason, kNoProxyMessage}};
+  }
+  gateways_.report(std::move(findings));
+  for (const auto& [key, ingress] : served_) {
+    if (status_patch_of(ingress).empty()) continue;
+    recorder_.warning(ingress, kNoProxyReason,
+                      "haproxy doesn't start on node/" + options_.node + ": " + trouble_);
+    status_.add(key);
+  }
+}
+
 void Controller::report_targets(Rules rules) {
   if (!options_.on_targets) return;
   Targets targets{std::move(rules)};
@@ -201,6 +223,7 @@ void Controller::report_targets(Rules rules) {
 }
 
 std::string Controller::status_patch_of(const Object& ingress) const {
+  if (has_no_proxy()) return no_proxy_status_patch(ingress, options_.settings.http_port);
   return ingress_status_patch(ingress, nodes_.addresses(), problems_, options_.settings.http_port);
 }
 

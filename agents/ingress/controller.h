@@ -46,6 +46,8 @@ class Controller {
   void retry(const Error& error);
   void report_status(kit::Pass& pass);
   void report_problems();
+  bool has_no_proxy() const;
+  void report_no_proxy(Findings findings);
   void report_targets(Rules rules);
   std::string status_patch_of(const Object& ingress) const;
 

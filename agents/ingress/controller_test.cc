@@ -183,6 +183,31 @@ TEST_F(GatewayTest, GatewaysAreServedWithoutIngresses) {
   EXPECT_EQ(read("httproutes", "shop", "r").find("kubus.io/ingress"), std::string::npos);
 }
 
+TEST_F(GatewayTest, RoutesReportThatHaproxyStartsNowhere) {
+  auto routes_without_proxy = [&] {
+    Object mine =
+        c.store.find({&kit::testing::kind("ingresses", "networking.k8s.io"), "shop", "mine"});
+    std::string text = boost::json::serialize(codec::to_value(mine.kind(), mine.bytes()));
+    return (text.find("kubus.io/NoProxy") != text.npos ? 1 : 0) +
+           (read("httproutes", "shop", "r").find("NoProxy") != text.npos ? 1 : 0);
+  };
+  ingress("mine", "");
+  start();
+  c.world.run_for(seconds(1));
+  haproxy.status = Error(Code::kInternal, "the port is in use");
+  haproxy.running = {};
+  start();
+  c.world.run_for(seconds(20));
+  EXPECT_EQ(routes_without_proxy(), 2);
+  size_t writes = c.store.writes().size();
+  c.world.run_for(seconds(300));
+  EXPECT_EQ(c.store.writes().size(), writes);
+  haproxy.status = {};
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(routes_without_proxy(), 0);
+  EXPECT_EQ(address_of("mine"), "192.0.2.1");
+}
+
 TEST_F(GatewayTest, PortsOfOtherProgramsAreLeftOut) {
   haproxy.busy = {8000};
   start();

@@ -34,7 +34,14 @@ ServingNodes::ServingNodes(bus::Ports ports, kit::Client& client, std::string no
 void ServingNodes::set_serving(bool serving) {
   if (!serving) return timer_.reset();
   if (!std::exchange(started_, true)) leases_.start();
+  withdrawn_ = false;
   if (!timer_) on_timer();
+}
+
+void ServingNodes::withdraw() {
+  withdrawn_ = true;
+  if (!std::exchange(started_, true)) leases_.start();
+  writer_.add(addresses_.own);
 }
 
 void ServingNodes::on_timer() {
@@ -64,9 +71,13 @@ void ServingNodes::on_lease(const kit::Informer::Change& change) {
 }
 
 void ServingNodes::reconcile(kit::Pass& pass) {
-  if (!timer_ || !leases_.synced()) return;
+  if (!leases_.synced()) return;
   std::string name = std::string(kLeasePrefix) + pass.key();
   Object lease = leases_.find(kLeaseNamespace, name);
+  if (!timer_) {
+    if (lease && withdrawn_ && pass.key() == addresses_.own) pass.remove(lease.key(), lease.uid());
+    return;
+  }
   if (pass.key() != addresses_.own) {
     if (lease && missed_[pass.key()] >= kMaxMissed) pass.remove(lease.key(), lease.uid());
     return;

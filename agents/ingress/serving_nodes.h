@@ -25,6 +25,10 @@ class ServingNodes {
 
   // Whether this node's haproxy runs.
   void set_serving(bool serving);
+  // Deletes this node's Lease, because its haproxy doesn't start. set_serving(true) ends that.
+  void withdraw();
+  // Whether this node has withdrawn, and no other has a Lease.
+  bool none_serves() const { return withdrawn_ && leases_.synced() && addresses_.serving.empty(); }
   const Addresses& addresses() const { return addresses_; }
 
  private:
@@ -40,7 +44,7 @@ class ServingNodes {
   kit::Reconciler writer_;  // keys are addresses
   // For each other node: how often this one has renewed its Lease since the other did.
   std::map<std::string, int> missed_;
-  bool started_ = false, renewal_due_ = false;
+  bool started_ = false, renewal_due_ = false, withdrawn_ = false;
   std::unique_ptr<bus::Timer> timer_;  // while this node serves
 };
 

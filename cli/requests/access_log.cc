@@ -32,6 +32,7 @@ class AccessLog {
     auto names = kept::serving_nodes(session_, place_, kept::kAccessLog);
     if (!names) return names.error();
     inquiry::Notes missing;
+    if (names->empty()) missing.emplace_back(kept::kNoNodeServes);
     for (std::set<std::string> due = *names; !due.empty() && !full(); due = merge()) {
       auto failed = read_pages(due, until_ns);
       if (!failed) return failed.error();

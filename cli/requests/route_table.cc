@@ -37,6 +37,8 @@ Status print_route_table(Session& session, const RouteTable& table) {
   auto measured =
       kept::Gauges(session, fetch_for(session)).requests(table.ns, query, until - kTableSeconds);
   if (!measured) return measured.error();
+  if (measured->unserved && !table.routes.empty())
+    measured->missing.emplace_back(kept::kNoNodeServes);
   std::map<requests::RouteName, std::map<requests::Place, requests::Tally>> sums;
   for (requests::Figures& figures : measured->figures)
     sums[figures.route] = std::move(figures.rows);

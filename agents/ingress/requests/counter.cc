@@ -90,12 +90,12 @@ void RequestCounter::count(const Report& report, int64_t now_ms) {
   if (to.tally == nullptr) return;
   to.tally->count(report.status, report.latency_ms);
   // A redirect proves nothing: one to HTTPS or to a login answers for any path.
-  if (report.status < 300) pages_.add(to.host, report.request, {to.rule, to.route->revision}, now);
+  if (report.status < 300) pages_.add(to.host, report.page, {to.rule, to.edition}, now);
   if (report.status / 100 != 4 || report.status == kClientLeft) return;
   // Other refusals are the clients' own business, unless nobody has got the page since its route
   // was edited.
-  KnownPages::Answer last = pages_.last_answer(to.host, report.request, now);
-  if (last.rule != 0 && (report.status == kNotFoundStatus || last.revision != to.route->revision))
+  KnownPages::Answer last = pages_.last_answer(to.host, report.page, now);
+  if (last.rule != 0 && (report.status == kNotFoundStatus || last.edition != to.edition))
     ++to.tally->missing_pages;
 }
 
@@ -104,7 +104,7 @@ void RequestCounter::count_former_page(const Report& report, int64_t now) {
   std::string host(report.target.substr(1, report.target.find(' ') - 1));
   std::string wildcard = "*" + host.substr(std::min(host.find('.'), host.size()));
   for (const std::string& name : {host, wildcard, std::string()}) {
-    auto known = rules_.find(pages_.last_answer(name, report.request, now).rule);
+    auto known = rules_.find(pages_.last_answer(name, report.page, now).rule);
     if (known == rules_.end() || known->second.gone_at == 0) continue;
     const Rule& rule = known->second.value;
     requests::Tally& tally =
@@ -138,6 +138,7 @@ const RequestCounter::Resolved& RequestCounter::resolve(std::string_view target)
   out.route = &gathered_of(rule.route, rule.revision);
   out.tally = &out.route->interval.rows[place];
   out.host = rule.host;
+  out.edition = rule.edition;
   out.tail = fmt::format(" {} {}\n", place.pod.empty() ? "-" : place.pod, rule.text);
   return out;
 }

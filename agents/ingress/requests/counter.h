@@ -44,7 +44,7 @@ class RequestCounter {
   struct Resolved {
     Gathered* route = nullptr;
     requests::Tally* tally = nullptr;  // null: no rule has matched
-    uint64_t rule = 0;
+    uint64_t rule = 0, edition = 0;
     std::string host, tail;  // the tail of a line in the access log
   };
 

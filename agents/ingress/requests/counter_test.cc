@@ -35,7 +35,7 @@ class Counting : public ::testing::Test {
   void report(int times, int status, const std::string& path,
               const char* target = "shop:web:80~a 10.1.0.1") {
     for (int i = 0; i < times; ++i)
-      counter_.add(fmt::format("{} {} 7 90000 -- 12 {} 1.2.3.4 GET {}\n",
+      counter_.add(fmt::format("{} {} 89993 90000 -- 12 {} 1.2.3.4 GET {}\n",
                                ports_.clock.wall_ns() / 1'000'000, status, target, path));
     pass(3);
   }
@@ -64,7 +64,7 @@ class Counting : public ::testing::Test {
 };
 
 TEST_F(Counting, PublishesOnlyWhileThereAreRequests) {
-  report(3, 502, "/\x1b[2J");
+  report(3, 502, "/\x1b[2J??token=hunter2");
   pass(300);
   ASSERT_EQ(published_.size(), 1U);
   requests::Tally tally = published_[0].rows.at({"a.b/", "web", "web-0"});
@@ -79,12 +79,14 @@ TEST_F(Counting, PublishesOnlyWhileThereAreRequests) {
 
 TEST_F(Counting, OnlyPagesThatUsedToAnswerAreMissing) {
   report(3, 200, "/cart");
-  report(9, 404, "/wp-login.php");
-  EXPECT_EQ(published_.back().sum().missing_pages, 0U);
+  for (const char* made_up : {"/wp-login.php", "/cart??id=999"}) {
+    report(9, 404, made_up);
+    EXPECT_EQ(published_.back().sum().missing_pages, 0U) << made_up;
+  }
   report(2, 404, "/cart");
   EXPECT_EQ(published_.back().sum().missing_pages, 2U);
   report(1, 404, "/cart", "=a.b -");
-  EXPECT_EQ(published_.size(), 3U) << "the rule is still there, so the request differs";
+  EXPECT_EQ(published_.size(), 4U) << "the rule is still there, so the request differs";
   targets_.rules[0xc] = targets_.rules.extract(0xa).mapped();
   counter_.set_targets(targets_);
   report(4, 404, "/cart", "=a.b -");
@@ -96,12 +98,27 @@ TEST_F(Counting, OnlyPagesThatUsedToAnswerAreMissing) {
 
 TEST_F(Counting, ARefusedPageIsMissingOnlyAfterAnEditOfItsRoute) {
   report(3, 200, "/upload");
-  report(1, 413, "/upload");
-  EXPECT_EQ(published_.back().sum().missing_pages, 0U);
   ++targets_.rules[0xa].revision;
   counter_.set_targets(targets_);
   report(1, 413, "/upload");
+  EXPECT_EQ(published_.back().sum().missing_pages, 0U) << "only its status was written";
+  ++targets_.rules[0xa].edition;
+  counter_.set_targets(targets_);
+  report(1, 413, "/upload");
   EXPECT_EQ(published_.back().sum().missing_pages, 1U);
+}
+
+TEST_F(Counting, TheMetricsOfVeryManyRulesFitIntoOneMessage) {
+  constexpr uint64_t kRules = 3000;
+  for (uint64_t id = 1; id <= kRules; ++id)
+    targets_.rules[id] = {{"shop", "ingresses", "web"}, "u1", 10, "a.b", fmt::format("a.b/{}", id)};
+  counter_.set_targets(targets_);
+  for (uint64_t id = 1; id <= kRules; ++id)
+    counter_.add(fmt::format("{} 200 0 7 -- 12 shop:web:80~{:x} 10.1.0.1 1.2.3.4 GET /\n",
+                             ports_.clock.wall_ns() / 1'000'000, id));
+  pass(3);
+  EXPECT_LT(metrics::text().size(), 2U << 20);
+  EXPECT_THAT(metrics::text(), HasSubstr(R"(rule="",status="2xx"} 2500)"));
 }
 
 TEST_F(Counting, EachRequestIsKeptOnceAlsoWhenItsIntervalHasExpired) {

@@ -13,10 +13,10 @@ namespace kubus::ingress {
 class KnownPages {
  public:
   struct Answer {
-    uint64_t rule = 0, revision = 0;  // the revision is that of the rule's route
+    uint64_t rule = 0, edition = 0;  // as in Rule
   };
 
-  // `host`: that of the rule. `request`: method and path. `now`: Unix seconds.
+  // `host`: that of the rule. `request`: method, path and query. `now`: Unix seconds.
   void add(std::string_view host, std::string_view request, Answer answer, int64_t now) {
     pages_.resize(kPages);
     size_t hash = hash_of(host, request);

@@ -11,20 +11,23 @@ std::optional<Report> parse_report(std::string_view line) {
   constexpr int kBadGateway = 502;
   auto next = [&] { return take_until(&line, ' '); };
   auto ended = parse_integer<int64_t>(next());
-  auto status = parse_integer<int>(next()), headers = parse_integer<int>(next()),
+  auto status = parse_integer<int>(next()), body = parse_integer<int>(next()),
        whole = parse_integer<int>(next());
   std::string_view termination = next(), bytes = next(), backend = next(), endpoint = next(),
                    client = next();
-  if (!ended || *ended < 0 || !status || !headers || !whole || line.empty()) return std::nullopt;
+  if (!ended || *ended < 0 || !status || !body || !whole || line.empty()) return std::nullopt;
   // haproxy reports a status of its own also if nobody was there to get it.
-  if (*headers < 0 && termination.starts_with('C')) status = kClientLeft;
+  if (*body < 0 && termination.starts_with('C')) status = kClientLeft;
+  // The time of the body is -1 if no response has come.
+  int latency = std::max(*whole, 0) - std::clamp(*body, 0, std::max(*whole, 0));
   return Report{.ended_ms = *ended,
                 .status = *status >= 100 && *status < 1000 ? *status : kBadGateway,
-                .latency_ms = static_cast<uint64_t>(*headers >= 0 ? *headers : std::max(*whole, 0)),
+                .latency_ms = static_cast<uint64_t>(latency),
                 .bytes = bytes,
                 .client = client,
                 .target = {backend.data(), backend.size() + 1 + endpoint.size()},
-                .request = line};
+                .request = line.substr(0, line.find('?')),
+                .page = line};
 }
 
 }  // namespace kubus::ingress

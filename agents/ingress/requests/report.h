@@ -10,9 +10,9 @@ namespace kubus::ingress {
 // In haproxy's root directory.
 inline constexpr const char* kReportSocket = "requests.sock";
 inline constexpr size_t kMaxReportBytes = 1536;
-// The path comes last, because a long line is cut. It has no query.
+// The path and the query come last, because a long line is cut.
 inline constexpr const char* kReportFormat =
-    "%[date(0,ms)] %ST %Tr %Ta %ts %B %[var(txn.backend)] %si %ci %HM %HPO";
+    "%[date(0,ms)] %ST %Td %Ta %ts %B %[var(txn.backend)] %si %ci %HM %HPO?%HQ";
 // txn.backend is BACKEND, kRuleMark and the rule's id; or else kHostMark and the requested host.
 inline constexpr char kRuleMark = '~', kHostMark = '=';
 
@@ -23,10 +23,11 @@ inline constexpr int kClientLeft = 499;
 struct Report {
   int64_t ended_ms = 0;
   int status = 0;
-  uint64_t latency_ms = 0;  // until the response's headers
+  uint64_t latency_ms = 0;  // from the request's first byte until the response's headers
   std::string_view bytes, client;
   std::string_view target;   // txn.backend, a space, and the endpoint's address or "-"
   std::string_view request;  // "GET /cart", as the client has sent it
+  std::string_view page;     // the same with the query, which must not be kept
 };
 
 std::optional<Report> parse_report(std::string_view line);

@@ -24,14 +24,18 @@ auto& latency_histograms() {
 }  // namespace
 
 void RuleMetrics::add(const requests::Figures& figures) {
-  const requests::RouteName& route = figures.route;
+  // A rule takes about 4 KB of a scrape, which is one message on the bus.
+  constexpr size_t kMaxRules = 500;
   for (const auto& [place, tally] : figures.rows) {
-    Series& series = series_[{route, place.rule}];
+    Key key{figures.route, place.rule};
+    if (series_.size() >= kMaxRules && !series_.contains(key)) key = {};
+    const auto& [route, rule] = key;
+    Series& series = series_[key];
     if (series.latency == nullptr) {
       metrics::Labels labels{{"namespace", route.ns},
                              {"resource", route.resource},
                              {"name", route.name},
-                             {"rule", place.rule}};
+                             {"rule", rule}};
       metrics::Histogram::BucketBoundaries seconds;
       for (uint64_t ms : requests::kBoundsMs) seconds.push_back(static_cast<double>(ms) / 1000);
       series.latency = &latency_histograms().Add(labels, seconds);
@@ -49,7 +53,7 @@ void RuleMetrics::add(const requests::Figures& figures) {
 
 void RuleMetrics::keep_only(const std::function<bool(const Key&)>& exists) {
   std::erase_if(series_, [&](const auto& entry) {
-    if (exists(entry.first)) return false;
+    if (exists(entry.first) || entry.first == Key()) return false;
     for (metrics::Counter* counter : entry.second.by_status) request_counters().Remove(counter);
     latency_histograms().Remove(entry.second.latency);
     return true;

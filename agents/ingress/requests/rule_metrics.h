@@ -1,4 +1,5 @@
-// The requests of each rule for Prometheus. A rule's series end with the rule.
+// The requests of each rule for Prometheus. A rule's series end with the rule. Beyond 500 rules,
+// the others share the series whose labels are empty.
 #pragma once
 
 #include <array>

@@ -9,10 +9,10 @@
 #include "services/common/kinds/requests/names.h"
 
 namespace kubus::ingress {
+namespace {
 
-std::string ingress_status_patch(const Object& ingress, const Addresses& addresses,
-                                 const std::set<Problem>& problems, uint16_t http_port) {
-  if (!addresses.is_known()) return "";
+// Returns the addresses and the error in the status.
+std::pair<std::set<std::string>, std::string> listed_in(const Object& ingress) {
   const auto* status = ingress.as<networking::v1::Ingress>()->status();
   const auto* balancer = status ? status->load_balancer() : nullptr;
   std::set<std::string> listed;
@@ -21,6 +21,28 @@ std::string ingress_status_patch(const Object& ingress, const Addresses& address
     listed.insert(string_of(entry->ip()));
     for (const auto* port : Elements(entry->ports())) listed_error = string_of(port->error());
   }
+  return {listed, listed_error};
+}
+
+std::string balancer_patch(const std::set<std::string>& addresses, const std::string& error,
+                           uint16_t http_port) {
+  boost::json::array list;
+  for (const std::string& address : addresses) list.push_back(boost::json::object{{"ip", address}});
+  if (list.empty()) list.emplace_back(boost::json::object());
+  if (!error.empty())
+    list[0].as_object()["ports"].emplace_array().push_back(
+        boost::json::object{{"port", http_port}, {"protocol", "TCP"}, {"error", error}});
+  boost::json::object patch;
+  patch["status"].emplace_object()["loadBalancer"].emplace_object()["ingress"] = std::move(list);
+  return boost::json::serialize(patch);
+}
+
+}  // namespace
+
+std::string ingress_status_patch(const Object& ingress, const Addresses& addresses,
+                                 const std::set<Problem>& problems, uint16_t http_port) {
+  if (!addresses.is_known()) return "";
+  auto [listed, listed_error] = listed_in(ingress);
   // Nodes learn of a change one after the other, so only the first one decides about the error.
   std::string error = listed_error, name = namespaced_name(ingress);
   if (*addresses.serving.begin() == addresses.own) {
@@ -30,15 +52,12 @@ std::string ingress_status_patch(const Object& ingress, const Addresses& address
     }
   }
   std::set<std::string> wanted = addresses.updated(listed, true);
-  if (wanted == listed && error == listed_error) return "";
-  boost::json::array list;
-  for (const std::string& address : wanted) list.push_back(boost::json::object{{"ip", address}});
-  if (!error.empty())
-    list[0].as_object()["ports"].emplace_array().push_back(
-        boost::json::object{{"port", http_port}, {"protocol", "TCP"}, {"error", error}});
-  boost::json::object patch;
-  patch["status"].emplace_object()["loadBalancer"].emplace_object()["ingress"] = std::move(list);
-  return boost::json::serialize(patch);
+  return wanted == listed && error == listed_error ? "" : balancer_patch(wanted, error, http_port);
+}
+
+std::string no_proxy_status_patch(const Object& ingress, uint16_t http_port) {
+  std::string error = std::string(requests::kRefusalPrefix) + kNoProxyReason;
+  return listed_in(ingress).second == error ? "" : balancer_patch({}, error, http_port);
 }
 
 }  // namespace kubus::ingress

@@ -13,4 +13,11 @@ namespace kubus::ingress {
 std::string ingress_status_patch(const Object& ingress, const Addresses& addresses,
                                  const std::set<Problem>& problems, uint16_t http_port);
 
+// The reason in the status of each route while haproxy starts on no node.
+inline constexpr const char* kNoProxyReason = "NoProxy";
+inline constexpr const char* kNoProxyMessage =
+    "haproxy starts on no node; logs/ingress.log of a node says why";
+// Returns the patch for that time, which is the same on all nodes; "": none.
+std::string no_proxy_status_patch(const Object& ingress, uint16_t http_port);
+
 }  // namespace kubus::ingress

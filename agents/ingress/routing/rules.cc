@@ -7,6 +7,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/requests/edition.h"
 
 namespace kubus::ingress {
 namespace {
@@ -22,6 +23,7 @@ uint64_t add_rule(const Object& route, const std::string& host, const std::strin
             route.revision().value(),
             host.starts_with('.') ? "*" + host : host};
   rule.text = printable((host.empty() ? "*" : rule.host) + path.substr(0, kMaxShownBytes));
+  rule.edition = requests::edition_of(route);
   uint64_t id = 0;
   std::memcpy(&id, secrets::sha256(as_bytes(rule.uid + rule.text + " " + details)).data(),
               sizeof id);

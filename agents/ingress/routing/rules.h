@@ -16,8 +16,9 @@ struct Rule {
   requests::RouteName route;
   std::string uid;
   uint64_t revision = 0;
-  std::string host;  // may be "" or start with "*."
-  std::string text;  // "shop.example.com/cart"; safe for terminals
+  std::string host;      // may be "" or start with "*."
+  std::string text;      // "shop.example.com/cart"; safe for terminals
+  uint64_t edition = 0;  // as requests::edition_of() returns it for the route
 };
 // By an id that stays the same across reloads and restarts.
 using Rules = std::map<uint64_t, Rule>;

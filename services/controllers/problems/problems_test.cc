@@ -64,7 +64,8 @@ TEST_F(ProblemsTest, WritesFailingRequestsOnceAlsoAcrossARestart) {
   put("ingresses", "shop", R"("spec":{})");
   auto serve = [&](int seconds, uint64_t errors) {
     requests::Figures figures{{"d", "ingresses", "shop"}, "n", 0, 2, {}};
-    figures.rows[{"a.b/"}].statuses = {0, 20 - errors, 0, 0, errors};
+    figures.rows[{"a.b/", "web"}].statuses = {0, 20 - errors, 0, 0, errors};
+    figures.rows[{"a.b/"}].statuses = {0, 0, 500, 0, 0};  // redirects, which must not hide them
     bus::Subjects subjects(c.client_options("test").cluster);
     for (; seconds > 0; seconds -= 2, pass(2))
       c.host("test").ports().bus.publish(
@@ -79,6 +80,14 @@ TEST_F(ProblemsTest, WritesFailingRequestsOnceAlsoAcrossARestart) {
   EXPECT_EQ(after(3600), failing) << "without figures nothing is known";
   EXPECT_EQ(serve(24, 0), "");
   EXPECT_EQ(writes(), 2U);
+}
+
+TEST_F(ProblemsTest, ReportsRoutesWhoseClassIsMissing) {
+  put("ingresses", "shop", R"("spec":{"ingressClassName":"kubus"})");
+  put("gateways", "front", R"("spec":{"gatewayClassName":"kubus"})");
+  put("httproutes", "blog", R"("spec":{"parentRefs":[{"name":"front"}]})");
+  std::string refused = " NotServed: Kubus can't serve it, or a part of it;";
+  EXPECT_EQ(after(5), "httproute.blog" + refused + "ingress.shop" + refused);
 }
 
 TEST_F(ProblemsTest, StartsWhenWhatIsMissingWasDeleted) {

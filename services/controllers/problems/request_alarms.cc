@@ -7,6 +7,7 @@
 #include "bus/request_subjects.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/requests/edition.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/indexes.h"
@@ -45,7 +46,11 @@ RequestAlarms::RequestAlarms(Shared& shared, std::function<void(const ObjectKey&
         &all.metadata("", "configmaps"), &all.metadata("", "secrets")}) {
     informer->on_change([this](const kit::Informer::Change& c) {
       if (!c.now && c.before) states_.erase(c.before.key());
-      if (c.now && revision_of(c)) changed_[std::string(c.now.ns())] = shared_.ports.clock.now();
+      if (!c.now || !revision_of(c)) return;
+      if (c.before && requests::is_route(c.now.kind().builtin_resource()) &&
+          requests::edition_of(c.before) == requests::edition_of(c.now))
+        return;
+      changed_[std::string(c.now.ns())] = shared_.ports.clock.now();
     });
   }
   all.of("", "namespaces").on_change([this](const kit::Informer::Change& c) {
@@ -77,9 +82,12 @@ RequestAlarms::State& RequestAlarms::state_of(const Object& route) {
 void RequestAlarms::on_message(const bus::Message& message) {
   auto figures = requests::decode(as_text(message.payload.view()));
   if (!figures || !problems_.synced() || !find(figures->route)) return;
-  // A rule's name ends up in the Problem, whose readers may not read the route. So it is a hash.
-  for (const auto& [place, tally] : figures->rows)
+  for (const auto& [place, tally] : figures->rows) {
+    // The Ingress's own redirects, as to HTTPS, show nothing of the application.
+    if (place.service.empty() && tally.successes() == tally.total()) continue;
+    // A rule's name ends up in the Problem, whose readers may not read the route. So it is a hash.
     arrived_[figures->route][fmt::format("{:x}", std::hash<std::string>()(place.rule))] += tally;
+  }
   if (timer_) return;
   constexpr bus::Duration kInterval = std::chrono::seconds(requests::kIntervalSeconds),
                           kTransit = std::chrono::milliseconds(500);

@@ -39,15 +39,28 @@ Verdict check_ingress_status(View& view, const Object& ingress, const value& who
   return {};
 }
 
-// Most readers may not read classes. They look only if the Ingress has a Problem.
+// Most readers may not read classes. They look only if the route has a Problem.
+bool looks_at_classes(View& view, const Object& route) {
+  if (dynamic_cast<Indexes*>(&view) != nullptr) return true;
+  Object problem = view.find(problem_key(route.key())).value_or(Object());
+  return problem && problem.field("spec.reason") == name_of(Reason::kNotServed);
+}
+
+Verdict lacks(View& view, const Object& route, const ObjectKey& missing) {
+  Verdict out =
+      not_served(view, route, last_write_of(route),
+                 fmt::format("{} \"{}\" doesn't exist", missing.kind->kind, missing.name));
+  if (out) out->missing = missing;
+  return out;
+}
+
 Verdict check_class(View& view, const Object& ingress, const value& whole) {
   ObjectKey key{&schema::builtin_kind(ingress.kind().group, "ingressclasses"), "",
                 string_in(object_in(whole, "spec"), "ingressClassName")};
-  if (key.name.empty() || key.name == requests::kOwnClass)
-    return check_ingress_status(view, ingress, whole);
-  Object problem = view.find(problem_key(ingress.key())).value_or(Object());
-  bool recorded = problem && problem.field("spec.reason") == name_of(Reason::kNotServed);
-  if (!recorded && dynamic_cast<Indexes*>(&view) == nullptr) return {};
+  if (key.name.empty() || !looks_at_classes(view, ingress)) {
+    bool own = key.name.empty() || key.name == requests::kOwnClass;
+    return own ? check_ingress_status(view, ingress, whole) : Verdict();
+  }
   auto found = view.find(key);
   // The status may be from the time before another controller took over.
   if (found && *found &&
@@ -56,10 +69,7 @@ Verdict check_class(View& view, const Object& ingress, const value& whole) {
     return {};
   if (Verdict out = check_ingress_status(view, ingress, whole); out || (found && *found))
     return out;
-  Verdict out = not_served(view, ingress, last_write_of(ingress),
-                           fmt::format("IngressClass \"{}\" doesn't exist", key.name));
-  if (out) out->missing = key;
-  return out;
+  return lacks(view, ingress, key);
 }
 
 Verdict check_conditions(View& view, const Object& route, const value& holder,
@@ -107,11 +117,13 @@ Verdict check_parents(View& view, const Object& route, const value& whole) {
   for (const value& reference : array_in(object_in(whole, "spec"), "parentRefs")) {
     auto key = gateway_named(reference, route);
     auto gateway = key ? view.find(*key) : std::nullopt;
-    if (!gateway || *gateway) continue;
-    Verdict out = not_served(view, route, last_write_of(route),
-                             fmt::format("Gateway \"{}\" doesn't exist", key->name));
-    if (out) out->missing = key;
-    return out;
+    if (!gateway) continue;
+    if (!*gateway) return lacks(view, route, *key);
+    ObjectKey its_class{
+        &schema::builtin_kind(route.kind().group, "gatewayclasses"), "",
+        string_in(codec::part_to_value(*key->kind, gateway->bytes(), "spec"), "gatewayClassName")};
+    if (looks_at_classes(view, route) && !view.find(its_class).value_or(Object()))
+      return lacks(view, route, its_class);
   }
   return {};
 }

@@ -57,7 +57,7 @@ Result<Measured> Gauges::requests(const std::string& ns, const Query& query, int
   if (!missing) return missing.error();
   if (!nodes->empty() && missing->size() == nodes->size())
     return Error(Code::kUnavailable, missing->front());
-  Measured& out = answers_[question] = {{}, *std::move(missing)};
+  Measured& out = answers_[question] = {{}, *std::move(missing), nodes->empty()};
   for (auto& [key, sum] : sums) out.figures.push_back(std::move(sum));
   return out;
 }

@@ -15,6 +15,7 @@ namespace kubus::kept {
 struct Measured {
   std::vector<requests::Figures> figures;  // of all nodes, oldest first
   inquiry::Notes missing;                  // a line for each node without an answer
+  bool unserved = false;                   // no node serves routes now, so none was asked
 };
 
 class Gauges {
@@ -39,6 +40,8 @@ class Gauges {
   std::map<std::vector<std::string>, Measured> answers_;
 };
 
+inline constexpr const char* kNoNodeServes =
+    "no node serves routes now, and only such nodes are asked for the requests that they keep";
 // Returns the nodes that serve routes. `place`: pods with a namespace, or nodes; see kAccessLog.
 Result<std::set<std::string>> serving_nodes(inquiry::Source& source, const ObjectKey& place,
                                             const char* subresource);

@@ -144,7 +144,7 @@ void each_record(std::string_view records, const std::function<void(Figures)>& t
 }
 
 bool counts_for(const Place& place, std::string_view owner) {
-  constexpr size_t kMaxGenerated = 63, kMaxPrefix = 58;
+  constexpr size_t kMaxGenerated = 63, kMaxPrefix = 58, kRandom = 5, kMinHash = 6;
   std::string_view kind = take_until(&owner, '-'), pod = place.pod;
   if (kind == "service") return place.service == owner;
   if (place.service.find('/') != std::string::npos) return false;  // in another namespace
@@ -152,8 +152,13 @@ bool counts_for(const Place& place, std::string_view owner) {
   std::string prefix = fmt::format("{}-", owner).substr(0, kMaxPrefix);
   if (!pod.starts_with(prefix)) return false;
   // A Deployment's Pods are NAME-HASH-RANDOM, unless that is too long. Others are NAME-SUFFIX.
-  auto dashes = std::ranges::count(pod.substr(prefix.size()), '-');
-  return dashes == (kind == "deployment" ? 1 : 0) || (dashes == 0 && pod.size() == kMaxGenerated);
+  // Generated parts have no vowels, which tells them from the rest of another workload's name.
+  std::string_view rest = pod.substr(prefix.size());
+  auto dashes = std::ranges::count(rest, '-');
+  if (kind != "deployment") return dashes == 0;
+  if (rest.find_first_of("aeiouy") != rest.npos || dashes > 1) return false;
+  if (pod.size() == kMaxGenerated) return true;
+  return dashes == 1 && rest.find('-') >= kMinHash && rest.size() - rest.find('-') == kRandom + 1;
 }
 
 std::string percent_text(double share) {

@@ -146,6 +146,8 @@ TEST(Figures, APodCountsOnlyForItsOwnWorkload) {
   EXPECT_TRUE(counts_for(place, "service-api"));
   EXPECT_FALSE(counts_for(place, "deployment-web"));
   EXPECT_FALSE(counts_for(place, "statefulset-web-api"));
+  for (const char* of_another : {"web-admin-0", "web-agent-x2x7l", "web-db-x2x7l"})
+    EXPECT_FALSE(counts_for({"", "api", of_another}, "deployment-web")) << of_another;
 }
 
 }  // namespace
