@@ -112,6 +112,14 @@ std::optional<ObjectKey> claim_meant_by(const std::string& errors, const Object&
   return std::nullopt;
 }
 
+// A Service can have a common word as its name, so not each word of an error counts.
+std::set<std::string> possible_hosts_in(const std::string& errors) {
+  std::set<std::string> out = words_of(errors);
+  std::erase_if(
+      out, [&](const std::string& word) { return naming_of(errors, word, "") == Naming::kNone; });
+  return out;
+}
+
 struct Peer {
   Object service;          // its last version, if it is deleted
   bool addressed = false;  // the error names it
@@ -151,11 +159,7 @@ class Trail {
 
   std::vector<Peer> peers_of(const Case& caller, const std::string& configuration) {
     std::string ns(caller.workload.ns());
-    std::set<std::string> said = words_of(clues_.errors), words = words_of(configuration);
-    // A Service can have a common word as its name.
-    std::erase_if(said, [&](const std::string& word) {
-      return naming_of(clues_.errors, word, "") == Naming::kNone;
-    });
+    std::set<std::string> said = possible_hosts_in(clues_.errors), words = words_of(configuration);
     words.insert(said.begin(), said.end());
     std::vector<Peer> out;
     for (const auto& entry : services_around(reader_, period_, ns, words)) {
@@ -473,9 +477,17 @@ Dependencies follow_dependencies(Reader& reader, const Case& problem, const Clue
   return Trail(reader, problem, clues, witness, created).run();
 }
 
-std::vector<ObjectKey> services_called_by(Reader& reader, const Object& pod) {
+std::set<ObjectKey> secrets_read_by(const Object& holder) {
+  std::set<ObjectKey> out;
+  for (const references::Reference& one : named_of(holder, "secrets")) out.insert(one.target);
+  return out;
+}
+
+std::vector<ObjectKey> services_called_by(Reader& reader, const Object& pod,
+                                          const std::string& errors) {
   std::string ns(pod.ns());
   std::set<std::string> words = words_of(configuration_of(reader, pod));
+  words.merge(possible_hosts_in(errors));
   std::vector<ObjectKey> out;
   for (const auto& entry : services_around(reader, {}, ns, words)) {
     const Object& service = entry.second;

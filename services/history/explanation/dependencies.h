@@ -23,8 +23,11 @@ Dependencies follow_dependencies(Reader& reader, const Case& problem, const Clue
                                  const Witness* witness, uint64_t created);
 
 // Returns the existing Services that a Pod's variables, command and ConfigMaps name, except those
-// that select the Pod itself. It also accepts a workload.
-std::vector<ObjectKey> services_called_by(Reader& reader, const Object& pod);
+// that select the Pod itself. It also accepts a workload. Hosts in its `errors` count too.
+std::vector<ObjectKey> services_called_by(Reader& reader, const Object& pod,
+                                          const std::string& errors = "");
+// Returns the Secrets that the containers of a Pod or a workload read.
+std::set<ObjectKey> secrets_read_by(const Object& holder);
 
 // `witness` may be null.
 Program program_of(Reader& reader, const Case& problem, const Witness* witness);

@@ -10,6 +10,7 @@
 #include "services/history/explanation/acts.h"
 #include "services/history/explanation/changes.h"
 #include "services/history/explanation/clues.h"
+#include "services/history/explanation/dependencies.h"
 #include "services/history/explanation/new_output.h"
 #include "services/history/explanation/request_suspects.h"
 #include "services/history/explanation/scene.h"
@@ -71,6 +72,7 @@ class RequestInquiry {
   Repair run() {
     describe();
     read_logs();
+    follow_errors();
     std::vector<ObjectKey> inputs;
     for (TimedChange& one : changes_on_path(reader_, path_, rise_, &inputs)) weigh(std::move(one));
     for (const ObjectKey& key : inputs) out_.checked.push_back(name(key));
@@ -122,7 +124,7 @@ class RequestInquiry {
     constexpr long kMaxShown = 10;
     for (const Tier& tier : path_.tiers) {
       const SeenPod* sample = tier.sample();
-      if (sample == nullptr || !path_.reaches_pods) continue;
+      if (sample == nullptr || !path_.reaches_pods || !read_.insert(tier.workload).second) continue;
       note_throttling(reader_, sample->pod, &out_);
       auto former = std::ranges::find_if(tier.pods, &SeenPod::was_there);
       const Object& measure =
@@ -134,13 +136,21 @@ class RequestInquiry {
       if (output->has_past) news_ += fmt::format("{}\n", fmt::join(output->lines, "\n"));
       if (output->error.empty()) continue;
       if (output->has_past) errors_ += output->error + "\n";
-      deepest_ = {&tier, output->error};
+      deepest_ = {tier, output->error};
       if (!out_.error.empty() || tier.depth > 0) continue;
       out_.error = output->error;
       auto end = std::ranges::find(output->lines, output->error) + 1;
       out_.output.assign(end - std::min(kMaxShown, end - output->lines.begin()), end);
     }
-    if (deepest_.first != nullptr && deepest_.first->depth > 0)
+  }
+
+  // An error can name a backend that no readable setting names.
+  void follow_errors() {
+    if (!errors_.empty()) {
+      path_ = path_of(reader_, problem_.workload, traffic_, errors_);
+      read_logs();
+    }
+    if (deepest_.first && deepest_.first->depth > 0)
       out_.measured.push_back(printable(fmt::format(
           "Since then, {} logs: {:.200}", name(deepest_.first->workload), deepest_.second)));
   }
@@ -160,9 +170,28 @@ class RequestInquiry {
     return out;
   }
 
+  // Whether a Job, or the Pod of an exec, is on the path or has the address or a Secret of it.
+  bool reaches_path(const Change& act) {
+    Object place = last_version_of(reader_, act.object);
+    if (!place) return false;
+    std::vector<ObjectKey> called = services_called_by(reader_, place);
+    std::set<ObjectKey> secrets = secrets_read_by(place);
+    ObjectKey workload = whole_of(reader_, place);
+    auto is_called = [&](const auto& one) { return std::ranges::count(called, one.first) > 0; };
+    auto shares = [&](const Tier& tier) {
+      return tier.workload == workload ||
+             (tier.sample() &&
+              std::ranges::any_of(secrets_read_by(tier.sample()->pod),
+                                  [&](const auto& s) { return secrets.contains(s); }));
+    };
+    return std::ranges::any_of(path_.services, is_called) ||
+           std::ranges::any_of(path_.tiers, shares);
+  }
+
   void weigh(TimedChange timed) {
     Weighed& one = suspects_.emplace_back(Weighed{std::move(timed)});
     if (one.change.act) {
+      if (!reaches_path(one.change)) return;
       constexpr int64_t kRunSeconds = 30;
       bool at_once =
           rise_.earliest != 0 && one.change.time_ns / kSecond + kRunSeconds >= rise_.earliest;
@@ -255,7 +284,7 @@ class RequestInquiry {
   }
 
   bool blame_volume() {
-    if (deepest_.first == nullptr || !clues_in(deepest_.second).no_space) return false;
+    if (!deepest_.first || !clues_in(deepest_.second).no_space) return false;
     std::set<std::string> claims;
     for (const auto& [mount, claim] : unrecorded_mounts_of(deepest_.first->sample()->pod))
       claims.insert(claim);
@@ -272,9 +301,9 @@ class RequestInquiry {
   void conclude() {
     Fit best = suspects_.empty() ? Fit::kCleared : suspects_[0].fit;
     if (best != Fit::kSeparates && blame_volume()) return;
-    const Tier* tier = deepest_.first != nullptr ? deepest_.first
-                       : path_.tiers.empty()     ? nullptr
-                                                 : path_.tiers.data();
+    const Tier* tier = deepest_.first        ? &*deepest_.first
+                       : path_.tiers.empty() ? nullptr
+                                             : path_.tiers.data();
     if (tier != nullptr)
       repair_.by_hand =
           fmt::format("none is known; read `kubus logs {}`", name_in(tier->workload, ""));
@@ -336,7 +365,8 @@ class RequestInquiry {
   RequestPath path_;
   bool crowded_ = false;
   std::string usual_, news_, errors_;  // of all tiers' logs: before the rise, and new since
-  std::pair<const Tier*, std::string> deepest_;  // with its error
+  std::set<ObjectKey> read_;           // the tiers whose logs are in these
+  std::pair<std::optional<Tier>, std::string> deepest_;  // with its error
   std::vector<Weighed> suspects_;
   Repair repair_;
 };

@@ -193,9 +193,12 @@ void add_request_findings(Reader& reader, const std::string& ns,
     if (std::ranges::count(*findings, key, &diagnosis::Finding::subject) > 0) continue;
     // The sums can hide a small rule, so some routes with any errors get a closer look too.
     requests::Tally last = sum_since({figures}, reader.now_ns() / kSecond - 60);
-    if (!requests::find_rise(figures, {}) &&
-        (last.errors() + last.missing_pages == 0 || closer_looks++ >= kMaxCloserLooks))
-      continue;
+    if (!requests::find_rise(figures, {})) {
+      if (last.errors() + last.missing_pages == 0) continue;
+      if (closer_looks++ == kMaxCloserLooks)
+        all.unchecked.emplace_back("single rules of further routes that had some errors");
+      if (closer_looks > kMaxCloserLooks) continue;
+    }
     Object route = read_if_permitted(reader, key);
     if (!route)
       all.unchecked.push_back(name_in(key, ns) +

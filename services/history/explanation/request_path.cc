@@ -22,7 +22,7 @@ class PathFinder {
   PathFinder(Reader& reader, const Traffic& traffic)
       : reader_(reader), traffic_(traffic), rise_(*traffic.rise) {}
 
-  RequestPath run(const Object& subject) {
+  RequestPath run(const Object& subject, const std::string& errors) {
     constexpr size_t kMaxDepth = 3;
     constexpr int64_t kGuessSeconds = 60;
     auto calm = inquiry::revision_of(
@@ -42,14 +42,16 @@ class PathFinder {
       for (; tier < out_.tiers.size(); ++tier) {
         const SeenPod* sample = out_.tiers[tier].sample();
         size_t depth = out_.tiers[tier].depth + 1;
-        if (sample == nullptr || depth > kMaxDepth || !out_.reaches_pods) continue;
-        for (const ObjectKey& called : services_called_by(reader_, sample->pod))
-          add_service(called, depth);
+        if (sample == nullptr || !out_.reaches_pods) continue;
+        for (const ObjectKey& called : services_called_by(reader_, sample->pod, errors)) {
+          if (depth <= kMaxDepth) add_service(called, depth);
+          out_.complete &= has_service(called);
+        }
       }
     }
-    out_.complete = out_.services.size() < kMaxServices &&
-                    std::ranges::all_of(
-                        out_.tiers, [](const Tier& tier) { return tier.pods.size() < kMaxPods; });
+    out_.complete &= out_.services.size() < kMaxServices &&
+                     std::ranges::all_of(
+                         out_.tiers, [](const Tier& tier) { return tier.pods.size() < kMaxPods; });
     return std::move(out_);
   }
 
@@ -88,9 +90,12 @@ class PathFinder {
     out_.share = rise_.share_in(at_pods);
   }
 
+  bool has_service(const ObjectKey& key) const {
+    return std::ranges::count(out_.services, key, &std::pair<ObjectKey, size_t>::first) > 0;
+  }
   void add_service(const ObjectKey& key, size_t depth) {
-    bool known = std::ranges::count(out_.services, key, &std::pair<ObjectKey, size_t>::first) > 0;
-    if (!known && out_.services.size() < kMaxServices) out_.services.emplace_back(key, depth);
+    if (!has_service(key) && out_.services.size() < kMaxServices)
+      out_.services.emplace_back(key, depth);
   }
 
   // The Pods of now, of the time before the rise, and of its start.
@@ -207,8 +212,9 @@ const SeenPod* Tier::sample() const {
   return best != pods.end() && best->present ? &*best : nullptr;
 }
 
-RequestPath path_of(Reader& reader, const Object& subject, const Traffic& traffic) {
-  return PathFinder(reader, traffic).run(subject);
+RequestPath path_of(Reader& reader, const Object& subject, const Traffic& traffic,
+                    const std::string& errors) {
+  return PathFinder(reader, traffic).run(subject, errors);
 }
 
 std::string where_text(const RequestPath& path, const std::string& ns) {

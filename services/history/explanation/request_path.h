@@ -39,8 +39,10 @@ struct RequestPath {
   double share = 0;          // of bad requests at the Pods that fail
 };
 
-// `traffic` has a rise. `subject`: what it was measured for.
-RequestPath path_of(Reader& reader, const Object& subject, const Traffic& traffic);
+// `traffic` has a rise. `subject`: what it was measured for. `errors`: of the Pods that fail, which
+// can name a backend whose address is in a Secret.
+RequestPath path_of(Reader& reader, const Object& subject, const Traffic& traffic,
+                    const std::string& errors = "");
 // Returns "shop.example.com/cart: only the 2 new Pods of deployment/cart; the 3 old Pods answer
 // well".
 std::string where_text(const RequestPath& path, const std::string& ns);

@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/requests/names.h"
@@ -36,6 +37,7 @@ class Timing {
     for (const Tier& tier : path_.tiers) add_inputs_of(tier);
     for (const std::string& ns : namespaces) {
       add_surroundings(ns);
+      add_hidden_backends(ns);
       for (const Change& act :
            acts_between(reader_, ns, (onset() - kLateSeconds) * kSecond, rise_.latest * kSecond)) {
         // Nothing shows that it has touched the path.
@@ -229,6 +231,38 @@ class Timing {
     }
   }
 
+  // A Secret can have the address of any Service. So changes of the others, and of their
+  // workloads, are candidates if they came at the right time.
+  void add_hidden_backends(const std::string& ns) {
+    constexpr uint32_t kMaxServices = 500;
+    const schema::KindInfo& services = schema::builtin_kind("", "services");
+    auto earlier = inquiry::revision_of(reader_, {0, (onset() - kLateSeconds) * kSecond});
+    if (!earlier || !any_pod(ns, [](const Object& pod) { return !secrets_read_by(pod).empty(); }))
+      return;
+    std::vector<ObjectKey> keys;
+    for (const auto* kind : {&services, &schema::builtin_kind("apps", "deployments"),
+                             &schema::builtin_kind("apps", "statefulsets")})
+      add_changed(reader_, *kind, ns, earlier->value(), path_.calm.value(), &keys);
+    std::erase_if(keys,
+                  [&](const ObjectKey& key) { return std::ranges::count(checked_, key) > 0; });
+    if (keys.empty()) return;
+    std::vector<Object> all = reader_.list(services, ns, "", kMaxServices);
+    std::erase_if(keys, [&](const ObjectKey& key) {
+      if (*key.kind == services) return false;
+      Object pod = object_from(
+          schema::builtin_kind("", "pods"),
+          object_in(object_in(json_of(last_version_of(reader_, key)), "spec"), "template"));
+      return !pod ||
+             std::ranges::none_of(all, [&](const Object& one) { return selection_of(one)(pod); });
+    });
+    for (const ObjectKey& key : keys) {
+      for (const Change& change : changes_of_input(key)) {
+        if (change.revision > earlier->value() && change.time_ns / kSecond < rise_.latest)
+          add({change}, Fit::kOpen, "The Pods read a Secret, which may have its address.");
+      }
+    }
+  }
+
   Reader& reader_;
   const RequestPath& path_;
   const requests::Rise& rise_;
@@ -244,7 +278,9 @@ bool can_touch_requests(const ObjectKey& object, const inquiry::FieldChange& fie
   if (!field.path.starts_with("metadata."))
     return object.kind->group != "apps" || !path_in_pod(field.path).empty();
   return requests::is_route(object.kind->builtin_resource()) &&
-         field.path.find("kubernetes.io/") != std::string::npos;
+         field.path.starts_with("metadata.annotations") &&
+         (has_phrase(field.path, "ingress.kubernetes.io/") ||
+          has_phrase(field.path, "kubernetes.io/ingress."));
 }
 
 std::vector<TimedChange> changes_on_path(Reader& reader, const RequestPath& path,

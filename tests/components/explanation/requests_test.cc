@@ -119,6 +119,46 @@ TEST_F(WhyRequests, ACommonWordDoesNotSeparateTwoChanges) {
   EXPECT_EQ(std::ranges::count_if(answer.others, [](const Change& c) { return c.undo != 0; }), 2);
 }
 
+TEST_F(WhyRequests, ALabelOfTheRouteIsNotBlamed) {
+  change("bob", "ingresses", "shop",
+         R"({"metadata":{"labels":{"app.kubernetes.io/version":"2"}}})");
+  serve(20, {{"api-old", 500}});
+  EXPECT_EQ(ask().certainty, Certainty::kNoChange) << text_;
+}
+
+TEST_F(WhyRequests, ABackendWhoseAddressIsInASecretIsNotOverlooked) {
+  create("ann", "services",
+         R"({"metadata":{"name":"db"},"spec":{"selector":{"app":"db"},"ports":[{"port":5432}]}})");
+  serve(200, {{"api-old", 200}});
+  uint64_t moved = change("bob", "services", "db", R"({"spec":{"ports":[{"port":5433}]}})");
+  serve(20, {{"api-old", 500}});
+  Explanation answer = ask();
+  EXPECT_EQ(answer.certainty, Certainty::kUnknown) << text_;
+  EXPECT_EQ(std::ranges::count(answer.others, moved, &Change::undo), 1) << text_;
+  gauges_.new_lines = "error: can't connect to db.default.svc.cluster.local:5432\n";
+  answer = ask();
+  EXPECT_EQ(answer.fault, Fault::kNone) << text_;
+  EXPECT_THAT(text_, HasSubstr("service/db"));
+}
+
+TEST_F(WhyRequests, AJobIsBlamedOnlyIfItCanReachThePath) {
+  auto job = [&](const char* name, const char* more) {
+    return create("bob", "jobs",
+                  fmt::format(R"({{"metadata":{{"name":"{}"}},"spec":{{"template":{{"spec":{{
+      "restartPolicy":"Never","containers":[{{{}"name":"c","image":"tool",
+      "args":["--table","order_items"]}}]}}}}}}}})",
+                              name, more));
+  };
+  job("report", "");
+  serve(20, {{"api-old", 500}});
+  gauges_.new_lines = "error: relation order_items is locked\n";
+  EXPECT_FALSE(ask().cause) << text_;
+  serve(200, {{"api-old", 200}});
+  uint64_t migration = job("migrate", R"("envFrom":[{"secretRef":{"name":"login"}}],)");
+  serve(20, {{"api-old", 500}});
+  EXPECT_EQ(ask().cause.value_or(Change()).revision, migration) << text_;
+}
+
 TEST_F(WhyRequests, AChangeDuringACrowdIsNotBlamed) {
   change("bob", "services", "api", R"({"spec":{"sessionAffinity":"ClientIP"}})");
   serve(30, {{"api-old", 504}}, 100);
