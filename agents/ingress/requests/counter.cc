@@ -18,7 +18,7 @@ using requests::kIntervalSeconds;
 using requests::kSecondUs;
 using requests::Series;
 
-constexpr int kNotFoundStatus = 404;
+constexpr int kNotFoundStatus = 404, kWrongMethodStatus = 405, kNotImplementedStatus = 501;
 // haproxy may hold reports while the agent is away. Older ones don't count for the present.
 constexpr int64_t kMaxReportAgeMs = 10'000;
 
@@ -88,7 +88,10 @@ void RequestCounter::count(const Report& report, int64_t now_ms) {
   int64_t now = now_ms / 1000;
   if (unmatched) count_former_page(report, now);
   if (to.tally == nullptr) return;
-  to.tally->count(report.status, report.latency_ms);
+  // Servers answer so to a method that a scanner has made up.
+  bool made_up = report.status == kNotImplementedStatus &&
+                 pages_.last_answer(to.host, report.page, now).rule == 0;
+  to.tally->count(made_up ? kWrongMethodStatus : report.status, report.latency_ms);
   // A redirect proves nothing: one to HTTPS or to a login answers for any path.
   if (report.status < 300) pages_.add(to.host, report.page, {to.rule, to.edition}, now);
   if (report.status / 100 != 4 || report.status == kClientLeft) return;

@@ -96,6 +96,14 @@ TEST_F(Counting, OnlyPagesThatUsedToAnswerAreMissing) {
   EXPECT_EQ(read_access_log(dir_, about("_", "node-n1")), "");
 }
 
+TEST_F(Counting, NotImplementedIsAnErrorOnlyForAPageThatUsedToAnswer) {
+  report(2, 501, "/cart");
+  EXPECT_EQ(published_.back().sum().errors(), 0U);
+  report(3, 200, "/cart");
+  report(2, 501, "/cart");
+  EXPECT_EQ(published_.back().sum().errors(), 2U);
+}
+
 TEST_F(Counting, ARefusedPageIsMissingOnlyAfterAnEditOfItsRoute) {
   report(3, 200, "/upload");
   ++targets_.rules[0xa].revision;

@@ -140,6 +140,26 @@ TEST(Figures, ReadingEndsAtADamagedRecord) {
   EXPECT_THAT(read, ::testing::ElementsAre(one));
 }
 
+TEST(Rises, AFewErrorsDoNotJoinAnOutageToOneThatIsOver) {
+  std::vector<Figures> all;
+  auto serve = [&](int steps, uint64_t good, uint64_t bad) {
+    for (int i = 0; i < steps; ++i) {
+      all.push_back({{"a", "ingresses", "b"}, "n", 1000 + 2 * std::ssize(all), 2, {}});
+      all.back().rows[{"/", "s", "p"}].statuses = {0, good, 0, 0, bad};
+    }
+  };
+  serve(30, 4, 0);
+  serve(55, 0, 4);
+  serve(100, 4, 0);
+  serve(1, 0, 2);
+  serve(3, 4, 0);
+  serve(1, 0, 3);
+  serve(2, 4, 0);
+  int64_t good_until = all[184].start;
+  serve(10, 0, 4);
+  EXPECT_GT(find_rise(all, {}).value().start, good_until);
+}
+
 TEST(Figures, APodCountsOnlyForItsOwnWorkload) {
   Place place{"", "api", "web-api-5d8c6d7b9f-x2x7l"};
   EXPECT_TRUE(counts_for(place, "deployment-web-api"));

@@ -34,7 +34,10 @@ class Course {
     constexpr uint64_t kMinBad = 5;
     size_t end = steps_.size();
     auto split = last_split(end);
-    while (auto earlier = split ? last_split(split->at) : std::nullopt) split = earlier;
+    while (auto earlier = split ? last_split(split->at) : std::nullopt) {
+      if (recovers(earlier->at, split->at)) break;
+      split = earlier;
+    }
     if (!split && what_.signal != Signal::kLatency && share(0, end) > 0.8 && lasts(0, 0, end))
       split = Split{0, 0};
     if (!split || bad_[end] - bad_[split->at] < kMinBad) return std::nullopt;
@@ -82,6 +85,16 @@ class Course {
     size_t tail = end - 1;
     while (tail > at && static_cast<double>(all_[end] - all_[tail]) * after < kExpected) --tail;
     return share(tail, end) > before + (after - before) / 4;
+  }
+
+  // Whether the range has far more good requests in a row than its share of bad ones permits.
+  bool recovers(size_t from, size_t to) const {
+    constexpr uint64_t kMargin = 3;  // a long range has many tries
+    for (size_t first = from, at = from; at < to; ++at) {
+      if (share(at, at + 1) > 0) first = at + 1;
+      if (rules_out((all_[at + 1] - all_[first]) / kMargin, share(from, to))) return true;
+    }
+    return false;
   }
 
   // Seeks the step at which two shares fit far better than one. The range grows from its end, so
