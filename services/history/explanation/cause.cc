@@ -585,7 +585,7 @@ class Investigation {
         return !path_in_pod(field.path).starts_with("metadata.annotations") ||
                field.path.ends_with("/restartedAt]");
       });
-      if (!change.fields.empty() && witness_->created < change.revision &&
+      if (!change.fields.empty() && (witness_ ? witness_->created : baseline()) < change.revision &&
           change.revision < failing_since_)
         add({std::move(change)});
     }
@@ -593,7 +593,7 @@ class Investigation {
   }
 
   void blame_nobody() {
-    if (witness_ && witness_->failed == 0 && (problem_.aspect & kRunning) != 0)
+    if ((!witness_ || witness_->failed == 0) && (problem_.aspect & kRunning) != 0)
       suspect_annotations();
     if (all_cleared()) out_.certainty = Certainty::kNoChange;
     if (problem_.output_lost) {

@@ -69,6 +69,20 @@ std::string lately_text(Reader& reader, const Traffic& traffic) {
       requests::latency_text(sum.quantile_ms(0.95)));
 }
 
+// Refusals open no Problem, because scanners and clients that guess passwords cause them too. But a
+// broken login looks the same, so an all-clear must mention them. Returns "" if they haven't risen.
+std::string refusals_text(Reader& reader, const Traffic& traffic) {
+  constexpr uint64_t kMinRefused = 10;
+  constexpr double kMinRise = 0.2;
+  int64_t minute_ago = reader.now_ns() / kSecond - 60;
+  requests::Tally last = sum_since(traffic, minute_ago), before = sum_since(traffic, 0, minute_ago);
+  double is = share_of(last.client_errors(), last.total()),
+         was = share_of(before.client_errors(), before.total());
+  if (last.client_errors() < kMinRefused || is < was + kMinRise) return "";
+  return fmt::format("{} of the last minute's requests got 4xx, and {} before", percent_text(is),
+                     percent_text(was));
+}
+
 // Reads without recording a missing right: the object only refines what is measured.
 Object read_if_permitted(Reader& reader, const ObjectKey& key) {
   auto found =
@@ -191,6 +205,9 @@ void add_request_findings(Reader& reader, const std::string& ns,
   for (const auto& [name, figures] : by_route) {
     ObjectKey key = route_key(name);
     if (std::ranges::count(*findings, key, &diagnosis::Finding::subject) > 0) continue;
+    if (std::string refusals = refusals_text(reader, {figures}); !refusals.empty())
+      all.unchecked.insert(all.unchecked.begin(),
+                           fmt::format("why, at {}, {}", name_in(key, ns), refusals));
     // The sums can hide a small rule, so some routes with any errors get a closer look too.
     requests::Tally last = sum_since({figures}, reader.now_ns() / kSecond - 60);
     if (!requests::find_rise(figures, {})) {
@@ -227,6 +244,9 @@ void describe_checks(Reader& reader, const Object& object, Explanation* out) {
   requests::Tally last = sum_since(traffic, reader.now_ns() / kSecond - 60);
   if (out->summary == "No problem" && last.errors() + last.missing_pages > last.successes())
     out->summary = "Its state is sound, but most requests of the last minute got an error";
+  if (std::string refusals = refusals_text(reader, traffic);
+      out->summary == "No problem" && !refusals.empty())
+    out->summary = "Its state is sound, but " + refusals;
   // Requests that hang are counted only at their timeout.
   constexpr int64_t kSilentSeconds = 15, kSteadySteps = 15;
   int64_t silent = reader.now_ns() / kSecond - kSilentSeconds;

@@ -76,13 +76,23 @@ class Timing {
     return out;
   }
 
+  // Returns whether the workload has joined a Service that worked, and has never answered well.
+  bool is_newcomer(const ObjectKey& workload) const {
+    auto tier = std::ranges::find(path_.tiers, workload, &Tier::workload);
+    return tier != path_.tiers.end() && rise_.before.total() > 0 &&
+           std::ranges::any_of(tier->pods, &SeenPod::fails) &&
+           std::ranges::none_of(tier->pods, [](const SeenPod& pod) {
+             return pod.answers || pod.before.total() > 0;
+           });
+  }
+
   void add(TimedChange one, Fit fit, std::string evidence) {
     Change& change = one.change;
     bool old = change.time_ns / kSecond < onset() - kRecentSeconds;
     bool set_up = change.type == Change::Type::kCreated && !change.act &&
                   change.object.kind->builtin_resource() != "networkpolicies";
     // The good requests came after the creation of their own route, however soon.
-    bool has_worked = set_up && rise_.before.total() > 0 &&
+    bool has_worked = set_up && rise_.before.total() > 0 && !is_newcomer(change.object) &&
                       change.time_ns / kSecond < rise_.earliest + requests::kIntervalSeconds;
     if (has_worked || (fit < Fit::kInTime && (old || set_up))) return;
     one.fit = fit;
@@ -97,7 +107,9 @@ class Timing {
 
   // It took effect at some time from `from` to `to`.
   void add_by_time(TimedChange one, int64_t from, int64_t to) {
-    if (from >= rise_.latest)
+    // What was never fast can still have become slower.
+    bool always_slow = rise_.earliest == 0 && rise_.signal == requests::Signal::kLatency;
+    if (from >= rise_.latest && !always_slow)
       return add(one, Fit::kCleared, "The bad requests began before it took effect.");
     if (rise_.earliest == 0)
       return add(one, Fit::kOpen, "No figures show good requests before it.");
@@ -170,6 +182,12 @@ class Timing {
 
   void add_inputs_of(const Tier& tier) {
     for (const Change& change : changes_of_input(tier.workload)) {
+      if (change.type == Change::Type::kCreated && is_newcomer(tier.workload)) {
+        int64_t ready = std::ranges::find_if(tier.pods, &SeenPod::fails)->ready;
+        if (change.time_ns / kSecond + kLateSeconds >= onset())
+          add_by_time({change}, change.time_ns / kSecond, ready + kPromptSeconds);
+        continue;
+      }
       auto in_pod = [](const inquiry::FieldChange& field) {
         return !path_in_pod(field.path).empty();
       };
@@ -231,24 +249,24 @@ class Timing {
     }
   }
 
-  // A Secret can have the address of any Service. So changes of the others, and of their
-  // workloads, are candidates if they came at the right time.
+  // The code or a Secret can have the address of any Service. So changes of the other Services, of
+  // their workloads and of policies are candidates if they came at the right time.
   void add_hidden_backends(const std::string& ns) {
     constexpr uint32_t kMaxServices = 500;
     const schema::KindInfo& services = schema::builtin_kind("", "services");
     auto earlier = inquiry::revision_of(reader_, {0, (onset() - kLateSeconds) * kSecond});
-    if (!earlier || !any_pod(ns, [](const Object& pod) { return !secrets_read_by(pod).empty(); }))
-      return;
+    uint64_t since = earlier ? earlier->value() : 0;
+    if (!path_.reaches_pods) return;
     std::vector<ObjectKey> keys;
     for (const auto* kind : {&services, &schema::builtin_kind("apps", "deployments"),
-                             &schema::builtin_kind("apps", "statefulsets")})
-      add_changed(reader_, *kind, ns, earlier->value(), path_.calm.value(), &keys);
-    std::erase_if(keys,
-                  [&](const ObjectKey& key) { return std::ranges::count(checked_, key) > 0; });
+                             &schema::builtin_kind("apps", "statefulsets"),
+                             &schema::builtin_kind("networking.k8s.io", "networkpolicies")})
+      add_changed(reader_, *kind, ns, since, path_.calm.value(), &keys);
+    std::erase_if(keys, [&](const auto& key) { return std::ranges::count(checked_, key) > 0; });
     if (keys.empty()) return;
     std::vector<Object> all = reader_.list(services, ns, "", kMaxServices);
     std::erase_if(keys, [&](const ObjectKey& key) {
-      if (*key.kind == services) return false;
+      if (key.kind->group != "apps") return false;
       Object pod = object_from(
           schema::builtin_kind("", "pods"),
           object_in(object_in(json_of(last_version_of(reader_, key)), "spec"), "template"));
@@ -257,8 +275,8 @@ class Timing {
     });
     for (const ObjectKey& key : keys) {
       for (const Change& change : changes_of_input(key)) {
-        if (change.revision > earlier->value() && change.time_ns / kSecond < rise_.latest)
-          add({change}, Fit::kOpen, "The Pods read a Secret, which may have its address.");
+        if (change.revision > since && change.time_ns / kSecond < rise_.latest)
+          add({change}, Fit::kOpen, "It came shortly before, to something that the Pods may call.");
       }
     }
   }

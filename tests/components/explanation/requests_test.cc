@@ -67,6 +67,22 @@ TEST_F(WhyRequests, SuddenSilenceIsNoAllClear) {
   EXPECT_THAT(ask().summary, HasSubstr("no request has ended"));
 }
 
+TEST_F(WhyRequests, ARiseOfRefusalsIsNoAllClear) {
+  run_pod("api-other");
+  serve(60, {{"api-old", 200}, {"api-other", 401}});
+  EXPECT_THAT(ask().summary, HasSubstr("of the last minute's requests got 4xx")) << text_;
+}
+
+TEST_F(WhyRequests, AWorkloadThatJoinsTheServiceAndFailsIsTheCause) {
+  uint64_t joined = create("bob", "pods", R"({"metadata":{"name":"stray","labels":{"app":"api"}},
+      "spec":{"nodeName":"n1","containers":[{"name":"c","image":"other"}]}})");
+  serve(10, {{"api-old", 200}});
+  report("stray", true,
+         fmt::format(R"("restartCount":0,"state":{{"running":{{"startedAt":"{}"}}}})", now()));
+  serve(20, {{"api-old", 200}, {"stray", 500}});
+  EXPECT_EQ(ask().cause.value_or(Change()).revision, joined) << text_;
+}
+
 TEST_F(WhyRequests, OldPodsThatAnswerProveARelease) {
   uint64_t release = set_container("ann", "image", "api:2");
   run_pod("api-new");
@@ -126,7 +142,7 @@ TEST_F(WhyRequests, ALabelOfTheRouteIsNotBlamed) {
   EXPECT_EQ(ask().certainty, Certainty::kNoChange) << text_;
 }
 
-TEST_F(WhyRequests, ABackendWhoseAddressIsInASecretIsNotOverlooked) {
+TEST_F(WhyRequests, ABackendThatNoSettingNamesIsNotOverlooked) {
   create("ann", "services",
          R"({"metadata":{"name":"db"},"spec":{"selector":{"app":"db"},"ports":[{"port":5432}]}})");
   serve(200, {{"api-old", 200}});
