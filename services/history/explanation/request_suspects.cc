@@ -4,7 +4,6 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/lib/base/json_fields.h"
-#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/requests/names.h"
@@ -297,8 +296,8 @@ bool can_touch_requests(const ObjectKey& object, const inquiry::FieldChange& fie
     return object.kind->group != "apps" || !path_in_pod(field.path).empty();
   return requests::is_route(object.kind->builtin_resource()) &&
          field.path.starts_with("metadata.annotations") &&
-         (has_phrase(field.path, "ingress.kubernetes.io/") ||
-          has_phrase(field.path, "kubernetes.io/ingress."));
+         (field.path.find("ingress.kubernetes.io/") != std::string::npos ||
+          field.path.find("kubernetes.io/ingress.") != std::string::npos);
 }
 
 std::vector<TimedChange> changes_on_path(Reader& reader, const RequestPath& path,
