@@ -266,10 +266,9 @@ class Timing {
     std::vector<Object> all = reader_.list(services, ns, "", kMaxServices);
     std::erase_if(keys, [&](const ObjectKey& key) {
       if (key.kind->group != "apps") return false;
-      Object pod = object_from(
-          schema::builtin_kind("", "pods"),
-          object_in(object_in(json_of(last_version_of(reader_, key)), "spec"), "template"));
-      return !pod ||
+      // Empty if the workload is deleted, which may have ended a backend.
+      Object pod = object_from(schema::builtin_kind("", "pods"), Scene(reader_).new_pod(key));
+      return pod &&
              std::ranges::none_of(all, [&](const Object& one) { return selection_of(one)(pod); });
     });
     for (const ObjectKey& key : keys) {

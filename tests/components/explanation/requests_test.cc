@@ -157,6 +157,25 @@ TEST_F(WhyRequests, ABackendThatNoSettingNamesIsNotOverlooked) {
   EXPECT_THAT(text_, HasSubstr("service/db"));
 }
 
+TEST_F(WhyRequests, AnotherWorkloadIsACandidateOnlyIfAServiceLeadsToIt) {
+  create("ann", "services",
+         R"({"metadata":{"name":"db"},"spec":{"selector":{"app":"db"},"ports":[{"port":5432}]}})");
+  for (const char* name : {"db", "worker"}) {
+    create("ann", "deployments",
+           fmt::format(R"({{"metadata":{{"name":"{0}"}},"spec":{{"selector":{{"matchLabels":
+        {{"app":"{0}"}}}},"template":{{"metadata":{{"labels":{{"app":"{0}"}}}},
+        "spec":{{"containers":[{{"name":"c","image":"x"}}]}}}}}}}})",
+                       name));
+  }
+  serve(200, {{"api-old", 200}});
+  uint64_t stopped = change("bob", "deployments", "db", R"({"spec":{"replicas":0}})");
+  change("carl", "deployments", "worker", R"({"spec":{"replicas":0}})");
+  serve(20, {{"api-old", 500}});
+  Explanation answer = ask();
+  ASSERT_EQ(answer.others.size(), 1U) << text_;
+  EXPECT_EQ(answer.others[0].revision, stopped);
+}
+
 TEST_F(WhyRequests, AJobIsBlamedOnlyIfItCanReachThePath) {
   auto job = [&](const char* name, const char* more) {
     return create("bob", "jobs",
