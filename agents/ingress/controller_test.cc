@@ -199,6 +199,7 @@ TEST_F(GatewayTest, RoutesReportThatHaproxyStartsNowhere) {
   start();
   c.world.run_for(seconds(20));
   EXPECT_EQ(routes_without_proxy(), 2);
+  EXPECT_EQ(address_of("mine"), "192.0.2.1");
   size_t writes = c.store.writes().size();
   c.world.run_for(seconds(300));
   EXPECT_EQ(c.store.writes().size(), writes);

@@ -18,7 +18,7 @@ std::pair<std::set<std::string>, std::string> listed_in(const Object& ingress) {
   std::set<std::string> listed;
   std::string listed_error;
   for (const auto* entry : Elements(balancer ? balancer->ingress() : nullptr)) {
-    listed.insert(string_of(entry->ip()));
+    if (entry->ip() != nullptr) listed.insert(string_of(entry->ip()));
     for (const auto* port : Elements(entry->ports())) listed_error = string_of(port->error());
   }
   return {listed, listed_error};
@@ -57,7 +57,9 @@ std::string ingress_status_patch(const Object& ingress, const Addresses& address
 
 std::string no_proxy_status_patch(const Object& ingress, uint16_t http_port) {
   std::string error = std::string(requests::kRefusalPrefix) + kNoProxyReason;
-  return listed_in(ingress).second == error ? "" : balancer_patch({}, error, http_port);
+  // The addresses stay: tools such as external-dns would delete their records.
+  auto [listed, listed_error] = listed_in(ingress);
+  return listed_error == error ? "" : balancer_patch(listed, error, http_port);
 }
 
 }  // namespace kubus::ingress
