@@ -206,24 +206,23 @@ Status check_access_log_is_on(Scope& s) {
 Status list_serving_nodes(Scope& s) {
   const schema::KindInfo& leases = schema::builtin_kind("coordination.k8s.io", "leases");
   ListQuery query{.kind = &leases, .ns = "kube-system", .limit = 0};
+  bool any_serves = false;
   query.sink = [&](const Stored& stored) {
     Object lease = stored.object(leases);
     const auto* spec = lease.as<coordination::v1::Lease>()->spec();
     // Other Ingress controllers elect their leaders with similar names.
-    if (spec && lease.name().starts_with(requests::kServingLeasePrefix) &&
-        s.find(schema::builtin_kind("", "nodes"), "",
-               text_of(spec->holder_identity()).substr(0, kMaxName)))
-      s.out->continue_token.append(text_of(spec->holder_identity())).append(",");
-    return true;
+    any_serves |= spec && lease.name().starts_with(requests::kServingLeasePrefix) &&
+                  s.find(schema::builtin_kind("", "nodes"), "",
+                         text_of(spec->holder_identity()).substr(0, kMaxName));
+    return !any_serves;
   };
   ListPage page;
   s.out->revision = s.view().revision();
-  if (Status st = s.view().list(query, &page); !st || s.out->continue_token.empty()) return st;
-  // A lost node has no Lease any more, but an answer without it must not look complete.
+  if (Status st = s.view().list(query, &page); !st || !any_serves) return st;
+  // A node that is lost, or whose haproxy has failed, has no Lease any more, but has served before.
   ListQuery of_nodes{.kind = &schema::builtin_kind("", "nodes"), .limit = 0};
   of_nodes.sink = [&](const Stored& stored) {
-    if (Object node = stored.object(*of_nodes.kind); is_lost_node(node))
-      s.out->continue_token.append(node.name()).append(",");
+    s.out->continue_token.append(stored.object(*of_nodes.kind).name()).append(",");
     return true;
   };
   page = {};
