@@ -156,12 +156,13 @@ Verdict check_route(View& view, const Object& route, bool consequences) {
   bool is_ingress = route.kind().builtin_name() == "Ingress";
   Verdict found = is_ingress ? check_ingress(view, route, consequences) : Verdict();
   bool refuses = found && found->reason == Reason::kNoBackends;
-  if (!refuses) {
+  // A route that isn't served fails whatever its backends do.
+  if (!refuses || found->consequence) {
     value whole = codec::to_value(route.kind(), route.bytes());
     Verdict refusal =
         is_ingress ? check_class(view, route, whole) : check_parents(view, route, whole);
-    refuses = refusal.has_value();
-    if (refuses) found = refusal;
+    refuses |= refusal.has_value();
+    if (refusal) found = refusal;
   }
   // One path that has long been refused must not hide an outage of the others.
   auto bad = bad_requests_of(view, route);

@@ -85,6 +85,17 @@ ingress-class-misspelled:
   cause: ann ingress/shop
   healed: until ingress/shop /spec/ingressClassName main
 
+ingress-class-deleted-beside-dead-backend:
+  given:
+    - olga app web web:1
+    - olga create ingressclass/main: {spec: {controller: example.com/ingress}}
+    - olga route create web: {ingressClassName: main}
+  when: [bob delete deployment/web, wait 90, ann delete ingressclass/main]
+  after: *soon
+  ask: ingress/shop
+  cause: ann ingressclass/main
+  healed: until ingressclass/main /spec/controller example.com/ingress
+
 balancer-without-provider:
   when: [ann patch service/web: {spec: {type: LoadBalancer, loadBalancerClass: example.com/edge}}]
   after: *soon

@@ -160,6 +160,16 @@ TEST(Rises, AFewErrorsDoNotJoinAnOutageToOneThatIsOver) {
   EXPECT_GT(find_rise(all, {}).value().start, good_until);
 }
 
+TEST(Rises, AnswersAreNotSlowBesideTheQuickErrorsOfAnOutage) {
+  std::vector<Figures> all;
+  for (int step = 0; step < 60; ++step) {
+    all.push_back({{"a", "ingresses", "b"}, "n", 1000 + 2 * step, 2, {}});
+    Tally& tally = all.back().rows[{"/", "s", "p"}];
+    for (int i = 0; i < 4; ++i) step < 30 ? tally.count(503, 1) : tally.count(200, 800);
+  }
+  EXPECT_FALSE(find_rise(all, {}));
+}
+
 TEST(Figures, APodCountsOnlyForItsOwnWorkload) {
   Place place{"", "api", "web-api-5d8c6d7b9f-x2x7l"};
   EXPECT_TRUE(counts_for(place, "deployment-web-api"));

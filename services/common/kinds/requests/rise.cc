@@ -16,6 +16,8 @@ class Course {
     for (const Figures& one : figures) {
       for (const auto& [place, tally] : one.rows) {
         if (!what_.covers(place) || what_.judged_of(tally) == 0) continue;
+        // Refusals are quick. Beside them, the end of an outage would look like slowness.
+        if (what_.signal == Signal::kLatency && tally.successes() == 0) continue;
         if (steps_.empty() || steps_.back().start != one.start)
           steps_.push_back({one.start, one.seconds, {}});
         steps_.back().tally += tally;
