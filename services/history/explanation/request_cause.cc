@@ -7,6 +7,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/lib/base/printable.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/history/explanation/acts.h"
 #include "services/history/explanation/changes.h"
 #include "services/history/explanation/clues.h"
@@ -116,6 +117,10 @@ class RequestInquiry {
     out_.since_ns = rise_.start * kSecond;
     if (rise_.before.total() > 0)
       out_.remaining = "Before, it was " + requests::percent_text(rise_.share_in(rise_.before));
+    if (auto limit = traffic_.limits.of(rise_.signal).share)
+      out_.measured.push_back(fmt::format("The annotation {} permits {}.",
+                                          requests::kLimitsAnnotation,
+                                          requests::percent_text(*limit)));
     if (!rise_.lasts) out_.remaining = "The latest requests are answered well";
   }
 

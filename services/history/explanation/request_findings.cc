@@ -164,6 +164,7 @@ Traffic traffic_of(Reader& reader, const Object& object) {
     longer.rise = requests::find_rise(longer.figures, limits);
     if (longer.rise) out = std::move(longer);
   }
+  out.limits = limits;
   if (out.rise || !recorded) return out;
   requests::Rise rise =
       requests::rise_at(out.figures, requests::kSignals[recorded->signal], recorded->start, limits);

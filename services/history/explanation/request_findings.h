@@ -12,6 +12,7 @@ struct Traffic {
   std::vector<std::string> unchecked;      // as in Explanation
   bool known = false;                      // some node has answered, or none serves routes
   std::optional<requests::Rise> rise;
+  requests::Limits limits = {};  // of its route
 };
 Traffic traffic_of(Reader& reader, const Object& object);
 ObjectKey route_key(const requests::RouteName& route);

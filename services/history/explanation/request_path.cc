@@ -69,7 +69,8 @@ class PathFinder {
     for (const requests::Figures& one : traffic_.figures) {
       for (const auto& [place, tally] : one.rows) {
         if (one.start < rise_.start) earlier_rules.insert(place.rule);
-        if (one.start >= rise_.start && rise_.covers(place)) sums[{one.route, place}] += tally;
+        if (one.start >= rise_.start && one.start < rise_.end && rise_.covers(place))
+          sums[{one.route, place}] += tally;
       }
     }
     requests::Tally at_pods, without_pod;
@@ -149,7 +150,7 @@ class PathFinder {
     for (const requests::Figures& one : traffic_.figures) {
       for (const auto& [place, tally] : one.rows) {
         if (place.pod != seen->pod.name() || !out_.rules.contains(place.rule) ||
-            one.start + one.seconds > ended)
+            one.start + one.seconds > ended || one.start >= rise_.end)
           continue;
         if (one.start >= rise_.start) seen->after += tally;
         if (one.start >= rise_.latest) beside += tally;

@@ -141,6 +141,21 @@ class Timing {
     for (const Change& change : changes_of_input(key)) add_at_once(change);
   }
 
+  // Returns the first change since the bad requests began that sets the same fields again.
+  std::optional<Change> repair_of(const Change& change) {
+    std::optional<Change> out;
+    for (const Change& later : changes_after(reader_, {change.object}, change.revision)) {
+      auto is_set_again = [&](const inquiry::FieldChange& field) {
+        return std::ranges::count(later.fields, field.path, &inquiry::FieldChange::path) > 0;
+      };
+      if (later.revision > change.revision && later.time_ns / kSecond >= rise_.latest &&
+          std::ranges::any_of(change.fields, is_set_again) &&
+          (!out || later.revision < out->revision))
+        out = later;
+    }
+    return out;
+  }
+
   // For what a Pod gets when it is created, or, with `read_at_start`, when a container starts.
   void add_by_pods(const Change& change, const Tier& tier, bool read_at_start) {
     constexpr int64_t kStartSeconds = 15;
@@ -148,9 +163,14 @@ class Timing {
     int64_t first = INT64_MAX, first_ready = INT64_MAX;
     uint64_t good_with = 0;
     bool fails_with = false, fails_without = false, answers_without = false, was_everywhere = true;
+    std::optional<Change> repair = repair_of(change);
+    auto has = [&](const SeenPod& pod, const Change& one) {
+      return pod.created >= one.revision || (read_at_start && pod.started > one.time_ns / kSecond);
+    };
     for (const SeenPod& pod : tier.pods) {
-      if (pod.created < change.revision &&
-          !(read_at_start && pod.started > change.time_ns / kSecond)) {
+      // The Pods of a repair came after the fault, so they prove nothing about its start.
+      if (repair && has(pod, *repair)) continue;
+      if (!has(pod, change)) {
         fails_without |= pod.fails;
         answers_without |= pod.answers;
         was_everywhere &= !pod.was_there;

@@ -97,6 +97,16 @@ TEST_F(WhyRequests, OldPodsThatAnswerProveARelease) {
   }
 }
 
+TEST_F(WhyRequests, ARepairDoesNotClearTheCause) {
+  uint64_t release = set_container("ann", "image", "api:2");
+  run_pod("api-new");
+  serve(60, {{"api-new", 500}});
+  set_container("bob", "image", "api:3");
+  run_pod("api-repaired");
+  serve(2, {{"api-new", 500}, {"api-repaired", 200}});
+  EXPECT_EQ(ask().cause.value_or(Change()).revision, release) << text_;
+}
+
 TEST_F(WhyRequests, AReleaseIsNotBlamedIfOldPodsFailToo) {
   set_container("bob", "image", "api:2");
   run_pod("api-new");

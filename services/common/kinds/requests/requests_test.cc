@@ -170,6 +170,30 @@ TEST(Rises, AnswersAreNotSlowBesideTheQuickErrorsOfAnOutage) {
   EXPECT_FALSE(find_rise(all, {}));
 }
 
+TEST(Rises, ADoubledMeanCountsAlsoInTheNextBucket) {
+  auto rises_to = [](uint64_t ms) {
+    std::vector<Figures> all;
+    for (int step = 0; step < 60; ++step) {
+      all.push_back({{"a", "ingresses", "b"}, "n", 1000 + 2 * step, 2, {}});
+      for (int i = 0; i < 4; ++i) all.back().rows[{"/", "s", "p"}].count(200, step < 50 ? 600 : ms);
+    }
+    return find_rise(all, {}).has_value();
+  };
+  EXPECT_TRUE(rises_to(1600));
+  EXPECT_FALSE(rises_to(1100));
+}
+
+TEST_F(Requests, ARiseThatIsOverEndsAtItsLastBadStep) {
+  run(60, {});
+  int64_t start = now_;
+  run(20, {10, 1});
+  int64_t end = now_;
+  run(20, {});
+  Rise rise = rise_at(figures_, Signal::kErrors, start, {});
+  EXPECT_EQ(rise.end, end);
+  EXPECT_EQ(rise.after.successes(), 0U);
+}
+
 TEST(Figures, APodCountsOnlyForItsOwnWorkload) {
   Place place{"", "api", "web-api-5d8c6d7b9f-x2x7l"};
   EXPECT_TRUE(counts_for(place, "deployment-web-api"));

@@ -128,7 +128,15 @@ class Course {
     double after = share(at, steps_.size());
     // The longer past is more exact, unless it has an incident too.
     if (share(0, at) < share(from, at) + 0.01) from = 0;
-    for (size_t i = from; i < steps_.size(); ++i)
+    // The good requests after a repair say nothing about the fault.
+    size_t end = steps_.size();
+    double usual = share(from, at);
+    while (end > at + 1 && share(end - 1, end) <= usual + (after - usual) / 4) --end;
+    if (rules_out(all_.back() - all_[end], share(at, end))) {
+      out.end = steps_[end].start;
+      after = share(at, end);
+    }
+    for (size_t i = from; i < steps_.size() && steps_[i].start < out.end; ++i)
       (i < at ? out.before : out.after) += steps_[i].tally;
     out.start = steps_[at].start;
     out.latest = out.start + steps_[at].seconds;
@@ -148,13 +156,19 @@ class Course {
   std::vector<uint64_t> bad_{0}, all_{0}, spoiled_{0};
 };
 
+double mean_ms(const Tally& tally) {
+  return share_of(tally.latency_sum_ms, tally.total());
+}
+
 std::optional<Rise> find_slowness(const std::vector<Figures>& figures, const std::string& rule,
                                   const Limit& limit) {
   for (size_t bucket = limit.share ? limit.bucket : bucket_of(kNoticeableMs);
        bucket < kBoundsMs.size(); ++bucket) {
     auto rise = Course(figures, {Signal::kLatency, bucket, rule}).find();
     // A small step across the border of a bucket isn't enough.
-    if (rise && bucket > 0 && 5 * rise->before.slower_than(bucket - 1) <= rise->before.total())
+    if (rise && bucket > 0 &&
+        (5 * rise->before.slower_than(bucket - 1) <= rise->before.total() ||
+         mean_ms(rise->after) >= 2 * mean_ms(rise->before)))
       return rise;
   }
   return std::nullopt;

@@ -18,8 +18,9 @@ struct Rise {
   int64_t start = 0;  // of the first step with the rise
   // The fault began between these. `earliest` 0: the figures show no good time before it.
   int64_t earliest = 0, latest = 0;
-  Tally before, after;
-  bool lasts = false;  // the latest requests are still bad
+  int64_t end = INT64_MAX;  // of the last bad step, if good requests have followed it
+  Tally before, after;      // `after` ends there
+  bool lasts = false;       // the latest requests are still bad
 
   uint64_t bad_of(const Tally& tally) const;
   // Returns the number of requests that count as good or bad.
