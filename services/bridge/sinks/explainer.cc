@@ -19,10 +19,10 @@ constexpr std::chrono::seconds kQuestionTimeout{10}, kLateMessage{10};
 constexpr std::chrono::milliseconds kAskAgainAfter{500};
 constexpr size_t kMaxRepeatedCauses = 50, kMaxKnownCauses = 500;
 
-// Returns "" unless the message is about an open Problem.
+// Returns "" unless the message is about an open Problem. Another reason has another cause.
 std::string open_problem_uid(const Message& m) {
   auto problem = m.type == Message::Type::kOpened && m.event ? m.event->object() : std::nullopt;
-  return problem ? std::string(problem->uid()) : "";
+  return problem ? std::string(problem->uid()) + problem->field("spec.reason").value_or("") : "";
 }
 
 }  // namespace

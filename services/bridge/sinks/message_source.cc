@@ -26,6 +26,13 @@ bool adopts_own_secret(const kit::EventView& event) {
   });
 }
 
+// A route that was only slow, or lacked one backend, may now fail for quite another cause.
+bool turns_into_outage(const kit::EventView& problem) {
+  std::string reason = problem.object() ? problem.object()->field("spec.reason").value_or("") : "";
+  return (reason == "NotServed" || reason == "RequestsFailing") &&
+         std::ranges::count(strings_of(problem->changed()), "spec.reason") > 0;
+}
+
 }  // namespace
 
 // Collects the results of several requests.
@@ -55,7 +62,7 @@ std::shared_ptr<MessageSource::Gathering> MessageSource::gather(Done done) const
 std::optional<std::string> MessageSource::encode(const kit::EventView& event) const {
   if (adopts_own_secret(event)) return std::nullopt;
   if (event->type() == wire::EventType::Modified && subscriptions::is_problem(event.kind()) &&
-      context_.filter.changed.empty())
+      context_.filter.changed.empty() && !turns_into_outage(event))
     return std::nullopt;
   return std::string(as_text(event.payload().view()));
 }

@@ -138,6 +138,14 @@ TEST_F(TargetsTest, AProblemHasOneMessageWhenItOpensAndOneWhenItIsResolved) {
               StartsWith("✅ Resolved: `deployment/web` in `shop` (OutOfMemory"));
 }
 
+TEST_F(TargetsTest, AProblemHasAnotherMessageWhenItTurnsIntoAnOutage) {
+  start(kSlack);
+  put_problem("RequestsSlow");
+  put_problem("NotServed");
+  ASSERT_EQ(receiver.posts.size(), 2U);
+  EXPECT_THAT(string_in(receiver.body(1), "text"), HasSubstr("(NotServed)"));
+}
+
 TEST_F(TargetsTest, EveryFormatLinksToTheWorkloadWhileItHadTheProblem) {
   dashboard = "https://k.example/ui/";
   using Case = std::pair<const char*, const char*>;
