@@ -8,6 +8,7 @@
 #include "bus/questions.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/bridge/sinks/cause.h"
 
 namespace kubus::bridge {
@@ -19,10 +20,13 @@ constexpr std::chrono::seconds kQuestionTimeout{10}, kLateMessage{10};
 constexpr std::chrono::milliseconds kAskAgainAfter{500};
 constexpr size_t kMaxRepeatedCauses = 50, kMaxKnownCauses = 500;
 
-// Returns "" unless the message is about an open Problem. Another reason has another cause.
+// Returns "" unless the message is about an open Problem. Another reason or start has another
+// cause.
 std::string open_problem_uid(const Message& m) {
   auto problem = m.type == Message::Type::kOpened && m.event ? m.event->object() : std::nullopt;
-  return problem ? std::string(problem->uid()) + problem->field("spec.reason").value_or("") : "";
+  if (!problem) return "";
+  boost::json::value spec = codec::part_to_value(problem->kind(), problem->bytes(), "spec");
+  return fmt::format("{} {} {}", problem->uid(), text_in(spec, "reason"), text_in(spec, "start"));
 }
 
 }  // namespace

@@ -138,14 +138,6 @@ TEST_F(TargetsTest, AProblemHasOneMessageWhenItOpensAndOneWhenItIsResolved) {
               StartsWith("✅ Resolved: `deployment/web` in `shop` (OutOfMemory"));
 }
 
-TEST_F(TargetsTest, AProblemHasAnotherMessageWhenItTurnsIntoAnOutage) {
-  start(kSlack);
-  put_problem("RequestsSlow");
-  put_problem("NotServed");
-  ASSERT_EQ(receiver.posts.size(), 2U);
-  EXPECT_THAT(string_in(receiver.body(1), "text"), HasSubstr("(NotServed)"));
-}
-
 TEST_F(TargetsTest, EveryFormatLinksToTheWorkloadWhileItHadTheProblem) {
   dashboard = "https://k.example/ui/";
   using Case = std::pair<const char*, const char*>;
@@ -456,6 +448,7 @@ kit::EventView modification(const Object& now, std::vector<std::string> paths,
   event.type = wire::EventType::Modified;
   event.revision = now.revision().value();
   event.actor = "admin";
+  event.group = now.kind().group;
   event.resource = now.kind().resource;
   event.namespace_ = now.ns();
   event.name = now.name();
@@ -484,6 +477,18 @@ TEST_F(TargetsTest, TheOwnerOfASubscriptionsSecretIsNoNews) {
   EXPECT_FALSE((*sink)->encode(modification(secret, {"metadata.ownerReferences"}, client), ""));
   EXPECT_TRUE(
       (*sink)->encode(modification(secret, {"metadata.ownerReferences", "data.url"}, client), ""));
+}
+
+TEST_F(TargetsTest, AProblemHasAnotherMessageWhenItTurnsIntoAnOutage) {
+  auto sink = make(kSlack, {});
+  auto is_sent = [&](const char* reason, const char* changed) {
+    put_problem(reason);
+    Object problem = c.store.find({&problems, "shop", "deployment.web"});
+    return (*sink)->encode(modification(problem, {changed}, client), "").has_value();
+  };
+  EXPECT_TRUE(is_sent("NotServed", "spec.reason"));
+  EXPECT_FALSE(is_sent("NotServed", "spec.impact"));
+  EXPECT_FALSE(is_sent("Crashing", "spec.reason"));
 }
 
 TEST_F(TargetsTest, ALossHasAMessageLikeEveryCloudEvent) {
