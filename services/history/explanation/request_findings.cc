@@ -248,6 +248,15 @@ void describe_checks(Reader& reader, const Object& object, Explanation* out) {
   if (std::string refusals = refusals_text(reader, traffic);
       out->summary == "No problem" && !refusals.empty())
     out->summary = "Its state is sound, but " + refusals;
+  // Within one bucket, only the mean shows a rise.
+  constexpr double kNoticeableMs = 250;
+  constexpr uint64_t kMinRequests = 10;
+  requests::Tally earlier = sum_since(traffic, 0, reader.now_ns() / kSecond - 120);
+  if (out->summary == "No problem" && std::min(last.total(), earlier.total()) >= kMinRequests &&
+      last.mean_ms() > std::max(2 * earlier.mean_ms(), kNoticeableMs))
+    out->summary = fmt::format("Its state is sound, but the mean latency has risen from {} to {}",
+                               requests::latency_text(earlier.mean_ms()),
+                               requests::latency_text(last.mean_ms()));
   // Requests that hang are counted only at their timeout.
   constexpr int64_t kSilentSeconds = 15, kSteadySteps = 15;
   int64_t silent = reader.now_ns() / kSecond - kSilentSeconds;

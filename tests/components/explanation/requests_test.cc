@@ -67,6 +67,14 @@ TEST_F(WhyRequests, SuddenSilenceIsNoAllClear) {
   EXPECT_THAT(ask().summary, HasSubstr("no request has ended"));
 }
 
+TEST_F(WhyRequests, ADoubledLatencyWithinOneBucketIsNoAllClear) {
+  for (requests::Figures& one : gauges_.measured.figures) {
+    requests::Tally& tally = one.rows.begin()->second = {};
+    tally.count(200, one.start < source_.now_ns() / 1'000'000'000 - 70 ? 1100 : 2400);
+  }
+  EXPECT_THAT(ask().summary, HasSubstr("from 1.1 s to 2.4 s")) << text_;
+}
+
 TEST_F(WhyRequests, ARiseOfRefusalsIsNoAllClear) {
   run_pod("api-other");
   serve(60, {{"api-old", 200}, {"api-other", 401}});

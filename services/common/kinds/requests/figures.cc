@@ -56,6 +56,10 @@ uint64_t Tally::slower_than(size_t bucket) const {
 }
 
 // As in Prometheus, the requests of a bucket count as spread evenly over it.
+double Tally::mean_ms() const {
+  return share_of(latency_sum_ms, total());
+}
+
 double Tally::quantile_ms(double share) const {
   double rank = share * static_cast<double>(total()), low = 0;
   for (size_t i = 0; i < kBoundsMs.size() && rank > 0; ++i) {

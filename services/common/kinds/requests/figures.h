@@ -37,6 +37,7 @@ struct Tally {
   uint64_t successes() const { return statuses[0] + statuses[1] + statuses[2]; }
   // Returns how many requests are in later buckets.
   uint64_t slower_than(size_t bucket) const;
+  double mean_ms() const;
   // Estimates the latency that this share of the requests doesn't exceed; 0 without requests.
   double quantile_ms(double share) const;
   friend bool operator==(const Tally&, const Tally&) = default;

@@ -170,6 +170,18 @@ TEST(Rises, AnswersAreNotSlowBesideTheQuickErrorsOfAnOutage) {
   EXPECT_FALSE(find_rise(all, {}));
 }
 
+TEST_F(Requests, TwoOutagesThatAreOverAreNoRise) {
+  run(60, {3, 0});
+  run(26, {3, 1});
+  run(60, {3, 0});
+  int64_t second = now_;
+  run(20, {3, 1});
+  for (int step = 0; step < 10; ++step) {
+    run(2, {3, step < 3 ? 0.5 : 0});
+    EXPECT_GE(find_rise(figures_, {}).value_or(Rise{.start = second}).start, second) << step;
+  }
+}
+
 TEST(Rises, ADoubledMeanCountsAlsoInTheNextBucket) {
   auto rises_to = [](uint64_t ms) {
     std::vector<Figures> all;

@@ -36,10 +36,7 @@ class Course {
     constexpr uint64_t kMinBad = 5;
     size_t end = steps_.size();
     auto split = last_split(end);
-    while (auto earlier = split ? last_split(split->at) : std::nullopt) {
-      if (recovers(earlier->at, split->at)) break;
-      split = earlier;
-    }
+    while (auto earlier = split ? last_split(split->at) : std::nullopt) split = earlier;
     if (!split && what_.signal != Signal::kLatency && share(0, end) > 0.8 && lasts(0, 0, end))
       split = Split{0, 0};
     if (!split || bad_[end] - bad_[split->at] < kMinBad) return std::nullopt;
@@ -117,7 +114,7 @@ class Course {
         if (both > most) best = Split{from, at};
         most = std::max(most, both);
       }
-      if (best && lasts(from, best->at, end)) return best;
+      if (best && lasts(from, best->at, end) && !recovers(best->at, end)) return best;
     }
     return std::nullopt;
   }
@@ -156,10 +153,6 @@ class Course {
   std::vector<uint64_t> bad_{0}, all_{0}, spoiled_{0};
 };
 
-double mean_ms(const Tally& tally) {
-  return share_of(tally.latency_sum_ms, tally.total());
-}
-
 std::optional<Rise> find_slowness(const std::vector<Figures>& figures, const std::string& rule,
                                   const Limit& limit) {
   for (size_t bucket = limit.share ? limit.bucket : bucket_of(kNoticeableMs);
@@ -168,7 +161,7 @@ std::optional<Rise> find_slowness(const std::vector<Figures>& figures, const std
     // A small step across the border of a bucket isn't enough.
     if (rise && bucket > 0 &&
         (5 * rise->before.slower_than(bucket - 1) <= rise->before.total() ||
-         mean_ms(rise->after) >= 2 * mean_ms(rise->before)))
+         rise->after.mean_ms() >= 2 * rise->before.mean_ms()))
       return rise;
   }
   return std::nullopt;
