@@ -11,17 +11,21 @@
 #include <utility>
 
 #include "bus/kit/requests.h"
+#include "cli/streams/pod_streams.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/custom_kind.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/inquiry/events.h"
 #include "services/history/inquiry/people.h"
+#include "services/history/kept/gauges.h"
 #include "services/history/undo/request.h"
+#include "services/history/verdict/watched.h"
 
 namespace kubus::cli {
 namespace {
@@ -31,7 +35,9 @@ namespace json = boost::json;
 constexpr int kExitReverted = 3;
 constexpr std::chrono::milliseconds kGuardPollTime{200};
 constexpr std::chrono::seconds kGuardReportTime{30};
-constexpr std::chrono::minutes kGuardOvertime{6};  // a refused revert is retried for five
+// A Guard that can't be read is given up after its time and this: it retries a refused revert for
+// five minutes.
+constexpr std::chrono::minutes kGuardOvertime{6};
 
 Result<int64_t> guard_seconds(const Invocation& call, const char* option) {
   if (!call.options.given(option)) return 0;
@@ -59,6 +65,22 @@ std::string namespace_for_guard(const Invocation& call, const std::vector<ApplyS
   return found != candidates.end() ? *found : "default";
 }
 
+Status check_canaries(const std::vector<ApplyStep>& steps, const std::string& ns) {
+  for (const ApplyStep& step : steps) {
+    const ObjectKey& key = step.manifest.key;
+    if (key.kind->builtin_resource() != "deployments" || step.prunes || !step.before) continue;
+    std::string name = explanation::name_in(key, ns);
+    if (key.ns != ns)
+      return Error(
+          Code::kBadRequest,
+          fmt::format("--canary holds only Deployments in {}, and not {}\n  nothing was applied",
+                      ns, name));
+    if (step.before.field("spec.strategy.type") == "Recreate")
+      fmt::print(stderr, "Warning: --canary can't hold {} while its strategy is Recreate\n", name);
+  }
+  return {};
+}
+
 std::optional<kit::EventView> event_of_entry(Session& session, const json::value& entry) {
   auto revision = static_cast<uint64_t>(number_in(entry, "revision"));
   auto events = inquiry::trace(session, {revision}, {.objects = true});
@@ -74,11 +96,13 @@ std::string name_of_entry(Session& session, const json::value& entry, std::strin
 
 class GuardFollower {
  public:
-  GuardFollower(Session& session, const Invocation& call, GuardTimes times, const ObjectKey& key)
+  GuardFollower(Session& session, const Invocation& call, GuardTimes times, const ObjectKey& key,
+                const std::vector<ApplyStep>& steps)
       : session_(session),
         call_(call),
         times_(times),
         key_(key),
+        steps_(steps),
         name_(explanation::name_in(key, "default")),
         out_(call.options.text("output").empty() ? stdout : stderr),
         began_(now()),
@@ -98,6 +122,7 @@ class GuardFollower {
       if (!guard && guard.error().code == Code::kNotFound)
         return Error(Code::kNotFound, name_ + " was deleted, so nothing guards the changes");
       if (guard && guards::has_ended(guard->field("status.state").value_or(""))) return end(*guard);
+      if (guard) limit = std::max(limit, now() + kGuardOvertime);
       if (guard) report(codec::part_to_value(guard->kind(), guard->bytes(), "status"));
       if (!guard && !session_.interrupted())
         say_once(fmt::format("{} goes on, but can't be read: {}", name_, guard.error().message));
@@ -136,6 +161,8 @@ class GuardFollower {
                         : fmt::format("{} watches {} for {}", name_, names_in(watched), time));
     if (const json::array& restarted = array_in(status, "restarted"); !restarted.empty())
       say(fmt::format("  restarted for the new configuration: {}", names_in(restarted)));
+    if (const json::array& held = array_in(status, "held"); !held.empty())
+      say(fmt::format("  held at the first new Pod: {}", names_in(held)));
     for (const char* field : {"watched", "left"}) {
       for (const json::value& entry : array_in(status, field)) {
         if (text_in(entry, "note").empty()) continue;
@@ -148,47 +175,96 @@ class GuardFollower {
   void report(const json::value& status) {
     std::string_view state = text_in(status, "state");
     std::string_view message = text_in(status, "message");
-    if (state == guards::kReverting || message == guards::kAwaitsLogin)
+    if (state == guards::kWatching) report_start(status);
+    if (state != guards::kPending && message != guards::kWatches)
       say_once(name_ + ": " + printable(message));
     if (state != guards::kWatching) return;
-    report_start(status);
+    if (std::exchange(holds_, !array_in(status, "held").empty()) && !holds_)
+      say("  the rollouts go on");
     if (!text_in(status, "confirmTime").empty()) say_once("  confirmed");
     bus::Duration left = began_ + std::chrono::seconds(times_.watch) - now();
     if (now() - reported_ < kGuardReportTime || left < std::chrono::seconds(2)) return;
     reported_ = now();
-    say(fmt::format("  no new Problem; {} left",
+    say(fmt::format("  no harm so far; {} left",
                     duration_text(std::chrono::round<std::chrono::seconds>(left))));
   }
 
-  // The revert has removed the Problem, so this asks about the moment at which it opened.
+  // A revert has removed the fault, so this asks about the moment before the Guard's last request.
   void explain(const Object& guard, const json::value& status) {
     auto event = event_of_entry(session_, value_in(status, "problem"));
-    if (!event) return;
-    Revision at = event->revision();
-    int64_t time_ns = (*event)->time();
-    // A Problem that is older than the command has stayed open for its failure.
-    if (std::cmp_less(at.value(), number_in(status, "firstRevision"))) {
-      auto revert =
-          inquiry::changes_with(session_, guard.revision().value(), inquiry::UndoScope::kRequest);
-      if (!revert) return;
-      at = Revision(revert->front().revision().value() - 1);
-      time_ns = revert->front()->time();
+    auto last =
+        inquiry::changes_with(session_, guard.revision().value(), inquiry::UndoScope::kRequest);
+    if (!event || !last || event->kind() == nullptr) return;
+    ObjectKey about = verdict::key_of_change(*event);
+    if (about.kind->group == "kubus.io" && about.kind->builtin_resource().ends_with("problems")) {
+      json::value whole = inquiry::value_of(*event);
+      const json::object& subject = object_in(object_in(whole, "spec"), "subject");
+      about.kind =
+          kind_of_owner(session_.kinds(), text_in(subject, "apiVersion"), text_in(subject, "kind"));
+      about.name = text_in(subject, "name");
     }
-    json::value whole = inquiry::value_of(*event);
-    const json::object& subject = object_in(object_in(whole, "spec"), "subject");
-    const schema::KindInfo* kind =
-        kind_of_owner(session_.kinds(), text_in(subject, "apiVersion"), text_in(subject, "kind"));
-    if (kind == nullptr) return;
-    auto answer = explanation::explain(
-        session_,
-        {kind, string_in(object_in(whole, "metadata"), "namespace"), string_in(subject, "name")},
-        {.at = at, .time_ns = time_ns, .way_back = false});
-    if (answer) answer->way_back = {};
-    say(answer ? "\n" + to_text(*answer, key_.ns) : "no explanation: " + answer.error().message);
+    if (about.kind == nullptr) return;
+    kept::Gauges gauges(session_, fetch_for(session_));
+    bool stays = text_in(status, "state") == guards::kFailed;
+    auto answer = explanation::explain(session_, about,
+                                       {.at = Revision(last->front().revision().value() - 1),
+                                        .time_ns = last->front()->time(),
+                                        .way_back = stays,
+                                        .gauges = &gauges});
+    if (answer && !stays) answer->way_back = {};
+    if (!answer) return say("no explanation: " + answer.error().message);
+    if (answer->state != explanation::Explanation::State::kHealthy)
+      say("\n" + to_text(*answer, key_.ns));
+  }
+
+  // Returns the newest Guard of the same objects that still ran when `own` was created; may be
+  // empty.
+  Result<Object> earlier_guard(const Object& own) {
+    auto all = session_.list_all(guards::kind(), key_.ns, "", "");
+    auto versions = inquiry::versions_of(session_, key_, {});
+    if (!all) return all.error().code == Code::kForbidden ? Result<Object>(Object()) : all.error();
+    Revision created =
+        versions && !versions->empty() ? versions->back().revision() : own.revision();
+    std::pair<int64_t, Object> out;
+    for (const Object& guard : all->items) {
+      json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
+      int64_t first = number_in(status, "firstRevision");
+      if (first <= out.first || std::cmp_greater(first, created.value()) ||
+          text_in(status, "watchUntil").empty() ||
+          (guards::has_ended(text_in(status, "state")) && guard.revision() < created))
+        continue;
+      auto changes = inquiry::changes_with(session_, static_cast<uint64_t>(first),
+                                           inquiry::UndoScope::kRequest);
+      auto is_applied = [&](const kit::EventView& change) {
+        return std::ranges::count(steps_, verdict::key_of_change(change),
+                                  [](const ApplyStep& step) { return step.manifest.key; }) > 0;
+      };
+      if (changes && std::ranges::any_of(*changes, is_applied)) out = {first, guard};
+    }
+    return out.second;
+  }
+
+  Status follow_earlier(const Object& guard) {
+    say(fmt::format("the command changed nothing, but guard/{} still judges these objects",
+                    guard.name()));
+    json::value whole = codec::to_value(guard.kind(), guard.bytes());
+    int64_t until =
+        codec::parse_time(text_in(object_in(whole, "status"), "watchUntil")).value_or(0);
+    ObjectKey key = guard.key();
+    return GuardFollower(
+               session_, call_,
+               {.watch = std::max<int64_t>(1, until - session_.now_ns() / std::nano::den)}, key,
+               steps_)
+        .run();
   }
 
   Status end(const Object& guard) {
     json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
+    if (text_in(status, "reason") == "NoChange" && times_.watch != 0) {
+      auto earlier = earlier_guard(guard);
+      if (!earlier) return earlier.error();
+      if (*earlier) return follow_earlier(*earlier);
+    }
     if (!value_in(status, "problem").is_null()) explain(guard, status);
     std::string result = name_ + ": " + printable(text_in(status, "message"));
     std::string_view state = text_in(status, "state");
@@ -204,10 +280,11 @@ class GuardFollower {
   const Invocation& call_;
   GuardTimes times_;
   const ObjectKey& key_;
+  const std::vector<ApplyStep>& steps_;
   std::string name_;  // "guard/apply-x7k2p -n shop"
   std::FILE* out_;    // not the stream of the objects that -o prints
   bus::Instant began_, reported_;
-  bool started_ = false;
+  bool started_ = false, holds_ = false;
   std::set<std::string> said_;
 };
 
@@ -215,7 +292,10 @@ class GuardFollower {
 
 void add_guard_options(Options* options) {
   options->text("guard", "TIME",
-                "Revert the command if a workload that it affects gets a new Problem in this time");
+                "Watch Pods and requests for this time, and revert the command if it does harm");
+  options->flag(
+      "canary",
+      "With --guard, hold each Deployment at its first new Pod until that has answered well");
   options->text("confirm", "TIME",
                 "Revert the command unless `kubus confirm` follows in this time");
 }
@@ -223,7 +303,9 @@ void add_guard_options(Options* options) {
 Result<GuardTimes> guard_times_of(const Invocation& call) {
   auto watch = guard_seconds(call, "guard"), confirm = guard_seconds(call, "confirm");
   if (!watch || !confirm) return (watch ? confirm : watch).error();
-  return GuardTimes{*watch, *confirm};
+  bool canary = call.options.flag("canary");
+  if (canary && *watch == 0) return Error(Code::kBadRequest, "--canary needs --guard TIME");
+  return GuardTimes{*watch, *confirm, canary};
 }
 
 Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes times,
@@ -235,6 +317,8 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
   make_object(guard, "metadata")["name"] = key.name;
   if (times.watch != 0) make_object(guard, "spec")["watchSeconds"] = times.watch;
   if (times.confirm != 0) make_object(guard, "spec")["confirmSeconds"] = times.confirm;
+  if (times.canary) make_object(guard, "spec")["canary"] = true;
+  if (Status s = times.canary ? check_canaries(steps, key.ns) : Status(); !s) return s.error();
   auto request = kit::create_request(*key.kind, key.ns, guard,
                                      {.field_manager = "kubus", .return_object = false});
   if (!request) return request.error();
@@ -243,8 +327,8 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
 }
 
 Status follow_guard(Session& session, const Invocation& call, GuardTimes times,
-                    const ObjectKey& guard) {
-  return GuardFollower(session, call, times, guard).run();
+                    const ObjectKey& guard, const std::vector<ApplyStep>& steps) {
+  return GuardFollower(session, call, times, guard, steps).run();
 }
 
 std::string left_by_guard(Session& session, const Object& guard) {

@@ -1,4 +1,4 @@
-// The options --guard and --confirm of `apply`, and what the CLI shows of a Guard.
+// The options --guard, --canary and --confirm of `apply`, and what the CLI shows of a Guard.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@ namespace kubus::cli {
 // In seconds; 0: the option isn't given.
 struct GuardTimes {
   int64_t watch = 0, confirm = 0;
+  bool canary = false;
   explicit operator bool() const { return watch != 0 || confirm != 0; }
 };
 
@@ -25,9 +26,10 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
                             const std::vector<ApplyStep>& steps, wire::RequestT* transaction);
 
 // Prints the progress of the Guard until it ends, and sets the exit code 3 if it has reverted.
-// Returns at once if it only waits for a confirmation. After an error, the Guard goes on.
+// Returns at once if it only waits for a confirmation. After an error, the Guard goes on. If the
+// command has changed nothing, follows the running Guards of earlier changes of the same objects.
 Status follow_guard(Session& session, const Invocation& call, GuardTimes times,
-                    const ObjectKey& guard);
+                    const ObjectKey& guard, const std::vector<ApplyStep>& steps);
 
 // Returns a line for each object that the Guard has left, with the names that the reader may see.
 std::string left_by_guard(Session& session, const Object& guard);

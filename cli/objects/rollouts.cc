@@ -7,6 +7,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/history/verdict/standing.h"
 
 namespace kubus::cli {
 namespace {
@@ -53,30 +54,6 @@ bool is_owned(const json::object& object, std::string_view uid) {
   return false;
 }
 
-// The numbers of Pods in a rollout.
-struct PodNumbers {
-  int64_t wanted = 0, to_update = 0, updated = 0, available = 0;
-  int64_t old = 0;  // those to be deleted
-};
-
-PodNumbers pod_numbers(const schema::KindInfo& kind, const json::object& o) {
-  if (kind.builtin_resource() == "daemonsets") {
-    int64_t wanted = number(o, {"status", "desiredNumberScheduled"});
-    return {.wanted = wanted,
-            .to_update = wanted,
-            .updated = number(o, {"status", "updatedNumberScheduled"}),
-            .available = number(o, {"status", "numberAvailable"})};
-  }
-  int64_t partition = number(o, {"spec", "updateStrategy", "rollingUpdate", "partition"});
-  PodNumbers out{.wanted = number(o, {"spec", "replicas"}, 1),
-                 .updated = number(o, {"status", "updatedReplicas"}),
-                 .available = number(o, {"status", "availableReplicas"})};
-  out.to_update = std::max<int64_t>(0, out.wanted - partition);
-  int64_t kept = partition > 0 ? out.wanted : out.updated;
-  out.old = std::max<int64_t>(0, number(o, {"status", "replicas"}) - kept);
-  return out;
-}
-
 }  // namespace
 
 Progress progress_of(const schema::KindInfo& kind, const json::object& o) {
@@ -90,7 +67,7 @@ Progress progress_of(const schema::KindInfo& kind, const json::object& o) {
     return {"Waiting for " + name + " spec update to be observed...", false, false};
   }
   if (deadline_passed(o)) return {name + " exceeded its progress deadline", false, true};
-  PodNumbers n = pod_numbers(kind, o);
+  verdict::PodNumbers n = verdict::pod_numbers(kind, o);
   if (n.updated < n.to_update) {
     return waits(std::to_string(n.updated) + " out of " + std::to_string(n.to_update) +
                  " new replicas have been updated");

@@ -147,7 +147,7 @@ Status try_atomically(Session& session, const Invocation& call,
   Status printed =
       report->finish(static_cast<size_t>(std::ranges::count(*steps, false, &ApplyStep::prunes)));
   if (!times || report->is_dry_run()) return printed;
-  Status followed = follow_guard(session, call, times, *guard);
+  Status followed = follow_guard(session, call, times, *guard, *steps);
   return followed && call.exit_code == 0 ? printed : followed;
 }
 
@@ -252,13 +252,16 @@ extern const Verb kVerb{
         "its objects. `kubus undo` reverts the entire command. The unedited output of `kubus get "
         "--at POINT -o yaml` restores the fields of that version, whoever changed them since."
         "\n\n`--guard` and `--confirm` include `--atomic`, and last up to an hour. `--guard` "
-        "restarts the workloads that read changed configuration, and waits. The exit code is 3 if "
-        "the command was reverted. After Ctrl-C the cluster goes on guarding.",
+        "restarts the workloads that read changed configuration, and waits for the verdict. The "
+        "exit code is 0 if the change has proved good, 3 if "
+        "it was reverted, and 1 if it stays without that proof. After Ctrl-C the cluster goes on "
+        "guarding.",
     .examples = {{"kubus apply -f web.yaml"},
                  {"cat web.yaml | kubus apply -f -"},
                  {"kubus apply -f manifests/ -n shop --dry-run"},
                  {"kubus apply -R -f manifests/ --atomic", "all or nothing"},
-                 {"kubus apply -f shop/ --guard 5m", "revert it if a workload fails"},
+                 {"kubus apply -f shop/ --guard 5m", "revert it if Pods or requests fail"},
+                 {"kubus apply -f shop/ --guard 5m --canary", "try one new Pod first"},
                  {"kubus apply -k overlays/prod --prune -l app=shop"}},
     .declare = declare,
     .run = run,

@@ -80,7 +80,7 @@ extern const Verb kVerb{
     .usage = {"confirm [NAME] [options]"},
     .details =
         "Without a name, confirms your only waiting Guard. Only the user who applied the changes "
-        "can confirm them, which shows that they still have access. With `--guard`, a new Problem "
+        "can confirm them, which shows that they still have access. With `--guard`, a bad verdict "
         "still reverts them.",
     .examples = {{"kubus confirm"}, {"kubus confirm apply-x7k2pq -n shop"}},
     .declare = declare,

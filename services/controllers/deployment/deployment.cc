@@ -10,6 +10,7 @@
 #include "schemas/lib/patch/fieldset.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
+#include "services/controllers/deployment/canaries.h"
 #include "services/controllers/deployment/plan.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/values.h"
@@ -47,6 +48,7 @@ class Deployments : public Controller {
   ObjectIndex &sets_by_owner_, &pods_by_owner_;
   kit::Recorder recorder_;
   kit::Reconciler reconciler_;
+  Canaries canaries_;
 };
 
 Deployments::Deployments(Shared& shared)
@@ -58,7 +60,10 @@ Deployments::Deployments(Shared& shared)
       pods_by_owner_(shared.informers.index("", "pods")),
       recorder_(shared.ports, shared.client, {.component = "deployment-controller"}),
       reconciler_(shared.ports, shared.client, {.name = "deployment"},
-                  {&deployments_, &sets_, &pods_}, [this](kit::Pass& pass) { reconcile(pass); }) {
+                  {&deployments_, &sets_, &pods_}, [this](kit::Pass& pass) { reconcile(pass); }),
+      canaries_(shared, [this](const std::string& key, Revision cause, bus::Duration delay) {
+        reconciler_.add(key, cause, delay);
+      }) {
   deployments_.on_change([this](const kit::Informer::Change& c) {
     bus::Duration delay = same_spec(c.before, c.now) ? reconciler_.gather_time() : bus::Duration();
     if (c.now) reconciler_.add(key_of(c.now), revision_to_observe(c), delay);
@@ -119,7 +124,7 @@ bool Deployments::has_pods(const Object& set) const {
 
 void Deployments::reconcile(kit::Pass& pass) {
   Object deployment = find(deployments_, pass.key());
-  if (!deployment) return;
+  if (!deployment) return canaries_.forget(pass.key());
   json::value whole =
       codec::to_value(deployment.kind(), deployment.bytes(), {}, patch::FieldsForm::kOpaque);
   const json::object& value = whole.as_object();
@@ -134,8 +139,10 @@ void Deployments::reconcile(kit::Pass& pass) {
   send_claims(pass, deployment, claims);
   auto taken = [&](const std::string& name) { return bool(sets_.find(deployment.ns(), name)); };
   auto pods = [&](const Object& set) { return has_pods(set); };
-  act(pass, deployment,
-      plan({deployment, value, std::move(claims.owned), taken, pods}, ports_.clock.wall_seconds()));
+  Plan next =
+      plan({deployment, value, std::move(claims.owned), taken, pods, canaries_.holds(deployment)},
+           ports_.clock.wall_seconds());
+  if (!next.starts_rollout || canaries_.are_known(pass, deployment)) act(pass, deployment, next);
 }
 
 void Deployments::act(kit::Pass& pass, const Object& deployment, const Plan& plan) {

@@ -106,6 +106,11 @@ class Planner {
                        [&](const Set& s) { return s.spec > 0 || o_.has_pods(s.object); });
   }
 
+  bool has_old_replicas() const {
+    return std::ranges::any_of(old_, [](const Set& s) { return s.spec > 0; });
+  }
+  bool is_held() const { return o_.held && !limits_.recreate && has_old_replicas(); }
+
   // ---- decisions ----
 
   void roll_out() {
@@ -117,7 +122,9 @@ class Planner {
     if (limits_.recreate) {
       apply(recreate(limits_, fresh(), old_, has_old_pods()));
     } else {
-      apply(roll(limits_, fresh(), old_));
+      apply(is_held() ? hold(limits_, fresh(), old_) : roll(limits_, fresh(), old_));
+      plan_.starts_rollout = has_old_replicas() &&
+                             (event_ == RolloutEvent::kCreated || event_ == RolloutEvent::kFound);
     }
     // Until then, a rollback may need the old sets.
     if (complete(status_input())) clean_up();
@@ -134,6 +141,7 @@ class Planner {
     // With the strategy Recreate, a new set starts at 0 and grows when the old ones are gone.
     int64_t replicas =
         limits_.recreate ? (has_old_pods() ? 0 : limits_.wanted) : new_set_size(limits_, 0, old_);
+    if (is_held()) replicas = std::min<int64_t>(replicas, 1);
     plan_.create =
         new_set(o_.deployment, o_.value, hash, replicas, limits_.max_pods(), newest_ + 1);
     plan_.event = "Scaled up replica set " + fresh_name_ + " from 0 to " + std::to_string(replicas);
@@ -255,7 +263,8 @@ class Planner {
   }
 
   StatusInput status_input() {
-    return {o_.deployment, o_.value, limits_, fresh(), old_, event_, fresh_name_, collisions_};
+    return {o_.deployment, o_.value,    limits_,     fresh(),  old_,
+            event_,        fresh_name_, collisions_, is_held()};
   }
 
   void report() {

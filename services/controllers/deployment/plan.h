@@ -34,6 +34,7 @@ struct Observed {
   std::function<bool(const std::string& set_name)> taken;
   // Whether a set has Pods that aren't finished.
   std::function<bool(const Object& set)> has_pods;
+  bool held = false;  // a Guard lets a rolling update start only one new Pod
 };
 
 struct Change {
@@ -46,10 +47,11 @@ struct Plan {
   std::vector<Object> remove;
   std::optional<boost::json::object> create;
   std::vector<Change> changes;
-  std::string event;           // for `create`
-  std::string metadata_patch;  // of the Deployment; "" : none
-  std::string status_patch;    // "" : none
-  bool urgent = false;         // others wait for what the status patch reports
+  std::string event;            // for `create`
+  std::string metadata_patch;   // of the Deployment; "" : none
+  std::string status_patch;     // "" : none
+  bool urgent = false;          // others wait for what the status patch reports
+  bool starts_rollout = false;  // it is the first step of a rolling update
   std::optional<int64_t> retry_in;
 };
 

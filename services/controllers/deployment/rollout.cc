@@ -83,6 +83,18 @@ std::vector<Target> roll(const Limits& limits, Set* fresh, std::vector<Set>& old
   return out;
 }
 
+std::vector<Target> hold(const Limits& limits, Set* fresh, std::vector<Set>& old) {
+  if (fresh != nullptr && fresh->spec > 0) return {};
+  if (fresh != nullptr && new_set_size(limits, 0, old) > 0) return {{fresh, 1}};
+  if (sum(old, &Set::spec) < limits.max_pods()) return {};
+  // Without a surge, one old Pod makes room.
+  std::vector<Target> out;
+  shrink_old(limits, fresh, old, &out);
+  out.resize(std::min<size_t>(out.size(), 1));
+  for (Target& one : out) one.replicas = one.set->spec - 1;
+  return out;
+}
+
 std::vector<Target> recreate(const Limits& limits, Set* fresh, std::vector<Set>& old,
                              bool old_pods) {
   std::vector<Target> out;

@@ -31,6 +31,8 @@ struct Target {
 int64_t new_set_size(const Limits& limits, int64_t present_in_new, const std::vector<Set>& old);
 // Returns the next step of a rolling update. `fresh`: the new set, null before it exists.
 std::vector<Target> roll(const Limits& limits, Set* fresh, std::vector<Set>& old);
+// The same up to the first new Pod.
+std::vector<Target> hold(const Limits& limits, Set* fresh, std::vector<Set>& old);
 // The same for the strategy Recreate: no new Pod before all old ones are gone.
 std::vector<Target> recreate(const Limits& limits, Set* fresh, std::vector<Set>& old,
                              bool old_pods);

@@ -214,7 +214,14 @@ class Reporter {
     auto since = parse_time_text(text_in(*c, "lastUpdateTime"));
     if (!since) return;
     int64_t left = *since + *deadline_ - now_;
-    if (left > 0) {
+    // The time doesn't count while a Guard holds a new Pod that is available.
+    bool waits = in_.held && in_.fresh != nullptr && in_.fresh->available > 0;
+    if (waits) {
+      if (2 * left <= *deadline_)
+        conditions_.set("Progressing", "True", "ReplicaSetUpdated",
+                        set_label() + " is held by a Guard.", true);
+      retry_in_ = (*deadline_ + 1) / 2;
+    } else if (left > 0) {
       retry_in_ = left;
     } else {
       conditions_.set("Progressing", "False", "ProgressDeadlineExceeded",

@@ -22,6 +22,7 @@ struct StatusInput {
   RolloutEvent event = RolloutEvent::kNone;
   std::string fresh_name;
   int64_t collisions = 0;
+  bool held = false;  // as in Observed
 };
 
 struct StatusOutput {

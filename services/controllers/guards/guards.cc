@@ -89,8 +89,13 @@ class Guards : public Controller {
   explicit Guards(Shared& shared)
       : shared_(shared),
         guards_(shared.informers.of("kubus.io", "guards")),
-        all_kinds_(shared.informers.all_kinds()) {
+        all_kinds_(shared.informers.all_kinds()),
+        figures_(shared, [this](const std::string& ns) { return guarded_since(ns); }) {
     guards_.on_change([this](const kit::Informer::Change& c) {
+      const Object& guard = c.now ? c.now : c.before;
+      unended_.erase(guard.key());
+      if (c.now && !expiry_of(guard))
+        unended_[guard.key()] = guard.meta().creation_timestamp().value_or(1);
       if (c.now) return wake(c.now.key(), {});
       jobs_.erase(c.before.key());
       release(c.before.key());
@@ -125,9 +130,27 @@ class Guards : public Controller {
     std::unique_ptr<BlockingRun> run;  // last: it uses the others
   };
 
+  // A command can span namespaces. Only the leader knows which.
+  int64_t guarded_since(const std::string& ns) const {
+    int64_t out = 0;
+    for (const auto& [key, created] : unended_) {
+      auto job = jobs_.find(key);
+      bool watches =
+          key.ns == ns || (job != jobs_.end() && job->second.findings.namespaces.contains(ns));
+      if (watches && (out == 0 || created < out)) out = created;
+    }
+    return out;
+  }
+
+  std::vector<Object> all_guards() const {
+    std::vector<Object> out;
+    for (const auto& [name, guard] : guards_.all()) out.push_back(guard);
+    return out;
+  }
+
   void on_problem(const ObjectKey& problem) {
     for (auto& [key, job] : jobs_) {
-      if (job.run || job.findings.subjects.contains(problem)) wake(key, {});
+      if (job.run || job.findings.problems.contains(problem)) wake(key, {});
     }
   }
 
@@ -163,10 +186,10 @@ class Guards : public Controller {
     std::string expired(expiry ? guard.uid() : "");
     auto body = [this, key, &job, expired](inquiry::Source& cluster) {
       Status ran = contain([&] {
-        job.next = expired.empty()
-                       ? run_round({cluster, [this] { return dependents(); }, leading_since_}, key,
-                                   &job.findings)
-                       : remove(cluster, key, expired);
+        job.next = expired.empty() ? run_round({cluster, [this] { return dependents(); },
+                                                all_guards(), figures_, leading_since_},
+                                               key, &job.findings)
+                                   : remove(cluster, key, expired);
       });
       if (!ran) job.next = ran.error();
     };
@@ -236,6 +259,8 @@ class Guards : public Controller {
   Shared& shared_;
   kit::Informer& guards_;
   std::vector<kit::Informer*> all_kinds_;
+  std::map<ObjectKey, int64_t> unended_;  // with their creation times
+  RecentFigures figures_;
   bool leads_ = true;
   std::optional<kit::Fence> fence_;
   int64_t leading_since_ = shared_.ports.clock.wall_seconds();

@@ -9,13 +9,16 @@
 #include "schemas/bus/event_generated.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/controllers/guards/sparing.h"
-#include "services/controllers/guards/watched.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/references/references.h"
 #include "services/history/undo/later_work.h"
+#include "services/history/verdict/watched.h"
 
 namespace kubus::controllers::guard {
 namespace {
+
+using verdict::dependent_objects;
+using verdict::key_of_change;
 
 // Whether `later`, a version of the same object, may take the command's `change` back.
 bool overrules(const kit::EventView& change, const kit::EventView& later) {

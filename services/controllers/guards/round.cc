@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <numeric>
 #include <ratio>
 
 #include "bus/kit/requests.h"
@@ -12,7 +11,6 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
-#include "schemas/problems/v1/problems_generated.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/guards/guards.h"
@@ -21,9 +19,7 @@
 #include "services/controllers/values.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
-#include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/people.h"
-#include "services/history/inquiry/points.h"
 #include "services/history/inquiry/transaction.h"
 #include "services/history/undo/undo.h"
 
@@ -32,14 +28,20 @@ namespace {
 
 namespace json = boost::json;
 using inquiry::UndoStep;
+using verdict::can_restart;
+using verdict::is_admission_kind;
+using verdict::key_of_change;
+using verdict::Outcome;
+using verdict::restart_patch;
 
 constexpr size_t kMaxListed = 200;    // objects in a list of the status
 constexpr size_t kMaxRestarts = 500;  // they share one request
 constexpr int kMaxRevertPlans = 10;   // even a status change outdates a plan
 constexpr int64_t kMaxRefusedSeconds = 300;
 constexpr int64_t kMaxRestartWaitSeconds = 30;  // for a webhook that fails the first restart
-constexpr int64_t kLoginCheckSeconds = 5;
+constexpr int64_t kLoginCheckSeconds = 5, kLookSeconds = 2;
 constexpr std::string_view kRestartManager = "kubus-guard";
+constexpr std::string_view kAwaitsConfirmation = "it waits for a confirmation";
 
 // The patches of an undo require a uid, or restore more than the template.
 bool is_restart(const wire::OperationT& operation) {
@@ -94,12 +96,6 @@ bool is_passing(const Error& error) {
          error.code == Code::kTooManyRequests;
 }
 
-// Requests also fail for causes that no revert repairs, and their Problems open late. So such a
-// Problem neither causes a revert nor hides another one.
-bool is_about_requests(std::string_view reason) {
-  return std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0;
-}
-
 class Round {
  public:
   Round(const RoundPorts& ports, const ObjectKey& key, Findings* findings)
@@ -127,8 +123,11 @@ class Round {
     if (!system && system.error().code != Code::kNotFound) return system.error();
     if (system && first_revision() <= backups::restored_revision(*system))
       return fail("Error", "the cluster was restored while it ran");
-    // The cluster was off.
-    if (now_seconds() > created_ + guards::kMaxSeconds + kMaxRefusedSeconds)
+    canary_ = flag_in(object_in(whole, "spec"), "canary");
+    // The cluster was off. Only a Guard that has been waiting for a rollout goes on after its hour.
+    bool waits = now_seconds() < std::min(found_.looked_at + kMaxRefusedSeconds,
+                                          created_ + 2 * guards::kMaxSeconds);
+    if (now_seconds() > created_ + guards::kMaxSeconds + kMaxRefusedSeconds && !waits)
       return awaits_login() ? fail("Forbidden", "its writer didn't log in again within an hour")
                             : fail("Error", "it couldn't act within an hour");
     Result<int64_t> next = decide();
@@ -154,8 +153,8 @@ class Round {
     return static_cast<uint64_t>(number_in(status_, "firstRevision"));
   }
 
-  // No Problem opens while no process leads, and nobody knows for how long none did. So a new
-  // leader watches for the entire time again.
+  // Nobody knows for how long no process has looked, so a new leader watches for the entire time
+  // again.
   int64_t end_of_watch() const {
     int64_t until = time_at("watchUntil");
     if (until == 0 || ports_.leading_since <= created_) return until;
@@ -164,7 +163,6 @@ class Round {
   }
 
   Result<int64_t> decide() {
-    // Problems are read after the clock, so none of the watched time is missed.
     const int64_t now = now_seconds(), watch_until = end_of_watch(),
                   confirm_by = status_.contains("confirmTime") ? 0 : time_at("confirmBy");
     if (watch_until == 0 && confirm_by == 0) return keep("Confirmed", "the changes were confirmed");
@@ -176,36 +174,126 @@ class Round {
     bool overdue = confirm_by != 0 && now >= confirm_by;
     if (Status s = state() == guards::kPending && !overdue ? begin() : Status(); !s)
       return s.error();
+    auto later = found_.successors.find(ports_.cluster, ports_.guards, key_, status_,
+                                        found_.command, found_.watched);
+    if (!later) return later.error();
+    found_.succession = *std::move(later);
     if (state() == guards::kReverting) return revert();
-    auto problem = watch_until != 0 ? find_problem(watch_until) : false;
-    if (problem && !*problem && watch_until != 0) problem = find_renewed_problem();
-    if (!problem) return problem.error();
-    if (*problem || overdue) {
-      status_["reason"] = *problem ? "Problem" : "NotConfirmed";
+    if (overdue) {
+      status_["reason"] = "NotConfirmed";
       return revert();
     }
-    if (now < watch_until && !found_.lingering.empty()) return now + 1;
-    if (now < watch_until) return confirm_by != 0 ? std::min(confirm_by, watch_until) : watch_until;
-    if (confirm_by != 0) return confirm_by;
+    if (watch_until == 0) return confirm_by;
+    return watch(watch_until, confirm_by);
+  }
+
+  // `confirm_by` 0: it awaits no confirmation.
+  Result<int64_t> watch(int64_t until, int64_t confirm_by) {
+    constexpr int64_t kResumedSeconds = 10;
+    const int64_t now = found_.looked_at = now_seconds();
+    const Succession& later = found_.succession;
+    if (later.running) {
+      std::string name = later.running->empty() ? "a later Guard" : "guard/" + *later.running;
+      return go_on(name + " has taken over, and it waits for the result", {}, now + kLookSeconds);
+    }
+    found_.trial->resume(later.ended_at);
+    until = std::max(until, later.ended_at + kResumedSeconds);
+    RecentGauges gauges(ports_.cluster, ports_.figures);
+    std::set<ObjectKey> held = held_deployments();
+    auto verdict =
+        found_.trial->look(ports_.cluster, {now >= until, &gauges, held, ports_.leading_since});
+    if (!verdict) return verdict.error();
+    std::string name = verdict->subject ? string_in(entry(*verdict->subject, {}), "name") : "";
+    std::string text = to_text(*verdict, name.empty() ? "a watched object" : name);
+    if (verdict->outcome == Outcome::kBad) {
+      if (Status s = record_fault(*verdict); !s) return s.error();
+      if (later.stays)
+        return fail("Superseded", text + ". A later guarded change has built on this one");
+      status_["reason"] = "Problem";
+      why_it_reverts_ = text;
+      return revert();
+    }
+    if (verdict->outcome == Outcome::kWaiting) {
+      std::erase_if(held, [&](const ObjectKey& key) {
+        return canary_has_passed(found_.trial->facts(), key);
+      });
+      return go_on(now >= until ? "it waits, because " + text : std::string(guards::kWatches), held,
+                   now < until ? std::min(until, now + kLookSeconds) : now + kLookSeconds);
+    }
+    if (confirm_by != 0)
+      return go_on(kAwaitsConfirmation, {}, std::min(confirm_by, now + kLookSeconds));
+    if (verdict->outcome != Outcome::kGood) {
+      if (Status s = record_fault(*verdict); !s) return s.error();
+      return fail(verdict->outcome == Outcome::kOtherCause ? "OtherCause" : "Unproven",
+                  text + ". Nothing shows that a revert would repair it");
+    }
     return keep("NoProblem",
                 array_in(status_, "left").empty()
-                    ? "no new Problem appeared, so the changes stay"
+                    ? "the changes stay: " + text
                     : "the changes stay, but it couldn't restart or watch all workloads");
   }
 
-  // An older Problem causes no revert, so while it lasts, nothing shows that the command works.
-  Result<bool> has_older_problem() {
-    for (const auto& [problem, reason] : found_.former_reasons) {
-      auto now = reason_at(found_.subjects.at(problem), Revision());
-      if (!now) return now.error();
-      if (!now->empty()) return true;
+  // Writes the status only if it has news.
+  Result<int64_t> go_on(std::string_view message, const std::set<ObjectKey>& held, int64_t next) {
+    json::object was = status_;
+    if (held.size() != array_in(status_, "held").size()) list_held(held);
+    status_["message"] = message;
+    if (Status s = was == status_ ? Status() : send(ports_.cluster, status_request()); !s)
+      return s.error();
+    return next;
+  }
+
+  // ---- canaries ----
+
+  // Returns the Deployments that the status holds, except those that somebody has given another
+  // template since: that may be a repair.
+  std::set<ObjectKey> held_deployments() {
+    std::set<ObjectKey> out;
+    for (const json::value& one : array_in(status_, "held")) {
+      std::string_view name = text_in(one, "name");
+      ObjectKey key{&schema::builtin_kind("apps", "deployments"), key_.ns,
+                    std::string(name.substr(name.find('/') + 1))};
+      auto later = inquiry::versions_of(ports_.cluster, key, {.after = last_revision()});
+      auto replaces = [&](const kit::EventView& e) {
+        return guards::guard_behind(text_of(e->actor()), text_of(e->source())) != key_ &&
+               std::ranges::any_of(strings_of(e->changed()), [](const std::string& path) {
+                 return path.starts_with("spec.template");
+               });
+      };
+      if (found_.watched.contains(key) && (!later || std::ranges::none_of(*later, replaces)))
+        out.insert(key);
     }
-    return false;
+    return out;
+  }
+
+  void list_held(const std::set<ObjectKey>& held) {
+    status_["held"] = json::array();
+    for (const ObjectKey& key : held) list("held", entry(key, found_.watched.at(key).revision));
+  }
+
+  // ---- the end ----
+
+  Status record_fault(const verdict::Verdict& verdict) {
+    auto found = inquiry::read_object(ports_.cluster, diagnosis::problem_key(*verdict.subject));
+    if (!found && found.error().code == Code::kNotFound)
+      found = inquiry::read_object(ports_.cluster, *verdict.subject);
+    if (!found && found.error().code != Code::kNotFound) return found.error();
+    status_["problem"] =
+        entry(*verdict.subject, found ? found->revision() : Revision(), verdict.reason);
+    return {};
+  }
+
+  // An older Problem causes no revert, so while it lasts, nothing shows that the command works.
+  bool has_older_problem() const {
+    return found_.trial &&
+           std::ranges::any_of(found_.trial->facts().subjects, [](const auto& entry) {
+             return entry.second.before.finding && entry.second.now.finding;
+           });
   }
 
   // Ends the Guard in one transaction with the deletions that the command has postponed.
   Result<int64_t> keep(const char* reason, const std::string& message) {
-    auto command = found_.command.empty() ? read_command(ports_.cluster) : found_.command;
+    auto command = found_.command.empty() ? command_of(ports_.cluster, status_) : found_.command;
     if (!command && command.error().code != Code::kExpired) return command.error();
     auto postponed = find_postponed(ports_.cluster, key_, command ? *command : inquiry::Events());
     if (!postponed) return postponed.error();
@@ -216,9 +304,8 @@ class Round {
     if (postponed->maybe_wanted)
       return keep_data("a workload uses it, or the objects have changed since");
     if (postponed->due.empty()) return end(guards::kKept, reason, message);
-    auto unproven = status_.contains("confirmTime") ? false : has_older_problem();
-    if (!unproven) return unproven.error();
-    if (*unproven) return keep_data("a workload still has a Problem");
+    if (!status_.contains("confirmTime") && has_older_problem())
+      return keep_data("a workload still has a Problem");
     wire::RequestT request;
     request.atomic = true;
     for (const Object& object : postponed->due) {
@@ -262,6 +349,7 @@ class Round {
   void set_state(std::string_view state, std::string_view message) {
     status_["state"] = state;
     status_["message"] = message;
+    if (state != guards::kWatching && status_.contains("held")) list_held({});
     if (guards::has_ended(state)) status_["endTime"] = time_text(now_seconds());
   }
 
@@ -297,8 +385,8 @@ class Round {
 
   bool awaits_login() const { return text_in(status_, "message") == guards::kAwaitsLogin; }
 
-  // No Problem is missed meanwhile, because they are read from the history.
   Result<int64_t> await_login() {
+    if (status_.contains("held")) list_held({});
     if (Status s = awaits_login() ? Status() : report(guards::kAwaitsLogin); !s) return s.error();
     return now_seconds() + kLoginCheckSeconds;
   }
@@ -311,64 +399,16 @@ class Round {
 
   // ---- watching ----
 
-  Result<inquiry::Events> read_command(inquiry::Source& source) {
-    constexpr uint64_t kPerRead = 100;  // always fit into a page
-    inquiry::Events out;
-    for (uint64_t at = first_revision(); at <= last_revision().value(); at += kPerRead) {
-      std::vector<uint64_t> revisions(std::min(kPerRead, last_revision().value() - at + 1));
-      std::iota(revisions.begin(), revisions.end(), at);
-      auto events = inquiry::trace(source, revisions, {});
-      if (!events) return events;
-      std::ranges::copy_if(*events, std::back_inserter(out),
-                           [](const kit::EventView& e) { return text_of(e->actor()) != "store"; });
-    }
-    if (out.empty()) return Error(Code::kExpired, "the changes were compacted");
-    if (std::ranges::count(out, nullptr, &kit::EventView::kind) > 0)
-      return Error(Code::kUnavailable, "a kind of the changes isn't known yet");
-    return out;
-  }
-
-  // Diagnoses an object before the command, or now if `at` is 0. "": nothing is wrong.
-  Result<std::string> reason_at(const ObjectKey& key, Revision at) {
-    auto objects =
-        inquiry::read_objects(ports_.cluster, {key.kind, key.ns, {key.name}}, "", "", at);
-    if (!objects && objects.error().code == Code::kNotFound) return std::string();
-    if (!objects) return objects.error();
-    diagnosis::Moment moment;
-    moment.now = at ? created_ : now_seconds();
-    moment.patient = !at;
-    diagnosis::SourceView view(ports_.cluster, at, moment);
-    auto finding = diagnosis::diagnose_for_list(view, objects->front());
-    if (!view.status()) return view.status().error();
-    return std::string(finding ? diagnosis::name_of(finding->reason) : "");
-  }
-
   Status investigate() {
-    auto command = read_command(writer_);
+    auto command = command_of(writer_, status_);
     if (!command) return command.error();
-    auto watched = find_watched(writer_, *command, &found_.unlisted);
+    auto watched = verdict::find_watched(writer_, *command, &found_.unlisted);
     if (!watched) return watched.error();
-    for (const auto& [key, one] : *watched) found_.subjects[diagnosis::problem_key(key)] = key;
-    found_.checked = last_revision();
-    for (const char* resource : {"problems", "clusterproblems"}) {
-      auto open = inquiry::read_objects(ports_.cluster,
-                                        {&schema::builtin_kind("kubus.io", resource), "", {}}, "",
-                                        "", found_.checked);
-      if (!open && open.error().code == Code::kExpired) continue;
-      if (!open) return open.error();
-      for (const Object& problem : *open) {
-        auto subject = found_.subjects.find(problem.key());
-        std::string reason = problem.field("spec.reason").value_or("");
-        if (subject == found_.subjects.end() || is_about_requests(reason)) continue;
-        auto finding = reason_at(subject->second, Revision(first_revision() - 1));
-        if (!finding && finding.error().code != Code::kExpired) return finding.error();
-        if (finding && finding->empty()) {
-          found_.lingering.insert(problem.key());
-        } else {
-          found_.former_reasons[problem.key()] = reason;
-        }
-      }
+    for (const auto& [key, one] : *watched) {
+      found_.problems.insert(diagnosis::problem_key(key));
+      found_.namespaces.insert(key.ns);
     }
+    found_.trial.emplace(*command, *watched);
     found_.watched = *std::move(watched);
     found_.command = *std::move(command);
     return {};
@@ -380,9 +420,7 @@ class Round {
     std::vector<ObjectKey> restarts;
     for (const auto& [key, watched] : found_.watched) {
       if (!watches || key.kind->confidential) continue;
-      bool troubled = found_.former_reasons.contains(diagnosis::problem_key(key));
-      list("watched", entry(key, watched.revision,
-                            troubled ? "it had a Problem before, which causes no revert" : ""));
+      list("watched", entry(key, watched.revision));
       // Each run of a Job reads the configuration.
       if (watched.configuration.empty() || watched.gets_new_pods || key.kind->group == "batch")
         continue;
@@ -394,8 +432,13 @@ class Round {
     if (Status s = drop_impossible(&restarts); !s) return s;
     for (const ObjectKey& key : restarts)
       list("restarted", entry(key, found_.watched.at(key).revision));
-    set_state(guards::kWatching,
-              watches ? "it watches for new Problems" : "it waits for a confirmation");
+    for (const auto& [key, watched] : found_.watched) {
+      bool renewed = (watched.gets_new_pods || std::ranges::count(restarts, key) > 0) &&
+                     !is_created_by_command(key);
+      if (canary_ && renewed && key.ns == key_.ns && key.kind->builtin_resource() == "deployments")
+        list("held", entry(key, watched.revision));
+    }
+    set_state(guards::kWatching, watches ? guards::kWatches : kAwaitsConfirmation);
     wire::RequestT request = restart_request(restarts);
     request.operations.push_back(std::move(status_request().operations[0]));
     return send(restarts.empty() ? ports_.cluster : writer_, std::move(request));
@@ -444,85 +487,10 @@ class Round {
     return {};
   }
 
-  // Reads the history and not the present Problems, because one can have ended since.
-  Result<bool> find_problem(int64_t until) {
-    auto range = inquiry::history_range(ports_.cluster);
-    if (!range) return range.error();
-    std::vector<uint64_t> opened;
-    auto take = [&](const kit::EventView& e) {
-      ObjectKey key = key_of_change(e);
-      bool opens = e->type() == wire::EventType::Added ||
-                   (e->type() == wire::EventType::Modified && !found_.former_reasons.contains(key));
-      // Users can write Problems too.
-      bool diagnosed = text_of(e->actor()) == guards::kActor && text_of(e->user()).empty();
-      if (opens && diagnosed && e->time() / std::nano::den < until && found_.subjects.contains(key))
-        opened.push_back(e.revision().value());
-      return Status();
-    };
-    for (const char* resource : {"problems", "clusterproblems"}) {
-      Status s =
-          inquiry::each_event(ports_.cluster, {"kubus.io", resource, "", "", ""},
-                              {std::max(found_.checked, range->oldest), range->newest}, take);
-      if (!s) return s.error();
-    }
-    std::ranges::sort(opened);
-    auto events = inquiry::events_with_objects(ports_.cluster, opened);
-    if (!events) return events.error();
-    for (const kit::EventView& e : *events) {
-      std::optional<Object> problem = e.object();
-      std::string reason = problem ? problem->field("spec.reason").value_or("") : "";
-      if (!problem || !is_new_problem(key_of_change(e), reason) || began_earlier(*problem, reason))
-        continue;
-      status_["problem"] = entry(found_.subjects.at(key_of_change(e)), e.revision(), reason);
-      return true;
-    }
-    found_.checked = std::max(found_.checked, range->newest);
-    return false;
-  }
-
-  // A Problem outlasts its cause by some seconds, and stays as it is if a second try fails alike.
-  Result<bool> find_renewed_problem() {
-    for (const ObjectKey& key : std::set(found_.lingering)) {
-      auto problem = inquiry::read_object(ports_.cluster, key);
-      if (!problem && problem.error().code != Code::kNotFound) return problem.error();
-      if (!problem) {
-        found_.lingering.erase(key);
-        continue;
-      }
-      auto reason = reason_at(found_.subjects.at(key), Revision());
-      if (!reason) return reason.error();
-      if (reason->empty() || !is_new_problem(key, *reason)) continue;
-      status_["problem"] = entry(found_.subjects.at(key), problem->revision(), *reason);
-      return true;
-    }
-    return false;
-  }
-
-  // These Problems open minutes after their start. That of others can be any earlier change.
-  bool began_earlier(const Object& problem, std::string_view reason) const {
-    using enum diagnosis::Reason;
-    constexpr std::array kSlow{kInitWaiting, kScalingLimited, kScalingFailed};
-    const auto* spec = diagnosis::spec_of(problem);
-    return std::ranges::count(kSlow, reason, diagnosis::name_of) > 0 && spec != nullptr &&
-           spec->start().value_or(created_) < created_;
-  }
-
-  // A Problem can close while the Pods are replaced, and then open again.
-  bool is_new_problem(const ObjectKey& problem, const std::string& reason) const {
-    if (is_about_requests(reason)) return false;
-    if (auto former = found_.former_reasons.find(problem); former != found_.former_reasons.end()) {
-      if (former->second == reason ||
-          (diagnosis::is_restart_reason(former->second) && diagnosis::is_restart_reason(reason)))
-        return false;
-    }
-    const Watched& watched = found_.watched.at(found_.subjects.at(problem));
-    return watched.any_reason ||
-           std::ranges::count(watched.reasons, reason, diagnosis::name_of) > 0;
-  }
-
   // ---- reverting ----
 
   std::string why_it_reverts() const {
+    if (!why_it_reverts_.empty()) return why_it_reverts_;
     const json::object& problem = object_in(status_, "problem");
     if (problem.empty()) return "they weren't confirmed in time";
     std::string_view name = text_in(problem, "name");
@@ -559,9 +527,9 @@ class Round {
   Status review(std::vector<UndoStep>* steps) {
     auto dependents = ports_.dependents();
     if (!dependents) return dependents.error();
-    return spare(
-        {writer_, ports_.cluster, key_, found_.command, found_.watched, *std::move(dependents)},
-        steps);
+    return spare({writer_, ports_.cluster, key_, found_.command, found_.watched,
+                  *std::move(dependents), found_.succession},
+                 steps);
   }
 
   // Returns whether the revert is refused while the reviewers that the command has edited stay.
@@ -609,9 +577,29 @@ class Round {
       };
       if (Status s = inquiry::execute_undo_once(writer_, &*plan, status); !s) return s;
     }
+    if (found_.trial) delete_stuck_pods(steps);
     // This changes nothing, unless there was no step or the store has refused or ignored one.
     set_revert_state(plan->steps, true, wrote);
     return send(ports_.cluster, status_request());
+  }
+
+  // A StatefulSet waits for a Pod that isn't ready, even if its template has returned. The revert
+  // counts without this, so a writer may lack the right.
+  void delete_stuck_pods(const std::vector<UndoStep>& steps) {
+    for (const auto& [key, subject] : found_.trial->facts().subjects) {
+      auto returns = [&, &set = key, &read = subject.watched.configuration](const UndoStep& step) {
+        return step.action == UndoStep::Action::kPatch &&
+               (step.key == set || read.contains(step.key));
+      };
+      if (key.kind->builtin_resource() != "statefulsets" || std::ranges::none_of(steps, returns))
+        continue;
+      for (const verdict::PodFacts& pod : subject.now.pods) {
+        if (pod.phase != verdict::PodFacts::Phase::kWorking && subject.new_pods.contains(pod.name))
+          (void)writer_.call(
+              kit::delete_request({&schema::builtin_kind("", "pods"), key.ns, pod.name},
+                                  std::nullopt, {.uid = pod.uid}));
+      }
+    }
   }
 
   static bool is_done_already(const UndoStep& step) { return !has_action(step) && !step.lost; }
@@ -672,8 +660,10 @@ class Round {
       set_state(guards::kFailed, "no change can be reverted, so all stay; " + why_it_reverts());
     } else {
       std::string ended = string_in(status_, "endTime");
-      set_state(guards::kReverted, fmt::format("it reverted the changes{}, because {}",
-                                               leaves_ ? " in part" : "", why_it_reverts()));
+      set_state(guards::kReverted,
+                fmt::format("{}, because {}",
+                            leaves_ ? guards::kRevertedInPart : "it reverted the changes",
+                            why_it_reverts()));
       if (!ended.empty()) status_["endTime"] = ended;
     }
   }
@@ -685,6 +675,8 @@ class Round {
   json::object status_;  // as it is written next
   Revision revision_;    // of the Guard
   bool leaves_ = false;  // the revert has a lost step
+  bool canary_ = false;
+  std::string why_it_reverts_;  // if this round has decided so
   int64_t created_ = 0, watch_seconds_ = 0;
 };
 

@@ -1,4 +1,5 @@
-// One look at a Guard that hasn't ended: restarts workloads, reverts, or ends it. Blocking.
+// One look at a Guard that hasn't ended: restarts workloads, asks for the verdict, reverts, or ends
+// it. Blocking.
 #pragma once
 
 #include <functional>
@@ -8,7 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "services/controllers/guards/watched.h"
+#include "services/controllers/guards/recent_figures.h"
+#include "services/controllers/guards/succession.h"
+#include "services/history/verdict/trial.h"
 
 namespace kubus::controllers::guard {
 
@@ -16,12 +19,14 @@ namespace kubus::controllers::guard {
 struct Findings {
   std::string uid;  // of the Guard
   inquiry::Events command;
-  WatchList watched;
-  std::set<std::string> unlisted;           // kinds of workloads that the writer may not list
-  std::map<ObjectKey, ObjectKey> subjects;  // the watched objects, by the key of their Problem
-  std::map<ObjectKey, std::string> former_reasons;  // of the Problems that were open before
-  std::set<ObjectKey> lingering;  // Problems that were still open, although their cause had ended
-  Revision checked;               // no Problem up to here causes a revert
+  verdict::WatchList watched;
+  std::set<std::string> unlisted;    // kinds of workloads that the writer may not list
+  std::set<ObjectKey> problems;      // those that the watched objects would have
+  std::set<std::string> namespaces;  // of the watched objects
+  std::optional<verdict::Trial> trial;
+  Successors successors;
+  Succession succession;
+  int64_t looked_at = 0;                 // Unix seconds
   std::optional<int64_t> refused_since;  // when the revert first failed, Unix seconds
 };
 
@@ -29,6 +34,8 @@ struct RoundPorts {
   inquiry::Source& cluster;  // with the controllers' rights
   // Returns all claims, Guards and objects with owners.
   std::function<Result<std::vector<Object>>()> dependents;
+  std::vector<Object> guards;  // all
+  const RecentFigures& figures;
   int64_t leading_since = 0;  // Unix seconds
 };
 

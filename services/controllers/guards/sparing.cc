@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
@@ -24,6 +25,8 @@ namespace kubus::controllers::guard {
 namespace {
 
 using inquiry::UndoStep;
+using verdict::dependent_objects;
+using verdict::key_of_change;
 using SparedAction = UndoStep::Action;
 
 constexpr std::string_view kChangedSince = "somebody has changed it since",
@@ -32,7 +35,12 @@ constexpr std::string_view kChangedSince = "somebody has changed it since",
                            kScalesClaims = "scaling it down would delete claims",
                            kTakesOthers = "another writer's objects would be deleted with it",
                            kTakesGuard = "a Guard would be deleted with it",
-                           kInUse = "an object that stays uses it";
+                           kInUse = "an object that stays uses it",
+                           kUsesLeft =
+                               "it reads configuration that another guarded command has changed",
+                           kScaledSince = "its replicas, because they were changed since",
+                           kFieldsRefused = "a field that can't return";
+constexpr std::string_view kReplicas = "spec.replicas";
 
 class Sparer {
  public:
@@ -45,9 +53,12 @@ class Sparer {
 
   Status run() {
     for (UndoStep& step : steps_) {
-      if (!step.conflicts.empty()) leave(&step, kChangedSince);
+      if (std::erase(step.conflicts, kReplicas) > 0) leave_field(&step, "replicas", kScaledSince);
       if (Status s = check_later_changes(&step); !s) return s;
+      if (!step.conflicts.empty()) leave(&step, kChangedSince);
+      leave_refused_fields(&step);
     }
+    keep_releases_whole();
     if (Status s = spare_data(); !s) return s;
     // An object that stays can keep its owner and what it uses.
     for (size_t before = SIZE_MAX; deleted_.size() != before;) {
@@ -66,10 +77,87 @@ class Sparer {
     step->revision = revision;
   }
 
+  static void leave_field(UndoStep* step, std::string_view field, std::string_view why) {
+    if (step->action != SparedAction::kPatch) return;
+    boost::json::object& body = step->body.as_object();
+    make_object(body, "spec").erase(field);
+    if (object_in(body, "spec").empty()) body.erase("spec");
+    step->lost = true;
+    step->note = why;
+    if (body.empty()) *step = inquiry::nothing(std::move(*step), std::string(why));
+  }
+
+  Status try_patch(const ObjectKey& key, const boost::json::value& patch) {
+    wire::RequestT request =
+        kit::merge_patch_request(key, boost::json::serialize(patch), {.return_object = false});
+    request.dry_run = true;
+    auto answer = in_.writer.call(std::move(request));
+    return answer ? Status() : answer.error();
+  }
+
+  // A claim can't shrink, for example. The store refuses a patch as a whole, so this tries each
+  // field of the spec alone. The command's own reviewers would spoil these trials.
+  void leave_refused_fields(UndoStep* step) {
+    boost::json::object spec = object_in(step->body, "spec");
+    if (step->action != SparedAction::kPatch || spec.size() < 2 ||
+        std::ranges::any_of(in_.command,
+                            [](const auto& e) { return verdict::is_admission_kind(*e.kind()); }))
+      return;
+    auto is_refusal = [](const Status& s) {
+      return !s && (s.error().code == Code::kInvalid || s.error().code == Code::kForbidden ||
+                    s.error().code == Code::kBadRequest);
+    };
+    if (!is_refusal(try_patch(step->key, step->body))) return;
+    std::vector<std::string> refused;
+    for (const auto& [field, value] : spec) {
+      boost::json::object alone;
+      make_object(alone, "spec")[field] = value;
+      if (is_refusal(try_patch(step->key, alone))) refused.emplace_back(field);
+    }
+    if (refused.size() == spec.size()) return;
+    for (const std::string& field : refused) leave_field(step, field, kFieldsRefused);
+  }
+
+  // A workload and its configuration return together, or the result is a release that nobody made.
+  void keep_releases_whole() {
+    for (size_t before = 0; std::exchange(before, left_.size()) != left_.size();) {
+      for (UndoStep& step : steps_) {
+        auto watched = in_.watched.find(step.key);
+        if (step.action == SparedAction::kPatch && watched != in_.watched.end() &&
+            std::ranges::any_of(watched->second.configuration,
+                                [&](const ObjectKey& read) { return released_.contains(read); }))
+          leave(&step, kUsesLeft);
+        auto reads = [&](const auto& one) {
+          return left_.contains(one.first) && one.second.configuration.contains(step.key);
+        };
+        if (step.action == SparedAction::kPatch && std::ranges::any_of(in_.watched, reads))
+          leave(&step, kInUse);
+      }
+    }
+  }
+
+  // Whether the event belongs to a later guarded command that has been reverted, or to that revert.
+  bool is_taken_back(const kit::EventView& event, const std::optional<ObjectKey>& guard) const {
+    return std::ranges::any_of(in_.succession.reverted, [&](const auto& one) {
+      uint64_t revision = event.revision().value();
+      return guard == one.first || (revision >= one.second.first && revision <= one.second.second);
+    });
+  }
+
+  bool is_guarded(const kit::EventView& event) const {
+    return std::ranges::any_of(in_.dependents, [&](const Object& guard) {
+      if (guard.kind() != guards::kind()) return false;
+      boost::json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
+      auto revision = static_cast<int64_t>(event.revision().value());
+      return revision >= number_in(status, "firstRevision") &&
+             revision <= number_in(status, "lastRevision");
+    });
+  }
+
   size_t collect_deleted() {
     for (const UndoStep& step : steps_) {
       if (step.action == SparedAction::kDelete) deleted_.insert(step.key);
-      if (step.lost) left_.insert(step.key);
+      if (step.lost && step.action != SparedAction::kPatch) left_.insert(step.key);
     }
     return deleted_.size();
   }
@@ -93,8 +181,15 @@ class Sparer {
       }
       if ((guard && !reverts) || !inquiry::is_authored(e) || text_of(e->subresource()) == "status")
         continue;
-      overwritten |=
-          step->action == SparedAction::kPatch ? paths_overlap(*own, e) : !inquiry::is_marking(e);
+      if (is_taken_back(e, guard)) continue;
+      bool patches = step->action == SparedAction::kPatch;
+      if (patches && paths_overlap(*own, e) && !paths_overlap(*own, e, kReplicas)) {
+        leave_field(step, "replicas", kScaledSince);
+        if (step->action == SparedAction::kNothing) return {};
+      } else if (patches ? paths_overlap(*own, e) : !inquiry::is_marking(e)) {
+        overwritten = true;
+        if (is_guarded(e)) released_.insert(step->key);
+      }
     }
     if (overwritten) leave(step, kChangedSince);
     return {};
@@ -106,7 +201,8 @@ class Sparer {
     if (!losses) return losses.error();
     for (const inquiry::DataLoss& loss : *losses) {
       for (UndoStep& step : steps_) {
-        if (step.lost || std::ranges::count(loss.causes, step.key) == 0) continue;
+        if (step.action == SparedAction::kNothing || std::ranges::count(loss.causes, step.key) == 0)
+          continue;
         bool itself = step.key == loss.holder || step.key.name == loss.volume;
         leave(&step, itself                                ? kHoldsData
                      : step.action == SparedAction::kPatch ? kScalesClaims
@@ -207,14 +303,15 @@ class Sparer {
   std::vector<UndoStep>& steps_;
   std::multimap<std::string_view, const Object*> by_owner_;
   std::set<ObjectKey> deleted_, left_;
+  std::set<ObjectKey> released_;  // left, because a later guarded command has changed them
   std::map<std::string, std::multimap<ObjectKey, ObjectKey>> users_;  // by namespace and target
 };
 
 }  // namespace
 
-bool paths_overlap(const kit::EventView& a, const kit::EventView& b) {
+bool paths_overlap(const kit::EventView& a, const kit::EventView& b, std::string_view except) {
   for (const std::string& one : strings_of(a->changed())) {
-    if (one == "…" || one == "metadata.generation") continue;
+    if (one == "…" || one == "metadata.generation" || one == except) continue;
     for (const std::string& other : strings_of(b->changed())) {
       if (field_path::within(one, other) || field_path::within(other, one)) return true;
     }
@@ -227,9 +324,10 @@ Status spare(const SparingInput& input, std::vector<UndoStep>* steps) {
 }
 
 bool is_sparing_note(std::string_view note) {
-  return std::ranges::count(std::array{kChangedSince, kHoldsData, kTakesClaim, kScalesClaims,
-                                       kTakesOthers, kTakesGuard, kInUse},
-                            note) > 0;
+  return std::ranges::count(
+             std::array{kChangedSince, kHoldsData, kTakesClaim, kScalesClaims, kTakesOthers,
+                        kTakesGuard, kInUse, kUsesLeft, kScaledSince, kFieldsRefused},
+             note) > 0;
 }
 
 }  // namespace kubus::controllers::guard

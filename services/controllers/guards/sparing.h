@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/controllers/guards/watched.h"
+#include "services/controllers/guards/succession.h"
 #include "services/history/undo/step.h"
 
 namespace kubus::controllers::guard {
@@ -14,18 +14,20 @@ struct SparingInput {
   inquiry::Source& cluster;  // with all rights; only a step's fate depends on what it reads
   const ObjectKey& guard;
   const inquiry::Events& command;
-  const WatchList& watched;
+  const verdict::WatchList& watched;
   std::vector<Object> dependents;  // all claims, Guards and objects with owners
+  const Succession& succession;
 };
 
 // Turns into lost steps those that would overwrite a later change, or that would delete a claim,
 // another writer's object, or what a remaining object uses. Drops those that the Guard has made.
+// A patch goes on without the fields that can't return, and is marked as lost too.
 Status spare(const SparingInput& input, std::vector<inquiry::UndoStep>* steps);
 
 // Whether spare() wrote the note of a step. Its notes name no object.
 bool is_sparing_note(std::string_view note);
 
-// Whether two changes of an object have a field in common.
-bool paths_overlap(const kit::EventView& a, const kit::EventView& b);
+// Whether two changes of an object have a field in common, other than the path `except`.
+bool paths_overlap(const kit::EventView& a, const kit::EventView& b, std::string_view except = "");
 
 }  // namespace kubus::controllers::guard

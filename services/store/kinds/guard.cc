@@ -20,6 +20,8 @@ class GuardRules final : public KindBehaviour {
       errors->forbidden("spec", "the spec of a Guard can't be changed");
     if (number_in(spec, "watchSeconds") == 0 && number_in(spec, "confirmSeconds") == 0)
       errors->required("spec", "watchSeconds or confirmSeconds must be set");
+    if (flag_in(spec, "canary") && number_in(spec, "watchSeconds") == 0)
+      errors->required("spec.watchSeconds", "a canary needs a time to watch it");
   }
 
   void prepare_status(Context&, const json::object& before, json::object& after) const override {

@@ -1,100 +1,20 @@
-// The controller of Guards. The tests write the Problems; tests/sim and tests/incidents have real
-// ones.
+// The controller of Guards. verdicts_test.cc has the cases of its verdict.
 #include <gmock/gmock.h>
 
 #include "bus/kit/feed.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/replaced.h"
-#include "services/controllers/testing/process.h"
 #include "services/history/inquiry/people.h"
-#include "tests/components/guards/commands.h"
+#include "tests/components/guards/guarded_cluster.h"
 
 namespace kubus::store::testing {
 namespace {
 
-using std::chrono::seconds;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::UnorderedElementsAre;
 
 constexpr const char* kConfirm = R"({"confirmSeconds":20})";
-
-struct GuardedCluster : GuardWorld {
-  GuardedCluster() {
-    start_controllers();
-    put({config("web", "good"), app("web", "web:1"), app("other", "other:1")});
-  }
-  void start_controllers() {
-    process = std::make_unique<controllers::testing::Process>(
-        host("controllers").ports(), client_options("controllers"),
-        std::vector<std::string_view>{"guard", "gc", "namespaces"});
-  }
-  void kill_controllers() {
-    host("controllers").set_connected(false);
-    process.reset();
-    host("controllers").set_connected(true);
-  }
-  void run(int time = 1) { world.run_for(seconds(time)); }
-  uint64_t revision() { return store().state().committed().revision().value(); }
-
-  // A workload that reads the ConfigMap of its name. `spec` and `container` add members.
-  static GuardedWrite app(const std::string& name, const char* image, const char* spec = "",
-                          const char* resource = "deployments", const char* container = "") {
-    return {resource, name,
-            fmt::format(R"({{"spec":{{{2}"selector":{{"matchLabels":{{"app":"{0}"}}}},
-        "template":{{"metadata":{{"labels":{{"app":"{0}"}}}},"spec":{{"containers":[{{{3}"name":"c",
-        "image":"{1}","envFrom":[{{"configMapRef":{{"name":"{0}"}}}}]}}]}}}}}}}})",
-                        name, image, spec, container)};
-  }
-  static GuardedWrite service(const char* name, const char* selected) {
-    return {"services", name,
-            fmt::format(R"({{"spec":{{"selector":{{"app":"{}"}},"ports":[{{"port":80}}]}}}})",
-                        selected)};
-  }
-  static GuardedWrite claim(const char* ns = "shop", const std::string& metadata = "{}") {
-    return {"persistentvolumeclaims", "data", R"({"metadata":)" + metadata + R"(,"spec":{
-        "accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}}})",
-            ns};
-  }
-  std::string owned_by(const char* resource, const char* name) {
-    const schema::KindInfo& of = kind(resource);
-    return fmt::format(
-        R"({{"ownerReferences":[{{"apiVersion":"{}","kind":"{}","name":"{}","uid":"{}"}}]}})",
-        of.api_version(), of.kind, name, get(resource, "shop", name).text("metadata.uid"));
-  }
-
-  void open(const std::string& problem, const char* reason = "Crashing") {
-    ASSERT_TRUE(create(
-        "problems", "shop",
-        fmt::format(R"({{"metadata":{{"name":"{}"}},"spec":{{"reason":"{}"}}}})", problem, reason),
-        "controllers"));
-  }
-  void close(const std::string& problem) { ASSERT_TRUE(remove("problems", "shop", problem)); }
-
-  std::string state() { return guard().text("status.state") + " " + guard().text("status.reason"); }
-  std::string mode(const char* name = "web") {
-    return get("configmaps", "shop", name).text("data.mode");
-  }
-  std::string image(const char* name = "web") {
-    return string_in(get("deployments", "shop", name).at("spec.template.spec.containers").at(0),
-                     "image");
-  }
-  boost::json::value restarts(const char* name = "web") {
-    return get("deployments", "shop", name).at("spec.template.metadata.annotations");
-  }
-  std::vector<std::string> listed(const char* field, const char* member = "name") {
-    std::vector<std::string> out;
-    boost::json::value status = guard().at("status");
-    for (const auto& entry : array_in(status, field)) out.push_back(string_in(entry, member));
-    return out;
-  }
-  kit::EventView event(uint64_t at) {
-    Payload bytes = Payload::copy_of(store().state().committed().event(Revision(at)).view());
-    return kit::EventView::from(bytes, schema::builtin_registry()).value();
-  }
-
-  std::unique_ptr<controllers::testing::Process> process;
-};
 
 struct GuardController : ::testing::Test, GuardedCluster {};
 
@@ -106,11 +26,12 @@ TEST_F(GuardController, RestartsReadersAndRevertsTheCommandWithItsStatus) {
   EXPECT_THAT(listed("restarted"), ElementsAre("deployment/web"));
   boost::json::value first = restarts();
   EXPECT_FALSE(first.is_null());
-  open("deployment.web");
+  crash("web");
   run();
   EXPECT_EQ(state(), "Reverted Problem");
-  EXPECT_EQ(guard().text("status.message"),
-            "it reverted the changes, because deployment/web got the Problem Crashing");
+  EXPECT_THAT(
+      guard().text("status.message"),
+      HasSubstr("it reverted the changes, because deployment/web got the Problem Crashing"));
   EXPECT_EQ(mode(), "good");
   EXPECT_FALSE(get("configmaps", "shop", "new"));
   EXPECT_NE(restarts(), first);
@@ -118,48 +39,40 @@ TEST_F(GuardController, RestartsReadersAndRevertsTheCommandWithItsStatus) {
   boost::json::value second = restarts();
   put({app("web", "web:1")}, "bob");
   EXPECT_EQ(restarts(), second);
-  kit::EventView undo = event(get("configmaps", "shop", "web").revision());
+  kit::EventView undo = event(version_of(get("configmaps", "shop", "web")));
   EXPECT_EQ(inquiry::author_name(undo), "bob's guard/g");
-  EXPECT_EQ(event(guard().revision())->request_id()->str(), undo->request_id()->str());
+  EXPECT_EQ(event(version_of(guard()))->request_id()->str(), undo->request_id()->str());
 }
 
 TEST_F(GuardController, KeepsTheCommandDespiteOldAndForeignProblemsAndThenDisappears) {
   put({service("lost", "nothing")});
-  open("service.lost", "NoBackends");
+  run(40);
   put(guarded({app("web", "web:2"), service("lost", "still-nothing")}), "bob");
   run();
   EXPECT_THAT(listed("restarted"), ElementsAre());
-  open("deployment.other");
-  close("service.lost");
-  open("service.lost", "NoBackends");
+  crash("other");
   run(58);
   EXPECT_EQ(state(), "Watching ");
   run(4);
   EXPECT_EQ(state(), "Kept NoProblem");
   EXPECT_EQ(image(), "web:2");
-  uint64_t quiet = revision();
-  run(3590);
-  EXPECT_EQ(revision(), quiet);
-  run(20);
+  uint64_t quiet = version_of(guard());
+  run(3580);
+  EXPECT_EQ(version_of(guard()), quiet);
+  run(30);
   EXPECT_FALSE(guard());
 }
 
 TEST_F(GuardController, IsNotBlindedByAProblemOfRequests) {
-  auto route = [](const char* to) {
-    return GuardedWrite{
-        "ingresses", "shop",
-        fmt::format(
-            R"({{"spec":{{"defaultBackend":{{"service":{{"name":"{}","port":{{"number":80}}}}}}}}}})",
-            to)};
-  };
-  put({route("lost")});
-  open("ingress.shop", "RequestsSlow");
-  put(guarded({route("missing")}), "bob");
-  run();
-  ASSERT_EQ(state(), "Watching ");
-  ASSERT_TRUE(patch("problems", "shop", "ingress.shop", R"({"spec":{"reason":"NoBackends"}})", "",
-                    "controllers"));
-  run();
+  put({service("web", "web"), front("web")});
+  requests_per_second = 10;
+  run(20);
+  behaviour["web:1"] = "500";
+  run(20);
+  ASSERT_EQ(get("problems", "shop", "ingress.front").text("spec.reason"), "RequestsFailing");
+  requests_per_second = 0;
+  put(guarded({front("missing")}), "bob");
+  run(40);
   EXPECT_EQ(state(), "Reverted Problem");
 }
 
@@ -189,11 +102,11 @@ TEST_F(GuardController, WatchesWhatSelectorsPoliciesQuotasAndBindingsAffect) {
                 .size(),
             3U);
   put(guarded({{"resourcequotas", "q", R"({"spec":{"hard":{"pods":"1"}}})"}}));
-  open("deployment.web");  // no quota makes it crash
-  run();
+  crash("web");  // no quota makes it crash
+  run(5);
   EXPECT_EQ(state(), "Watching ");
-  open("deployment.other", "QuotaExceeded");
-  run();
+  ASSERT_TRUE(remove("pods", "shop", string_in(pods("other").at(0).at("metadata"), "name")));
+  run(10);
   EXPECT_EQ(state(), "Reverted Problem");
   EXPECT_FALSE(get("resourcequotas", "shop", "q"));
 }
@@ -204,7 +117,8 @@ TEST_F(GuardController, LeavesWhatOthersHaveChangedSince) {
   put({config("a", "3"), config("b", "3"), config("c", "3")}, "ann");
   put({config("b", "2")}, "ann");
   ASSERT_TRUE(patch("deployments", "shop", "web", R"({"spec":{"replicas":7}})"));
-  open("deployment.web");
+  run(3);
+  crash("web");
   run();
   EXPECT_THAT(guard().text("status.message"), HasSubstr("in part"));
   EXPECT_THAT(listed("left"), UnorderedElementsAre("configmap/a", "configmap/b", "configmap/c"));
@@ -261,7 +175,7 @@ TEST_F(GuardController, KeepsAConfirmedCommandButGoesOnWatching) {
   EXPECT_TRUE(confirm("bob"));
   run(30);
   EXPECT_EQ(state(), "Watching ");
-  open("deployment.web");
+  crash("web");
   run();
   EXPECT_EQ(mode(), "new");
 }
@@ -334,18 +248,17 @@ TEST_F(GuardController, EndsIfSomebodyElseRemovesTheRights) {
   put(guarded({config("web", "bad")}), "bob");
   run();
   put({{"rolebindings", "bob", ""}}, "ann");
-  open("deployment.web");
+  crash("web");
   run();
   EXPECT_EQ(state(), "Failed Forbidden");
   EXPECT_EQ(mode(), "bad");
 }
 
-TEST_F(GuardController, SeesAProblemThatCameAndWentWhileNoControllerRan) {
+TEST_F(GuardController, SeesAFaultThatBeganWhileNoControllerRan) {
   put(guarded({app("web", "web:2")}), "bob");
-  run();
+  run(3);
   kill_controllers();
-  open("deployment.web");
-  close("deployment.web");
+  crash("web");
   run(100);
   restart();
   start_controllers();
@@ -360,7 +273,7 @@ TEST_F(GuardController, WatchesOnAfterATimeWithoutControllers) {
   run(100);
   start_controllers();
   run(55);
-  open("deployment.web");
+  crash("web");
   run();
   EXPECT_EQ(image(), "web:1");
 }
@@ -376,8 +289,10 @@ TEST_F(GuardController, RevertsNothingLongAfterItsHour) {
 }
 
 TEST_F(GuardController, RevertsASecondTryWhileTheProblemOfTheFirstLingers) {
+  put({service("web", "typo")});
+  run(40);
   put({service("web", "web")});
-  open("service.web", "NoBackends");
+  ASSERT_TRUE(get("problems", "shop", "service.web"));
   put(guarded({service("web", "typo")}), "bob");
   run(40);
   EXPECT_EQ(state(), "Reverted Problem");
@@ -429,7 +344,7 @@ TEST_F(GuardController, DeletesWhatItCreatedAlthoughARestartIsRefused) {
   EXPECT_THAT(listed("left", "note"),
               UnorderedElementsAre("its restart was refused", HasSubstr("statefulsets"),
                                    HasSubstr("daemonsets")));
-  open("deployment.web");
+  crash("web");
   run();
   EXPECT_EQ(mode(), "good");
   EXPECT_FALSE(get("configmaps", "shop", "new"));
@@ -466,9 +381,9 @@ TEST_F(GuardController, RunsAllGuardsThatANamespaceMayHave) {
 TEST(GuardKills, RevertOnceWhereverTheControllerDies) {
   for (int ms = 0;; ms += 3) {
     GuardedCluster c;
-    c.run();
+    c.behaviour["other:2"] = "crash";
     c.put(c.guarded({c.config("web", "bad"), c.app("other", "other:2")}), "bob");
-    c.open("deployment.other");
+    c.crash("other");
     c.world.run_for(std::chrono::milliseconds(ms));
     bool ended = c.state() == "Reverted Problem";
     c.kill_controllers();
@@ -479,7 +394,10 @@ TEST(GuardKills, RevertOnceWhereverTheControllerDies) {
     c.start_controllers();
     c.run(5);
     ASSERT_EQ(c.mode(), reverted ? "bad" : "good") << ms;
-    ASSERT_EQ(c.get("deployments", "shop", "web").at("metadata.generation"), 3) << ms;
+    int restarts = 0;
+    for (uint64_t at = GuardedCluster::version_of(c.guard()); at > 0; --at)
+      restarts += text_of(c.event(at)->manager()) == "kubus-guard" ? 1 : 0;
+    ASSERT_EQ(restarts, 2) << ms;
     if (ended) break;
     ASSERT_LT(ms, 500);
   }
@@ -490,7 +408,7 @@ TEST_F(GuardController, RevertsTheLargestCommand) {
   for (int i = 1; i < 511; ++i) command.push_back(config(fmt::format("c{}", i), "x"));
   put(guarded(command), "bob");
   run(5);
-  open("deployment.web");
+  crash("web");
   run(20);
   EXPECT_EQ(state(), "Reverted Problem");
   EXPECT_EQ(list("configmaps", "shop").items.size(), 1U);

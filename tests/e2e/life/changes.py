@@ -1,4 +1,6 @@
 """The procedures that change the application's objects: releases, guards, deletions and undo."""
+from concurrent.futures import ThreadPoolExecutor
+
 import backups
 import restores
 from cluster import Cluster, Deletion
@@ -25,7 +27,22 @@ def guarded_bad_release(c: Cluster) -> None:
     result = c.apply(manifests(claim="renamed", crashes=True), f"{PRUNE} --guard 2m", check=False)
     if result.code != REVERTED:
         raise Failure(f"outcome 4: the guard doesn't revert a release that crashes: {result.text}")
-    restart_pod(c)  # a StatefulSet doesn't replace a Pod that was never ready
+    c.check_rows()
+    c.kubus("delete pvc renamed -n shop --ignore-not-found")
+
+
+def overlapping_guards(c: Cluster) -> None:
+    """A release that crashes follows a good one within its guard. The good one must stay as a whole."""
+    good = str(c.random.getrandbits(32))
+    with ThreadPoolExecutor() as background:
+        first = background.submit(c.apply, manifests(release=good), f"{PRUNE} --guard 30s", check=False)
+        wait_for("the first guard doesn't watch", lambda: "Watching" in c.kubus("get guards -n shop").out)
+        c.kubus(f"rollout status {WORKLOAD} -n shop --timeout 90s")
+        second = c.apply(manifests(claim="renamed", crashes=True), f"{PRUNE} --guard 30s", check=False)
+        if (first.result().code, second.code) != (0, REVERTED):
+            raise Failure(f"outcome 4: the guards don't keep the good release alone: {first.result().text}{second.text}")
+    if good not in c.kubus(f"get {WORKLOAD} -n shop -o json").out:
+        raise Failure("outcome 4: the good release is gone")
     c.check_rows()
     c.kubus("delete pvc renamed -n shop --ignore-not-found")
 

@@ -61,6 +61,7 @@ STEPS = {
     "trial": Step(restores.trial, lambda c: backed_up(c) and "--trial" in c.help),
     "release-and-undo": Step(changes.release_and_undo, serving, 1),
     "guard": Step(changes.guarded_bad_release, serving),
+    "overlapping-guards": Step(changes.overlapping_guards, serving),
     "delete-claim": Step(changes.delete_claim, serving, 1),
     "delete-namespace": Step(changes.delete_namespace, serving, 1),
     "prune-claim": Step(changes.prune_claim, serving, 1),

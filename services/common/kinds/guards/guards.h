@@ -26,6 +26,11 @@ inline constexpr std::string_view kPending = "Pending", kWatching = "Watching",
 inline constexpr std::string_view kAwaitsLogin =
     "it can't revert until its writer logs in again: the provider's groups no longer count";
 
+// The message of a Guard that has nothing else to tell.
+inline constexpr std::string_view kWatches = "it watches the changes";
+// The start of the message of a Guard that has reverted, but not everything.
+inline constexpr std::string_view kRevertedInPart = "it reverted the changes in part";
+
 inline const schema::KindInfo& kind() {
   static const schema::KindInfo& kKind = schema::builtin_kind("kubus.io", "guards");
   return kKind;

@@ -1,4 +1,4 @@
-// Finds the objects that a guarded command affects.
+// Finds the objects that a command affects.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -10,7 +10,7 @@
 #include "services/history/diagnosis/finding.h"
 #include "services/history/inquiry/events.h"
 
-namespace kubus::controllers::guard {
+namespace kubus::verdict {
 
 struct Watched {
   Revision revision;  // of a version of the object
@@ -19,6 +19,7 @@ struct Watched {
   bool any_reason = false;
   std::set<ObjectKey> named;          // the changed objects that it names
   std::set<ObjectKey> configuration;  // the changed ConfigMaps and Secrets that its containers read
+  bool changed = false;               // by the command itself
   bool gets_new_pods = false;         // the command has created it or changed its template
 };
 using WatchList = std::map<ObjectKey, Watched>;
@@ -43,4 +44,4 @@ bool can_restart(const schema::KindInfo& kind);
 // Returns the merge patch that restarts such a workload.
 boost::json::object restart_patch(int64_t now_ns);
 
-}  // namespace kubus::controllers::guard
+}  // namespace kubus::verdict

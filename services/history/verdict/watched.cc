@@ -1,4 +1,4 @@
-#include "services/controllers/guards/watched.h"
+#include "services/history/verdict/watched.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -16,7 +16,7 @@
 #include "services/history/undo/past.h"
 #include "services/history/undo/request.h"
 
-namespace kubus::controllers::guard {
+namespace kubus::verdict {
 namespace {
 
 namespace json = boost::json;
@@ -225,7 +225,9 @@ class WatchFinder {
                (candidates_.contains(key) || diagnosis::is_custom(*key.kind) ||
                 runs_pods(key, change.versions.back()) ||
                 is_kind(key, {"nodes", "horizontalpodautoscalers", "services", "ingresses"}))) {
-      watch(key, change.versions.back()).gets_new_pods = change.changes("spec.template");
+      Watched& watched = watch(key, change.versions.back());
+      watched.changed = true;
+      watched.gets_new_pods |= change.changes("spec.template");
     }
   }
 
@@ -411,4 +413,4 @@ json::object restart_patch(int64_t now_ns) {
   return patch;
 }
 
-}  // namespace kubus::controllers::guard
+}  // namespace kubus::verdict

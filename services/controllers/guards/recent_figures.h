@@ -1,0 +1,60 @@
+// The figures of requests that Guards need, as the Ingress agents publish them. Without a Guard, a
+// namespace keeps only sums of five minutes, which are the past of its next Guard. A process that
+// doesn't lead listens too. Loop thread only.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "services/controllers/controller.h"
+#include "services/history/kept/gauges.h"
+
+namespace kubus::controllers::guard {
+
+class RecentFigures {
+ public:
+  // `guarded_since` returns the creation time of the oldest Guard that may watch a namespace; 0:
+  // there is none.
+  RecentFigures(Shared& shared, std::function<int64_t(const std::string& ns)> guarded_since);
+  RecentFigures(const RecentFigures&) = delete;
+
+  // `owner`: as in kept::Query.
+  kept::Measured of(const std::string& ns, const std::string& owner) const;
+
+ private:
+  void add(requests::Figures figures);
+  void tidy();
+
+  Shared& shared_;
+  std::function<int64_t(const std::string&)> guarded_since_;
+  std::map<requests::RouteName, std::deque<requests::Figures>> steps_;
+  std::unique_ptr<bus::Timer> timer_;  // while there are steps
+  std::unique_ptr<bus::Subscription> subscription_;
+};
+
+// Answers from those figures. It has neither logs nor usage.
+class RecentGauges final : public kept::Gauges {
+ public:
+  RecentGauges(inquiry::Source& source, const RecentFigures& figures)
+      : Gauges(source, nullptr), figures_(figures) {}
+
+  Result<kept::Measured> requests(const std::string& ns, const kept::Query& query,
+                                  int64_t /*since*/) override {
+    return figures_.of(ns, query.owner);
+  }
+  Result<std::string> log(const ObjectKey& /*pod*/, const std::string& /*container*/,
+                          int64_t /*since_ns*/, int64_t /*until_ns*/) override {
+    return Error(Code::kMethodNotAllowed, "only the nodes have logs");
+  }
+  std::map<std::string, int64_t> cpu(const Object& /*pod*/, int64_t /*at_ns*/) override {
+    return {};
+  }
+
+ private:
+  const RecentFigures& figures_;
+};
+
+}  // namespace kubus::controllers::guard

@@ -1,0 +1,108 @@
+#include "services/controllers/guards/succession.h"
+
+#include <algorithm>
+#include <numeric>
+
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/guards/guards.h"
+#include "services/controllers/values.h"
+
+namespace kubus::controllers::guard {
+namespace {
+
+namespace json = boost::json;
+
+json::object status_in(const Object& guard) {
+  json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
+  return status.is_object() ? std::move(status.get_object()) : json::object();
+}
+
+uint64_t revision_in(const json::object& status, const char* field) {
+  return static_cast<uint64_t>(number_in(status, field));
+}
+
+// Returns what a command changes or restarts.
+std::set<ObjectKey> reach_of(const inquiry::Events& command, const verdict::WatchList& watched) {
+  std::set<ObjectKey> out;
+  for (const kit::EventView& change : command) out.insert(verdict::key_of_change(change));
+  for (const auto& [key, one] : watched) {
+    if (!one.configuration.empty()) out.insert(key);
+  }
+  return out;
+}
+
+Result<bool> overlaps(inquiry::Source& cluster, const json::object& status,
+                      const std::set<ObjectKey>& reach) {
+  std::set<std::string> unlisted;
+  auto command = command_of(cluster, status);
+  auto watched = command ? verdict::find_watched(cluster, *command, &unlisted) : command.error();
+  if (!watched)
+    return watched.error().code == Code::kExpired ? Result<bool>(false) : watched.error();
+  return std::ranges::any_of(reach_of(*command, *watched),
+                             [&](const ObjectKey& key) { return reach.contains(key); });
+}
+
+}  // namespace
+
+Result<inquiry::Events> command_of(inquiry::Source& source, const json::object& status) {
+  constexpr uint64_t kPerRead = 100;  // always fit into a page
+  inquiry::Events out;
+  uint64_t last = revision_in(status, "lastRevision");
+  for (uint64_t at = revision_in(status, "firstRevision"); at <= last; at += kPerRead) {
+    std::vector<uint64_t> revisions(std::min(kPerRead, last - at + 1));
+    std::iota(revisions.begin(), revisions.end(), at);
+    auto events = inquiry::trace(source, revisions, {});
+    if (!events) return events;
+    std::ranges::copy_if(*events, std::back_inserter(out),
+                         [](const kit::EventView& e) { return text_of(e->actor()) != "store"; });
+  }
+  if (out.empty()) return Error(Code::kExpired, "the changes were compacted");
+  if (std::ranges::count(out, nullptr, &kit::EventView::kind) > 0)
+    return Error(Code::kUnavailable, "a kind of the changes isn't known yet");
+  return out;
+}
+
+Result<Succession> Successors::find(inquiry::Source& cluster, const std::vector<Object>& guards,
+                                    const ObjectKey& own, const json::object& status,
+                                    const inquiry::Events& command,
+                                    const verdict::WatchList& watched) {
+  std::set<std::string> present;
+  for (const Object& guard : guards) {
+    std::string uid(guard.uid());
+    present.insert(uid);
+    if (found_.contains(uid)) found_[uid] = guard;
+    if (examined_.contains(uid)) continue;
+    json::object other = status_in(guard);
+    auto same = [&](const char* field) {
+      return value_in(object_in(other, "writer"), field) ==
+             value_in(object_in(status, "writer"), field);
+    };
+    bool later = same("name") && same("actor") && other.contains("watchUntil") &&
+                 revision_in(other, "firstRevision") > revision_in(status, "lastRevision");
+    auto succeeds = later ? overlaps(cluster, other, reach_of(command, watched)) : false;
+    if (!succeeds) return succeeds.error();
+    examined_.insert(uid);
+    if (*succeeds) found_[uid] = guard;
+  }
+  Succession out;
+  for (const auto& [uid, guard] : found_) {
+    json::object other = status_in(guard);
+    std::string_view state = text_in(other, "state");
+    if (!guards::has_ended(state) && present.contains(uid)) {
+      out.running = guard.ns() == own.ns ? guard.name() : "";
+    } else if (state == guards::kReverted &&
+               !text_in(other, "message").starts_with(guards::kRevertedInPart)) {
+      out.reverted[guard.key()] = {revision_in(other, "firstRevision"),
+                                   revision_in(other, "lastRevision")};
+    } else {
+      out.stays = true;
+    }
+    out.ended_at = std::max({out.ended_at, guard.meta().creation_timestamp().value_or(0),
+                             parse_time_text(text_in(other, "endTime")).value_or(0)});
+  }
+  return out;
+}
+
+}  // namespace kubus::controllers::guard

@@ -1,0 +1,38 @@
+// Finds the later guarded commands of a Guard's writer that change the same things. Judging or
+// reverting beside one of them would mix two releases. Blocking.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "services/history/verdict/watched.h"
+
+namespace kubus::controllers::guard {
+
+// Returns the changes that a Guard with this status covers. kExpired: they were compacted.
+Result<inquiry::Events> command_of(inquiry::Source& source, const boost::json::object& status);
+
+struct Succession {
+  // Such a Guard runs, so the earlier one waits. This is its name, or "" in another namespace.
+  std::optional<std::string> running;
+  bool stays = false;    // one has left changes, so the earlier one must revert nothing
+  int64_t ended_at = 0;  // of the last one, in Unix seconds
+  // Those that have reverted entirely, with their revisions. They count as if they had never run.
+  std::map<ObjectKey, std::pair<uint64_t, uint64_t>> reverted;
+};
+
+class Successors {
+ public:
+  // `guards`: all of the cluster. `status`, `command` and `watched` are those of the Guard `own`.
+  Result<Succession> find(inquiry::Source& cluster, const std::vector<Object>& guards,
+                          const ObjectKey& own, const boost::json::object& status,
+                          const inquiry::Events& command, const verdict::WatchList& watched);
+
+ private:
+  std::set<std::string> examined_;       // uids
+  std::map<std::string, Object> found_;  // the last version that was seen, by uid
+};
+
+}  // namespace kubus::controllers::guard

@@ -1,0 +1,297 @@
+// The requests of each rule fall into three parts. The past came before the change. The sample
+// shows the change's effect: what new Pods answered, and everything once the rollouts had finished.
+// The rest, during a rollout, is either that of old Pods, or failed at no Pod, as a strategy may
+// permit. The change is to blame if the sample is clearly worse than the other two, has been so
+// from its start, and still is.
+#include "services/history/verdict/compared_requests.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <ranges>
+
+#include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/requests/names.h"
+#include "services/common/kinds/requests/rise.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/explanation/request_findings.h"
+
+namespace kubus::verdict {
+namespace {
+
+using requests::Tally;
+using Steps = std::map<int64_t, Tally>;  // by their start
+
+struct Count {
+  uint64_t bad = 0, all = 0;
+  double share() const { return requests::share_of(bad, all); }
+  Count operator+(const Count& other) const { return {bad + other.bad, all + other.all}; }
+  // The logarithm of how likely these requests are with their own share.
+  double fit() const {
+    double p = share();
+    return p <= 0 || p >= 1
+               ? 0
+               : static_cast<double>(all) * (p * std::log(p) + (1 - p) * std::log(1 - p));
+  }
+};
+
+Tally sum_of(const Steps& steps, int64_t since = 0) {
+  Tally out;
+  for (auto at = steps.lower_bound(since); at != steps.end(); ++at) out += at->second;
+  return out;
+}
+
+struct RuleSteps {
+  Steps past, past_without_pod, old, sample;
+  bool watched = false;
+  std::set<ObjectKey> renewed;  // the workloads whose new Pods are in the sample
+};
+
+// Returns since when all requests show the change's effect.
+int64_t settled_at(const Facts& facts) {
+  int64_t out = std::max(facts.changed_at, facts.resumed_at);
+  for (const auto& [key, subject] : facts.subjects) {
+    if (!subject.rolls || !subject.now.object) continue;
+    if (subject.finished_at == 0) return INT64_MAX;
+    out = std::max(out, subject.finished_at);
+  }
+  return out + 1;
+}
+
+// Sorts the rows of all figures.
+class Sorter {
+ public:
+  explicit Sorter(const Facts& facts) : facts_(facts), settled_(settled_at(facts)) {
+    for (const auto& [key, subject] : facts.subjects) {
+      for (const auto& [name, created] : subject.new_pods)
+        new_pods_[{key.ns, name}] = {key, created};
+    }
+    for (const requests::Figures& one : facts.figures) {
+      for (const auto& [place, tally] : one.rows) add(one, place, tally);
+    }
+  }
+
+  std::map<std::pair<requests::RouteName, std::string>, RuleSteps> rules;
+  std::map<requests::RouteName, Steps> past_of_route;
+
+ private:
+  void add(const requests::Figures& one, const requests::Place& place, const Tally& tally) {
+    // The Ingress's own redirects show nothing of the application.
+    if (place.service.empty() && tally.successes() == tally.total()) return;
+    RuleSteps& rule = rules[{one.route, place.rule}];
+    size_t slash = place.service.find('/');
+    std::string ns = slash == std::string::npos ? one.route.ns : place.service.substr(0, slash);
+    if (!rule.watched && seen_.emplace(one.route, place).second)
+      rule.watched = is_watched(one.route, ns, place);
+    auto pod = new_pods_.find({ns, place.pod});
+    // A StatefulSet gives its new Pod the name of the old one.
+    if (pod != new_pods_.end() && one.start + one.seconds > pod->second.second &&
+        one.start >= facts_.resumed_at) {
+      rule.renewed.insert(pod->second.first);
+      rule.sample[one.start] += tally;
+    } else if (one.start < facts_.changed_at) {
+      (place.pod.empty() ? rule.past_without_pod : rule.past)[one.start] += tally;
+      if (!place.pod.empty()) past_of_route[one.route][one.start] += tally;
+    } else if (one.start >= settled_) {
+      rule.sample[one.start] += tally;
+    } else if (!place.pod.empty() && facts_.resumed_at == 0) {
+      rule.old[one.start] += tally;
+    }
+  }
+
+  bool is_watched(const requests::RouteName& route, const std::string& ns,
+                  requests::Place place) const {
+    place.service.erase(0, place.service.find('/') + 1);
+    return std::ranges::any_of(facts_.subjects, [&](const auto& entry) {
+      const auto& [key, subject] = entry;
+      const Watched& watched = subject.watched;
+      if (!watched.any_reason && !watched.reasons.contains(diagnosis::Reason::kCrashing))
+        return false;
+      return key == explanation::route_key(route) ||
+             (key.ns == ns &&
+              requests::counts_for(place, kept::owner_name(key.kind->kind, key.name)));
+    });
+  }
+
+  const Facts& facts_;
+  int64_t settled_;
+  std::map<std::pair<std::string, std::string>, std::pair<ObjectKey, int64_t>> new_pods_;
+  std::set<std::pair<requests::RouteName, requests::Place>> seen_;
+};
+
+// Judges one signal of one rule.
+class Comparison {
+ public:
+  Comparison(const Facts& facts, const RuleSteps& rule, const Steps& past, requests::Signal signal,
+             const requests::Limit& limit)
+      : facts_(facts), rule_(rule), rise_{.signal = signal}, limit_(limit.share.value_or(0)) {
+    // An outage that began just before the change is the measure, and not the calm before it.
+    Count all = count(sum_of(past)),
+          last = count(sum_of(past, facts.changed_at - kRecentSeconds / 2));
+    past_ = is_clearly_worse(last, all, kWeakEvidence) ? last : all;
+    old_ = count(sum_of(rule.renewed.empty() ? Steps() : rule.old));
+    whole_ = count(sum_of(rule.sample));
+    recent_ = count(sum_of(rule.sample, facts.now - kRecentSeconds));
+  }
+
+  Verdict run() const {
+    const Count& worst = recent_.share() > whole_.share() ? recent_ : whole_;
+    // Each release drops some pages, such as scripts with a hash in their name.
+    double least = rise_.signal == requests::Signal::kMissingPages && limit_ == 0 ? 0.5 : limit_;
+    bool old_fail_too = old_.bad > 1 && 2 * old_.share() > worst.share();
+    Count usual = old_fail_too ? past_ : past_ + old_;
+    // A few requests are measure enough for an outage, but only when no more will come.
+    bool outage = facts_.time_is_over && worst.share() > kOutageShare;
+    if (worst.share() <= least || !is_clearly_worse(worst, usual, outage ? 0 : kStrongEvidence) ||
+        has_stopped(worst.share(), usual.share()))
+      return {};
+    auto with = [&](Outcome outcome, const std::string& remark) {
+      return Verdict{
+          outcome,
+          {},
+          std::string(name_of(diagnosis::kRequestReasons.at(static_cast<size_t>(rise_.signal)))),
+          fmt::format("fails {} of {} requests, {}", worst.bad, worst.all, remark)};
+    };
+    if (usual.all == 0) return with(Outcome::kUnproven, "and had none before");
+    if (old_fail_too && changes_only_its_pods())
+      return with(Outcome::kUnproven, "but the old Pods failed too");
+    bool beside = !rule_.renewed.empty() && !old_fail_too &&
+                  requests::rules_out(count(sum_of(rule_.old, facts_.now - kRecentSeconds / 4)).all,
+                                      worst.share());
+    if (!beside && !is_bad_at_edge(rule_.sample, whole_.share(), usual.share()))
+      return with(Outcome::kUnproven, "but answered well at first");
+    if (!has_lasted()) return with(Outcome::kWaiting, "which may pass");
+    return with(Outcome::kBad,
+                fmt::format("where {} failed {}", requests::percent_text(usual.share()),
+                            beside ? "at the old Pods" : "before"));
+  }
+
+ private:
+  static constexpr int64_t kRecentSeconds = 60;
+  // Logarithms of how much likelier the requests are with two shares than with one.
+  static constexpr double kWeakEvidence = 4, kStrongEvidence = 9;
+  static constexpr double kOutageShare = 0.8;
+
+  Count count(const Tally& tally) const { return {rise_.bad_of(tally), rise_.judged_of(tally)}; }
+
+  static bool is_clearly_worse(const Count& is, const Count& was, double evidence) {
+    constexpr uint64_t kMinBad = 5;
+    constexpr double kMargin = 0.04;
+    return is.bad >= kMinBad &&
+           is.share() >= std::min(2 * was.share(), (1 + was.share()) / 2) + kMargin &&
+           is.fit() + was.fit() - (is + was).fit() >= evidence;
+  }
+
+  // Looks at as many of the first steps as should have several bad requests.
+  template <class Range>
+  bool is_bad_at_edge(const Range& steps, double share, double usual) const {
+    constexpr double kExpected = 6;
+    Count edge;
+    for (const auto& [start, tally] : steps) {
+      edge = edge + count(tally);
+      if (static_cast<double>(edge.all) * share >= kExpected) break;
+    }
+    return edge.share() > usual + (share - usual) / 4;
+  }
+
+  bool has_stopped(double share, double usual) const {
+    constexpr int64_t kCalmSeconds = 20;
+    Count last = count(sum_of(rule_.sample, facts_.now - kCalmSeconds));
+    return (last.bad == 0 && last.all > 0 && facts_.time_is_over) ||
+           !is_bad_at_edge(std::views::reverse(rule_.sample), share, usual);
+  }
+
+  // A Pod without a probe refuses connections until its program listens, and callers need a moment
+  // to find a backend again. An answer of 500 by a new Pod needs no such patience.
+  bool has_lasted() const {
+    constexpr int64_t kAnswerSeconds = 4, kConnectSeconds = 16;
+    constexpr uint16_t kInternalError = 500;
+    int64_t first = INT64_MAX, last = 0;
+    for (const auto& [start, tally] : rule_.sample) {
+      if (count(tally).bad == 0) continue;
+      first = std::min(first, start);
+      last = start;
+    }
+    bool answers = !rule_.renewed.empty() && sum_of(rule_.sample).last_error <= kInternalError;
+    return last - first >= (answers ? kAnswerSeconds : kConnectSeconds) ||
+           (facts_.time_is_over && facts_.now - last > kConnectSeconds);
+  }
+
+  // Otherwise the old Pods can fail by the change too, as when it breaks their backend.
+  bool changes_only_its_pods() const {
+    return std::ranges::all_of(facts_.written,
+                               [&](const ObjectKey& key) {
+                                 std::string_view resource = key.kind->builtin_resource();
+                                 return resource != "networkpolicies" && resource != "jobs" &&
+                                        resource != "services" && !requests::is_route(resource) &&
+                                        !diagnosis::is_custom(*key.kind);
+                               }) &&
+           std::ranges::all_of(facts_.subjects, [&](const auto& entry) {
+             return !entry.second.rolls || rule_.renewed.contains(entry.first);
+           });
+  }
+
+  const Facts& facts_;
+  const RuleSteps& rule_;
+  requests::Rise rise_;  // only for its way to count
+  double limit_;
+  Count past_, old_, whole_, recent_;
+};
+
+}  // namespace
+
+std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
+  std::vector<Verdict> out;
+  Sorter sorted(facts);
+  for (const auto& [name, rule] : sorted.rules) {
+    if (!rule.watched) continue;
+    *judged += sum_of(rule.sample).total();
+    // A rule that is new has only the past of its route.
+    const Steps& past = !rule.past.empty()               ? rule.past
+                        : !rule.past_without_pod.empty() ? rule.past_without_pod
+                                                         : sorted.past_of_route[name.first];
+    auto limits = facts.limits.find(name.first);
+    for (requests::Signal signal : {requests::Signal::kErrors, requests::Signal::kMissingPages}) {
+      requests::Limit limit =
+          limits == facts.limits.end() ? requests::Limit() : limits->second.of(signal);
+      Verdict one = limit.off ? Verdict() : Comparison(facts, rule, past, signal, limit).run();
+      if (one.outcome == Outcome::kGood) continue;
+      one.subject = explanation::route_key(name.first);
+      out.push_back(std::move(one));
+    }
+  }
+  return out;
+}
+
+bool canary_has_passed(const Facts& facts, const ObjectKey& deployment) {
+  // So many good requests in a row are unlikely if a tenth fail.
+  constexpr uint64_t kEnoughRequests = 50;
+  constexpr int64_t kLeastSeconds = 10, kIdleSeconds = 30;
+  constexpr double kTolerance = 0.02;
+  const Subject& it = facts.subjects.at(deployment);
+  if (!it.now.object || !it.rolls || it.now.replaced) return true;
+  auto canary = std::ranges::find_if(it.now.pods, [&](const PodFacts& pod) {
+    return pod.phase == PodFacts::Phase::kWorking && it.new_pods.contains(pod.name);
+  });
+  if (canary == it.now.pods.end()) return false;
+  Tally own, others;
+  std::string owner = kept::owner_name(deployment.kind->kind, deployment.name);
+  for (const requests::Figures& one : facts.figures) {
+    for (const auto& [place, tally] : one.rows) {
+      if (one.start >= facts.changed_at && requests::counts_for(place, owner))
+        (it.new_pods.contains(place.pod) ? own : others) += tally;
+    }
+  }
+  auto share = [](const Tally& tally) {
+    return requests::share_of(tally.errors(), tally.errors() + tally.successes());
+  };
+  int64_t served = facts.now - canary->ready_at;
+  if (own.total() + others.total() == 0) return facts.time_is_over || served >= kIdleSeconds;
+  bool as_well = share(own) <= 2 * share(others) + kTolerance;
+  if (as_well && own.errors() + own.successes() >= kEnoughRequests && served >= kLeastSeconds)
+    return true;
+  return facts.time_is_over && served >= kLeastSeconds;
+}
+
+}  // namespace kubus::verdict

@@ -1,0 +1,74 @@
+// The verdict on a change, from the objects and the requests before and after it. docs/verdicts.md
+// states the rules. Times are Unix seconds. Pure.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "services/common/kinds/requests/figures.h"
+#include "services/common/kinds/requests/limits.h"
+#include "services/history/verdict/standing.h"
+#include "services/history/verdict/watched.h"
+
+namespace kubus::verdict {
+
+// A watched object.
+struct Subject {
+  Watched watched;
+  Standing before, now;
+  bool rolls = false;       // the change has started a rollout of it
+  int64_t finished_at = 0;  // when that rollout, or its Job, first finished; 0: not yet
+  int64_t moved_at = 0;     // when a Pod of the rollout last was starting or ending
+  int64_t advanced_at = 0;  // when the rollout last got a Pod or a ready Pod, or was held
+  int64_t rebooted_at = 0;  // when a machine last started one of its Pods again
+  std::map<std::string, int64_t> new_pods;  // by name, with the time of their creation
+};
+
+struct Facts {
+  int64_t changed_at = 0, now = 0;
+  bool time_is_over = false;
+  // Up to this time, another release was in force. Its Pods and requests prove nothing.
+  int64_t resumed_at = 0;
+  std::set<ObjectKey> written;  // by the change, in more than their labels
+  std::map<ObjectKey, Subject> subjects;
+  std::vector<requests::Figures> figures;  // with a row for each rule and Pod; oldest first
+  std::map<requests::RouteName, requests::Limits> limits;
+  std::set<ObjectKey> excused;  // objects and routes whose fault is proven to have another cause
+};
+
+enum class Outcome : uint8_t {
+  kGood,
+  kWaiting,
+  kUnproven,    // something is wrong, but nothing shows that a revert would repair it
+  kOtherCause,  // something is wrong, and its subject is excused
+  kBad,
+};
+
+struct Verdict {
+  Outcome outcome = Outcome::kGood;
+  std::optional<ObjectKey> subject = {};  // unset if it is good, or only waits for the time
+  std::string reason = {};                // as in a Problem; may be empty while it waits
+  // Continues a sentence that starts with the subject's name, and names nothing itself: "got the
+  // Problem Crashing, and fewer Pods serve than its strategy allows".
+  std::string predicate = {};
+  uint64_t requests = 0;  // how many were judged; 0: the Pods have decided alone
+};
+
+// Only kWaiting and kBad are returned before the time is over.
+Verdict judge(const Facts& facts);
+
+// Whether the object has a finding that the change may have brought about. A plan has no times, so
+// it asks only this.
+bool is_worse(const Subject& subject);
+
+// Whether the first new Pod of a Deployment has shown enough for its rollout to go on.
+bool canary_has_passed(const Facts& facts, const ObjectKey& deployment);
+
+// Returns "deployment/web got the Problem Crashing" for that `name` of the subject, or what a good
+// verdict rests on.
+std::string to_text(const Verdict& verdict, std::string_view name);
+
+}  // namespace kubus::verdict

@@ -1,0 +1,227 @@
+#include "services/history/verdict/trial.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ratio>
+
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/kinds/requests/names.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/source_view.h"
+#include "services/history/explanation/explanation.h"
+#include "services/history/explanation/request_findings.h"
+#include "services/history/kept/gauges.h"
+
+namespace kubus::verdict {
+namespace {
+
+using Phase = PodFacts::Phase;
+
+// Returns an empty object if there is none.
+Result<Object> object_at(inquiry::Source& source, const ObjectKey& key, Revision at) {
+  auto found = inquiry::read_objects(source, {key.kind, key.ns, {key.name}}, "", "", at);
+  if (!found)
+    return found.error().code == Code::kNotFound ? Result<Object>(Object()) : found.error();
+  return found->front();
+}
+
+// Returns the keys of the open Problems in these namespaces; nullopt: the reader may not list them.
+Result<std::optional<std::set<ObjectKey>>> open_problems(inquiry::Source& source,
+                                                         const std::set<std::string>& namespaces) {
+  std::set<ObjectKey> out;
+  for (const std::string& ns : namespaces) {
+    const auto& kind =
+        schema::builtin_kind("kubus.io", ns.empty() ? "clusterproblems" : "problems");
+    auto open = inquiry::read_objects(source, {&kind, ns, {}}, "", "", Revision());
+    if (!open && open.error().code == Code::kForbidden) return std::optional<std::set<ObjectKey>>();
+    if (!open) return open.error();
+    for (const Object& problem : *open) out.insert(problem.key());
+  }
+  return std::optional(std::move(out));
+}
+
+std::set<std::string> namespaces_of(const Facts& facts) {
+  std::set<std::string> out;
+  for (const auto& [key, subject] : facts.subjects) out.insert(key.ns);
+  return out;
+}
+
+}  // namespace
+
+Trial::Trial(inquiry::Events change, const WatchList& watched) : change_(std::move(change)) {
+  facts_.changed_at = change_.front()->time() / std::nano::den;
+  for (const kit::EventView& event : change_) {
+    // Helm writes the chart's version into the labels of all objects.
+    auto is_label = [](const std::string& path) { return path.starts_with("metadata.labels"); };
+    if (event->type() != wire::EventType::Modified ||
+        !std::ranges::all_of(strings_of(event->changed()), is_label))
+      facts_.written.insert(key_of_change(event));
+  }
+  for (const auto& [key, one] : watched) facts_.subjects[key].watched = one;
+}
+
+void Trial::resume(int64_t at) {
+  if (at <= facts_.resumed_at) return;
+  facts_.resumed_at = at;
+  for (auto& [key, subject] : facts_.subjects) {
+    subject.finished_at = 0;
+    subject.new_pods.clear();
+  }
+}
+
+Result<Verdict> Trial::look(inquiry::Source& source, const Look& look) {
+  constexpr int64_t kExplainSeconds = 10;
+  facts_.now = source.now_ns() / std::nano::den;
+  facts_.time_is_over = look.time_is_over;
+  unchecked_.clear();
+  if (Status s = read_subjects(source, look); !s) return s.error();
+  read_figures(source, look.gauges);
+  std::erase_if(explained_at_,
+                [&](const auto& one) { return facts_.now - one.second >= kExplainSeconds; });
+  std::erase_if(facts_.excused, [&](const ObjectKey& key) { return !explained_at_.contains(key); });
+  for (;;) {
+    Verdict out = judge(facts_);
+    if (out.outcome <= Outcome::kWaiting || explained_at_.contains(*out.subject)) return out;
+    auto other = has_other_cause(source, out, look.gauges);
+    if (!other) return other.error();
+    explained_at_[*out.subject] = facts_.now;
+    if (*other) facts_.excused.insert(*out.subject);
+  }
+}
+
+// A change of a webhook watches all workloads of the cluster. So those that it doesn't roll out are
+// read only while they have a Problem.
+Status Trial::read_subjects(inquiry::Source& source, const Look& look) {
+  auto problems = open_problems(source, namespaces_of(facts_));
+  if (!problems) return problems.error();
+  diagnosis::SourceView view(source, Revision(), {.now = facts_.now});
+  for (auto& [key, subject] : facts_.subjects) {
+    bool own = subject.watched.changed || !subject.watched.configuration.empty();
+    bool at_rest = !own || (subject.finished_at != 0 && !look.time_is_over &&
+                            !diagnosis::is_custom(*key.kind));
+    if (at_rest && !subject.now.finding && *problems &&
+        !(*problems)->contains(diagnosis::problem_key(key)))
+      continue;
+    auto object = object_at(source, key, Revision());
+    if (!object && object.error().code == Code::kForbidden) {
+      unchecked_.push_back(object.error().message);
+      continue;
+    }
+    if (!object) return object.error();
+    if (Status s = read_before(source, key, &subject); !s) return s;
+    subject.now = standing_of(view, *object);
+    if (!view.status()) return view.status();
+    if (*object && own)
+      subject.rolls |=
+          (can_restart(*key.kind) || diagnosis::is_custom(*key.kind)) &&
+          (!subject.before.object || subject.before.object.generation() != object->generation());
+    note_progress(key, look, &subject);
+  }
+  if (std::ranges::count(view.denied(), &schema::builtin_kind("", "pods")) > 0)
+    return Error(Code::kForbidden, "a verdict needs the right to list pods");
+  return {};
+}
+
+Status Trial::read_before(inquiry::Source& source, const ObjectKey& key, Subject* subject) {
+  if (read_.contains(key)) return {};
+  Revision before(change_.front().revision().value() - 1);
+  auto object = object_at(source, key, before);
+  diagnosis::SourceView view(source, before, {.now = facts_.changed_at, .patient = false});
+  if (object) subject->before = standing_of(view, *object);
+  // Without the earlier state, every finding is new.
+  Status read = object ? view.status() : Status(object.error());
+  if (!read && read.error().code != Code::kExpired) return read;
+  read_.insert(key);
+  return {};
+}
+
+void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subject) const {
+  // A scheduler needs a moment to use the room that a Pod has left.
+  constexpr int64_t kAftermathSeconds = 5;
+  const Standing &before = subject->before, &now = subject->now;
+  bool job = key.kind->builtin_resource() == "jobs";
+  if (!now.finished && (job ? !now.finding : diagnosis::is_custom(*key.kind)))
+    subject->moved_at = facts_.now;
+  int64_t last_ready = 0;
+  for (const PodFacts& pod : now.pods) {
+    // A Pod's sandbox is younger than a moment at which the Pod existed only after a reboot.
+    for (int64_t mark :
+         {facts_.changed_at, subject->finished_at, look.awake_since - kAftermathSeconds}) {
+      if (mark >= facts_.changed_at && pod.created < mark && pod.sandbox_at > mark)
+        subject->rebooted_at = std::max(subject->rebooted_at, pod.sandbox_at);
+    }
+    if (!subject->rolls || subject->finished_at != 0) continue;
+    bool known = std::ranges::count(before.pods, pod.uid, &PodFacts::uid) > 0;
+    if (pod.phase == Phase::kEnding || (pod.phase == Phase::kStarting && !known))
+      subject->moved_at = std::max(subject->moved_at, facts_.now + kAftermathSeconds);
+    if (known || pod.phase == Phase::kEnding) continue;
+    if (pod.phase == Phase::kWorking) last_ready = std::max(last_ready, pod.ready_at);
+    subject->advanced_at = std::max({subject->advanced_at, pod.created, last_ready});
+    if (look.held.contains(key) && pod.phase == Phase::kWorking) subject->advanced_at = facts_.now;
+    auto same_template = [&](const PodFacts& one) {
+      return one.phase == Phase::kWorking && one.version == pod.version;
+    };
+    if (facts_.resumed_at == 0 && std::ranges::none_of(before.pods, same_template))
+      subject->new_pods[pod.name] = pod.created;
+  }
+  if (last_ready != 0)
+    subject->moved_at =
+        std::max(subject->moved_at, last_ready + now.min_ready_seconds + kAftermathSeconds);
+  // A Pod that fitted nowhere before needn't fit now.
+  bool as_far_as_before = now.replaced && now.finding && now.serving > 0 && !is_worse(*subject);
+  if (!now.finished && diagnosis::is_custom(*key.kind)) subject->finished_at = 0;
+  if (subject->finished_at == 0 && (now.finished || as_far_as_before))
+    subject->finished_at = last_ready != 0 ? last_ready : facts_.now;
+}
+
+void Trial::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
+  constexpr int64_t kPastSeconds = 300;
+  facts_.figures.clear();
+  kept::Query query{
+      .until_ns = source.now_ns(), .step_seconds = requests::kIntervalSeconds, .detailed = true};
+  for (const std::string& ns : namespaces_of(facts_)) {
+    if (ns.empty() || gauges == nullptr) continue;
+    auto measured = gauges->requests(ns, query, (facts_.changed_at - kPastSeconds) / 60 * 60);
+    if (!measured) {
+      unchecked_.push_back(fmt::format("the requests in {}: {}", ns, measured.error().message));
+      continue;
+    }
+    for (const std::string& line : measured->missing)
+      unchecked_.push_back("the requests of " + line);
+    std::ranges::move(measured->figures, std::back_inserter(facts_.figures));
+  }
+  for (const requests::Figures& one : facts_.figures) {
+    if (facts_.limits.contains(one.route)) continue;
+    auto route = object_at(source, explanation::route_key(one.route), Revision());
+    facts_.limits[one.route] = requests::limits_in(
+        route && *route ? route->annotation(requests::kLimitsAnnotation).value_or("") : "");
+  }
+}
+
+Result<bool> Trial::has_other_cause(inquiry::Source& source, const Verdict& verdict,
+                                    kept::Gauges* gauges) const {
+  using explanation::Certainty;
+  auto why = explanation::explain(source, *verdict.subject, {.way_back = false, .gauges = gauges});
+  if (!why && (why.error().code == Code::kUnavailable || why.error().code == Code::kTimeout))
+    return why.error();
+  if (!why || why->state != explanation::Explanation::State::kProblem) return false;
+  if (!why->cause && why->root && !facts_.subjects.contains(*why->root) &&
+      why->certainty == Certainty::kNoChange)
+    return true;
+  // The old image is on the nodes, so a revert also helps while a registry is down.
+  if (!why->cause)
+    return why->fault != explanation::Fault::kNone &&
+           verdict.reason != diagnosis::name_of(diagnosis::Reason::kImageUnavailable);
+  uint64_t revision = why->cause->revision;
+  auto is_cause = [&](const kit::EventView& e) { return e.revision().value() == revision; };
+  if (std::ranges::any_of(change_, is_cause) || why->cause->by_cluster) return false;
+  if (facts_.resumed_at != 0 && why->cause->time_ns / std::nano::den <= facts_.resumed_at)
+    return false;
+  // A proof counts as likely once it is passed on from a backend to its callers.
+  bool proven = why->certainty == Certainty::kRecorded || why->root;
+  return proven && revision > change_.front().revision().value();
+}
+
+}  // namespace kubus::verdict

@@ -1,0 +1,184 @@
+// What Guards decide about releases, canaries, and commands that follow each other.
+#include <gmock/gmock.h>
+
+#include "tests/components/guards/guarded_cluster.h"
+
+namespace kubus::store::testing {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+constexpr const char *kShort = R"({"watchSeconds":10})", *kLong = R"({"watchSeconds":300})",
+                     *kCanary = R"({"watchSeconds":120,"canary":true})";
+constexpr const char *kFive = R"("replicas":5,)", *kRecreate = R"("strategy":{"type":"Recreate"},)";
+
+struct GuardVerdicts : ::testing::Test, GuardedCluster {
+  void serve_five() {
+    put({app("web", "web:1", kFive), service("web", "web"), front("web")});
+    requests_per_second = 50;
+    run(30);
+  }
+  std::string message() { return guard().text("status.message"); }
+  void put_later(std::vector<GuardedWrite> writes, const char* user) {
+    writes.push_back({"guards", "later", R"({"spec":{"watchSeconds":20}})"});
+    put(writes, user);
+  }
+  std::string later_state() { return get("guards", "shop", "later").text("status.state"); }
+};
+
+TEST_F(GuardVerdicts, WaitsForASlowStartBeyondItsTime) {
+  behaviour["web:2"] = "200";
+  put(guarded({app("web", "web:2")}, kShort), "bob");
+  run(150);
+  EXPECT_EQ(message(), "it waits, because deployment/web is still rolling out");
+  run(60);
+  EXPECT_EQ(state(), "Kept NoProblem");
+  EXPECT_THAT(message(), HasSubstr("the Pods have decided"));
+}
+
+TEST_F(GuardVerdicts, RevertsARolloutThatPassesItsDeadline) {
+  behaviour["web:2"] = "9999";
+  put(guarded({app("web", "web:2", R"("progressDeadlineSeconds":40,)")}, kShort), "bob");
+  run(35);
+  EXPECT_EQ(state(), "Watching ");
+  run(10);
+  EXPECT_EQ(state(), "Reverted Problem");
+}
+
+TEST_F(GuardVerdicts, ACrashBesideOldPodsWaitsForTheEndOfTheTime) {
+  behaviour["web:2"] = "crash";
+  put(guarded({app("web", "web:2")}, kLong), "bob");
+  run(290);
+  EXPECT_EQ(state(), "Watching ");
+  run(15);
+  EXPECT_EQ(state(), "Reverted Problem");
+}
+
+TEST_F(GuardVerdicts, ACrashUntilANewBackendServesIsNoFault) {
+  behaviour = {{"web:2", "crash"}, {"cache:1", "100"}};
+  put(guarded({app("web", "web:2"), config("cache", "x"), app("cache", "cache:1")}, kShort), "bob");
+  run(130);
+  behaviour.erase("web:2");
+  run(20);
+  EXPECT_EQ(state(), "Kept NoProblem");
+}
+
+TEST_F(GuardVerdicts, AnOutageByCrashesDoesNotWaitForTheEndOfTheTime) {
+  behaviour["web:2"] = "crash";
+  put({app("web", "web:1", kRecreate)});
+  put(guarded({app("web", "web:2", kRecreate)}, kLong), "bob");
+  run(75);
+  EXPECT_THAT(message(), HasSubstr("no Pod serves"));
+  EXPECT_EQ(image(), "web:1");
+}
+
+TEST_F(GuardVerdicts, AReleaseThatFailsLikeTheLastOneIsNeitherApprovedNorReverted) {
+  behaviour = {{"web:1", "crash"}, {"web:2", "crash"}};
+  run(30);
+  put(guarded({app("web", "web:2")}, kShort), "bob");
+  run(80);
+  EXPECT_EQ(state(), "Failed Unproven");
+  EXPECT_EQ(image(), "web:2");
+}
+
+TEST_F(GuardVerdicts, RevertsAReleaseThatAnswers500) {
+  serve_five();
+  behaviour["web:2"] = "500";
+  put(guarded({app("web", "web:2", kFive)}, kLong), "bob");
+  run(12);
+  EXPECT_EQ(state(), "Reverted Problem") << message();
+  EXPECT_EQ(guard().text("status.problem.note"), "RequestsFailing");
+}
+
+TEST_F(GuardVerdicts, RequestsThatOldPodsFailTooCauseNoRevert) {
+  serve_five();
+  behaviour = {{"web:1", "500"}, {"web:2", "500"}};
+  put(guarded({app("web", "web:2", kFive)}, R"({"watchSeconds":30,"canary":true})"), "bob");
+  run(60);
+  EXPECT_EQ(state(), "Failed Unproven") << message();
+}
+
+TEST_F(GuardVerdicts, ACanaryThatFailsCostsFewRequests) {
+  serve_five();
+  behaviour["web:2"] = "500";
+  put(guarded({app("web", "web:2", kFive)}, kCanary), "bob");
+  run(4);
+  EXPECT_EQ(count_pods("web:2"), 1);
+  EXPECT_EQ(count_pods("web:1"), 5);
+  run(56);
+  EXPECT_EQ(state(), "Reverted Problem");
+  EXPECT_LT(failed_requests, 150);
+}
+
+TEST_F(GuardVerdicts, ACanaryThatAnswersLetsTheRolloutGoOn) {
+  serve_five();
+  put(guarded({app("web", "web:2", kFive)}, kCanary), "bob");
+  run(8);
+  EXPECT_THAT(listed("held"), ElementsAre("deployment/web"));
+  run(20);
+  EXPECT_EQ(count_pods("web:2"), 5);
+  run(100);
+  EXPECT_THAT(message(), HasSubstr("requests failed no more often than before"));
+}
+
+TEST_F(GuardVerdicts, DeletingTheGuardEndsItsHoldAlsoWithoutASurge) {
+  const char* no_surge =
+      R"("replicas":5,"strategy":{"rollingUpdate":{"maxSurge":0,"maxUnavailable":3}},)";
+  put({app("web", "web:1", no_surge)});
+  run(3);
+  put(guarded({app("web", "web:2", no_surge)}, kCanary), "bob");
+  run(20);
+  EXPECT_EQ(count_pods("web:2"), 1);
+  EXPECT_EQ(count_pods("web:1"), 4);
+  put({{"guards", "g", ""}});
+  run(10);
+  EXPECT_EQ(count_pods("web:2"), 5);
+}
+
+TEST_F(GuardVerdicts, ChangedReplicasDoNotHoldBackTheTemplate) {
+  put(guarded({app("web", "web:2", R"("replicas":3,)")}), "bob");
+  ASSERT_TRUE(patch("deployments", "shop", "web", R"({"spec":{"replicas":4}})"));
+  run(5);
+  crash("web");
+  run(3);
+  EXPECT_EQ(image(), "web:1");
+  EXPECT_EQ(get("deployments", "shop", "web").at("spec.replicas"), 4);
+  EXPECT_THAT(listed("left", "note"), ElementsAre(HasSubstr("replicas")));
+}
+
+TEST_F(GuardVerdicts, ALaterBadReleaseReturnsToTheEarlierOneAsAWhole) {
+  put(guarded({config("web", "two"), app("web", "web:2")}), "bob");
+  run(5);
+  put_later({config("web", "three"), app("web", "web:3")}, "bob");
+  run(5);
+  crash("web");
+  run(70);
+  EXPECT_EQ(later_state(), "Reverted");
+  EXPECT_EQ(state(), "Kept NoProblem");
+  EXPECT_EQ(mode() + image(), "twoweb:2");
+}
+
+TEST_F(GuardVerdicts, TwoBadReleasesReturnToTheStateBeforeBoth) {
+  behaviour = {{"web:2", "crash"}, {"web:3", "crash"}};
+  put(guarded({config("web", "two"), app("web", "web:2")}), "bob");
+  run(5);
+  put_later({config("web", "three"), app("web", "web:3")}, "bob");
+  run(200);
+  EXPECT_EQ(mode() + image(), "goodweb:1") << message();
+}
+
+TEST_F(GuardVerdicts, AnotherWritersReleaseIsNotMixedWithTheRevert) {
+  put(guarded({config("web", "two"), app("web", "web:2")}), "bob");
+  run(5);
+  put_later({app("web", "web:3")}, "ann");
+  run(25);
+  ASSERT_EQ(later_state(), "Kept");
+  ASSERT_EQ(state(), "Watching ");
+  crash("web");
+  run(120);
+  EXPECT_EQ(mode() + image(), "twoweb:3") << message();
+}
+
+}  // namespace
+}  // namespace kubus::store::testing
