@@ -4,6 +4,7 @@
 #include "bus/kit/feed.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/replaced.h"
+#include "schemas/lib/base/strings.h"
 #include "services/history/inquiry/people.h"
 #include "tests/components/guards/guarded_cluster.h"
 
