@@ -27,13 +27,32 @@ expect "the changes stay" cat "$work/out"
 
 say "A crash reverts the whole command"
 code=0
-shop three 'kubus.io/fake-exit: 1 after 0s' | ann apply -f - --guard 1m >"$work/out" || code=$?
+shop three 'kubus.io/fake-exit: 1 after 2s' | ann apply -f - --guard 1m >"$work/out" || code=$?
 equal 3 echo "$code"
 expect "ann changed configmap/web" cat "$work/out"
 expect "because deployment/web got the Problem Crashing" cat "$work/out"
 equal two mode
 expect "ann's guard/apply-" kubus blame configmap/web -n shop
 expect Reverted ann get guards
+
+say "A canary is held, a repeated command has its Guard's result, and nothing stays held"
+refuse "needs --guard" ann apply -f - --canary < <(shop held)
+ann rollout status deployment/web >/dev/null
+shop held | ann apply -f - --guard 5m --canary >"$work/first" 2>&1 &
+first=$!
+eventually 10 "held at the first new Pod: deployment/web" cat "$work/first"
+eventually 10 "2 1" ann get deployment web -o 'jsonpath={.status.readyReplicas} {.status.updatedReplicas}'
+shop held | ann apply -f - --guard 1s >"$work/second" 2>&1 &
+second=$!
+eventually 10 "still judges these objects" cat "$work/second"
+ann delete "$(ann get guards --field-selector status.state=Watching -o name)" >/dev/null
+for job in "$first" "$second"; do
+  if wait "$job"; then
+    say "a command reports success without a verdict"
+    exit 1
+  fi
+done
+ann rollout status deployment/web --timeout 20s >/dev/null
 
 say "A confirmation keeps the change"
 expect "kubus confirm apply-" ann apply -f - --confirm 1m < <(shop four)

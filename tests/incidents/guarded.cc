@@ -13,7 +13,7 @@
 namespace kubus::incidents {
 namespace {
 
-constexpr int kGuardSeconds = 300;
+constexpr int kGuardSeconds = 300, kDeadlineSeconds = 600;
 
 // Each write of the culprit is a command with a Guard of its own.
 class GuardedTrial {
@@ -43,14 +43,13 @@ class GuardedTrial {
     }
     culprit_.clear();
     if (guards_ == 0) return "no write of the culprit can be guarded";
-    for (int i = 0; i < kGuardSeconds + 10 && count(guards::kWatching) > 0; ++i)
+    for (int i = 0; i < kGuardSeconds + kDeadlineSeconds && count(guards::kWatching) > 0; ++i)
       script_.run("wait 1");
     for (const Object& guard : verbose_ ? stage_.all(guards::kind()) : std::vector<Object>())
       fmt::print("  {}\n",
                  json::serialize(codec::part_to_value(guard.kind(), guard.bytes(), "status")));
     if (count(guards::kReverted) == 0)
-      return count(guards::kFailed) > 0 ? "the revert is impossible"
-                                        : "no watched object gets a Problem in time";
+      return count(guards::kFailed) > 0 ? "the Guard fails" : "the Guard keeps it";
     try {
       script_.run(truth_.at(truth_.contains("healed") ? "healed" : "works"));
     } catch (const StepFailed&) {

@@ -141,9 +141,11 @@ class Comparison {
     double least = rise_.signal == requests::Signal::kMissingPages && limit_ == 0 ? 0.5 : limit_;
     bool old_fail_too = old_.bad > 1 && 2 * old_.share() > worst.share();
     Count usual = old_fail_too ? past_ : past_ + old_;
-    // A few requests are measure enough for an outage, but only when no more will come.
-    bool outage = facts_.time_is_over && worst.share() > kOutageShare;
-    if (worst.share() <= least || !is_clearly_worse(worst, usual, outage ? 0 : kStrongEvidence) ||
+    // A few requests are measure enough for an outage, and any are when no more will come.
+    double evidence = worst.share() <= kOutageShare ? kStrongEvidence
+                      : facts_.time_is_over         ? 0
+                                                    : kWeakEvidence;
+    if (worst.share() <= least || !is_clearly_worse(worst, usual, evidence) ||
         has_stopped(worst.share(), usual.share()))
       return {};
     auto with = [&](Outcome outcome, const std::string& remark) {

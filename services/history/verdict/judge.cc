@@ -197,6 +197,9 @@ Verdict judge(const Facts& facts) {
   Verdict out = all.empty() ? Verdict() : *std::ranges::max_element(all, {}, weight);
   if (!facts.time_is_over && out.outcome != Outcome::kBad && out.outcome != Outcome::kWaiting)
     out = {Outcome::kWaiting};
+  out.untried = std::ranges::any_of(facts.subjects, [](const auto& entry) {
+    return entry.second.rolls && entry.second.now.untried;
+  });
   out.requests = judged;
   return out;
 }
@@ -206,13 +209,13 @@ std::string to_text(const Verdict& verdict, std::string_view name) {
     return fmt::format("{} has a fault with another cause ({})", name, verdict.reason);
   if (verdict.subject) return fmt::format("{} {}", name, verdict.predicate);
   if (verdict.outcome == Outcome::kWaiting) return "its time isn't over";
+  const char* rollouts = verdict.untried ? "a workload keeps its old Pods, by a pause or OnDelete"
+                                         : "the rollouts have finished";
   if (verdict.requests == 0)
-    return "the rollouts have finished, and nothing is worse. No request passed a route, so the "
-           "Pods have decided";
-  return fmt::format(
-      "the rollouts have finished, nothing is worse, and {} request{} failed no more often than "
-      "before",
-      verdict.requests, verdict.requests == 1 ? "" : "s");
+    return fmt::format(
+        "{}, and nothing is worse. No request passed a route, so the Pods have decided", rollouts);
+  return fmt::format("{}, nothing is worse, and {} request{} failed no more often than before",
+                     rollouts, verdict.requests, verdict.requests == 1 ? "" : "s");
 }
 
 }  // namespace kubus::verdict

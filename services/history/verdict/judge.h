@@ -54,6 +54,7 @@ struct Verdict {
   // Continues a sentence that starts with the subject's name, and names nothing itself: "got the
   // Problem Crashing, and fewer Pods serve than its strategy allows".
   std::string predicate = {};
+  bool untried = false;   // a new template has no Pods yet, because somebody must start them
   uint64_t requests = 0;  // how many were judged; 0: the Pods have decided alone
 };
 

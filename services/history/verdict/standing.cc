@@ -95,7 +95,9 @@ void read_rollout(diagnosis::View& view, const json::object& whole, Standing* ou
       number_in(object_in(whole, "status"), "observedGeneration") >= out->object.generation();
   bool by_hand =
       flag_in(spec, "paused") || text_in(object_in(spec, "updateStrategy"), "type") == "OnDelete";
-  out->replaced = seen && (by_hand || (numbers.updated >= numbers.to_update && numbers.old == 0));
+  bool replaced = numbers.updated >= numbers.to_update && numbers.old == 0;
+  out->untried = by_hand && !replaced;
+  out->replaced = seen && (by_hand || replaced);
   out->finished =
       out->replaced && (by_hand || std::min(numbers.available, out->serving) >= numbers.wanted);
 }

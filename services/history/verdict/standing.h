@@ -41,6 +41,7 @@ struct Standing {
   // `replaced`: no Pod of an earlier template is left. `finished`: and all are available; a custom
   // object's operator has seen it, and reports it as ready; a Job has ended.
   bool replaced = true, finished = true;
+  bool untried = false;  // it is paused or has the strategy OnDelete, so old Pods stay
   int64_t deadline_seconds = kUsualDeadlineSeconds, min_ready_seconds = 0;
 };
 

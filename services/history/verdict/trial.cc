@@ -146,12 +146,12 @@ void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subje
     subject->moved_at = facts_.now;
   int64_t last_ready = 0;
   for (const PodFacts& pod : now.pods) {
-    // A Pod's sandbox is younger than a moment at which the Pod existed only after a reboot.
-    for (int64_t mark :
-         {facts_.changed_at, subject->finished_at, look.awake_since - kAftermathSeconds}) {
-      if (mark >= facts_.changed_at && pod.created < mark && pod.sandbox_at > mark)
-        subject->rebooted_at = std::max(subject->rebooted_at, pod.sandbox_at);
-    }
+    // Only a reboot gives a new sandbox to a Pod that has run before.
+    bool has_run = pod.sandbox_at > std::max(facts_.changed_at, subject->finished_at) &&
+                   pod.created <= (subject->rolls ? subject->finished_at : facts_.changed_at);
+    bool was_off = look.awake_since > facts_.changed_at && pod.created < look.awake_since &&
+                   pod.sandbox_at >= look.awake_since - 1;
+    if (has_run || was_off) subject->rebooted_at = std::max(subject->rebooted_at, pod.sandbox_at);
     if (!subject->rolls || subject->finished_at != 0) continue;
     bool known = std::ranges::count(before.pods, pod.uid, &PodFacts::uid) > 0;
     if (pod.phase == Phase::kEnding || (pod.phase == Phase::kStarting && !known))

@@ -4,7 +4,6 @@
 
 #include <boost/json.hpp>
 #include <map>
-#include <ratio>
 #include <set>
 
 #include "bus/kit/requests.h"
@@ -12,7 +11,6 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
-#include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/guards/guards.h"
 #include "tests/sim/workload/user.h"
 
@@ -43,15 +41,16 @@ class GuardedUser : public User {
       json::value status = status_of(stage_.chronicle.find({&guards::kind(), "default", name}));
       bool unconfirmed =
           !text_in(status, "confirmBy").empty() && text_in(status, "confirmTime").empty();
-      bool due = unconfirmed || command.had_problem;
       std::string_view state = text_in(status, "state");
       stage_.story.count(state == guards::kReverted ? "guard that reverts" : "guard that keeps");
-      // Whether a Problem that follows an older one is new depends on its reason.
-      // A new leader watches longer.
-      if ((command.was_troubled || (!due && command.had_late_problem)) && !unconfirmed)
-        due = state == guards::kReverted;
-      if (state != (due ? guards::kReverted : guards::kKept))
-        wrong(fmt::format("{} is {}: {}", name, state, text_in(status, "message")));
+      bool watches = !text_in(status, "watchUntil").empty(), due = state == guards::kReverted;
+      // Faults of the cluster can harm a good release, or be the cause beside a bad one.
+      std::string_view reason = text_in(status, "reason");
+      bool right =
+          watches && command.had_problem && (reason == "OtherCause" || reason == "Unproven");
+      if (due) right = unconfirmed || (watches && (command.bad || command.had_problem));
+      if (state == guards::kKept) right = !unconfirmed && !(watches && command.bad);
+      if (!right) wrong(fmt::format("{} is {}: {}", name, state, text_in(status, "message")));
       if (command.reverts.size() != (due ? 1U : 0U))
         wrong(fmt::format("{} reverted {} times", name, command.reverts.size()));
       if (command.restarts > 1) wrong(name + " restarted the Deployment twice");
@@ -60,9 +59,9 @@ class GuardedUser : public User {
 
  private:
   struct Command {
-    std::string before;  // the content of both objects
-    int64_t watch_until = 0;
-    bool was_troubled = false, had_problem = false, had_late_problem = false;
+    std::string before;             // the content of both objects
+    bool bad = false;               // its image doesn't exist
+    bool had_problem = false;       // while its Guard was the latest
     std::set<std::string> reverts;  // the ids of requests
     int restarts = 0;
   };
@@ -84,13 +83,9 @@ class GuardedUser : public User {
     ObjectKey changed = key_of(event.event());
     if (changed.kind == nullptr) return;
     bool is_guard = *changed.kind == guards::kind() && changed.name.starts_with(name_ + "-");
-    if (changed == problem_ && event->type() == wire::EventType::Added) {
-      for (auto& [name, command] : commands_) {
-        command.had_problem |= event->time() / std::nano::den < command.watch_until;
-        command.had_late_problem |=
-            command.watch_until != 0 && name == fmt::format("{}-{}", name_, count_);
-      }
-    }
+    if (auto latest = commands_.find(fmt::format("{}-{}", name_, count_));
+        changed == problem_ && latest != commands_.end())
+      latest->second.had_problem = true;
     // The content before a request is that after the previous one.
     if (changed == map_ || changed == app_) {
       if (std::exchange(request_, string_of(event->request_id())) != request_)
@@ -98,11 +93,9 @@ class GuardedUser : public User {
       objects_[changed] = *event.object();
     }
     if (is_guard && event->type() == wire::EventType::Added) {
-      json::value status = status_of(*event.object());
-      commands_[changed.name] = {
-          .before = before_,
-          .watch_until = codec::parse_time(text_in(status, "watchUntil")).value_or(0),
-          .was_troubled = static_cast<bool>(stage_.chronicle.find(problem_))};
+      commands_[changed.name] = {.before = before_,
+                                 .bad = image_of(objects_[app_]) == "web:none",
+                                 .had_problem = static_cast<bool>(stage_.chronicle.find(problem_))};
     }
     auto guard = guards::guard_behind(text_of(event->actor()), text_of(event->source()));
     if (is_guard) guard = changed;
