@@ -126,10 +126,15 @@ class Comparison {
   Comparison(const Facts& facts, const RuleSteps& rule, const Steps& past, requests::Signal signal,
              const requests::Limit& limit)
       : facts_(facts), rule_(rule), rise_{.signal = signal}, limit_(limit.share.value_or(0)) {
-    // An outage that began just before the change is the measure, and not the calm before it.
-    Count all = count(sum_of(past)),
-          last = count(sum_of(past, facts.changed_at - kRecentSeconds / 2));
-    past_ = is_clearly_worse(last, all, kWeakEvidence) ? last : all;
+    past_ = count(sum_of(past));
+    // Seeks failures that began shortly before the change, and lasted until then.
+    Count last;
+    for (const auto& [start, tally] : std::views::reverse(past)) {
+      if (start < facts.changed_at - kRecentSeconds || count(tally).bad == 0) break;
+      last = last + count(tally);
+      began_before_ |=
+          is_clearly_worse(last, {past_.bad - last.bad, past_.all - last.all}, kStrongEvidence);
+    }
     old_ = count(sum_of(rule.renewed.empty() ? Steps() : rule.old));
     whole_ = count(sum_of(rule.sample));
     recent_ = count(sum_of(rule.sample, facts.now - kRecentSeconds));
@@ -161,6 +166,8 @@ class Comparison {
     bool beside = !rule_.renewed.empty() && !old_fail_too &&
                   requests::rules_out(count(sum_of(rule_.old, facts_.now - kRecentSeconds / 4)).all,
                                       worst.share());
+    if (!beside && began_before_)
+      return with(Outcome::kUnproven, "but that began before the change");
     if (!beside && !is_bad_at_edge(rule_.sample, whole_.share(), usual.share()))
       return with(Outcome::kUnproven, "but answered well at first");
     if (!has_lasted()) return with(Outcome::kWaiting, "which may pass");
@@ -238,6 +245,7 @@ class Comparison {
   const RuleSteps& rule_;
   requests::Rise rise_;  // only for its way to count
   double limit_;
+  bool began_before_ = false;
   Count past_, old_, whole_, recent_;
 };
 

@@ -1,0 +1,80 @@
+#include "services/history/verdict/compared_requests.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <random>
+
+namespace kubus::verdict {
+namespace {
+
+constexpr int64_t kChange = 10'000, kWatchSeconds = 120;
+
+// Returns the share of failures at so many seconds after the change, which may be negative.
+using Shares = std::function<double(int64_t seconds)>;
+
+// Judges every two seconds a change of a Service without a rollout, until there is a verdict.
+// Returns it with its time.
+std::pair<Outcome, int64_t> follow(int per_step, const Shares& share, uint32_t seed) {
+  std::mt19937 random(seed);
+  Facts facts{.changed_at = kChange};
+  facts.subjects[{&schema::builtin_kind("", "services"), "shop", "web"}].watched.any_reason = true;
+  for (int64_t at = -60;; at += requests::kIntervalSeconds) {
+    requests::Tally tally;
+    std::bernoulli_distribution fails(share(at));
+    for (int i = 0; i < per_step; ++i) tally.count(fails(random) ? 500 : 200, 5);
+    facts.figures.push_back(
+        {{"shop", "ingresses", "front"}, "", kChange + at, 2, {{{"/", "web", "web-0"}, tally}}});
+    facts.now = kChange + at + requests::kIntervalSeconds;
+    facts.time_is_over = at >= kWatchSeconds;
+    if (at < 0) continue;
+    if (Outcome outcome = judge(facts).outcome; outcome != Outcome::kWaiting) return {outcome, at};
+  }
+}
+
+TEST(ComparedRequests, ASteadyShareOfErrorsIsGood) {
+  for (uint32_t seed = 0; seed < 48; ++seed) {
+    double share = std::array{0.01, 0.05, 0.2, 0.5}.at(seed % 4);
+    int per_step = std::array{2, 10, 100}.at(seed % 3);
+    EXPECT_EQ(follow(
+                  per_step, [&](int64_t) { return share; }, seed)
+                  .first,
+              Outcome::kGood)
+        << seed;
+  }
+}
+
+TEST(ComparedRequests, ARiseWithTheChangeIsBadBeforeTheTimeIsOver) {
+  for (uint32_t seed = 0; seed < 20; ++seed) {
+    auto [outcome, at] = follow(
+        10, [](int64_t time) { return time < 0 ? 0.02 : 0.4; }, seed);
+    EXPECT_EQ(outcome, Outcome::kBad) << seed;
+    EXPECT_LT(at, 60) << seed;
+  }
+}
+
+TEST(ComparedRequests, ABurstThatEndsIsGood) {
+  EXPECT_EQ(follow(
+                10, [](int64_t time) { return time >= 0 && time < 10 ? 1 : 0; }, 1)
+                .first,
+            Outcome::kGood);
+}
+
+TEST(ComparedRequests, AnOutageThatBeginsLaterIsNotProvenToFollowFromTheChange) {
+  EXPECT_EQ(follow(
+                10, [](int64_t time) { return time >= 60 ? 1 : 0; }, 1)
+                .first,
+            Outcome::kUnproven);
+}
+
+TEST(ComparedRequests, AnOutageThatBeganJustBeforeIsNotBad) {
+  for (int64_t lead : {4, 10, 20, 40})
+    EXPECT_NE(follow(
+                  10, [&](int64_t time) { return time >= -lead ? 1 : 0; }, 1)
+                  .first,
+              Outcome::kBad)
+        << lead;
+}
+
+}  // namespace
+}  // namespace kubus::verdict
