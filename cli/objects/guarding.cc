@@ -87,6 +87,11 @@ std::optional<kit::EventView> event_of_entry(Session& session, const json::value
   return events && !events->empty() ? std::optional(events->front()) : std::nullopt;
 }
 
+bool is_problem(const ObjectKey& key) {
+  return key.kind != nullptr && key.kind->group == "kubus.io" &&
+         key.kind->builtin_resource().ends_with("problems");
+}
+
 std::string name_of_entry(Session& session, const json::value& entry, std::string_view ns) {
   if (!text_in(entry, "name").empty()) return printable(text_in(entry, "name"));
   if (number_in(entry, "revision") == 0) return "other objects";
@@ -196,7 +201,7 @@ class GuardFollower {
         inquiry::changes_with(session_, guard.revision().value(), inquiry::UndoScope::kRequest);
     if (!event || !last || event->kind() == nullptr) return;
     ObjectKey about = verdict::key_of_change(*event);
-    if (about.kind->group == "kubus.io" && about.kind->builtin_resource().ends_with("problems")) {
+    if (is_problem(about)) {
       json::value whole = inquiry::value_of(*event);
       const json::object& subject = object_in(object_in(whole, "spec"), "subject");
       about.kind =
@@ -217,35 +222,57 @@ class GuardFollower {
       say("\n" + to_text(*answer, key_.ns));
   }
 
-  // Returns the newest Guard of the same objects that still ran when `own` was created; may be
-  // empty.
+  // An earlier try may have created the namespace, so its Guard lies in another one.
+  Result<std::vector<Object>> nearby_guards() {
+    std::set<std::string> namespaces{key_.ns, "default", call_.options.text("namespace")};
+    for (const ApplyStep& step : steps_) namespaces.insert(step.manifest.key.ns);
+    namespaces.erase("");
+    std::vector<Object> out;
+    for (const std::string& ns : namespaces) {
+      auto all = session_.list_all(guards::kind(), ns, "", "");
+      if (!all && all.error().code != Code::kForbidden) return all.error();
+      if (all) out.insert(out.end(), all->items.begin(), all->items.end());
+    }
+    return out;
+  }
+
+  // Returns the newest Guard of the same objects, if it still ran when `own` was created, or has
+  // failed for a Problem that is still open. May be empty.
   Result<Object> earlier_guard(const Object& own) {
-    auto all = session_.list_all(guards::kind(), key_.ns, "", "");
+    auto all = nearby_guards();
+    if (!all) return all.error();
     auto versions = inquiry::versions_of(session_, key_, {});
-    if (!all) return all.error().code == Code::kForbidden ? Result<Object>(Object()) : all.error();
     Revision created =
         versions && !versions->empty() ? versions->back().revision() : own.revision();
-    std::pair<int64_t, Object> out;
-    for (const Object& guard : all->items) {
+    auto is_applied = [&](const kit::EventView& change) {
+      return std::ranges::count(steps_, verdict::key_of_change(change),
+                                [](const ApplyStep& step) { return step.manifest.key; }) > 0;
+    };
+    Object newest;
+    json::value found;
+    for (const Object& guard : *all) {
       json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
       int64_t first = number_in(status, "firstRevision");
-      if (first <= out.first || std::cmp_greater(first, created.value()) ||
-          text_in(status, "watchUntil").empty() ||
-          (guards::has_ended(text_in(status, "state")) && guard.revision() < created))
+      if (first <= number_in(found, "firstRevision") || std::cmp_greater(first, created.value()) ||
+          text_in(status, "watchUntil").empty())
         continue;
       auto changes = inquiry::changes_with(session_, static_cast<uint64_t>(first),
                                            inquiry::UndoScope::kRequest);
-      auto is_applied = [&](const kit::EventView& change) {
-        return std::ranges::count(steps_, verdict::key_of_change(change),
-                                  [](const ApplyStep& step) { return step.manifest.key; }) > 0;
-      };
-      if (changes && std::ranges::any_of(*changes, is_applied)) out = {first, guard};
+      if (changes && std::ranges::any_of(*changes, is_applied))
+        std::tie(newest, found) = std::tie(guard, status);
     }
-    return out.second;
+    if (!newest || !guards::has_ended(text_in(found, "state")) || newest.revision() > created)
+      return newest;
+    auto problem = text_in(found, "state") == guards::kFailed
+                       ? event_of_entry(session_, value_in(found, "problem"))
+                       : std::nullopt;
+    bool lasts = problem && is_problem(verdict::key_of_change(*problem)) &&
+                 session_.get(verdict::key_of_change(*problem));
+    return lasts ? newest : Object();
   }
 
   Status follow_earlier(const Object& guard) {
-    say(fmt::format("the command changed nothing, but guard/{} still judges these objects",
+    say(fmt::format("the command changed nothing, so the verdict of guard/{} counts",
                     guard.name()));
     json::value whole = codec::to_value(guard.kind(), guard.bytes());
     int64_t until =

@@ -44,7 +44,7 @@ eventually 10 "held at the first new Pod: deployment/web" cat "$work/first"
 eventually 10 "2 1" ann get deployment web -o 'jsonpath={.status.readyReplicas} {.status.updatedReplicas}'
 shop held | ann apply -f - --guard 1s >"$work/second" 2>&1 &
 second=$!
-eventually 10 "still judges these objects" cat "$work/second"
+eventually 10 "so the verdict of guard/" cat "$work/second"
 ann delete "$(ann get guards --field-selector status.state=Watching -o name)" >/dev/null
 for job in "$first" "$second"; do
   if wait "$job"; then

@@ -39,7 +39,9 @@ bool Canaries::holds(const Object& deployment) const {
     if (!runs_with_canary(at->second)) continue;
     const auto* status = at->second.as<guards::v1::Guard>()->status();
     // For a moment, the Guard doesn't know its Deployments yet.
-    if (text_of(status->state()) == guards::kPending) return true;
+    if (text_of(status->state()) == guards::kPending && status->first_revision() &&
+        status->message() == nullptr)
+      return true;
     for (const auto* held : Elements(status->held())) {
       if (text_of(held->name()) == name) return true;
     }

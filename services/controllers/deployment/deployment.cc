@@ -60,7 +60,8 @@ Deployments::Deployments(Shared& shared)
       pods_by_owner_(shared.informers.index("", "pods")),
       recorder_(shared.ports, shared.client, {.component = "deployment-controller"}),
       reconciler_(shared.ports, shared.client, {.name = "deployment"},
-                  {&deployments_, &sets_, &pods_}, [this](kit::Pass& pass) { reconcile(pass); }),
+                  {&deployments_, &sets_, &pods_, &shared.informers.of("kubus.io", "guards")},
+                  [this](kit::Pass& pass) { reconcile(pass); }),
       canaries_(shared, [this](const std::string& key, Revision cause, bus::Duration delay) {
         reconciler_.add(key, cause, delay);
       }) {

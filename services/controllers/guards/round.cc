@@ -181,6 +181,8 @@ class Round {
     if (state() == guards::kReverting) return revert();
     if (overdue) {
       status_["reason"] = "NotConfirmed";
+      found_.why_it_reverts.clear();
+      found_.only.clear();
       return revert();
     }
     if (watch_until == 0) return confirm_by;
@@ -192,11 +194,7 @@ class Round {
     constexpr int64_t kResumedSeconds = 10;
     const int64_t now = found_.looked_at = now_seconds();
     const Succession& later = found_.succession;
-    if (later.running) {
-      std::string name = later.running->empty() ? "a later Guard" : "guard/" + *later.running;
-      return go_on(name + " has taken over, and it waits for the result", {}, now + kLookSeconds);
-    }
-    found_.trial->resume(later.ended_at);
+    if (!later.running) found_.trial->resume(later.ended_at, later.reach);
     until = std::max(until, later.ended_at + kResumedSeconds);
     RecentGauges gauges(ports_.cluster, ports_.figures);
     std::set<ObjectKey> held = held_deployments();
@@ -205,18 +203,24 @@ class Round {
     if (!verdict) return verdict.error();
     std::string name = verdict->subject ? string_in(entry(*verdict->subject, {}), "name") : "";
     std::string text = to_text(*verdict, name.empty() ? "a watched object" : name);
-    if (verdict->outcome == Outcome::kBad) {
+    auto is_taken = [&](const ObjectKey& key) { return later.reach.contains(key); };
+    bool bad = verdict->outcome == Outcome::kBad, alone = !later.running && !later.stays;
+    if (bad && (alone || (!verdict->workloads.empty() &&
+                          std::ranges::none_of(verdict->workloads, is_taken)))) {
       if (Status s = record_fault(*verdict); !s) return s.error();
-      if (later.stays)
-        return fail("Superseded", text + ". A later guarded change has built on this one");
       status_["reason"] = "Problem";
-      why_it_reverts_ = text;
+      found_.why_it_reverts = text;
+      if (!alone) found_.only = verdict->workloads;
       return revert();
     }
+    std::erase_if(held, [&](const ObjectKey& key) {
+      return is_taken(key) || canary_has_passed(found_.trial->facts(), key);
+    });
+    if (later.running) {
+      name = later.running->empty() ? "a later Guard" : "guard/" + *later.running;
+      return go_on(name + " has taken over, and it waits for the result", held, now + kLookSeconds);
+    }
     if (verdict->outcome == Outcome::kWaiting) {
-      std::erase_if(held, [&](const ObjectKey& key) {
-        return canary_has_passed(found_.trial->facts(), key);
-      });
       return go_on(now >= until ? "it waits, because " + text : std::string(guards::kWatches), held,
                    now < until ? std::min(until, now + kLookSeconds) : now + kLookSeconds);
     }
@@ -224,6 +228,7 @@ class Round {
       return go_on(kAwaitsConfirmation, {}, std::min(confirm_by, now + kLookSeconds));
     if (verdict->outcome != Outcome::kGood) {
       if (Status s = record_fault(*verdict); !s) return s.error();
+      if (bad) return fail("Superseded", text + ". A later guarded change has built on this one");
       return fail(verdict->outcome == Outcome::kOtherCause ? "OtherCause" : "Unproven",
                   text + ". Nothing shows that a revert would repair it");
     }
@@ -490,7 +495,7 @@ class Round {
   // ---- reverting ----
 
   std::string why_it_reverts() const {
-    if (!why_it_reverts_.empty()) return why_it_reverts_;
+    if (!found_.why_it_reverts.empty()) return found_.why_it_reverts;
     const json::object& problem = object_in(status_, "problem");
     if (problem.empty()) return "they weren't confirmed in time";
     std::string_view name = text_in(problem, "name");
@@ -527,9 +532,10 @@ class Round {
   Status review(std::vector<UndoStep>* steps) {
     auto dependents = ports_.dependents();
     if (!dependents) return dependents.error();
-    return spare({writer_, ports_.cluster, key_, found_.command, found_.watched,
-                  *std::move(dependents), found_.succession},
-                 steps);
+    return spare(
+        {writer_, ports_.cluster, key_, found_.command, found_.watched, *std::move(dependents),
+         found_.succession, found_.only, text_in(status_, "reason") == "NotConfirmed"},
+        steps);
   }
 
   // Returns whether the revert is refused while the reviewers that the command has edited stay.
@@ -559,6 +565,7 @@ class Round {
     }
     leaves_ = false;
     list_lost(steps);
+    auto stuck = stuck_pods(steps);
     bool wrote = state() == guards::kReverting && std::ranges::any_of(steps, is_done_already);
     for (int stage = 0; stage <= last; ++stage) {
       plan->steps.clear();
@@ -577,29 +584,33 @@ class Round {
       };
       if (Status s = inquiry::execute_undo_once(writer_, &*plan, status); !s) return s;
     }
-    if (found_.trial) delete_stuck_pods(steps);
+    for (const auto& [key, pod] : stuck)
+      (void)writer_.call(kit::delete_request(key, std::nullopt, {.uid = pod}));
     // This changes nothing, unless there was no step or the store has refused or ignored one.
     set_revert_state(plan->steps, true, wrote);
     return send(ports_.cluster, status_request());
   }
 
-  // A StatefulSet waits for a Pod that isn't ready, even if its template has returned. The revert
-  // counts without this, so a writer may lack the right.
-  void delete_stuck_pods(const std::vector<UndoStep>& steps) {
-    for (const auto& [key, subject] : found_.trial->facts().subjects) {
-      auto returns = [&, &set = key, &read = subject.watched.configuration](const UndoStep& step) {
+  // A StatefulSet waits for a Pod that isn't ready, even if its template has returned. So these are
+  // deleted, if the writer may. Returns their uids.
+  std::map<ObjectKey, std::string> stuck_pods(const std::vector<UndoStep>& steps) {
+    std::map<ObjectKey, std::string> out;
+    diagnosis::SourceView view(ports_.cluster, Revision(), {.now = now_seconds()});
+    for (const auto& entry : found_.watched) {
+      auto returns = [&](const UndoStep& step) {
         return step.action == UndoStep::Action::kPatch &&
-               (step.key == set || read.contains(step.key));
+               (step.key == entry.first || entry.second.configuration.contains(step.key));
       };
-      if (key.kind->builtin_resource() != "statefulsets" || std::ranges::none_of(steps, returns))
+      if (entry.first.kind->builtin_resource() != "statefulsets" ||
+          std::ranges::none_of(steps, returns))
         continue;
-      for (const verdict::PodFacts& pod : subject.now.pods) {
-        if (pod.phase != verdict::PodFacts::Phase::kWorking && subject.new_pods.contains(pod.name))
-          (void)writer_.call(
-              kit::delete_request({&schema::builtin_kind("", "pods"), key.ns, pod.name},
-                                  std::nullopt, {.uid = pod.uid}));
+      for (const verdict::PodFacts& pod :
+           verdict::standing_of(view, view.find(entry.first).value_or(Object())).pods) {
+        if (pod.phase != verdict::PodFacts::Phase::kWorking && pod.created >= created_)
+          out[{&schema::builtin_kind("", "pods"), entry.first.ns, pod.name}] = pod.uid;
       }
     }
+    return out;
   }
 
   static bool is_done_already(const UndoStep& step) { return !has_action(step) && !step.lost; }
@@ -676,7 +687,7 @@ class Round {
   Revision revision_;    // of the Guard
   bool leaves_ = false;  // the revert has a lost step
   bool canary_ = false;
-  std::string why_it_reverts_;  // if this round has decided so
+
   int64_t created_ = 0, watch_seconds_ = 0;
 };
 

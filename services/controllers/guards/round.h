@@ -26,6 +26,8 @@ struct Findings {
   std::optional<verdict::Trial> trial;
   Successors successors;
   Succession succession;
+  std::string why_it_reverts;
+  std::set<ObjectKey> only;              // as in SparingInput
   int64_t looked_at = 0;                 // Unix seconds
   std::optional<int64_t> refused_since;  // when the revert first failed, Unix seconds
 };

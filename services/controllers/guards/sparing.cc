@@ -38,6 +38,7 @@ constexpr std::string_view kChangedSince = "somebody has changed it since",
                            kInUse = "an object that stays uses it",
                            kUsesLeft =
                                "it reads configuration that another guarded command has changed",
+                           kBuiltOn = "a later guarded command has built on it",
                            kScaledSince = "its replicas, because they were changed since",
                            kFieldsRefused = "a field that can't return";
 constexpr std::string_view kReplicas = "spec.replicas";
@@ -57,7 +58,14 @@ class Sparer {
       if (Status s = check_later_changes(&step); !s) return s;
       if (!step.conflicts.empty()) leave(&step, kChangedSince);
       leave_refused_fields(&step);
+      auto needs = [&](const ObjectKey& workload) {
+        return workload == step.key || in_.watched.at(workload).named.contains(step.key);
+      };
+      if (!in_.only.empty() && step.action != SparedAction::kNothing &&
+          std::ranges::none_of(in_.only, needs))
+        leave(&step, kBuiltOn);
     }
+    if (Status s = find_released_readers(); !s) return s;
     keep_releases_whole();
     if (Status s = spare_data(); !s) return s;
     // An object that stays can keep its owner and what it uses.
@@ -115,7 +123,28 @@ class Sparer {
       if (is_refusal(try_patch(step->key, alone))) refused.emplace_back(field);
     }
     if (refused.size() == spec.size()) return;
+    if (std::ranges::count(refused, "template") > 0) left_.insert(step->key);
     for (const std::string& field : refused) leave_field(step, field, kFieldsRefused);
+  }
+
+  // A later guarded command may have given new Pods to a workload that this one only restarted.
+  Status find_released_readers() {
+    // Without a confirmation, nothing may stay.
+    if (in_.unconfirmed) return {};
+    for (const auto& [key, watched] : in_.watched) {
+      if (watched.configuration.empty() || watched.changed) continue;
+      auto later = inquiry::versions_of(in_.cluster, key, {.after = in_.command.back().revision()});
+      if (!later) return later.error();
+      auto releases = [&](const kit::EventView& e) {
+        return std::ranges::any_of(strings_of(e->changed()),
+                                   [](const std::string& path) {
+                                     return path.starts_with("spec.template.spec");
+                                   }) &&
+               !is_taken_back(e, std::nullopt) && is_guarded(e);
+      };
+      if (std::ranges::any_of(*later, releases)) left_.insert(key);
+    }
+    return {};
   }
 
   // A workload and its configuration return together, or the result is a release that nobody made.
@@ -326,7 +355,7 @@ Status spare(const SparingInput& input, std::vector<UndoStep>* steps) {
 bool is_sparing_note(std::string_view note) {
   return std::ranges::count(
              std::array{kChangedSince, kHoldsData, kTakesClaim, kScalesClaims, kTakesOthers,
-                        kTakesGuard, kInUse, kUsesLeft, kScaledSince, kFieldsRefused},
+                        kTakesGuard, kInUse, kUsesLeft, kBuiltOn, kScaledSince, kFieldsRefused},
              note) > 0;
 }
 

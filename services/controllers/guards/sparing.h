@@ -17,6 +17,9 @@ struct SparingInput {
   const verdict::WatchList& watched;
   std::vector<Object> dependents;  // all claims, Guards and objects with owners
   const Succession& succession;
+  // If a later command has built on the rest: the workloads that return, with what they name.
+  const std::set<ObjectKey>& only;
+  bool unconfirmed = false;  // that is why it reverts
 };
 
 // Turns into lost steps those that would overwrite a later change, or that would delete a claim,

@@ -23,25 +23,34 @@ uint64_t revision_in(const json::object& status, const char* field) {
   return static_cast<uint64_t>(number_in(status, field));
 }
 
+// Labels, a restart or other replicas don't make a release.
+bool is_release(const kit::EventView& change) {
+  auto is_minor = [](const std::string& path) {
+    return path.starts_with("metadata.") || path.starts_with("spec.template.metadata") ||
+           path == "spec.replicas";
+  };
+  return change->type() != wire::EventType::Modified ||
+         !std::ranges::all_of(strings_of(change->changed()), is_minor);
+}
+
 // Returns what a command changes or restarts.
 std::set<ObjectKey> reach_of(const inquiry::Events& command, const verdict::WatchList& watched) {
   std::set<ObjectKey> out;
-  for (const kit::EventView& change : command) out.insert(verdict::key_of_change(change));
+  for (const kit::EventView& change : command) {
+    if (is_release(change)) out.insert(verdict::key_of_change(change));
+  }
   for (const auto& [key, one] : watched) {
     if (!one.configuration.empty()) out.insert(key);
   }
   return out;
 }
 
-Result<bool> overlaps(inquiry::Source& cluster, const json::object& status,
-                      const std::set<ObjectKey>& reach) {
+Result<std::set<ObjectKey>> reach_of_guard(inquiry::Source& cluster, const json::object& status) {
   std::set<std::string> unlisted;
   auto command = command_of(cluster, status);
   auto watched = command ? verdict::find_watched(cluster, *command, &unlisted) : command.error();
-  if (!watched)
-    return watched.error().code == Code::kExpired ? Result<bool>(false) : watched.error();
-  return std::ranges::any_of(reach_of(*command, *watched),
-                             [&](const ObjectKey& key) { return reach.contains(key); });
+  if (!watched && watched.error().code != Code::kExpired) return watched.error();
+  return watched ? reach_of(*command, *watched) : std::set<ObjectKey>();
 }
 
 }  // namespace
@@ -81,12 +90,19 @@ Result<Succession> Successors::find(inquiry::Source& cluster, const std::vector<
     };
     bool later = same("name") && same("actor") && other.contains("watchUntil") &&
                  revision_in(other, "firstRevision") > revision_in(status, "lastRevision");
-    auto succeeds = later ? overlaps(cluster, other, reach_of(command, watched)) : false;
-    if (!succeeds) return succeeds.error();
+    auto reach = later ? reach_of_guard(cluster, other) : std::set<ObjectKey>();
+    if (!reach) return reach.error();
     examined_.insert(uid);
-    if (*succeeds) found_[uid] = guard;
+    auto is_own = [&](const ObjectKey& key) {
+      auto one = watched.find(key);
+      return std::ranges::count(command, key, verdict::key_of_change) > 0 ||
+             (one != watched.end() && !one->second.configuration.empty());
+    };
+    if (std::ranges::none_of(*reach, is_own)) continue;
+    found_[uid] = guard;
+    reach_.merge(*reach);
   }
-  Succession out;
+  Succession out{.reach = reach_};
   for (const auto& [uid, guard] : found_) {
     json::object other = status_in(guard);
     std::string_view state = text_in(other, "state");

@@ -17,8 +17,9 @@ Result<inquiry::Events> command_of(inquiry::Source& source, const boost::json::o
 struct Succession {
   // Such a Guard runs, so the earlier one waits. This is its name, or "" in another namespace.
   std::optional<std::string> running;
-  bool stays = false;    // one has left changes, so the earlier one must revert nothing
-  int64_t ended_at = 0;  // of the last one, in Unix seconds
+  bool stays = false;         // one has left changes
+  std::set<ObjectKey> reach;  // what they change or restart
+  int64_t ended_at = 0;       // of the last one, in Unix seconds
   // Those that have reverted entirely, with their revisions. They count as if they had never run.
   std::map<ObjectKey, std::pair<uint64_t, uint64_t>> reverted;
 };
@@ -31,7 +32,8 @@ class Successors {
                           const inquiry::Events& command, const verdict::WatchList& watched);
 
  private:
-  std::set<std::string> examined_;       // uids
+  std::set<std::string> examined_;  // uids
+  std::set<ObjectKey> reach_;
   std::map<std::string, Object> found_;  // the last version that was seen, by uid
 };
 

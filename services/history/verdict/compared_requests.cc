@@ -86,8 +86,7 @@ class Sorter {
       rule.watched = is_watched(one.route, ns, place);
     auto pod = new_pods_.find({ns, place.pod});
     // A StatefulSet gives its new Pod the name of the old one.
-    if (pod != new_pods_.end() && one.start + one.seconds > pod->second.second &&
-        one.start >= facts_.resumed_at) {
+    if (pod != new_pods_.end() && one.start + one.seconds > pod->second.second) {
       rule.renewed.insert(pod->second.first);
       rule.sample[one.start] += tally;
     } else if (one.start < facts_.changed_at) {
@@ -105,9 +104,7 @@ class Sorter {
     place.service.erase(0, place.service.find('/') + 1);
     return std::ranges::any_of(facts_.subjects, [&](const auto& entry) {
       const auto& [key, subject] = entry;
-      const Watched& watched = subject.watched;
-      if (!watched.any_reason && !watched.reasons.contains(diagnosis::Reason::kCrashing))
-        return false;
+      if (!subject.watched.has_requests()) return false;
       return key == explanation::route_key(route) ||
              (key.ns == ns &&
               requests::counts_for(place, kept::owner_name(key.kind->kind, key.name)));
@@ -268,6 +265,7 @@ std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
       Verdict one = limit.off ? Verdict() : Comparison(facts, rule, past, signal, limit).run();
       if (one.outcome == Outcome::kGood) continue;
       one.subject = explanation::route_key(name.first);
+      one.workloads = rule.renewed;
       out.push_back(std::move(one));
     }
   }
@@ -281,6 +279,8 @@ bool canary_has_passed(const Facts& facts, const ObjectKey& deployment) {
   constexpr double kTolerance = 0.02;
   const Subject& it = facts.subjects.at(deployment);
   if (!it.now.object || !it.rolls || it.now.replaced) return true;
+  // It returns to a template whose Pods have served all along.
+  if (it.now.updated > 0 && it.new_pods.empty()) return true;
   auto canary = std::ranges::find_if(it.now.pods, [&](const PodFacts& pod) {
     return pod.phase == PodFacts::Phase::kWorking && it.new_pods.contains(pod.name);
   });

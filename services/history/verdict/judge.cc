@@ -52,7 +52,7 @@ class ObjectJudge {
     if (!it_.now.object) return {};
     bool under_way = it_.rolls && it_.finished_at == 0;
     if (finding_ != nullptr && (under_way || (is_worse(it_) && !began_earlier()))) return failure();
-    if (!under_way) return {};
+    if (!under_way) return it_.rolls && facts_.time_is_over ? proof() : Verdict();
     if (!facts_.time_is_over || facts_.now < start_or(it_.advanced_at) + it_.now.deadline_seconds)
       return waiting();
     return {Outcome::kBad, key_, "RolloutStuck", "has passed its progress deadline"};
@@ -60,7 +60,7 @@ class ObjectJudge {
 
  private:
   int64_t start_or(int64_t time) const {
-    return std::max({facts_.changed_at, facts_.resumed_at, time});
+    return std::max({facts_.changed_at, it_.resumed ? facts_.resumed_at : 0, time});
   }
 
   // These findings appear minutes after their start. The start of others can be any earlier change.
@@ -69,6 +69,19 @@ class ObjectJudge {
     Reason reason = finding_->reason;
     return (reason == kInitWaiting || reason == kScalingLimited || reason == kScalingFailed) &&
            finding_->start < facts_.changed_at;
+  }
+
+  // A rollout that finishes late must still be watched, and its Pods must serve at the end.
+  Verdict proof() const {
+    constexpr int64_t kProofSeconds = 20;
+    int64_t least = std::min(kProofSeconds, facts_.over_at - facts_.changed_at - 1);
+    if (can_restart(*key_.kind) && it_.finished_at > facts_.changed_at + 1 &&
+        facts_.now < it_.finished_at + least)
+      return {Outcome::kWaiting, key_, "", "has only just rolled out"};
+    if (it_.now.serving >= std::min(it_.before.serving, it_.now.wanted)) return {};
+    bool waits = facts_.now < facts_.over_at + it_.now.deadline_seconds;
+    return {waits ? Outcome::kWaiting : Outcome::kUnproven, key_, "",
+            "has fewer serving Pods than before"};
   }
 
   Verdict waiting() const {
@@ -93,11 +106,11 @@ class ObjectJudge {
     Reason reason = finding_->reason;
     int64_t since = std::max(start_or(finding_->start), helped_until());
     if (it_.rebooted_at != 0) since = std::max(since, it_.rebooted_at + kRebootSeconds);
-    int64_t own_move = it_.finished_at == 0 ? it_.moved_at : 0;
+    int64_t own_move = it_.finished_at == 0 ? it_.moved_at : it_.grew_at;
     int64_t lasted = facts_.now - since, quiet = facts_.now - std::max(since, own_move);
     bool flickers = reason == Reason::kProbeFailing && lasted < kFlickerSeconds;
     if (it_.now.serving < std::min(it_.now.least, it_.before.serving) && lasted >= 0 && !flickers &&
-        facts_.resumed_at == 0)
+        !it_.resumed)
       return "fewer Pods serve than its strategy allows";
     if (is_certain() && quiet >= (reason == Reason::kImageUnavailable ? kPullSeconds : 0))
       return "only another change could end it";
@@ -185,7 +198,10 @@ bool is_worse(const Subject& subject) {
 Verdict judge(const Facts& facts) {
   uint64_t judged = 0;
   std::vector<Verdict> all = judge_requests(facts, &judged);
-  for (const auto& [key, subject] : facts.subjects) all.push_back(ObjectJudge(facts, key).run());
+  for (const auto& [key, subject] : facts.subjects) {
+    all.push_back(ObjectJudge(facts, key).run());
+    if (can_restart(*key.kind)) all.back().workloads = {key};
+  }
   for (Verdict& one : all) {
     if (one.outcome > Outcome::kWaiting && facts.excused.contains(*one.subject))
       one.outcome = Outcome::kOtherCause;

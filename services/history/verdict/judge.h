@@ -20,8 +20,10 @@ struct Subject {
   Watched watched;
   Standing before, now;
   bool rolls = false;       // the change has started a rollout of it
+  bool resumed = false;     // another release has changed it up to Facts::resumed_at
   int64_t finished_at = 0;  // when that rollout, or its Job, first finished; 0: not yet
   int64_t moved_at = 0;     // when a Pod of the rollout last was starting or ending
+  int64_t grew_at = 0;      // when a Pod last was starting that came after the rollout
   int64_t advanced_at = 0;  // when the rollout last got a Pod or a ready Pod, or was held
   int64_t rebooted_at = 0;  // when a machine last started one of its Pods again
   std::map<std::string, int64_t> new_pods;  // by name, with the time of their creation
@@ -30,6 +32,7 @@ struct Subject {
 struct Facts {
   int64_t changed_at = 0, now = 0;
   bool time_is_over = false;
+  int64_t over_at = 0;  // when it was first seen to be over
   // Up to this time, another release was in force. Its Pods and requests prove nothing.
   int64_t resumed_at = 0;
   std::set<ObjectKey> written;  // by the change, in more than their labels
@@ -54,6 +57,7 @@ struct Verdict {
   // Continues a sentence that starts with the subject's name, and names nothing itself: "got the
   // Problem Crashing, and fewer Pods serve than its strategy allows".
   std::string predicate = {};
+  std::set<ObjectKey> workloads = {};  // those whose Pods fail, if that is known
   bool untried = false;   // a new template has no Pods yet, because somebody must start them
   uint64_t requests = 0;  // how many were judged; 0: the Pods have decided alone
 };

@@ -96,6 +96,7 @@ void read_rollout(diagnosis::View& view, const json::object& whole, Standing* ou
   bool by_hand =
       flag_in(spec, "paused") || text_in(object_in(spec, "updateStrategy"), "type") == "OnDelete";
   bool replaced = numbers.updated >= numbers.to_update && numbers.old == 0;
+  out->updated = seen ? numbers.updated : 0;
   out->untried = by_hand && !replaced;
   out->replaced = seen && (by_hand || replaced);
   out->finished =

@@ -37,7 +37,8 @@ struct Standing {
   std::optional<diagnosis::Finding> finding;  // never one about requests
   std::vector<PodFacts> pods;                 // of a workload, without those that have finished
   int64_t wanted = 0, serving = 0;
-  int64_t least = 0;  // the Pods that its strategy keeps serving
+  int64_t updated = 0;  // the Pods with its present template
+  int64_t least = 0;    // the Pods that its strategy keeps serving
   // `replaced`: no Pod of an earlier template is left. `finished`: and all are available; a custom
   // object's operator has seen it, and reports it as ready; a Job has ended.
   bool replaced = true, finished = true;

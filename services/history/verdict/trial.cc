@@ -62,10 +62,12 @@ Trial::Trial(inquiry::Events change, const WatchList& watched) : change_(std::mo
   for (const auto& [key, one] : watched) facts_.subjects[key].watched = one;
 }
 
-void Trial::resume(int64_t at) {
+void Trial::resume(int64_t at, const std::set<ObjectKey>& touched) {
   if (at <= facts_.resumed_at) return;
   facts_.resumed_at = at;
   for (auto& [key, subject] : facts_.subjects) {
+    if (!touched.contains(key)) continue;
+    subject.resumed = true;
     subject.finished_at = 0;
     subject.new_pods.clear();
   }
@@ -75,6 +77,8 @@ Result<Verdict> Trial::look(inquiry::Source& source, const Look& look) {
   constexpr int64_t kExplainSeconds = 10;
   facts_.now = source.now_ns() / std::nano::den;
   facts_.time_is_over = look.time_is_over;
+  if (!look.time_is_over || facts_.over_at == 0)
+    facts_.over_at = look.time_is_over ? facts_.now : 0;
   unchecked_.clear();
   if (Status s = read_subjects(source, look); !s) return s.error();
   read_figures(source, look.gauges);
@@ -137,6 +141,19 @@ Status Trial::read_before(inquiry::Source& source, const ObjectKey& key, Subject
   return {};
 }
 
+void Trial::note_start(const PodFacts& pod, const Look& look, Subject* subject) const {
+  // Only a reboot gives a new sandbox to a Pod that has run before.
+  bool has_run = pod.sandbox_at > std::max(facts_.changed_at, subject->finished_at) &&
+                 pod.created <= (subject->rolls ? subject->finished_at : facts_.changed_at);
+  bool was_off = look.awake_since > facts_.changed_at && pod.created < look.awake_since &&
+                 pod.sandbox_at >= look.awake_since - 1;
+  if (has_run || was_off) subject->rebooted_at = std::max(subject->rebooted_at, pod.sandbox_at);
+  if (pod.phase == Phase::kStarting &&
+      pod.created > std::max(facts_.changed_at, subject->rolls ? subject->finished_at : 0) &&
+      facts_.now < pod.created + subject->now.deadline_seconds)
+    subject->grew_at = facts_.now;
+}
+
 void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subject) const {
   // A scheduler needs a moment to use the room that a Pod has left.
   constexpr int64_t kAftermathSeconds = 5;
@@ -146,12 +163,7 @@ void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subje
     subject->moved_at = facts_.now;
   int64_t last_ready = 0;
   for (const PodFacts& pod : now.pods) {
-    // Only a reboot gives a new sandbox to a Pod that has run before.
-    bool has_run = pod.sandbox_at > std::max(facts_.changed_at, subject->finished_at) &&
-                   pod.created <= (subject->rolls ? subject->finished_at : facts_.changed_at);
-    bool was_off = look.awake_since > facts_.changed_at && pod.created < look.awake_since &&
-                   pod.sandbox_at >= look.awake_since - 1;
-    if (has_run || was_off) subject->rebooted_at = std::max(subject->rebooted_at, pod.sandbox_at);
+    note_start(pod, look, subject);
     if (!subject->rolls || subject->finished_at != 0) continue;
     bool known = std::ranges::count(before.pods, pod.uid, &PodFacts::uid) > 0;
     if (pod.phase == Phase::kEnding || (pod.phase == Phase::kStarting && !known))
@@ -163,7 +175,7 @@ void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subje
     auto same_template = [&](const PodFacts& one) {
       return one.phase == Phase::kWorking && one.version == pod.version;
     };
-    if (facts_.resumed_at == 0 && std::ranges::none_of(before.pods, same_template))
+    if (!subject->resumed && std::ranges::none_of(before.pods, same_template))
       subject->new_pods[pod.name] = pod.created;
   }
   if (last_ready != 0)
@@ -181,7 +193,11 @@ void Trial::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
   facts_.figures.clear();
   kept::Query query{
       .until_ns = source.now_ns(), .step_seconds = requests::kIntervalSeconds, .detailed = true};
-  for (const std::string& ns : namespaces_of(facts_)) {
+  std::set<std::string> namespaces;
+  for (const auto& [key, subject] : facts_.subjects) {
+    if (subject.watched.has_requests()) namespaces.insert(key.ns);
+  }
+  for (const std::string& ns : namespaces) {
     if (ns.empty() || gauges == nullptr) continue;
     auto measured = gauges->requests(ns, query, (facts_.changed_at - kPastSeconds) / 60 * 60);
     if (!measured) {

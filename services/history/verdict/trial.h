@@ -32,8 +32,9 @@ class Trial {
   // Reads the present state, and judges. A fault whose explanation proves another cause isn't bad.
   // Call it about every two seconds, until the outcome isn't kWaiting.
   Result<Verdict> look(inquiry::Source& source, const Look& look);
-  // Says that another release was in force until that time, so that the rollouts start again.
-  void resume(int64_t at);
+  // Says that another release was in force until that time, so that the rollouts of the objects
+  // that it has touched start again.
+  void resume(int64_t at, const std::set<ObjectKey>& touched);
 
   const Facts& facts() const { return facts_; }  // of the last look
   // Sentences about what the last look couldn't read.
@@ -42,6 +43,7 @@ class Trial {
  private:
   Status read_subjects(inquiry::Source& source, const Look& look);
   Status read_before(inquiry::Source& source, const ObjectKey& key, Subject* subject);
+  void note_start(const PodFacts& pod, const Look& look, Subject* subject) const;
   void note_progress(const ObjectKey& key, const Look& look, Subject* subject) const;
   void read_figures(inquiry::Source& source, kept::Gauges* gauges);
   Result<bool> has_other_cause(inquiry::Source& source, const Verdict& verdict,

@@ -21,6 +21,9 @@ struct Watched {
   std::set<ObjectKey> configuration;  // the changed ConfigMaps and Secrets that its containers read
   bool changed = false;               // by the command itself
   bool gets_new_pods = false;         // the command has created it or changed its template
+
+  // Whether the command can make its requests fail.
+  bool has_requests() const { return any_reason || reasons.contains(diagnosis::Reason::kCrashing); }
 };
 using WatchList = std::map<ObjectKey, Watched>;
 

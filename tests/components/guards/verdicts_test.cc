@@ -32,9 +32,52 @@ TEST_F(GuardVerdicts, WaitsForASlowStartBeyondItsTime) {
   put(guarded({app("web", "web:2")}, kShort), "bob");
   run(150);
   EXPECT_EQ(message(), "it waits, because deployment/web is still rolling out");
-  run(60);
+  run(70);
   EXPECT_EQ(state(), "Kept NoProblem");
   EXPECT_THAT(message(), HasSubstr("the Pods have decided"));
+}
+
+TEST_F(GuardVerdicts, ARolloutThatFinishesLateIsStillWatched) {
+  behaviour["web:2"] = "40";
+  put(guarded({app("web", "web:2")}, kShort), "bob");
+  run(45);
+  crash("web");
+  run(3);
+  EXPECT_EQ(state(), "Reverted Problem");
+}
+
+TEST_F(GuardVerdicts, ACanaryDoesNotHoldTheReturnToPodsThatServe) {
+  behaviour["web:2"] = "crash";
+  put({app("web", "web:1", kFive)});
+  run(5);
+  put({app("web", "web:2", kFive)});
+  run(20);
+  put(guarded({app("web", "web:1", kFive)}, kCanary), "bob");
+  run(130);
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+  EXPECT_EQ(count_pods("web:1"), 5);
+}
+
+TEST_F(GuardVerdicts, ALaterReleaseOfAnotherWorkloadDoesNotFreeABadCanary) {
+  serve_five();
+  behaviour["web:2"] = "500";
+  put(guarded({app("web", "web:2", kFive), app("other", "other:2")}, kCanary), "bob");
+  put_later({app("other", "other:3")}, "bob");
+  run(60);
+  EXPECT_EQ(image() + image("other"), "web:1other:3") << message();
+  EXPECT_LT(failed_requests, 150);
+}
+
+TEST_F(GuardVerdicts, ALaterReleaseDoesNotEndTheWaitForAConfirmation) {
+  put(guarded({config("web", "two")}, R"({"watchSeconds":30,"confirmSeconds":200})"), "bob");
+  run(5);
+  put_later({app("web", "web:3")}, "bob");
+  run(25);
+  crash("web");
+  run(120);
+  EXPECT_EQ(state(), "Watching ");
+  run(60);
+  EXPECT_EQ(state(), "Reverted NotConfirmed") << message();
 }
 
 TEST_F(GuardVerdicts, RevertsARolloutThatPassesItsDeadline) {
