@@ -6,14 +6,13 @@
 #include <numeric>
 
 #include "bus/kit/request_group.h"
-#include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/kept/purges.h"
+#include "services/history/inquiry/identity.h"
 #include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/long_reach.h"
 #include "services/history/inquiry/people.h"
@@ -148,19 +147,12 @@ Result<uint64_t> start_of_finished_command(Source& source, const Events& request
 class DefaultAuthors {
  public:
   static Result<DefaultAuthors> of_reader(Source& source) {
-    const auto& kind = schema::builtin_kind("authentication.k8s.io", "selfsubjectreviews");
-    auto request = kit::create_request(kind, "", boost::json::object(), {});
-    auto answer = request ? source.call(*std::move(request)) : request.error();
-    auto review = answer ? object_in(*answer, kind, answer->outcome().object()) : answer.error();
-    // Every user of the API may ask this. A replay answers no such question.
-    if (!review && review.error().code == Code::kForbidden) return DefaultAuthors();
-    if (!review) return review.error();
-    boost::json::value status = codec::part_to_value(kind, review->bytes(), "status");
-    std::string name = string_in(kubus::object_in(status, "userInfo"), "username");
+    auto name = name_of_reader(source);
+    if (!name && name.error().code == Code::kForbidden) return DefaultAuthors();
+    if (!name) return name.error();
     DefaultAuthors out;
-    // The name is that of a user of the API, or else of an actor on the bus.
-    if (author_of("gateway", name) == Author::kProgram || author_of(name, "") == Author::kProgram)
-      out.program_ = name;
+    if (author_of("gateway", *name) == Author::kProgram || author_of(*name, "") == Author::kProgram)
+      out.program_ = *name;
     return out;
   }
 
