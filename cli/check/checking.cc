@@ -73,6 +73,7 @@ class Check {
 
   bus::Instant now() const { return session_.host().ports().clock.now(); }
   bool command_failed() const { return command_.exit_code().value_or(0) != 0; }
+  size_t count_changes() const { return changes_.own.size() + changes_.hook_jobs.size(); }
   std::string name_of(const ObjectKey& key) const {
     return explanation::name_in(key, task_.scope.ns);
   }
@@ -85,7 +86,7 @@ class Check {
 
   Step step(bool runs) {
     if (Status s = read_changes(session_, task_.scope, !until_, &changes_); !s) return s.error();
-    if (changes_.own.size() != tried_) {
+    if (!changes_.own.empty() && count_changes() != tried_) {
       if (Status s = start_trial(); !s) return s.error();
     }
     if (!runs && !until_) begin_to_watch();
@@ -115,8 +116,10 @@ class Check {
   Status start_trial() {
     auto watched = verdict::find_watched(session_, changes_.own, &unlisted_);
     if (!watched) return watched.error();
+    // A hook may call a changed Service. It stays failed after the tool's own rollback.
+    for (const ObjectKey& job : changes_.hook_jobs) watched->erase(job);
     trial_.emplace(changes_.own, *watched);
-    tried_ = changes_.own.size();
+    tried_ = count_changes();
     changed_ = calm_ = now();
     std::set<ObjectKey> changed;
     for (const kit::EventView& event : changes_.own) changed.insert(verdict::key_of_change(event));
@@ -160,7 +163,8 @@ class Check {
     };
     if (verdict.outcome != Outcome::kBad || std::ranges::any_of(changes_.hook_jobs, is_active))
       calm_ = now();
-    if (now() - calm_ < kStopTime || std::exchange(stopped_, true)) return;
+    if (now() - calm_ < kStopTime || !stopped_for_.empty()) return;
+    stopped_for_ = text;
     say_once("stopping the command, because " + text);
     command_.send(SIGTERM);
   }
@@ -227,9 +231,11 @@ class Check {
     report_.message = message;
     if (command_failed() && ending != Ending::kBad && ending != Ending::kCommandFailed) {
       report_.ending = Ending::kCommandFailed;
+      std::string how = stopped_for_.empty()
+                            ? fmt::format("it ended with the exit code {}", *command_.exit_code())
+                            : "it was stopped, because " + stopped_for_;
       report_.message =
-          fmt::format("it ended with the exit code {}; {}", *command_.exit_code(),
-                      ending == Ending::kGood ? "it has left no harm so far" : message);
+          how + "; " + (ending == Ending::kGood ? "it has left no harm so far" : message);
     }
     return report_;
   }
@@ -239,7 +245,7 @@ class Check {
   CheckedCommand command_;
   Changes changes_;
   std::optional<verdict::Trial> trial_;  // starts again when the command changes more
-  size_t tried_ = 0;                     // the number of changes in it
+  size_t tried_ = 0;                     // count_changes() at its start
   std::set<std::string> unlisted_, said_;
   std::set<std::pair<ObjectKey, std::string>> awaited_;  // subjects with their reasons
   Report report_;
@@ -247,7 +253,7 @@ class Check {
   // When the last change was read, when the command last had no reason to stop, and when the
   // progress was last shown.
   bus::Instant changed_, calm_, reported_;
-  bool stopped_ = false;
+  std::string stopped_for_;  // the verdict for which the command got SIGTERM
 };
 
 }  // namespace
