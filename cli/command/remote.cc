@@ -17,6 +17,7 @@
 #include "schemas/lib/schema/registry.h"
 #include "services/common/host/os/environment.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/pki/pki.h"
 #include "services/common/net/remote/first_dial.h"
 #include "services/common/net/remote/gateway_bus.h"
 
@@ -48,6 +49,26 @@ bool is_local_administrator(const remote::Context& context, const Layout& layout
   return own && own->server == context.server && own->user.fields == context.user.fields;
 }
 
+// Returns the Kubus cluster in whose Pod this runs, with the Pod's service account; else null.
+std::unique_ptr<Remote> cluster_of_pod() {
+  const std::string folder = "/var/run/secrets/kubernetes.io/serviceaccount/";
+  std::string host = environment_value("KUBERNETES_SERVICE_HOST");
+  if (host.empty()) return nullptr;
+  auto authority = read_file(folder + "ca.crt"), ns = read_file(folder + "namespace");
+  if (!authority || !ns || !pki::common_name_of(*authority).starts_with("kubus-")) return nullptr;
+  auto out = std::make_unique<Remote>();
+  out->context.name = "this Pod";
+  out->context.ns = *ns;
+  out->context.server =
+      fmt::format("https://{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]",
+                  environment_value("KUBERNETES_SERVICE_PORT"));
+  out->context.authority_pem = *authority;
+  out->context.is_kubus = true;
+  // Each connection reads the file again, because the kubelet renews the token.
+  out->context.user = {boost::json::object{{"tokenFile", "token"}}, folder + "token"};
+  return out;
+}
+
 // Returns null for this machine's cluster.
 Result<std::unique_ptr<Remote>> cluster_of_environment() {
   std::unique_ptr<Remote> local;
@@ -55,7 +76,7 @@ Result<std::unique_ptr<Remote>> cluster_of_environment() {
   bool has_local = exists(layout.config()), named = !environment_value("KUBECONFIG").empty();
   if (!environment_value("KUBUS_STATE").empty() || (has_local && !named)) return local;
   std::vector<std::string> files = environment_kubeconfigs();
-  if (files.empty()) return local;
+  if (files.empty()) return named ? std::move(local) : cluster_of_pod();
   auto context = remote::read_context(files, "");
   if (!context) {
     if (has_local || !named) return local;

@@ -1,3 +1,7 @@
+#include <link.h>
+#include <sys/auxv.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
@@ -15,6 +19,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/image/image.h"
 #include "services/common/host/image/name.h"
+#include "services/common/host/os/child_process.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_image {
@@ -25,6 +30,7 @@ namespace json = boost::json;
 constexpr const char* kUsage = "usage: kubus image import FILE…, list, or remove NAME…";
 
 void declare(Options* options) {
+  options->flag("cli", "With import: this program, as the image kubus.local/cli:1");
   options->flag("force", "With remove: also images that Pods use");
   add_timeout_option(options, "30s");
 }
@@ -51,13 +57,49 @@ Status import_here(const Invocation& call, const Layout& layout) {
   return {};
 }
 
+// Returns an image of this program and the libraries that it has loaded, so every way to install
+// Kubus has one of its own version. The loader is its command, because the program of a bundle
+// names no path for it.
+agents::ImageRecipe own_image() {
+  agents::ImageRecipe out;
+  out.name = "kubus.local/cli:1";
+  out.user = "65534:65534";
+  out.entrypoint = {"/lib/ld.so", "--library-path", "/lib", "/bin/kubus"};
+  out.files.push_back({"/bin/kubus", "/proc/self/exe", ""});
+  auto add = [](dl_phdr_info* library, size_t, void* recipe) {
+    std::string path = library->dlpi_name;
+    size_t slash = path.rfind('/');
+    std::string name =
+        library->dlpi_addr == ::getauxval(AT_BASE) ? "ld.so" : path.substr(slash + 1);
+    if (slash != std::string::npos)
+      static_cast<agents::ImageRecipe*>(recipe)->files.push_back({"/lib/" + name, path, ""});
+    return 0;
+  };
+  ::dl_iterate_phdr(add, &out);
+  return out;
+}
+
+Status import_own_image(const Invocation& call, const Layout& layout) {
+  auto session = open_machine_session(call);
+  if (!session) return session.error();
+  std::string folder = layout.dir + "/cli-image." + std::to_string(::getpid());
+  auto removed_at_end = TemporaryDirectory::create(folder);
+  if (!removed_at_end) return removed_at_end.error();
+  agents::ImageRecipe recipe = own_image();
+  if (Status s = agents::write_image(recipe, folder + "/cli.tar"); !s) return s;
+  if (Status s = import_archive(**session, folder + "/cli.tar"); !s) return s;
+  std::printf("imported %s\n", recipe.name.c_str());
+  return {};
+}
+
 Status import(const Invocation& call) {
-  if (call.words.size() < 2) return Error(Code::kBadRequest, kUsage);
+  if ((call.words.size() > 1) == call.options.flag("cli")) return Error(Code::kBadRequest, kUsage);
   if (Status s = check_on_machine(call); !s) return s;
   Layout layout = layout_of(call.options.text("state"));
   auto config = read_config(layout);
   if (!config) return config.error();
   if (Status s = check_can_import(layout); !s) return s;
+  if (call.options.flag("cli")) return import_own_image(call, layout);
   if (config->joined()) return import_here(call, layout);
   auto session = open_machine_session(call);
   if (!session) return session.error();
@@ -207,7 +249,8 @@ extern const Verb kVerb{
     .name = "image",
     .group = VerbGroup::kContainers,
     .summary = "Import images from archives, for all nodes of the cluster",
-    .usage = {"image import FILE…", "image list", "image remove NAME… [--force]"},
+    .usage = {"image import FILE…", "image import --cli", "image list",
+              "image remove NAME… [--force]"},
     .examples = {{"kubus image import /opt/kubus/images/web.tar"},
                  {"kubus image remove kubus.local/web:1"}},
     .declare = declare,
