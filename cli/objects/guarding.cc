@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "bus/kit/requests.h"
-#include "cli/streams/pod_streams.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
@@ -102,12 +101,13 @@ std::string name_of_entry(Session& session, const json::value& entry, std::strin
 class GuardFollower {
  public:
   GuardFollower(Session& session, const Invocation& call, GuardTimes times, const ObjectKey& key,
-                const std::vector<ApplyStep>& steps)
+                const std::vector<ApplyStep>& steps, const kept::Fetch& fetch)
       : session_(session),
         call_(call),
         times_(times),
         key_(key),
         steps_(steps),
+        fetch_(fetch),
         name_(explanation::name_in(key, "default")),
         out_(call.options.text("output").empty() ? stdout : stderr),
         began_(now()),
@@ -209,7 +209,7 @@ class GuardFollower {
       about.name = text_in(subject, "name");
     }
     if (about.kind == nullptr) return;
-    kept::Gauges gauges(session_, fetch_for(session_));
+    kept::Gauges gauges(session_, fetch_);
     bool stays = text_in(status, "state") == guards::kFailed;
     auto answer = explanation::explain(session_, about,
                                        {.at = Revision(last->front().revision().value() - 1),
@@ -281,7 +281,7 @@ class GuardFollower {
     return GuardFollower(
                session_, call_,
                {.watch = std::max<int64_t>(1, until - session_.now_ns() / std::nano::den)}, key,
-               steps_)
+               steps_, fetch_)
         .run();
   }
 
@@ -308,6 +308,7 @@ class GuardFollower {
   GuardTimes times_;
   const ObjectKey& key_;
   const std::vector<ApplyStep>& steps_;
+  const kept::Fetch& fetch_;
   std::string name_;  // "guard/apply-x7k2p -n shop"
   std::FILE* out_;    // not the stream of the objects that -o prints
   bus::Instant began_, reported_;
@@ -354,8 +355,9 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
 }
 
 Status follow_guard(Session& session, const Invocation& call, GuardTimes times,
-                    const ObjectKey& guard, const std::vector<ApplyStep>& steps) {
-  return GuardFollower(session, call, times, guard, steps).run();
+                    const ObjectKey& guard, const std::vector<ApplyStep>& steps,
+                    const kept::Fetch& fetch) {
+  return GuardFollower(session, call, times, guard, steps, fetch).run();
 }
 
 std::string left_by_guard(Session& session, const Object& guard) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cli/objects/applying.h"
+#include "services/history/kept/collector.h"
 
 namespace kubus::cli {
 
@@ -29,7 +30,8 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
 // Returns at once if it only waits for a confirmation. After an error, the Guard goes on. If the
 // command has changed nothing, follows the running Guards of earlier changes of the same objects.
 Status follow_guard(Session& session, const Invocation& call, GuardTimes times,
-                    const ObjectKey& guard, const std::vector<ApplyStep>& steps);
+                    const ObjectKey& guard, const std::vector<ApplyStep>& steps,
+                    const kept::Fetch& fetch);
 
 // Returns a line for each object that the Guard has left, with the names that the reader may see.
 std::string left_by_guard(Session& session, const Object& guard);

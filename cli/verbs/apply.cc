@@ -10,6 +10,7 @@
 #include "cli/objects/printer.h"
 #include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
+#include "cli/streams/pod_streams.h"
 #include "schemas/lib/base/printable.h"
 
 namespace kubus::cli::verb_apply {
@@ -147,7 +148,7 @@ Status try_atomically(Session& session, const Invocation& call,
   Status printed =
       report->finish(static_cast<size_t>(std::ranges::count(*steps, false, &ApplyStep::prunes)));
   if (!times || report->is_dry_run()) return printed;
-  Status followed = follow_guard(session, call, times, *guard, *steps);
+  Status followed = follow_guard(session, call, times, *guard, *steps, fetch_for(session));
   return followed && call.exit_code == 0 ? printed : followed;
 }
 

@@ -123,11 +123,13 @@ class Comparison {
   Comparison(const Facts& facts, const RuleSteps& rule, const Steps& past, requests::Signal signal,
              const requests::Limit& limit)
       : facts_(facts), rule_(rule), rise_{.signal = signal}, limit_(limit.share.value_or(0)) {
-    past_ = count(sum_of(past));
+    past_ = since_recovery(past);
     // Seeks failures that began shortly before the change, and lasted until then.
     Count last;
     for (const auto& [start, tally] : std::views::reverse(past)) {
-      if (start < facts.changed_at - kRecentSeconds || count(tally).bad == 0) break;
+      if (start < facts.changed_at - kRecentSeconds || count(tally).bad == 0 ||
+          last.all + count(tally).all > past_.all)
+        break;
       last = last + count(tally);
       began_before_ |=
           is_clearly_worse(last, {past_.bad - last.bad, past_.all - last.all}, kStrongEvidence);
@@ -168,9 +170,8 @@ class Comparison {
     if (!beside && !is_bad_at_edge(rule_.sample, whole_.share(), usual.share()))
       return with(Outcome::kUnproven, "but answered well at first");
     if (!has_lasted()) return with(Outcome::kWaiting, "which may pass");
-    return with(Outcome::kBad,
-                fmt::format("where {} failed {}", requests::percent_text(usual.share()),
-                            beside ? "at the old Pods" : "before"));
+    return with(Outcome::kBad, fmt::format("where {} failed without the change",
+                                           requests::percent_text(usual.share())));
   }
 
  private:
@@ -187,6 +188,21 @@ class Comparison {
     return is.bad >= kMinBad &&
            is.share() >= std::min(2 * was.share(), (1 + was.share()) / 2) + kMargin &&
            is.fit() + was.fit() - (is + was).fit() >= evidence;
+  }
+
+  // An outage that is over, such as that of the last release, is no measure. So this seeks the end
+  // of the past that is most clearly better than the rest.
+  Count since_recovery(const Steps& past) const {
+    Count all = count(sum_of(past)), out = all, last;
+    double best = all.fit() + kStrongEvidence;
+    for (const auto& [start, tally] : std::views::reverse(past)) {
+      last = last + count(tally);
+      Count rest{all.bad - last.bad, all.all - last.all};
+      if (!is_clearly_worse(rest, last, 0) || rest.fit() + last.fit() <= best) continue;
+      best = rest.fit() + last.fit();
+      out = last;
+    }
+    return out;
   }
 
   // Looks at as many of the first steps as should have several bad requests.

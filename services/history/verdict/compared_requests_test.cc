@@ -53,6 +53,11 @@ TEST(ComparedRequests, ARiseWithTheChangeIsBadBeforeTheTimeIsOver) {
   }
 }
 
+TEST(ComparedRequests, AnOutageThatIsOverIsNoMeasure) {
+  auto share = [](int64_t time) { return time < -20 ? 1 : time < 0 ? 0 : 0.5; };
+  EXPECT_EQ(follow(10, share, 1).first, Outcome::kBad);
+}
+
 TEST(ComparedRequests, ABurstThatEndsIsGood) {
   EXPECT_EQ(follow(
                 10, [](int64_t time) { return time >= 0 && time < 10 ? 1 : 0; }, 1)
