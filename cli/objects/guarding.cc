@@ -74,8 +74,6 @@ Status check_canaries(const std::vector<ApplyStep>& steps, const std::string& ns
           Code::kBadRequest,
           fmt::format("--canary holds only Deployments in {}, and not {}\n  nothing was applied",
                       ns, name));
-    if (step.before.field("spec.strategy.type") == "Recreate")
-      fmt::print(stderr, "Warning: --canary can't hold {} while its strategy is Recreate\n", name);
   }
   return {};
 }
@@ -184,7 +182,8 @@ class GuardFollower {
     if (state != guards::kPending && message != guards::kWatches)
       say_once(name_ + ": " + printable(message));
     if (state != guards::kWatching) return;
-    if (std::exchange(holds_, !array_in(status, "held").empty()) && !holds_)
+    if (std::exchange(holds_, !array_in(status, "held").empty()) && !holds_ &&
+        message == guards::kWatches)
       say("  the rollouts go on");
     if (!text_in(status, "confirmTime").empty()) say_once("  confirmed");
     bus::Duration left = began_ + std::chrono::seconds(times_.watch) - now();

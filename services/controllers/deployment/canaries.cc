@@ -43,7 +43,11 @@ bool Canaries::holds(const Object& deployment) const {
         status->message() == nullptr)
       return true;
     for (const auto* held : Elements(status->held())) {
-      if (text_of(held->name()) == name) return true;
+      if (text_of(held->name()) != name) continue;
+      if (text_of(held->note()).empty()) return true;
+      // The revert of a later Guard brings this one's release back.
+      Object later = guards_.find(ns, text_of(held->note()));
+      if (later && later.field("status.state") == guards::kReverted) return true;
     }
   }
   return false;
@@ -66,8 +70,9 @@ bool Canaries::are_known(kit::Pass& pass, const Object& deployment) {
                  if (alive.expired()) return;
                  // Without an answer, the cache must do. A store of an earlier release has no
                  // Guards.
-                 for (const Object& guard : page ? page->items : std::vector<Object>()) {
-                   if (!runs_with_canary(guard) || guard.revision() < answer.revision) continue;
+                 bool matters = page && std::ranges::any_of(page->items, runs_with_canary);
+                 for (const Object& guard : matters ? page->items : std::vector<Object>()) {
+                   if (guard.revision() < answer.revision) continue;
                    answer.guard = guard.key();
                    answer.revision = guard.revision();
                  }

@@ -31,7 +31,7 @@ class Canaries {
   struct Answer {
     std::string uid;
     int64_t generation = 0;
-    ObjectKey guard = {};  // the newest one that runs with a canary, if `revision` is set
+    ObjectKey guard = {};  // the one that was written last, if `revision` is set
     Revision revision = {};
   };
 

@@ -11,6 +11,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/patch/rollback.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/guards/guards.h"
@@ -213,8 +214,11 @@ class Round {
       if (!alone) found_.only = verdict->workloads;
       return revert();
     }
+    if (bad && std::ranges::any_of(verdict->workloads, is_taken)) found_.why_it_reverts = text;
+    if (alone) found_.why_it_reverts.clear();
     std::erase_if(held, [&](const ObjectKey& key) {
-      return is_taken(key) || canary_has_passed(found_.trial->facts(), key);
+      if (is_taken(key) && !alone) return later.stays || later.running->empty();
+      return canary_has_passed(found_.trial->facts(), key);
     });
     if (later.running) {
       name = later.running->empty() ? "a later Guard" : "guard/" + *later.running;
@@ -226,22 +230,58 @@ class Round {
     }
     if (confirm_by != 0)
       return go_on(kAwaitsConfirmation, {}, std::min(confirm_by, now + kLookSeconds));
-    if (verdict->outcome != Outcome::kGood) {
-      if (Status s = record_fault(*verdict); !s) return s.error();
-      if (bad) return fail("Superseded", text + ". A later guarded change has built on this one");
-      return fail(verdict->outcome == Outcome::kOtherCause ? "OtherCause" : "Unproven",
-                  text + ". Nothing shows that a revert would repair it");
+    return conclude(*verdict, text);
+  }
+
+  // Ends the Guard without a revert.
+  Result<int64_t> conclude(const verdict::Verdict& verdict, const std::string& text) {
+    auto undone = is_undone(verdict);
+    if (!undone) return undone.error();
+    if (*undone)
+      return end(guards::kFailed, "Superseded",
+                 "somebody has taken the changes back, so nothing is proven");
+    if (Status s = verdict.subject ? record_fault(verdict) : Status(); !s) return s.error();
+    if (verdict.outcome == Outcome::kBad || !found_.why_it_reverts.empty()) {
+      return end(
+          guards::kFailed, "Superseded",
+          fmt::format("{}. A later guarded change has built on this one, so it reverts nothing",
+                      found_.why_it_reverts.empty() ? text : found_.why_it_reverts));
     }
-    return keep("NoProblem",
-                array_in(status_, "left").empty()
-                    ? "the changes stay: " + text
-                    : "the changes stay, but it couldn't restart or watch all workloads");
+    if (verdict.outcome != Outcome::kGood)
+      return fail(verdict.outcome == Outcome::kOtherCause ? "OtherCause" : "Unproven",
+                  text + ". Nothing shows that a revert would repair it");
+    if (!array_in(status_, "left").empty())
+      return keep("NoProblem",
+                  "the changes stay, but it couldn't restart, hold or watch all workloads");
+    return keep("NoProblem", fmt::format("the changes stay{}: {}",
+                                         found_.succession.stays
+                                             ? ", as far as a later guarded command has left them"
+                                             : "",
+                                         text));
+  }
+
+  Result<bool> is_undone(const verdict::Verdict& verdict) {
+    const auto& subjects = found_.trial->facts().subjects;
+    if (verdict.subject && subjects.contains(*verdict.subject) &&
+        subjects.at(*verdict.subject).undone)
+      return true;
+    for (const kit::EventView& change : found_.command) {
+      auto later =
+          inquiry::versions_of(ports_.cluster, key_of_change(change), {.after = last_revision()});
+      if (!later) return later.error();
+      auto undoes = [&](const kit::EventView& e) {
+        return text_of(e->manager()) == patch::kUndoManager && paths_overlap(change, e) &&
+               !guards::guard_behind(text_of(e->actor()), text_of(e->source()));
+      };
+      if (std::ranges::any_of(*later, undoes)) return true;
+    }
+    return false;
   }
 
   // Writes the status only if it has news.
   Result<int64_t> go_on(std::string_view message, const std::set<ObjectKey>& held, int64_t next) {
     json::object was = status_;
-    if (held.size() != array_in(status_, "held").size()) list_held(held);
+    if (status_.contains("held")) list_held(held);
     status_["message"] = message;
     if (Status s = was == status_ ? Status() : send(ports_.cluster, status_request()); !s)
       return s.error();
@@ -251,7 +291,7 @@ class Round {
   // ---- canaries ----
 
   // Returns the Deployments that the status holds, except those that somebody has given another
-  // template since: that may be a repair.
+  // template since without a Guard: that may be a repair.
   std::set<ObjectKey> held_deployments() {
     std::set<ObjectKey> out;
     for (const json::value& one : array_in(status_, "held")) {
@@ -265,7 +305,8 @@ class Round {
                  return path.starts_with("spec.template");
                });
       };
-      if (found_.watched.contains(key) && (!later || std::ranges::none_of(*later, replaces)))
+      if (found_.watched.contains(key) && (!later || found_.succession.reach.contains(key) ||
+                                           std::ranges::none_of(*later, replaces)))
         out.insert(key);
     }
     return out;
@@ -273,7 +314,10 @@ class Round {
 
   void list_held(const std::set<ObjectKey>& held) {
     status_["held"] = json::array();
-    for (const ObjectKey& key : held) list("held", entry(key, found_.watched.at(key).revision));
+    const Succession& later = found_.succession;
+    for (const ObjectKey& key : held)
+      list("held", entry(key, found_.watched.at(key).revision,
+                         later.reach.contains(key) ? later.running.value_or("") : ""));
   }
 
   // ---- the end ----
@@ -440,8 +484,15 @@ class Round {
     for (const auto& [key, watched] : found_.watched) {
       bool renewed = (watched.gets_new_pods || std::ranges::count(restarts, key) > 0) &&
                      !is_created_by_command(key);
-      if (canary_ && renewed && key.ns == key_.ns && key.kind->builtin_resource() == "deployments")
+      if (!canary_ || !renewed || key.kind->builtin_resource() != "deployments") continue;
+      auto deployment = inquiry::read_object(ports_.cluster, key);
+      if (key.ns == key_.ns && deployment &&
+          deployment->field("spec.strategy.type") != "Recreate") {
         list("held", entry(key, watched.revision));
+      } else {
+        list("left", entry(key, watched.revision,
+                           "no canary is held with Recreate, or in another namespace"));
+      }
     }
     set_state(guards::kWatching, watches ? guards::kWatches : kAwaitsConfirmation);
     wire::RequestT request = restart_request(restarts);

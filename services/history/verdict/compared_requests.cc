@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <ranges>
 
 #include "services/common/kinds/kept/query.h"
@@ -117,12 +118,59 @@ class Sorter {
   std::set<std::pair<requests::RouteName, requests::Place>> seen_;
 };
 
-// Judges one signal of one rule.
+// One way in which requests go wrong.
+struct Symptom {
+  requests::Signal signal;  // whose reason and limit it has
+  const char* verb;         // "fails"
+  std::function<Count(const Tally&)> count;
+  double least = 0;  // a smaller share is normal for some releases
+  // Scanners and logins get such answers too, so they count only if they replace those with 2xx.
+  bool must_displace = false;
+};
+
+std::vector<Symptom> symptoms_of(const Facts& facts, const Tally& past,
+                                 const requests::Limits& limits) {
+  using enum requests::Signal;
+  constexpr double kThird = 1.0 / 3, kSlowShare = 0.25, kNearlyAll = 0.8, kUsualQuantile = 0.9;
+  constexpr uint64_t kSlowMs = 1000;
+  auto beside_good = [](uint64_t bad, const Tally& t) { return Count{bad, bad + t.successes()}; };
+  // New Pods drop some pages, such as scripts with a hash in their name.
+  bool renews = std::ranges::any_of(facts.subjects,
+                                    [](const auto& one) { return !one.second.new_pods.empty(); });
+  std::vector<Symptom> out{
+      {kErrors, "fails", [=](const Tally& t) { return beside_good(t.errors(), t); }},
+      {kMissingPages, "lacks the page for",
+       [=](const Tally& t) { return beside_good(t.missing_pages, t); }, renews ? kThird : 0},
+      {kMissingPages, "refuses", [=](const Tally& t) { return beside_good(t.client_errors(), t); },
+       kThird, true},
+      {kMissingPages, "redirects",
+       [](const Tally& t) {
+         return Count{t.statuses[2], t.successes()};
+       },
+       kNearlyAll, true}};
+  // New Pods are often slow for a while.
+  if (!facts.time_is_over) return out;
+  size_t usual = requests::bucket_of(static_cast<uint64_t>(past.quantile_ms(kUsualQuantile)));
+  size_t bucket = limits.of(kLatency).share ? limits.of(kLatency).bucket
+                                            : std::max(usual + 1, requests::bucket_of(kSlowMs));
+  out.push_back({kLatency, "is slow for",
+                 [=](const Tally& t) {
+                   return Count{std::min(t.slower_than(bucket), t.total()), t.total()};
+                 },
+                 kSlowShare});
+  return out;
+}
+
+// Judges one symptom of one rule.
 class Comparison {
  public:
-  Comparison(const Facts& facts, const RuleSteps& rule, const Steps& past, requests::Signal signal,
-             const requests::Limit& limit)
-      : facts_(facts), rule_(rule), rise_{.signal = signal}, limit_(limit.share.value_or(0)) {
+  Comparison(const Facts& facts, const RuleSteps& rule, const Steps& past, const Symptom& symptom,
+             double limit)
+      : facts_(facts),
+        rule_(rule),
+        past_steps_(past),
+        symptom_(symptom),
+        least_(std::max(limit, symptom.least)) {
     past_ = since_recovery(past);
     // Seeks failures that began shortly before the change, and lasted until then.
     Count last;
@@ -141,36 +189,37 @@ class Comparison {
 
   Verdict run() const {
     const Count& worst = recent_.share() > whole_.share() ? recent_ : whole_;
-    // Each release drops some pages, such as scripts with a hash in their name.
-    double least = rise_.signal == requests::Signal::kMissingPages && limit_ == 0 ? 0.5 : limit_;
     bool old_fail_too = old_.bad > 1 && 2 * old_.share() > worst.share();
     Count usual = old_fail_too ? past_ : past_ + old_;
-    // A few requests are measure enough for an outage, and any are when no more will come.
-    double evidence = worst.share() <= kOutageShare ? kStrongEvidence
-                      : facts_.time_is_over         ? 0
-                                                    : kWeakEvidence;
-    if (worst.share() <= least || !is_clearly_worse(worst, usual, evidence) ||
+    // A few requests are measure enough for an outage. And a test that is repeated every two
+    // seconds needs more evidence than the one at the end.
+    bool outage = worst.share() > kOutageShare;
+    double evidence = facts_.time_is_over ? (outage ? 0 : kWeakEvidence)
+                                          : (outage ? kWeakEvidence : kStrongEvidence);
+    if (worst.share() <= least_ || !is_clearly_worse(worst, usual, evidence) ||
         has_stopped(worst.share(), usual.share()))
+      return {};
+    bool beside = !rule_.renewed.empty() && !old_fail_too &&
+                  requests::rules_out(count(sum_of(rule_.old, facts_.now - kRecentSeconds / 4)).all,
+                                      worst.share());
+    if (symptom_.must_displace && !(beside && !has_finished()) && !displaces(worst.share()))
       return {};
     auto with = [&](Outcome outcome, const std::string& remark) {
       return Verdict{
           outcome,
           {},
-          std::string(name_of(diagnosis::kRequestReasons.at(static_cast<size_t>(rise_.signal)))),
-          fmt::format("fails {} of {} requests, {}", worst.bad, worst.all, remark)};
+          std::string(name_of(diagnosis::kRequestReasons.at(static_cast<size_t>(symptom_.signal)))),
+          fmt::format("{} {} of {} requests, {}", symptom_.verb, worst.bad, worst.all, remark)};
     };
     if (usual.all == 0) return with(Outcome::kUnproven, "and had none before");
     if (old_fail_too && changes_only_its_pods())
       return with(Outcome::kUnproven, "but the old Pods failed too");
-    bool beside = !rule_.renewed.empty() && !old_fail_too &&
-                  requests::rules_out(count(sum_of(rule_.old, facts_.now - kRecentSeconds / 4)).all,
-                                      worst.share());
     if (!beside && began_before_)
       return with(Outcome::kUnproven, "but that began before the change");
     if (!beside && !is_bad_at_edge(rule_.sample, whole_.share(), usual.share()))
       return with(Outcome::kUnproven, "but answered well at first");
     if (!has_lasted()) return with(Outcome::kWaiting, "which may pass");
-    return with(Outcome::kBad, fmt::format("where {} failed without the change",
+    return with(Outcome::kBad, fmt::format("against {} without the change",
                                            requests::percent_text(usual.share())));
   }
 
@@ -180,11 +229,28 @@ class Comparison {
   static constexpr double kWeakEvidence = 4, kStrongEvidence = 9;
   static constexpr double kOutageShare = 0.8;
 
-  Count count(const Tally& tally) const { return {rise_.bad_of(tally), rise_.judged_of(tally)}; }
+  Count count(const Tally& tally) const { return symptom_.count(tally); }
+
+  bool has_finished() const { return settled_at(facts_) <= facts_.now; }
+
+  // Whether answers with 2xx have become rarer by at least half of that share.
+  bool displaces(double share) const {
+    constexpr int64_t kLastSeconds = 16;
+    auto rate = [](const Steps& steps, int64_t from, int64_t to) {
+      return static_cast<double>(sum_of(steps, from).statuses[1]) /
+             static_cast<double>(std::max<int64_t>(1, to - from));
+    };
+    // The figures of the last interval are still on their way.
+    int64_t end = facts_.now - requests::kIntervalSeconds, from = end - kLastSeconds;
+    if (past_steps_.empty() || settled_at(facts_) > from) return false;
+    int64_t earlier = std::max(past_steps_.begin()->first, facts_.changed_at - kRecentSeconds);
+    return rate(rule_.sample, from, end) <
+           (1 - share / 2) * rate(past_steps_, earlier, facts_.changed_at);
+  }
 
   static bool is_clearly_worse(const Count& is, const Count& was, double evidence) {
     constexpr uint64_t kMinBad = 5;
-    constexpr double kMargin = 0.04;
+    constexpr double kMargin = 0.01;
     return is.bad >= kMinBad &&
            is.share() >= std::min(2 * was.share(), (1 + was.share()) / 2) + kMargin &&
            is.fit() + was.fit() - (is + was).fit() >= evidence;
@@ -235,7 +301,8 @@ class Comparison {
       first = std::min(first, start);
       last = start;
     }
-    bool answers = !rule_.renewed.empty() && sum_of(rule_.sample).last_error <= kInternalError;
+    bool answers = !rule_.renewed.empty() && symptom_.signal != requests::Signal::kLatency &&
+                   sum_of(rule_.sample).last_error <= kInternalError;
     return last - first >= (answers ? kAnswerSeconds : kConnectSeconds) ||
            (facts_.time_is_over && facts_.now - last > kConnectSeconds);
   }
@@ -256,8 +323,9 @@ class Comparison {
 
   const Facts& facts_;
   const RuleSteps& rule_;
-  requests::Rise rise_;  // only for its way to count
-  double limit_;
+  const Steps& past_steps_;
+  const Symptom& symptom_;
+  double least_;
   bool began_before_ = false;
   Count past_, old_, whole_, recent_;
 };
@@ -274,11 +342,13 @@ std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
     const Steps& past = !rule.past.empty()               ? rule.past
                         : !rule.past_without_pod.empty() ? rule.past_without_pod
                                                          : sorted.past_of_route[name.first];
-    auto limits = facts.limits.find(name.first);
-    for (requests::Signal signal : {requests::Signal::kErrors, requests::Signal::kMissingPages}) {
-      requests::Limit limit =
-          limits == facts.limits.end() ? requests::Limit() : limits->second.of(signal);
-      Verdict one = limit.off ? Verdict() : Comparison(facts, rule, past, signal, limit).run();
+    requests::Limits limits =
+        facts.limits.contains(name.first) ? facts.limits.at(name.first) : requests::Limits();
+    for (const Symptom& symptom : symptoms_of(facts, sum_of(past), limits)) {
+      const requests::Limit& limit = limits.of(symptom.signal);
+      Verdict one = limit.off
+                        ? Verdict()
+                        : Comparison(facts, rule, past, symptom, limit.share.value_or(0)).run();
       if (one.outcome == Outcome::kGood) continue;
       one.subject = explanation::route_key(name.first);
       one.workloads = rule.renewed;
@@ -296,7 +366,7 @@ bool canary_has_passed(const Facts& facts, const ObjectKey& deployment) {
   const Subject& it = facts.subjects.at(deployment);
   if (!it.now.object || !it.rolls || it.now.replaced) return true;
   // It returns to a template whose Pods have served all along.
-  if (it.now.updated > 0 && it.new_pods.empty()) return true;
+  if (it.now.updated > 0 && it.version.empty()) return true;
   auto canary = std::ranges::find_if(it.now.pods, [&](const PodFacts& pod) {
     return pod.phase == PodFacts::Phase::kWorking && it.new_pods.contains(pod.name);
   });
@@ -310,7 +380,7 @@ bool canary_has_passed(const Facts& facts, const ObjectKey& deployment) {
     }
   }
   auto share = [](const Tally& tally) {
-    return requests::share_of(tally.errors(), tally.errors() + tally.successes());
+    return requests::share_of(tally.total() - tally.successes(), tally.total());
   };
   int64_t served = facts.now - canary->ready_at;
   if (own.total() + others.total() == 0) return facts.time_is_over || served >= kIdleSeconds;

@@ -15,14 +15,11 @@ using Shares = std::function<double(int64_t seconds)>;
 
 // Judges every two seconds a change of a Service without a rollout, until there is a verdict.
 // Returns it with its time.
-std::pair<Outcome, int64_t> follow(int per_step, const Shares& share, uint32_t seed) {
-  std::mt19937 random(seed);
+std::pair<Outcome, int64_t> follow(const std::function<requests::Tally(int64_t seconds)>& step) {
   Facts facts{.changed_at = kChange};
   facts.subjects[{&schema::builtin_kind("", "services"), "shop", "web"}].watched.any_reason = true;
   for (int64_t at = -60;; at += requests::kIntervalSeconds) {
-    requests::Tally tally;
-    std::bernoulli_distribution fails(share(at));
-    for (int i = 0; i < per_step; ++i) tally.count(fails(random) ? 500 : 200, 5);
+    requests::Tally tally = step(at);
     facts.figures.push_back(
         {{"shop", "ingresses", "front"}, "", kChange + at, 2, {{{"/", "web", "web-0"}, tally}}});
     facts.now = kChange + at + requests::kIntervalSeconds;
@@ -32,8 +29,18 @@ std::pair<Outcome, int64_t> follow(int per_step, const Shares& share, uint32_t s
   }
 }
 
+std::pair<Outcome, int64_t> follow(int per_step, const Shares& share, uint32_t seed) {
+  std::mt19937 random(seed);
+  return follow([&](int64_t at) {
+    requests::Tally out;
+    std::bernoulli_distribution fails(share(at));
+    for (int i = 0; i < per_step; ++i) out.count(fails(random) ? 500 : 200, 5);
+    return out;
+  });
+}
+
 TEST(ComparedRequests, ASteadyShareOfErrorsIsGood) {
-  for (uint32_t seed = 0; seed < 48; ++seed) {
+  for (uint32_t seed = 0; seed < 240; ++seed) {
     double share = std::array{0.01, 0.05, 0.2, 0.5}.at(seed % 4);
     int per_step = std::array{2, 10, 100}.at(seed % 3);
     EXPECT_EQ(follow(
@@ -56,6 +63,32 @@ TEST(ComparedRequests, ARiseWithTheChangeIsBadBeforeTheTimeIsOver) {
 TEST(ComparedRequests, AnOutageThatIsOverIsNoMeasure) {
   auto share = [](int64_t time) { return time < -20 ? 1 : time < 0 ? 0 : 0.5; };
   EXPECT_EQ(follow(10, share, 1).first, Outcome::kBad);
+}
+
+TEST(ComparedRequests, ASmallShareIsBadAtTheEndOfTheTime) {
+  EXPECT_EQ(follow(
+                8, [](int64_t time) { return time < 0 ? 0 : 0.06; }, 1)
+                .first,
+            Outcome::kBad);
+}
+
+TEST(ComparedRequests, OtherAnswersCountOnlyInPlaceOfGoodOnes) {
+  auto after = [](int good, int other, int status, uint64_t ms = 5) {
+    auto step = [=](int64_t time) {
+      requests::Tally out;
+      for (int i = 0; i < (time < 0 ? 10 : good); ++i) out.count(200, 5);
+      for (int i = 0; i < (time < 0 ? 0 : other); ++i) out.count(status, ms);
+      return out;
+    };
+    return follow(step).first;
+  };
+  EXPECT_EQ(after(10, 50, 404), Outcome::kGood) << "a scanner";
+  EXPECT_EQ(after(10, 50, 302), Outcome::kGood);
+  EXPECT_EQ(after(8, 2, 403), Outcome::kGood);
+  EXPECT_EQ(after(5, 5, 401), Outcome::kBad);
+  EXPECT_EQ(after(0, 50, 302), Outcome::kBad) << "a loop";
+  EXPECT_EQ(after(5, 5, 200, 4000), Outcome::kBad);
+  EXPECT_EQ(after(0, 10, 200, 400), Outcome::kGood);
 }
 
 TEST(ComparedRequests, ABurstThatEndsIsGood) {

@@ -50,6 +50,7 @@ class ObjectJudge {
 
   Verdict run() const {
     if (!it_.now.object) return {};
+    if (it_.undone) return {Outcome::kUnproven, key_, "", "is back at its earlier template"};
     bool under_way = it_.rolls && it_.finished_at == 0;
     if (finding_ != nullptr && (under_way || (is_worse(it_) && !began_earlier()))) return failure();
     if (!under_way) return it_.rolls && facts_.time_is_over ? proof() : Verdict();
@@ -78,8 +79,16 @@ class ObjectJudge {
     if (can_restart(*key_.kind) && it_.finished_at > facts_.changed_at + 1 &&
         facts_.now < it_.finished_at + least)
       return {Outcome::kWaiting, key_, "", "has only just rolled out"};
-    if (it_.now.serving >= std::min(it_.before.serving, it_.now.wanted)) return {};
     bool waits = facts_.now < facts_.over_at + it_.now.deadline_seconds;
+    // One end of a container is no Problem yet, but may be the first of a loop.
+    auto is_shaky = [&](const PodFacts& pod) {
+      return it_.new_pods.contains(pod.name) && pod.phase != PodFacts::Phase::kEnding &&
+             pod.ended_at > it_.finished_at && facts_.now < pod.stable_at;
+    };
+    if (std::ranges::any_of(it_.now.pods, is_shaky))
+      return {waits ? Outcome::kWaiting : Outcome::kUnproven, key_, "",
+              "has a new Pod that has restarted"};
+    if (it_.now.serving >= std::min(it_.before.serving, it_.now.wanted)) return {};
     return {waits ? Outcome::kWaiting : Outcome::kUnproven, key_, "",
             "has fewer serving Pods than before"};
   }
@@ -230,8 +239,8 @@ std::string to_text(const Verdict& verdict, std::string_view name) {
   if (verdict.requests == 0)
     return fmt::format(
         "{}, and nothing is worse. No request passed a route, so the Pods have decided", rollouts);
-  return fmt::format("{}, nothing is worse, and {} request{} failed no more often than before",
-                     rollouts, verdict.requests, verdict.requests == 1 ? "" : "s");
+  return fmt::format("{}, nothing is worse, and {} request{} no clear rise of failures", rollouts,
+                     verdict.requests, verdict.requests == 1 ? " shows" : "s show");
 }
 
 }  // namespace kubus::verdict

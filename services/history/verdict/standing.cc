@@ -40,6 +40,20 @@ PodFacts::Phase phase_of(const diagnosis::PodState& state) {
   return slow && state.pod.field("spec.nodeName").value_or("") != "" ? kStarting : kFailing;
 }
 
+void read_last_end(const json::value& status, PodFacts* pod) {
+  constexpr int64_t kRestartSeconds = 15, kLongestSeconds = 300;
+  for (const json::value& container : array_in(status, "containerStatuses")) {
+    for (const char* which : {"lastState", "state"}) {
+      const json::object& end = object_in(object_in(container, which), "terminated");
+      int64_t ended = codec::parse_time(text_in(end, "finishedAt")).value_or(0);
+      int64_t ran = ended - codec::parse_time(text_in(end, "startedAt")).value_or(ended);
+      if (ended <= pod->ended_at || text_in(end, "reason") == "Unknown") continue;
+      pod->ended_at = ended;
+      pod->stable_at = ended + std::min(2 * ran + kRestartSeconds, kLongestSeconds);
+    }
+  }
+}
+
 std::vector<PodFacts> pods_of(diagnosis::View& view, const Object& workload,
                               const json::object& spec) {
   std::vector<PodFacts> out;
@@ -61,6 +75,7 @@ std::vector<PodFacts> pods_of(diagnosis::View& view, const Object& workload,
          .created = diagnosis::creation_of(pod),
          .ready_at = true_since(status, "Ready"),
          .sandbox_at = true_since(status, "PodReadyToStartContainers")});
+    read_last_end(status, &out.back());
   }
   return out;
 }

@@ -28,6 +28,8 @@ struct PodFacts {
   Phase phase = Phase::kFailing;
   int64_t created = 0;
   int64_t ready_at = 0, sandbox_at = 0;  // since when it has had these; 0: it hasn't
+  int64_t ended_at = 0;                  // when a container of it last ended
+  int64_t stable_at = 0;                 // when that has run clearly longer than before
 };
 
 inline constexpr int64_t kUsualDeadlineSeconds = 600;

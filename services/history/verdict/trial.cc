@@ -6,7 +6,9 @@
 #include <ratio>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
@@ -42,6 +44,10 @@ Result<std::optional<std::set<ObjectKey>>> open_problems(inquiry::Source& source
   return std::optional(std::move(out));
 }
 
+boost::json::value template_of(const Object& workload) {
+  return value_in(codec::part_to_value(workload.kind(), workload.bytes(), "spec"), "template");
+}
+
 std::set<std::string> namespaces_of(const Facts& facts) {
   std::set<std::string> out;
   for (const auto& [key, subject] : facts.subjects) out.insert(key.ns);
@@ -69,7 +75,6 @@ void Trial::resume(int64_t at, const std::set<ObjectKey>& touched) {
     if (!touched.contains(key)) continue;
     subject.resumed = true;
     subject.finished_at = 0;
-    subject.new_pods.clear();
   }
 }
 
@@ -121,6 +126,10 @@ Status Trial::read_subjects(inquiry::Source& source, const Look& look) {
       subject.rolls |=
           (can_restart(*key.kind) || diagnosis::is_custom(*key.kind)) &&
           (!subject.before.object || subject.before.object.generation() != object->generation());
+    subject.undone = subject.watched.gets_new_pods && can_restart(*key.kind) && *object &&
+                     subject.before.object &&
+                     template_of(*object) == template_of(subject.before.object) && subject.rolls &&
+                     !subject.version.empty();
     note_progress(key, look, &subject);
   }
   if (std::ranges::count(view.denied(), &schema::builtin_kind("", "pods")) > 0)
@@ -164,6 +173,9 @@ void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subje
   int64_t last_ready = 0;
   for (const PodFacts& pod : now.pods) {
     note_start(pod, look, subject);
+    // A StatefulSet reuses the name for the Pod of a later release.
+    if (pod.version != subject->version && pod.phase != Phase::kEnding)
+      subject->new_pods.erase(pod.name);
     if (!subject->rolls || subject->finished_at != 0) continue;
     bool known = std::ranges::count(before.pods, pod.uid, &PodFacts::uid) > 0;
     if (pod.phase == Phase::kEnding || (pod.phase == Phase::kStarting && !known))
@@ -175,8 +187,10 @@ void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subje
     auto same_template = [&](const PodFacts& one) {
       return one.phase == Phase::kWorking && one.version == pod.version;
     };
-    if (!subject->resumed && std::ranges::none_of(before.pods, same_template))
-      subject->new_pods[pod.name] = pod.created;
+    if (subject->version.empty() && std::ranges::none_of(before.pods, same_template))
+      subject->version = pod.version;
+    if (pod.version == subject->version && !pod.version.empty())
+      subject->new_pods.try_emplace(pod.name, pod.created);
   }
   if (last_ready != 0)
     subject->moved_at =

@@ -68,6 +68,39 @@ TEST_F(GuardVerdicts, ALaterReleaseOfAnotherWorkloadDoesNotFreeABadCanary) {
   EXPECT_LT(failed_requests, 150);
 }
 
+TEST_F(GuardVerdicts, TheRevertOfALaterReleaseDoesNotRollOutABadCanary) {
+  serve_five();
+  behaviour = {{"web:2", "500"}, {"web:3", "500"}};
+  put(guarded({app("web", "web:2", kFive)}, kCanary), "bob");
+  run(3);
+  put({app("web", "web:3", kFive), {"guards", "later", fmt::format(R"({{"spec":{}}})", kCanary)}},
+      "bob");
+  for (int second = 0; second < 40; ++second) {
+    run();
+    ASSERT_GE(count_pods("web:1"), 4) << second;
+  }
+  EXPECT_EQ(image(), "web:1") << message();
+}
+
+TEST_F(GuardVerdicts, ABadReleaseThatALaterOneRepairsIsNotApproved) {
+  serve_five();
+  behaviour = {{"web:2", "500"}, {"web:3", "10"}};
+  put(guarded({app("web", "web:2", kFive)}), "bob");
+  run(3);
+  put_later({app("web", "web:3", kFive)}, "bob");
+  run(120);
+  EXPECT_EQ(later_state(), "Kept");
+  EXPECT_EQ(state(), "Failed Superseded") << message();
+}
+
+TEST_F(GuardVerdicts, AReleaseThatSomebodyTakesBackIsNotApproved) {
+  put(guarded({app("web", "web:2")}, kShort), "bob");
+  run(4);
+  put({app("web", "web:1")}, "ann");
+  run(20);
+  EXPECT_EQ(state(), "Failed Superseded");
+}
+
 TEST_F(GuardVerdicts, ALaterReleaseDoesNotEndTheWaitForAConfirmation) {
   put(guarded({config("web", "two")}, R"({"watchSeconds":30,"confirmSeconds":200})"), "bob");
   run(5);
@@ -162,7 +195,7 @@ TEST_F(GuardVerdicts, ACanaryThatAnswersLetsTheRolloutGoOn) {
   run(20);
   EXPECT_EQ(count_pods("web:2"), 5);
   run(100);
-  EXPECT_THAT(message(), HasSubstr("requests failed no more often than before"));
+  EXPECT_THAT(message(), HasSubstr("requests show no clear rise"));
 }
 
 TEST_F(GuardVerdicts, DeletingTheGuardEndsItsHoldAlsoWithoutASurge) {
