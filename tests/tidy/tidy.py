@@ -24,7 +24,7 @@ LAYERS = {
     "services": {"schemas", "bus", "services/common", "services/history"},
     "services/gateway": {"schemas", "bus", "services/common", "services/history", "services/dashboard"},
     "services/rehearsal": {"schemas", "bus", "services/common", "services/history", "services/store", "services/scheduler", "services/controllers",
-                           "services/cloud", "agents/kubelet"},
+                           "services/cloud", "agents/kubelet", "agents/ingress"},
     "agents": {"schemas", "bus", "services/common"},
     "agents/machine": {"schemas", "bus", "services/common", "services/history"},
     "cli": {"schemas", "bus", "services/common", "services/history", "services/dashboard", "agents/machine"},

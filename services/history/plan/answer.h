@@ -36,13 +36,16 @@ struct Change {
   std::vector<inquiry::FieldChange> changes;  // kChange; the data of a Secret has only paths
 };
 
+// The reason of a deleted claim whose volume keeps the data.
+inline constexpr std::string_view kRetained = "Retained";
+
 struct Consequence {
   enum class Level : uint8_t { kProblem, kWarning, kInfo, kGood };
   std::string type;  // "ProblemOpens", "PodsMoved", …: docs/history-api.md lists them
   Level level = Level::kInfo;
   bool certain = true;  // false: it depends on a random choice of the scheduler
   ObjectName object;
-  std::string reason;  // of a Problem
+  std::string reason;  // of a Problem, or kRetained
   uint64_t count = 0;  // of Pods or objects
   std::string text;    // whole sentences that name the object; they are shown as they are
 };
@@ -76,6 +79,9 @@ struct Answer {
 boost::json::object answer_json(const Answer& answer);
 // Ignores members of later releases. Returns kBadRequest with the path of a wrong field.
 Result<Answer> parse_answer(std::string_view text);
+
+// Whether the answer's text has a line with the mark "!".
+bool has_warnings(const Answer& answer);
 
 // Return the answer for a terminal and for a comment on a pull request. Users' text can't control
 // the terminal, and can't format, link or mention in Markdown.

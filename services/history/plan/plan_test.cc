@@ -37,6 +37,10 @@ TEST(PlanQuestion, ErrorsNameTheField) {
   EXPECT_EQ(error_of(R"({"operations":[{"verb":"create","object":{},"admitted":{}}]})"),
             "operations[0].admitted: the verb create has no such member");
   EXPECT_THAT(error_of(R"({"drain":"a","drain":"b"})"), HasSubstr("duplicate"));
+  EXPECT_EQ(error_of(R"({"operations":[
+                {"verb":"delete","apiVersion":"v1","kind":"Pod","name":"a","stage":1},
+                {"verb":"delete","apiVersion":"v1","kind":"Pod","name":"b"}]})"),
+            "operations: must be in the order of their stages");
 }
 
 TEST(PlanQuestion, NamesItsLimits) {
@@ -127,6 +131,16 @@ TEST(PlanAnswer, UsersTextStaysText) {
   std::string markdown = answer_markdown(answer);
   EXPECT_THAT(markdown, testing::StartsWith("### Kubus plan: a Problem would open\n\n`````diff\n"));
   EXPECT_THAT(markdown, testing::EndsWith("start.\n`````\n"));
+}
+
+TEST(PlanAnswer, TheTitleHasTheLossOfAVolume) {
+  Answer answer{.consequences = {{.type = "VolumeDeleted", .level = Consequence::Level::kWarning}}};
+  EXPECT_THAT(answer_markdown(answer), HasSubstr("plan: a volume would be lost\n"));
+  answer.consequences[0].reason = kRetained;
+  EXPECT_THAT(answer_markdown(answer), HasSubstr("plan: no Problem would open\n"));
+  EXPECT_TRUE(has_warnings(answer));
+  answer.consequences[0].level = Consequence::Level::kInfo;
+  EXPECT_FALSE(has_warnings(answer));
 }
 
 TEST(PlanAnswer, AHiddenProblemHasTheMarkOfOne) {

@@ -5,9 +5,13 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <numeric>
+#include <set>
 
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/concealed.h"
@@ -123,6 +127,7 @@ class Planning {
     auto answer = rehearse(question_);
     if (!answer) return answer;
     std::ranges::move(own_.consequences, std::back_inserter(answer->consequences));
+    std::ranges::stable_sort(answer->consequences, {}, &Consequence::level);
     std::ranges::move(own_.not_rehearsed, std::back_inserter(answer->not_rehearsed));
     return answer;
   }
@@ -197,10 +202,26 @@ class Planning {
       Status sent = send_all(&refused);
       if (sent || !refused) return sent;
       if (sent.error().code == Code::kBadRequest && leave_out_conversions(all[*refused])) continue;
+      if (sent.error().code == Code::kAlreadyExists && follows_deletion(*refused) &&
+          lingering_.insert(place_of(all[*refused])).second)
+        continue;
       if (Status s = refuse(name_of(all[*refused]), sent.error()); !s) return s;
       all.erase(all.begin() + static_cast<ptrdiff_t>(*refused));
     }
     return {};
+  }
+
+  static std::string place_of(const Operation& op) {
+    return fmt::format("{}/{}/{}/{}", op.api_version, op.kind, op.ns, op.name);
+  }
+
+  // Whether an earlier stage deletes the operation's object.
+  bool follows_deletion(size_t index) const {
+    const Operation& op = question_.operations[index];
+    return std::ranges::any_of(question_.operations, [&](const Operation& other) {
+      return other.verb == Operation::Verb::kDelete && other.stage < op.stage &&
+             place_of(other) == place_of(op);
+    });
   }
 
   Status send_all(std::optional<size_t>* refused) {
@@ -210,24 +231,48 @@ class Planning {
       *refused = wrong;
       return request.error();
     }
+    // A stage can need what an earlier one has created or deleted, so all share the dry run.
+    auto given = std::exchange(request->operations, {});
+    std::vector<size_t> order(given.size());
+    std::iota(order.begin(), order.end(), 0);
+    std::erase_if(order, [&](size_t i) {
+      return lingering_.contains(place_of(question_.operations[i])) && follows_deletion(i);
+    });
+    std::ranges::stable_sort(order, {}, [&](size_t i) {
+      return std::pair(question_.operations[i].stage, inquiry::rank_in_transaction(*given[i]));
+    });
+    for (size_t i : order) request->operations.push_back(std::move(given[i]));
     request->dry_run = true;
-    auto sent = inquiry::send_transaction(source_, *std::move(request), refused);
+    auto sent = inquiry::send_in_order(source_, *std::move(request), refused);
+    if (*refused) *refused = order[**refused];
     if (!sent) return sent.error();
-    for (size_t i = 0; i < question_.operations.size(); ++i) {
-      if (Status s = admit(*sent, i); !s) return s;
+    for (size_t i = 0; i < order.size(); ++i) {
+      Operation& op = question_.operations[order[i]];
+      note_warnings(op, sent->outcome(i));
+      if (Status s = admit(*sent, sent->outcome(i), op); !s) return s;
     }
     return {};
   }
 
-  Status admit(const inquiry::TransactionAnswer& sent, size_t index) {
-    Operation& op = question_.operations[index];
-    const wire::Outcome& outcome = sent.outcome(index);
+  void note_warnings(const Operation& op, const wire::Outcome& outcome) {
+    for (const auto* warning : Elements(outcome.warnings())) {
+      std::string text = printable(fmt::format("The API warns about {}/{}: {}.", to_lower(op.kind),
+                                               op.name, trimmed(text_of(warning), ". ")));
+      if (std::ranges::count(own_.consequences, text, &Consequence::text) > 0) continue;
+      own_.consequences.push_back({.type = "ApiWarning",
+                                   .level = Consequence::Level::kWarning,
+                                   .object = name_of(op),
+                                   .text = std::move(text)});
+    }
+  }
+
+  Status admit(const kit::Answer& sent, const wire::Outcome& outcome, Operation& op) {
     if (op.verb == Operation::Verb::kDelete || !op.subresource.empty() || !outcome.object())
       return {};
     auto kind = kind_of(op, question_.operations, source_.kinds());
     if (!kind) return kind.error();
     const schema::KindInfo& stored = kind->custom ? *kind : source_.kinds().storage_version(*kind);
-    auto object = inquiry::object_in(sent.answer(), stored, outcome.object());
+    auto object = inquiry::object_in(sent, stored, outcome.object());
     if (!object) return object.error();
     op.admitted = codec::to_value(stored, object->bytes());
     op.admitted.as_object()["apiVersion"] = object->api_version();
@@ -288,6 +333,8 @@ class Planning {
   inquiry::Source& source_;
   Question question_;
   bool exported_;
+  // Objects whose deletion takes time, which a dry run doesn't have. Only the fork recreates them.
+  std::set<std::string> lingering_;
   Answer own_;  // what only the real cluster shows
 };
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <boost/json.hpp>
 
@@ -58,6 +59,8 @@ Operation read_operation(Members& members) {
   read_body(members, &op);
   op.subresource = identifier(members, "subresource", nullptr);
   op.field_manager = identifier(members, "fieldManager", nullptr);
+  op.stage = members.number("stage");
+  if (op.stage > kMaxStage) members.fail("stage", fmt::format("must be up to {}", kMaxStage));
   const boost::json::value* object = op.verb == kPatch ? nullptr : &op.body;
   // The body of a subresource has another kind.
   op.api_version = identifier(members, "apiVersion", op.subresource.empty() ? object : nullptr);
@@ -84,6 +87,9 @@ void read_question(Members& members, std::string_view name, Question* q) {
   using enum Question::Type;
   if (q->type == kOperations) {
     members.each(name, [&](Members& one) { q->operations.push_back(read_operation(one)); });
+    if (!std::ranges::is_sorted(q->operations, {}, &Operation::stage))
+      members.fail(name, "must be in the order of their stages");
+    q->guard = members.flag("guard");
   } else if (q->type == kLoseEach) {
     if (!members.flag(name)) members.fail(name, "must be true");
   } else if (q->type == kUndo) {
@@ -110,6 +116,7 @@ boost::json::object operation_json(const Operation& op) {
   set("name", op.name);
   set("subresource", op.subresource);
   set("fieldManager", op.field_manager);
+  if (op.stage != 0) out["stage"] = op.stage;
   if (op.verb == kDelete) {
     set("propagation", kPropagationNames[static_cast<size_t>(op.propagation)]);
     return out;
@@ -172,6 +179,7 @@ boost::json::object question_json(const Question& question) {
   } else {
     value = question.node;
   }
+  if (question.guard) out["guard"] = true;
   if (question.type != kDrain) return out;
   out["ignoreDaemonsets"] = question.drain.ignore_daemonsets;
   out["force"] = question.drain.force;

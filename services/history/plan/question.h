@@ -14,6 +14,7 @@ namespace kubus::plan {
 
 inline constexpr size_t kMaxQuestionBytes = 3 << 20;
 inline constexpr size_t kMaxOperations = 512;  // as in one request to the store
+inline constexpr uint64_t kMaxStage = 15;
 
 // One write of the user.
 struct Operation {
@@ -30,6 +31,9 @@ struct Operation {
   std::string field_manager;
   bool force = false;
   Propagation propagation = Propagation::kDefault;
+  // The operations of a stage are one transaction, and the cluster rests before the next stage.
+  // Stages don't decrease within a question.
+  uint64_t stage = 0;
 
   // The object that the real store's dry run returned, in the stored version: it has what mutating
   // webhooks changed. Null for a deletion, a subresource and an export, and if the objects didn't
@@ -52,6 +56,7 @@ struct Question {
   std::string node;                   // kDrain, kLose
   DrainOptions drain;                 // kDrain
   uint64_t revision = 0;              // kUndo
+  bool guard = false;                 // kOperations: with the restarts that a Guard makes
 };
 
 // Returns kTooLarge, with the limit, for more operations or bytes of JSON than a question can have.

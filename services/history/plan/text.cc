@@ -169,7 +169,24 @@ Lines lines_of(const Answer& answer) {
   return lines;
 }
 
+bool loses_volume(const Consequence& c) {
+  return (c.type == "VolumeDeleted" || c.type == "DataLost") &&
+         c.level <= Consequence::Level::kWarning && c.reason != kRetained;
+}
+
+std::string_view title_of(const Answer& answer) {
+  if (answer.verdict == Verdict::kRefused) return "the change would be refused";
+  bool safe = answer.verdict == Verdict::kSafe;
+  if (std::ranges::any_of(answer.consequences, loses_volume))
+    return safe ? "a volume would be lost" : "a Problem would open, and a volume would be lost";
+  return safe ? "no Problem would open" : "a Problem would open";
+}
+
 }  // namespace
+
+bool has_warnings(const Answer& answer) {
+  return std::ranges::count(lines_of(answer), Tone::kYellow, &Line::tone) > 0;
+}
 
 std::string answer_text(const Answer& answer, bool color) {
   std::string out;
@@ -185,9 +202,6 @@ std::string answer_text(const Answer& answer, bool color) {
 // longer than its own runs of backticks.
 std::string answer_markdown(const Answer& answer) {
   constexpr size_t kMaxCommentBytes = 60'000, kMaxLineBytes = 2000;  // forges take 65,536
-  // By Verdict.
-  constexpr const char* kTitles[] = {"no Problem would open", "a Problem would open",
-                                     "the change would be refused"};
   Lines lines = lines_of(answer);
   std::vector<Line*> by_weight;
   for (Line& line : lines) by_weight.push_back(&line);
@@ -208,9 +222,8 @@ std::string answer_markdown(const Answer& answer) {
     run = c == '`' ? run + 1 : 0;
     longest = std::max(longest, run);
   }
-  return fmt::format("### Kubus plan: {0}\n\n{1}diff\n{2}{1}\n",
-                     kTitles[static_cast<size_t>(answer.verdict)], std::string(longest + 1, '`'),
-                     body);
+  return fmt::format("### Kubus plan: {0}\n\n{1}diff\n{2}{1}\n", title_of(answer),
+                     std::string(longest + 1, '`'), body);
 }
 
 }  // namespace kubus::plan

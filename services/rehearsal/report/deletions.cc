@@ -36,10 +36,10 @@ bool is_derived(const Object& object) {
          (resource == "serviceaccounts" && object.name() == "default");
 }
 
+// `volume` is empty if the asker may not read it.
 std::string fate_of_data(Trial& trial, const Object& volume) {
   using enum inquiry::DataFate;
-  auto fate =
-      inquiry::fate_after_claim(volume && trial.sight().reads(volume.key()) ? volume : Object());
+  auto fate = inquiry::fate_after_claim(volume);
   if (fate == kUnknown) return " Its data is lost unless the volume's reclaim policy is Retain.";
   std::string name = trial.name(volume.key());
   if (fate == kStays) return fmt::format(" {} keeps the data.", name);
@@ -93,11 +93,14 @@ void note_volumes(Trial& trial) {
     if (text_of(get(controller_reference(span->first), &meta::v1::OwnerReference::kind)) == "Pod")
       continue;
     ObjectKey key = span->first.key();
-    std::string data =
-        volume.empty() ? "" : fate_of_data(trial, trial.last_known({&volumes, "", volume}));
-    trial.note("VolumeDeleted", volume.empty() ? Level::kInfo : Level::kWarning, key,
-               fmt::format("{} {} be deleted{}.{}", trial.name(key), kWould,
-                           span->deleted ? "" : " once no Pod uses it", data));
+    Object known = volume.empty() ? Object() : trial.last_known({&volumes, "", volume});
+    if (known && !trial.sight().reads(known.key())) known = {};
+    std::string data = volume.empty() ? "" : fate_of_data(trial, known);
+    Note& note = trial.note("VolumeDeleted", volume.empty() ? Level::kInfo : Level::kWarning, key,
+                            fmt::format("{} {} be deleted{}.{}", trial.name(key), kWould,
+                                        span->deleted ? "" : " once no Pod uses it", data));
+    if (inquiry::fate_after_claim(known) == inquiry::DataFate::kStays)
+      note.consequence.reason = plan::kRetained;
   }
   for (const Span* span : trial.record.of(volumes)) {
     if (!span->is_removed() || covered.contains(span->first.name())) continue;

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/controllers/pods.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/references/references.h"
@@ -186,7 +187,74 @@ void note_readers(Trial& trial, const ObjectKey& workload, const Readers& reader
   note.visible = note.visible && visible;
 }
 
+// Returns the claims that a container of the Pod mounts for writing.
+std::set<std::string> claims_written_by(const Object& pod) {
+  boost::json::value spec = codec::part_to_value(pod.kind(), pod.bytes(), "spec");
+  std::set<std::string_view> mounted;
+  for (const char* list : {"initContainers", "containers"}) {
+    for (const boost::json::value& container : array_in(spec, list)) {
+      for (const boost::json::value& mount : array_in(container, "volumeMounts")) {
+        if (!flag_in(mount, "readOnly")) mounted.insert(text_in(mount, "name"));
+      }
+    }
+  }
+  std::set<std::string> out;
+  for (const boost::json::value& volume : array_in(spec, "volumes")) {
+    const boost::json::object& claim = object_in(volume, "persistentVolumeClaim");
+    if (!claim.empty() && !flag_in(claim, "readOnly") && mounted.contains(text_in(volume, "name")))
+      out.insert(string_in(claim, "claimName"));
+  }
+  return out;
+}
+
+// `writers`: the Pods that write to the claim on one node, before the change or since.
+void note_second_writer(Trial& trial, const ObjectKey& claim, const std::vector<Span>& writers) {
+  if (std::ranges::count(writers, Revision(), &Span::bound_at) > 1) return;  // as before
+  auto has_company = [&](const Span& late) {
+    return late.bound_at && std::ranges::any_of(writers, [&](const Span& early) {
+             return early.bound_at < late.bound_at &&
+                    (!early.ended_at || late.bound_at < early.ended_at);
+           });
+  };
+  auto second = std::ranges::find_if(writers, has_company);
+  Object object = second == writers.end() ? Object() : trial.last_known(claim);
+  if (!object) return;
+  boost::json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
+  if (std::ranges::count(array_in(spec, "accessModes"), boost::json::value("ReadWriteMany")) > 0)
+    return;
+  ObjectKey workload = trial.workload_of(second->last);
+  bool lasts = std::ranges::count(writers, Revision(), &Span::ended_at) > 1;
+  Note& note =
+      trial.note("ClaimShared", Level::kWarning, claim,
+                 fmt::format("A second Pod, of {}, {} write to {}{}.", trial.name(workload), kWould,
+                             trial.name(claim), lasts ? "" : " while the first still runs"));
+  note.visible =
+      note.visible && trial.sight().reads(workload) && trial.sight().lists(pod_kind(), claim.ns);
+}
+
 }  // namespace
+
+void note_shared_claims(Trial& trial) {
+  std::map<std::pair<ObjectKey, std::string>, std::vector<Span>> writers;  // by claim and node
+  std::set<std::string> namespaces;
+  auto add = [&](const Span& span) {
+    std::string ns(span.last.ns()), node(controllers::node_of(span.last));
+    if (node.empty() || (span.first && pods::is_finished(span.first))) return;
+    for (const std::string& claim : claims_written_by(span.last)) {
+      writers[{{&schema::builtin_kind("", "persistentvolumeclaims"), ns, claim}, node}].push_back(
+          span);
+      namespaces.insert(ns);
+    }
+  };
+  for (const Span* span : trial.record.of(pod_kind())) add(*span);
+  for (const std::string& ns : namespaces) {
+    for (const Object& pod : trial.list(pod_kind(), ns)) {
+      if (!trial.record.spans.contains({pod.key(), std::string(pod.uid())}))
+        add({.first = pod, .last = pod});
+    }
+  }
+  for (const auto& [place, pods] : writers) note_second_writer(trial, place.first, pods);
+}
 
 void note_pods(Trial& trial) {
   std::map<ObjectKey, Turnover> workloads;

@@ -13,6 +13,7 @@
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/source_view.h"
+#include "services/history/verdict/judge.h"
 #include "services/rehearsal/report/trial.h"
 
 namespace kubus::rehearsal {
@@ -78,35 +79,6 @@ std::string placement_gist(std::string_view message, bool with_taints) {
   return out;
 }
 
-// Returns what the kubelet, scheduler or store has reported; "" if the asker may not read one of
-// the objects that it can name.
-std::string witness_of(Trial& trial, const Finding& finding) {
-  Sight& sight = trial.sight();
-  if (finding.pod && !sight.reads(finding.pod.key())) return "";
-  for (const auto& key : {finding.related, finding.missing}) {
-    if (key && !sight.reads(*key)) return "";
-  }
-  auto lists = [&](std::string_view group, std::string_view resource) {
-    return sight.lists(schema::builtin_kind(group, resource), "");
-  };
-  if (finding.reason == Reason::kUnschedulable)
-    return printable(placement_gist(finding.message, lists("", "nodes")));
-  if (finding.reason == Reason::kCannotStart && !(lists("", "nodes") && lists("", "pods")))
-    return "";
-  std::string_view message = finding.message;
-  if (finding.reason == Reason::kPodsRefused || finding.reason == Reason::kCannotStart) {
-    for (const char* resource : {"validatingadmissionpolicies", "mutatingadmissionpolicies"}) {
-      const auto* kind =
-          schema::builtin_registry().by_resource("admissionregistration.k8s.io", resource);
-      if (kind != nullptr && !sight.lists(*kind, "") && !trial.list(*kind, "").empty()) return "";
-    }
-  }
-  // The name of a refused Pod is random.
-  if (size_t at = message.find(phrase::kIsForbidden); at != std::string_view::npos)
-    message.remove_prefix(at + std::string_view(phrase::kIsForbidden).size());
-  return printable(trimmed(message, ". "));
-}
-
 // Returns what follows "2 of 3 Pods would"; "" if the reason isn't about Pods.
 std::string_view fate_of_pods(Reason reason) {
   switch (reason) {
@@ -165,6 +137,7 @@ std::string lasting_text(Trial& trial, const Finding& finding) {
 }
 
 // A fork has no Ingress agents and no requests, so it can't tell how these Problems would go.
+// note_routes() predicts what the agents would refuse.
 bool needs_ingress_agents(std::string_view reason) {
   return reason == diagnosis::name_of(Reason::kNotServed) ||
          std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0;
@@ -174,6 +147,8 @@ class ProblemReader {
  public:
   explicit ProblemReader(Trial& trial)
       : trial_(trial),
+        former_view_(trial.fork.admin(), trial.fork.start(),
+                     {.now = trial.fork.admin().now_ns() / 1'000'000'000}),
         view_(trial.fork.admin(), Revision(),
               {.now = trial.fork.admin().now_ns() / 1'000'000'000}) {}
 
@@ -220,9 +195,8 @@ class ProblemReader {
     ObjectKey key = diagnosis::problem_key(subject);
     Object problem = opened_.contains(subject) ? Object() : trial_.last_known(key);
     if (!problem) return;
-    auto history = trial_.record.problems.find(key);
-    bool fails = history != trial_.record.problems.end() && history->second.before &&
-                 is_outage(problem) && !is_outage(history->second.before);
+    std::optional<verdict::Subject> both = compared(subject);
+    bool fails = both && both->before.finding && verdict::is_worse(*both);
     bool is_expected =
         !trial_.lost_node.empty() && subject.kind->builtin_resource() == "daemonsets";
     std::optional<Finding> finding =
@@ -238,7 +212,7 @@ class ProblemReader {
     add_doubts(finding, &note);
   }
 
-  const Status& status() const { return view_.status(); }
+  const Status& status() const { return view_.status() ? former_view_.status() : view_.status(); }
 
  private:
   // Returns what the workload's status counts before the change and after it.
@@ -252,6 +226,30 @@ class ProblemReader {
         return {ready(span->first), ready(span->last)};
     }
     return {};
+  }
+
+  // Returns the subject before and after the change, as a guard would compare it.
+  std::optional<verdict::Subject> compared(const ObjectKey& key) {
+    if (comparisons_++ >= kMaxDiagnoses) return std::nullopt;
+    auto standing = [&](diagnosis::View& view) {
+      return verdict::standing_of(view, view.find(key).value_or(Object()));
+    };
+    verdict::Subject out;
+    out.watched.any_reason = true;
+    out.before = standing(former_view_);
+    out.now = standing(view_);
+    return out;
+  }
+
+  // Whether a guard would let the Problem pass: the workload ends no worse than it began, and has
+  // kept serving meanwhile.
+  bool passes(const ObjectKey& subject, const ProblemHistory& history) {
+    if (trial_.empties_node || !verdict::can_restart(*subject.kind)) return false;
+    std::optional<verdict::Subject> both = compared(subject);
+    return both && both->now.object &&
+           both->now.finding.has_value() == static_cast<bool>(history.now) &&
+           !verdict::is_worse(*both) &&
+           (both->before.serving == 0 || std::ranges::none_of(history.written, is_outage));
   }
 
   std::optional<Finding> present_finding(const ObjectKey& subject) {
@@ -308,7 +306,8 @@ class ProblemReader {
 
   // Every loss opens the node's Problem, and one for each workload with a Pod on it. A workload
   // survives if it keeps serving and gets its Pods back.
-  Level level_of(const ObjectKey& subject, const ProblemHistory& history) const {
+  Level level_of(const ObjectKey& subject, const ProblemHistory& history) {
+    if (passes(subject, history)) return history.now ? Level::kWarning : Level::kInfo;
     auto is_of_loss = [](const Object& p) { return is_one_of(reason_of(p), {Reason::kNodeLost}); };
     if (trial_.lost_node.empty() || !std::ranges::all_of(history.written, is_of_loss))
       return Level::kProblem;
@@ -359,12 +358,39 @@ class ProblemReader {
   }
 
   Trial& trial_;
-  diagnosis::SourceView view_;
-  size_t diagnoses_ = 0;
+  diagnosis::SourceView former_view_, view_;  // before the change, and now
+  size_t diagnoses_ = 0, comparisons_ = 0;
   std::set<ObjectKey> opened_;  // the subjects with a note
 };
 
 }  // namespace
+
+std::string witness_of(Trial& trial, const Finding& finding) {
+  Sight& sight = trial.sight();
+  if (finding.pod && !sight.reads(finding.pod.key())) return "";
+  for (const auto& key : {finding.related, finding.missing}) {
+    if (key && !sight.reads(*key)) return "";
+  }
+  auto lists = [&](std::string_view group, std::string_view resource) {
+    return sight.lists(schema::builtin_kind(group, resource), "");
+  };
+  if (finding.reason == Reason::kUnschedulable)
+    return printable(placement_gist(finding.message, lists("", "nodes")));
+  if (finding.reason == Reason::kCannotStart && !(lists("", "nodes") && lists("", "pods")))
+    return "";
+  std::string_view message = finding.message;
+  if (finding.reason == Reason::kPodsRefused || finding.reason == Reason::kCannotStart) {
+    for (const char* resource : {"validatingadmissionpolicies", "mutatingadmissionpolicies"}) {
+      const auto* kind =
+          schema::builtin_registry().by_resource("admissionregistration.k8s.io", resource);
+      if (kind != nullptr && !sight.lists(*kind, "") && !trial.list(*kind, "").empty()) return "";
+    }
+  }
+  // The name of a refused Pod is random.
+  if (size_t at = message.find(phrase::kIsForbidden); at != std::string_view::npos)
+    message.remove_prefix(at + std::string_view(phrase::kIsForbidden).size());
+  return printable(trimmed(message, ". "));
+}
 
 void note_problems(Trial& trial) {
   ProblemReader reader(trial);

@@ -4,7 +4,9 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/controllers/pods.h"
 #include "services/history/diagnosis/checks.h"
 
 namespace kubus::rehearsal {
@@ -72,6 +74,7 @@ bool Span::was_expiring() const {
 }
 
 void Record::add(const kit::EventView& event, const Object& previous) {
+  revision = event.revision();
   std::string_view resource = event.builtin_resource();
   if (event.kind() == nullptr || resource == "events" || resource == "leases") return;
   Object object = object_of(event);
@@ -89,6 +92,11 @@ void Record::add(const kit::EventView& event, const Object& previous) {
   auto [at, fresh] = spans.try_emplace({object.key(), std::string(object.uid())});
   Span& span = at->second;
   if (fresh) span.first = previous;
+  if (resource == "pods") {
+    auto is_bound = [](const Object& pod) { return pod && !controllers::node_of(pod).empty(); };
+    if (is_bound(object) && !is_bound(previous)) span.bound_at = event.revision();
+    if (!span.ended_at && (deleted || pods::is_finished(object))) span.ended_at = event.revision();
+  }
   span.last = std::move(object);
   span.deleted = deleted;
 }

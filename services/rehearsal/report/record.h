@@ -16,6 +16,8 @@ struct Span {
   Object first;  // before the change; empty if it was created since
   Object last;   // of a deleted object, its last state
   bool deleted = false;
+  // Of a Pod: when it got its node since the change, and when it ended. Not set: it hasn't.
+  Revision bound_at, ended_at;
 
   // Whether it is deleted, or waits for that.
   bool is_leaving() const { return deleted || last.terminating(); }
@@ -46,6 +48,7 @@ struct Record {
   std::map<std::pair<ObjectKey, std::string>, Span> spans;
   std::map<ObjectKey, std::vector<BackendStep>> backends;  // by Service
   std::map<ObjectKey, ProblemHistory> problems;            // by the Problem's key
+  Revision revision;                                       // of the last event
   bool changed_permissions = false;
   bool met_scarcity = false;  // a Pod has fitted on no node, at least for a moment
 };

@@ -210,16 +210,27 @@ class Rehearsal {
     return error;
   }
 
-  Status run_trial(Trial& trial, const std::string& node) const {
+  Status run_trial(Trial& trial, const std::string& node) {
     Status changed = question_.type == Question::Type::kOperations
-                         ? write_operations(trial, question_.operations)
+                         ? write_operations(trial, question_)
                      : question_.type == Question::Type::kDrain ? drain_node(trial, question_)
                                                                 : lose_node(trial, node);
     if (!changed || !trial.refusals.empty()) return changed;
-    for (auto* add_notes : {note_problems, note_backends, note_ingress_classes, note_connections,
-                            note_deletions, note_inputs, note_hazards, note_pods, note_unknowns})
+    for (auto* add_notes :
+         {note_problems, note_backends, note_routes, note_ingress_classes, note_connections,
+          note_deletions, note_inputs, note_shared_claims, note_hazards, note_pods})
       add_notes(trial);
+    if (Status s = note_next_pods(trial, [this] { return unchanged_fork(); }); !s) return s;
+    note_unknowns(trial);
     return trial.status;
+  }
+
+  Result<Fork*> unchanged_fork() {
+    if (unchanged_) return unchanged_.get();
+    auto fork = Fork::open(snapshot_, {.limits = limits_});
+    if (!fork) return fork.error();
+    unchanged_ = *std::move(fork);
+    return unchanged_.get();
   }
 
   // Removes the notes that a fork without the change has too, after the same time.
@@ -247,6 +258,7 @@ class Rehearsal {
   Limits limits_;
   bool ending_ = false;  // the time is used up, but the error needs a few reads
   Sight sight_;
+  std::unique_ptr<Fork> unchanged_;  // only for dry runs; opened when one is needed
   plan::Answer answer_;
 };
 

@@ -1,12 +1,14 @@
 // One run of the change in one fork, and the notes about its consequences.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "services/history/diagnosis/finding.h"
 #include "services/history/plan/answer.h"
 #include "services/history/plan/question.h"
 #include "services/rehearsal/report/record.h"
@@ -81,22 +83,29 @@ std::string enumeration(const std::vector<std::string>& names);
 std::string for_how_long(int64_t nanoseconds);
 
 // These make the change and run the fork to rest, or add refusals.
-Status write_operations(Trial& trial, std::vector<plan::Operation> operations);
+Status write_operations(Trial& trial, const plan::Question& question);
 Status drain_node(Trial& trial, const plan::Question& question);
 Status lose_node(Trial& trial, const std::string& node);
 
 // These add the notes about one family of consequences.
 void note_problems(Trial& trial);
 void note_backends(Trial& trial);  // after note_problems()
+void note_routes(Trial& trial);    // after note_backends()
 void note_ingress_classes(Trial& trial);
 void note_connections(Trial& trial);
 void note_pods(Trial& trial);
 void note_deletions(Trial& trial);
 void note_inputs(Trial& trial);
+void note_shared_claims(Trial& trial);
 void note_hazards(Trial& trial);
+// After note_hazards(). `unchanged` returns a fork without the change.
+Status note_next_pods(Trial& trial, const std::function<Result<Fork*>()>& unchanged);
 // Fills Trial::not_rehearsed.
 void note_unknowns(Trial& trial);
 
+// Returns what the kubelet, scheduler or store has reported; "" if the asker may not read one of
+// the objects that it can name.
+std::string witness_of(Trial& trial, const diagnosis::Finding& finding);
 // Returns " ingress/shop uses it.", of the routes that the asker may read; "" if there is none.
 std::string routes_to(Trial& trial, const ObjectKey& service);
 // Whether the node is a machine of the control plane.

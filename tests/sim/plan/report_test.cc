@@ -266,6 +266,99 @@ TEST_F(Report, NamesTheCallersThatAPolicyCutsOff) {
   EXPECT_THAT(whole(), HasSubstr("connections of objects that you may not read"));
 }
 
+plan::Operation ingress_to(const std::string& place, const std::string& service) {
+  return creation(
+      "ingress/" + place,
+      yaml_value("spec: {defaultBackend: {service: {name: $1, port: {number: 80}}}}", {service}));
+}
+
+TEST_F(Report, ARouteWithoutPodsIsAProblem) {
+  given({deployment("shop/web", 1), service("shop/web"), deployment("shop/idle", 0),
+         service("shop/idle")});
+  Operations sleep{patch("deployment/shop/web", "spec: {replicas: 0}")};
+  write(sleep);
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+  given({ingress_to("shop/web", "web")});
+  write(sleep);
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+  EXPECT_THAT(
+      write({patch("ingress/shop/web", "spec: {defaultBackend: {service: {name: idle}}}")}),
+      ElementsAre("ingress/web would stop working: it leads to service/idle without a ready Pod."));
+  EXPECT_THAT(write({ingress_to("shop/idle", "idle")}), IsEmpty());
+}
+
+TEST_F(Report, SeesAPortThatMovesUnderARoute) {
+  given({deployment("shop/web", 1, "", ", ports: [{containerPort: 80}]"), service("shop/web"),
+         ingress_to("shop/web", "web")});
+  plan::Operation moved = patch_container("shop/web", ", ports: [{containerPort: 81}]");
+  EXPECT_THAT(write({moved}), Contains(HasSubstr("ingress/web may stop working")));
+  write({moved, patch("service/shop/web", "spec: {ports: [{port: 80, targetPort: 81}]}")});
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+  write({patch_container("shop/web", "")});
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+}
+
+TEST_F(Report, SeesWhatTheNodesWouldRefuseToRoute) {
+  given({deployment("shop/web", 1), service("shop/web"), ingress_to("shop/web", "web"),
+         creation("ingressclass/edge", yaml_value("spec: {controller: kubus.io/ingress}")),
+         patch("ingress/shop/web", "spec: {ingressClassName: edge}"),
+         creation("gatewayclass/edge", yaml_value("spec: {controllerName: kubus.io/ingress}")),
+         creation("gateway/shop/edge", yaml_value("spec: {gatewayClassName: edge, listeners: "
+                                                  "[{name: a, protocol: HTTP, port: 80}]}")),
+         creation("httproute/shop/web", yaml_value("spec: {parentRefs: [{name: edge}], rules: "
+                                                   "[{backendRefs: [{name: web, port: 80}]}]}")),
+         binding("rolebinding/shop/bob", "admin")});
+  Operations typo{patch("ingress/shop/web",
+                        "metadata: {annotations: {nginx.ingress.kubernetes.io/"
+                        "whitelist-source-range: 10.0.0.0/88}}")};
+  EXPECT_THAT(write(typo), ElementsAre(HasSubstr("refuses all requests")));
+  EXPECT_THAT(write(typo, true),
+              ElementsAre("ingress/web would not be served, or only in part: Unsupported."));
+  for (const char* needed : {"service/shop/web", "gateway/shop/edge"})
+    EXPECT_THAT(write({deletion(needed)}),
+                Contains(HasSubstr("httproute/web would not be served")));
+  given(typo);
+  EXPECT_THAT(write({patch("ingress/shop/web", "metadata: {labels: {a: b}}")}), IsEmpty());
+}
+
+TEST_F(Report, SeesThatTheNextPodWouldBeRefused) {
+  given({deployment("shop/web", 1)});
+  Operations strict{patch("namespace/shop",
+                          "metadata: {labels: {pod-security.kubernetes.io/enforce: restricted}}")};
+  EXPECT_THAT(write(strict), ElementsAre(HasSubstr("next Pod of deployment/web would be refused")));
+  EXPECT_EQ(answer_.verdict, Verdict::kProblems);
+  EXPECT_THAT(write({patch("namespace/shop",
+                           "metadata: {labels: {pod-security.kubernetes.io/enforce: baseline}}")}),
+              IsEmpty());
+  given(strict);
+  EXPECT_THAT(write({patch("namespace/shop", "metadata: {labels: {a: b}}")}), IsEmpty());
+  EXPECT_THAT(write({deployment("shop/idle", 0)}), ElementsAre(HasSubstr("deployment/idle")));
+}
+
+TEST_F(Report, LetsARolloutWaitForItsOwnRoom) {
+  given(
+      {deployment("shop/web", 3, "",
+                  ", resources: {requests: {cpu: 3}}, lifecycle: {preStop: {sleep: {seconds: 9}}}"),
+       patch("deployment/shop/web",
+             "spec: {minReadySeconds: 10, strategy: {rollingUpdate: {maxUnavailable: 1}}}")});
+  EXPECT_THAT(write({patch_container("shop/web", ", resources: {requests: {cpu: 3}}")}),
+              Contains(HasSubstr("have a Problem for")));
+  EXPECT_EQ(answer_.verdict, Verdict::kSafe);
+}
+
+TEST_F(Report, WarnsOfASecondWriterOfAClaim) {
+  const std::string mount = ", volumeMounts: [{name: v, mountPath: /data}]";
+  given({creation("pvc/shop/data", yaml_value("spec: {accessModes: [ReadWriteOnce], resources: "
+                                              "{requests: {storage: 1Gi}}}")),
+         deployment("shop/db", 1,
+                    ", volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]", mount)});
+  auto warning = Contains(HasSubstr("A second Pod, of deployment/db, would write to"));
+  EXPECT_THAT(write({patch_container("shop/db", mount)}), warning);
+  given({patch("deployment/shop/db", "spec: {strategy: {type: Recreate, rollingUpdate: null}}")});
+  EXPECT_THAT(write({patch_container("shop/db", mount)}), Not(warning));
+  EXPECT_THAT(write({patch("deployment/shop/db", "spec: {replicas: 2}")}), warning);
+}
+
 plan::Operation budget(const std::string& place, const std::string& limit) {
   return creation("poddisruptionbudget/" + place,
                   yaml_value("spec: {$1, selector: {matchLabels: {app: web}}}", {limit}));
