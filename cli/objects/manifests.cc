@@ -138,6 +138,7 @@ class Reader {
 
   Result<std::vector<Manifest>> read_all(const ManifestFiles& given, Definitions definitions) {
     if (given.empty()) return Error(Code::kBadRequest, "name a file, a folder or - with -f");
+    last_key_wins_ = given.last_key_wins;
     if (!given.kustomization.empty()) {
       if (!given.paths.empty() || given.recursive)
         return Error(Code::kBadRequest, "-k can't be combined with -f or -R");
@@ -151,6 +152,17 @@ class Reader {
       for (const std::string& file : *files)
         read(file == "-" ? "standard input" : file, content_of(file));
     }
+    return interpret_all(definitions);
+  }
+
+  Result<std::vector<Manifest>> read_text(const std::string& source, const std::string& text) {
+    last_key_wins_ = true;
+    read(source, text);
+    return interpret_all(Definitions::kAnywhere);
+  }
+
+ private:
+  Result<std::vector<Manifest>> interpret_all(Definitions definitions) {
     if (definitions == Definitions::kAnywhere) {
       for (const Entry& entry : entries_) note_definition(entry.value);
     }
@@ -161,7 +173,6 @@ class Reader {
     return take();
   }
 
- private:
   // An object, or what is wrong in its place.
   struct Entry {
     std::string where;
@@ -175,6 +186,7 @@ class Reader {
     if (!documents) return malformed(shown, documents.error().message);
     for (auto& d : *documents) {
       std::string where = shown + ":" + std::to_string(d.line);
+      if (last_key_wins_) d.problems.clear();
       for (const codec::Problem& p : d.problems) malformed(where, p.message);
       add(std::move(d.value), where);
     }
@@ -288,7 +300,7 @@ class Reader {
 
   std::string ns_;
   Names names_;
-  bool interprets_ = true;
+  bool interprets_ = true, last_key_wins_ = false;
   const schema::Registry& kinds_;
   std::function<const schema::Registry&()> more_kinds_;
   std::vector<const schema::KindInfo*> defined_;
@@ -304,6 +316,12 @@ Result<std::vector<Manifest>> read_manifests(
     const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds,
     Definitions definitions) {
   return Reader(default_ns, names, kinds, more_kinds).read_all(files, definitions);
+}
+
+Result<std::vector<Manifest>> read_rendered(const std::string& source, const std::string& text,
+                                            const std::string& default_ns,
+                                            const schema::Registry& kinds) {
+  return Reader(default_ns, Names::kRequired, kinds, {}).read_text(source, text);
 }
 
 Result<std::vector<json::value>> read_documents(const ManifestFiles& files) {
@@ -334,6 +352,7 @@ Result<std::vector<Manifest>> manifests_of(const Invocation& call, const char* v
                                            Definitions definitions) {
   ManifestFiles files = files_of(call);
   files.must_be_complete = call.options.has("prune") && call.options.flag("prune");
+  files.last_key_wins = call.options.has("release") && call.options.given("release");
   files.paths.insert(files.paths.begin(), call.words.begin(), call.words.end());
   auto out = read_manifests(
       files, call.options.text("namespace"), names, call.kinds,

@@ -35,6 +35,7 @@ struct ManifestFiles {
   bool recursive = false;
   std::string kustomization = {};  // instead of paths: what kustomize or kubectl builds from it
   bool must_be_complete = false;   // refuses the entries of a folder that it otherwise warns of
+  bool last_key_wins = false;      // a repeated key is no error, as in Helm
 
   bool empty() const { return paths.empty() && kustomization.empty(); }
 };
@@ -48,6 +49,11 @@ Result<std::vector<Manifest>> read_manifests(
     const ManifestFiles& files, const std::string& default_ns, Names names,
     const schema::Registry& kinds, const std::function<const schema::Registry&()>& more_kinds = {},
     Definitions definitions = Definitions::kBeforeObjects);
+
+// The same for a text that Helm has rendered. `source` names it in errors.
+Result<std::vector<Manifest>> read_rendered(const std::string& source, const std::string& text,
+                                            const std::string& default_ns,
+                                            const schema::Registry& kinds);
 
 // Reads the same files without interpreting the objects, whose kinds may be unknown.
 Result<std::vector<boost::json::value>> read_documents(const ManifestFiles& files);

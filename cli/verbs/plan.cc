@@ -1,15 +1,18 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>
 #include <set>
 
 #include "cli/objects/applying.h"
 #include "cli/objects/changes.h"
+#include "cli/objects/guarding.h"
 #include "cli/output/pretty_json.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/style.h"
 #include "cli/plan/asking.h"
+#include "cli/plan/helm_upgrade.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
 #include "services/history/undo/undo.h"
@@ -24,6 +27,9 @@ constexpr int kRefused = 1, kOpensProblem = 3;
 
 void declare(Options* options) {
   add_apply_options(options);
+  add_guard_options(options);
+  options->text("release", "NAME", "Rehearse `helm upgrade` of this release to the manifests");
+  options->flag("strict", "Also exit with 3 for a warning, such as the loss of a volume");
   options->text("cascade", "MODE", "Dependents of a deletion: background, foreground or orphan",
                 "background");
   options->flag("each", "With lose: the loss of each node, one at a time");
@@ -48,6 +54,10 @@ Status check_options(const Invocation& call, std::string_view form) {
                                   {"prune-allowlist", "-f"},
                                   {"force-conflicts", "-f"},
                                   {"field-manager", "-f"},
+                                  {"release", "-f"},
+                                  {"guard", "-f"},
+                                  {"canary", "-f"},
+                                  {"confirm", "-f"},
                                   {"cascade", "delete"},
                                   {"each", "lose"},
                                   {"ignore-daemonsets", "drain"},
@@ -58,6 +68,11 @@ Status check_options(const Invocation& call, std::string_view form) {
     if (form == use.form || form == use.other_form || !call.options.given(use.option)) continue;
     return Error(Code::kBadRequest,
                  fmt::format("--{} belongs to `kubus plan {}`", use.option, use.form));
+  }
+  for (const char* option : {"selector", "all", "prune", "prune-allowlist", "field-manager",
+                             "server-side", "guard", "canary", "confirm", "file"}) {
+    if (call.options.given("release") && call.options.has(option) && call.options.given(option))
+      return Error(Code::kBadRequest, fmt::format("--{} can't be combined with --release", option));
   }
   const std::string& format = call.options.text("output");
   if (format == "text" || format == "json" || format == "markdown") return {};
@@ -80,6 +95,9 @@ Result<Question> question_named(const Invocation& call, std::string_view form) {
     if (out.revision != 0 || word == "last") return out;
     return Error(Code::kBadRequest, "name one revision or `last`, as in `kubus plan undo 1200`");
   }
+  auto times = guard_times_of(call);
+  if (!times) return times.error();
+  out.guard = times->watch != 0;
   if (form != "drain" && form != "lose") return out;
   out.type = form == "drain"  ? Question::Type::kDrain
              : o.flag("each") ? Question::Type::kLoseEach
@@ -90,17 +108,6 @@ Result<Question> question_named(const Invocation& call, std::string_view form) {
   if (o.flag("each") ? call.words.empty() : !out.node.empty()) return out;
   return Error(Code::kBadRequest, fmt::format("name one node{}, as in `kubus plan {} n1`",
                                               form == "lose" ? " or give --each" : "", form));
-}
-
-Operation operation_on(const ObjectKey& key, Operation::Verb verb) {
-  Operation op;
-  op.verb = verb;
-  op.api_version = key.kind->api_version();
-  op.kind = key.kind->kind;
-  op.ns = key.ns;
-  op.name = key.name;
-  op.propagation = Operation::Propagation::kBackground;
-  return op;
 }
 
 Status add_applies(Session& session, const Invocation& call, const std::vector<Manifest>& manifests,
@@ -150,6 +157,34 @@ Status find_last_change(Session& session, const Invocation& call, Question* ques
   return {};
 }
 
+// Sets `json` to the answer.
+Result<plan::Answer> plan_release(Session& session, const Invocation& call,
+                                  const std::vector<Manifest>& manifests, std::string* json) {
+  const OptionValues& o = call.options;
+  auto upgrade = helm_upgrade(
+      session, {o.text("release"), o.text("namespace"), o.flag("force-conflicts")}, manifests);
+  if (!upgrade) return upgrade.error();
+  Result<plan::Answer> answer =
+      plan::Answer{.verdict = plan::Verdict::kRefused, .refusals = upgrade->refusals};
+  if (upgrade->refusals.empty())
+    answer = ask_for_plan(session, call, {.operations = std::move(upgrade->operations)}, json);
+  if (!answer) return answer;
+  if (answer->verdict != plan::Verdict::kRefused) {
+    std::ranges::move(upgrade->notes, std::back_inserter(answer->consequences));
+    std::ranges::stable_sort(answer->consequences, {}, &plan::Consequence::level);
+  }
+  *json = boost::json::serialize(plan::answer_json(*answer));
+  return answer;
+}
+
+int exit_code_of(const Invocation& call, const plan::Answer& answer) {
+  if (answer.verdict == plan::Verdict::kRefused) return kRefused;
+  if (answer.verdict == plan::Verdict::kProblems) return kOpensProblem;
+  if (!call.options.flag("strict") || !plan::has_warnings(answer)) return 0;
+  std::fprintf(stderr, "The plan has warnings, so it fails with --strict.\n");
+  return kOpensProblem;
+}
+
 // Starts the message of each refusal with the file and line of its manifest.
 void name_sources(const std::vector<Manifest>& manifests, plan::Answer* answer) {
   for (plan::Refusal& r : answer->refusals) {
@@ -192,20 +227,21 @@ Status run(const Invocation& typed) {
   call.cluster_kinds->kinds = std::make_unique<schema::Registry>((*session)->kinds());
   auto manifests = has_manifests(call) ? manifests_to_apply(call, "plan") : std::vector<Manifest>();
   if (!manifests) return manifests.error();
-  Status added = form == "-f"       ? add_applies(**session, call, *manifests, &*question)
+  bool is_release = call.options.given("release");
+  Status added = is_release         ? Status()
+                 : form == "-f"     ? add_applies(**session, call, *manifests, &*question)
                  : form == "delete" ? add_deletions(**session, call, *manifests, &*question)
                                     : Status();
   if (form == "undo" && question->revision == 0)
     added = find_last_change(**session, call, &*question);
   if (!added) return added;
   std::string json;
-  auto answer = ask_for_plan(**session, call, *question, &json);
+  auto answer = is_release ? plan_release(**session, call, *manifests, &json)
+                           : ask_for_plan(**session, call, *question, &json);
   if (!answer) return answer.error();
   name_sources(*manifests, &*answer);
   print(call, *answer, json);
-  typed.exit_code = answer->verdict == plan::Verdict::kRefused    ? kRefused
-                    : answer->verdict == plan::Verdict::kProblems ? kOpensProblem
-                                                                  : 0;
+  typed.exit_code = exit_code_of(call, *answer);
   return {};
 }
 
@@ -215,16 +251,20 @@ extern const Verb kVerb{
     .name = "plan",
     .group = VerbGroup::kObjects,
     .summary = "Show what a change would cause, without making it",
-    .usage = {"plan -f FILE", "plan drain NODE", "plan lose NODE", "plan lose --each",
-              "plan delete KIND NAME…", "plan delete KIND/NAME…", "plan undo REVISION|last"},
+    .usage = {"plan -f FILE", "plan --release NAME -f FILE", "plan drain NODE", "plan lose NODE",
+              "plan lose --each", "plan delete KIND NAME…", "plan delete KIND/NAME…",
+              "plan undo REVISION|last"},
     .details =
         "Makes the change in a copy of the cluster, and runs the store's rules, the scheduler and "
         "the controllers there until they rest. It starts no container and changes nothing. You "
         "need the permissions for the change itself; for `lose`, those for a drain.\n\n"
-        "Exits with 3 if a Problem would or may open or get worse, a route would stop working or a "
-        "drain would be blocked. Exits with 1 if the change would be refused or the plan fails.",
+        "It takes the options of `kubus apply`. With --guard it also rehearses the guard's "
+        "restarts, but watches and reverts nothing.\n\n"
+        "Exits with 3 if a Problem would or may open and last or get worse, a route would stop "
+        "working, a workload's next Pod would be refused or a drain would be blocked. Exits with 1 "
+        "if the change would be refused or the plan fails.",
     .examples = {{"kubus plan -f shop/"},
-                 {"helm template shop ./chart --no-hooks | kubus plan -f - -o markdown"},
+                 {"helm template shop ./chart | kubus plan --release shop -f - -o markdown"},
                  {"kubus plan drain n1 --ignore-daemonsets"},
                  {"kubus plan lose --each", "can any one machine fail?"},
                  {"kubus plan delete configmap/settings -n shop"},

@@ -48,6 +48,7 @@ say "a namespace and its objects in one plan"
 plans 0 "+ deployment/api" -f - -f "$work/good.yaml" <<<'{apiVersion: v1, kind: Namespace, metadata: {name: shop}}'
 refuse "not found" kubus get namespace shop
 kubus apply -f - -f "$work/good.yaml" >/dev/null <<<'{apiVersion: v1, kind: Namespace, metadata: {name: shop}}'
+kubus apply -f - >/dev/null <<<'{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: edge}, spec: {controller: kubus.io/ingress}}'
 kubus user create ann --role edit -n shop --kubeconfig "$work/ann.yaml" >/dev/null
 entry certificate-authority-data | base64 -d >"$work/ca"
 kubus rollout status deployment/api -n shop --timeout 60 >/dev/null
@@ -75,6 +76,14 @@ plans 1 "service/api: $work/refused.yaml:3: " -f "$work/refused.yaml"
 says "deployment/api: $work/refused.yaml:5: "
 plans 2 "--each belongs to" drain hollow-0 --each
 plans 1 "up to 512 objects" -f - < <(seq -f '--- {apiVersion: v1, kind: ConfigMap, metadata: {name: m%g}}' 513)
+
+closed='{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: api, namespace: shop, annotations: {nginx.ingress.kubernetes.io/whitelist-source-range: 192.0.2.0/244}},
+  spec: {ingressClassName: edge, defaultBackend: {service: {name: api, port: {number: 80}}}}}'
+plans 3 "! The API warns about ingress/api" -f - <<<"$closed"
+shop 256Mi zebra >"$work/secret.yaml"
+plans 0 "keep the old values" -f "$work/secret.yaml"
+plans 3 "fails with --strict" -f "$work/secret.yaml" --strict
+plans 0 "The guard would restart deployment/api" -f "$work/secret.yaml" --strict --guard 1m
 
 say "a user of one namespace, from elsewhere"
 ann=(--kubeconfig "$work/ann.yaml")
