@@ -131,7 +131,7 @@ struct Symptom {
 std::vector<Symptom> symptoms_of(const Facts& facts, const Tally& past,
                                  const requests::Limits& limits) {
   using enum requests::Signal;
-  constexpr double kThird = 1.0 / 3, kSlowShare = 0.25, kNearlyAll = 0.8, kUsualQuantile = 0.9;
+  constexpr double kThird = 1.0 / 3, kSlowShare = 0.1, kNearlyAll = 0.8, kUsualQuantile = 0.9;
   constexpr uint64_t kSlowMs = 1000;
   auto beside_good = [](uint64_t bad, const Tally& t) { return Count{bad, bad + t.successes()}; };
   // New Pods drop some pages, such as scripts with a hash in their name.
@@ -214,6 +214,8 @@ class Comparison {
     if (usual.all == 0) return with(Outcome::kUnproven, "and had none before");
     if (old_fail_too && changes_only_its_pods())
       return with(Outcome::kUnproven, "but the old Pods failed too");
+    if (symptom_.signal == requests::Signal::kErrors && !beside && has_scanner())
+      return with(Outcome::kUnproven, "but a client came that asks for what doesn't exist");
     if (!beside && began_before_)
       return with(Outcome::kUnproven, "but that began before the change");
     if (!beside && !is_bad_at_edge(rule_.sample, whole_.share(), usual.share()))
@@ -230,6 +232,16 @@ class Comparison {
   static constexpr double kOutageShare = 0.8;
 
   Count count(const Tally& tally) const { return symptom_.count(tally); }
+
+  // Whether more requests with 4xx have come than there are errors. Some odd requests make any
+  // version fail.
+  bool has_scanner() const {
+    auto refused = [](const Tally& t) {
+      return Count{t.client_errors() - std::min(t.missing_pages, t.client_errors()), t.total()};
+    };
+    Count is = refused(sum_of(rule_.sample));
+    return is.bad > whole_.bad && is_clearly_worse(is, refused(sum_of(past_steps_)), kWeakEvidence);
+  }
 
   bool has_finished() const { return settled_at(facts_) <= facts_.now; }
 
@@ -349,7 +361,9 @@ std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
       Verdict one = limit.off
                         ? Verdict()
                         : Comparison(facts, rule, past, symptom, limit.share.value_or(0)).run();
-      if (one.outcome == Outcome::kGood) continue;
+      // Slowness that the change hasn't caused is no failure.
+      bool slow = symptom.signal == requests::Signal::kLatency;
+      if (one.outcome == Outcome::kGood || (slow && one.outcome != Outcome::kBad)) continue;
       one.subject = explanation::route_key(name.first);
       one.workloads = rule.renewed;
       out.push_back(std::move(one));

@@ -91,6 +91,15 @@ TEST(ComparedRequests, OtherAnswersCountOnlyInPlaceOfGoodOnes) {
   EXPECT_EQ(after(0, 10, 200, 400), Outcome::kGood);
 }
 
+TEST(ComparedRequests, ErrorsThatAScannerProvokesAreNotBad) {
+  auto step = [](int64_t time) {
+    requests::Tally out;
+    out.statuses = {0, 8, 0, time < 0 ? 0U : 5U, time < 0 ? 0U : 1U};
+    return out;
+  };
+  EXPECT_EQ(follow(step).first, Outcome::kUnproven);
+}
+
 TEST(ComparedRequests, ABurstThatEndsIsGood) {
   EXPECT_EQ(follow(
                 10, [](int64_t time) { return time >= 0 && time < 10 ? 1 : 0; }, 1)
