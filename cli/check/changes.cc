@@ -76,6 +76,8 @@ void add_own(const kit::EventView& event, const Scope& scope, Changes* changes) 
   } else if (scope.release.empty() || is_of_release(object, scope.release)) {
     changes->own.push_back(event);
     changes->replaced.erase(key);
+  } else {
+    changes->other_releases = true;
   }
 }
 

@@ -23,7 +23,8 @@ struct Changes {
   // Later changes that have replaced the Pods or the data that `own` set.
   std::map<ObjectKey, kit::EventView> replaced;
   std::set<std::string> other_namespaces;  // in which the author has changed something
-  std::set<std::string> other_authors;     // who have changed something in the namespace
+  bool other_releases = false;  // the author has also changed objects outside of the release
+  std::set<std::string> other_authors;  // who have changed something in the namespace
   Revision read_to;
 };
 

@@ -5,10 +5,12 @@
 
 #include <algorithm>
 #include <csignal>
+#include <ratio>
 #include <span>
 
 #include "cli/check/checked_command.h"
 #include "cli/streams/pod_streams.h"
+#include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
@@ -136,11 +138,25 @@ class Check {
     until_ = command_failed() ? now() : now() + task_.time;
     reported_ = now();
     if (!trial_) return;
+    if (command_failed()) allow_for_rollback();
     say_once(
         fmt::format("{} changed {}", printable(task_.scope.author), short_list(report_.changed)));
     if (report_.watched.empty()) return;
     say_once(fmt::format("watching {}{}", short_list(report_.watched),
                          command_failed() ? "" : " for " + duration_text(task_.time)));
+  }
+
+  // A tool that has written an object again may have rolled back. Then only what follows counts.
+  void allow_for_rollback() {
+    constexpr seconds kProofTime{20};
+    std::set<ObjectKey> seen, rewritten;
+    for (const kit::EventView& event : changes_.own) {
+      if (ObjectKey key = verdict::key_of_change(event); !seen.insert(key).second)
+        rewritten.insert(key);
+    }
+    if (rewritten.empty()) return;
+    trial_->resume(changes_.own.back()->time() / std::nano::den, rewritten);
+    until_ = now() + std::min<bus::Duration>(task_.time, kProofTime);
   }
 
   void show_progress(const verdict::Verdict& verdict, const std::string& text) {
@@ -198,6 +214,9 @@ class Check {
     if (verdict.outcome == Outcome::kGood) {
       if (has_gaps(verdict))
         return finish(Ending::kUnproven, "nothing is worse, but a part couldn't be checked");
+      if (report_.watched.empty() && !changes_.other_namespaces.empty())
+        return finish(Ending::kUnproven,
+                      "the changes that may affect workloads are in other namespaces");
       return finish(Ending::kGood,
                     report_.watched.empty() ? "the changes affect no workload or route" : text);
     }
@@ -219,7 +238,11 @@ class Check {
     if (!changes_.other_authors.empty())
       text +=
           fmt::format("; --by takes the changes of {}", fmt::join(changes_.other_authors, " or "));
-    return finish(Ending::kUnchanged, text);
+    // A wrong namespace or a mistyped release must not pass with --allow unchanged.
+    bool missed =
+        !task_.command.empty() && (!changes_.other_namespaces.empty() || changes_.other_releases);
+    return missed ? finish(Ending::kUnproven, text + ", but has changed other objects")
+                  : finish(Ending::kUnchanged, text);
   }
 
   Report finish(Ending ending, const std::string& message) {

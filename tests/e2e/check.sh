@@ -66,8 +66,8 @@ if wait $!; then exit 1; fi
 expect cleaned cat out
 expect interrupted cat out
 
-say "The changes in another namespace don't count"
-KUBECONFIG=$KUBUS_STATE/kubeconfig ends 5 "not checked: the changes in other" --for 1m -n shop -- kubectl create configmap c -n other
+say "Changes in another namespace alone prove nothing"
+KUBECONFIG=$KUBUS_STATE/kubeconfig ends 1 "not checked: the changes in other" --for 1m -n shop -- kubectl create configmap c -n other
 
 say "A bad release, for which Helm would wait"
 since=$(kubus get deployment web -n shop -o 'jsonpath={.metadata.resourceVersion}')

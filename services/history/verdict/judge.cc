@@ -121,7 +121,11 @@ class ObjectJudge {
     if (it_.now.serving < std::min(it_.now.least, it_.before.serving) && lasted >= 0 && !flickers &&
         !it_.resumed)
       return "fewer Pods serve than its strategy allows";
-    if (is_certain() && quiet >= (reason == Reason::kImageUnavailable ? kPullSeconds : 0))
+    // Other Pods of the rollout can only give a new Pod room.
+    bool on_its_own = !lacks_room(reason) && finding_->pod &&
+                      it_.new_pods.contains(std::string(finding_->pod.name()));
+    if (is_certain() &&
+        (on_its_own ? lasted : quiet) >= (reason == Reason::kImageUnavailable ? kPullSeconds : 0))
       return "only another change could end it";
     bool outage = it_.now.serving == 0 && it_.before.serving > 0;
     if (!may_await_operator() && quiet >= kLastingSeconds && (facts_.time_is_over || outage))
@@ -212,6 +216,11 @@ Verdict judge(const Facts& facts) {
     if (can_restart(*key.kind)) all.back().workloads = {key};
   }
   for (Verdict& one : all) {
+    // The failures of Pods whose template is gone are no reason for another rollback.
+    auto is_undone = [&](const ObjectKey& key) { return facts.subjects.at(key).undone; };
+    if (one.outcome == Outcome::kBad && !one.workloads.empty() &&
+        std::ranges::all_of(one.workloads, is_undone))
+      one = {};
     if (one.outcome > Outcome::kWaiting && facts.excused.contains(*one.subject))
       one.outcome = Outcome::kOtherCause;
   }
