@@ -164,9 +164,8 @@ bool Catalog::is_current(const std::string& key, const std::string& name,
                          const std::string& digest) {
   if (settled_[key] == digest) return true;
   busy_.insert(key);
-  local_.list([this, alive = std::weak_ptr<bool>(alive_), key, name, digest](const auto& all) {
-    if (!alive.expired()) on_listed(key, name, digest, all);
-  });
+  local_.list(lifetime_.bind(
+      [this, key, name, digest](const auto& all) { on_listed(key, name, digest, all); }));
   return false;
 }
 
@@ -184,9 +183,8 @@ void Catalog::remove_here(const std::string& key, const std::string& name,
                           const std::string& state) {
   busy_.insert(key);
   ports_.log.info("removing " + name + " from this node: it was removed or replaced");
-  local_.remove(name, [this, alive = std::weak_ptr<bool>(alive_), key, state](const Status& done) {
-    if (!alive.expired()) settle(key, state, done);
-  });
+  local_.remove(
+      name, lifetime_.bind([this, key, state](const Status& done) { settle(key, state, done); }));
 }
 
 void Catalog::settle(const std::string& key, const std::string& state, const Status& status) {

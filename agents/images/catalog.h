@@ -13,6 +13,7 @@
 #include "bus/kit/informer.h"
 #include "bus/kit/reconciler.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::images {
 
@@ -62,7 +63,7 @@ class Catalog {
   std::set<std::string> busy_;
   std::map<std::string, int> checks_;  // of downloads that aren't complete yet, by object
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::images

@@ -25,7 +25,7 @@ void RevocationGate::handle(std::shared_ptr<http::Exchange> exchange) {
   waiting_.push_back(std::move(exchange));
   if (waiting_.size() > 1) return;
   client_.list_all(revocations::kind(), "", "", "",
-                   [this](const Result<kit::Page>& page) { on_listed(page); });
+                   lifetime_.bind([this](const Result<kit::Page>& page) { on_listed(page); }));
 }
 
 // A store of an earlier release doesn't know the kind.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/credentials/revocations.h"
 #include "services/common/net/http/http.h"
 
@@ -30,6 +31,7 @@ class RevocationGate {
   std::optional<revocations::List> revoked_;
   bus::Instant listed_;
   std::vector<std::shared_ptr<http::Exchange>> waiting_;  // for the list
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::images

@@ -38,11 +38,10 @@ bool Secrets::complete() const {
 void Secrets::follow() {
   feed_.reset();
   bus::LaneId lane{.group = "", .resource = "secrets"};
-  std::weak_ptr<bool> weak = alive_;
   follow_timer_ = ports_.clock.after(kReadAgain, [this] { follow(); });
   client_.call(kit::events_after_request(lane, Revision(UINT64_MAX)),
-               [this, weak, lane](Result<kit::Answer> answer) {
-                 if (weak.expired() || !answer || !kit::status_of(answer->outcome())) return;
+               lifetime_.bind([this, lane](Result<kit::Answer> answer) {
+                 if (!answer || !kit::status_of(answer->outcome())) return;
                  follow_timer_.reset();
                  feed_ = std::make_unique<kit::Feed>(
                      ports_, client_, lane, Revision(answer->outcome().revision()),
@@ -52,17 +51,16 @@ void Secrets::follow() {
                      },
                      [this] { follow_timer_ = ports_.clock.after({}, [this] { follow(); }); });
                  for (const std::string& name : requested_) read(name);
-               });
+               }));
 }
 
 void Secrets::read(const std::string& name) {
   retries_.erase(name);
   size_t slash = name.find('/');
-  std::weak_ptr<bool> weak = alive_;
   client_.get({&secret_kind(), name.substr(0, slash), name.substr(slash + 1)},
-              [this, weak, name](Result<Object> object) {
-                if (!weak.expired() && requested_.contains(name)) on_read(name, object);
-              });
+              lifetime_.bind([this, name](Result<Object> object) {
+                if (requested_.contains(name)) on_read(name, object);
+              }));
 }
 
 void Secrets::on_read(const std::string& name, const Result<Object>& object) {

@@ -12,6 +12,7 @@
 #include "bus/kit/client.h"
 #include "bus/kit/feed.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::ingress {
 
@@ -48,7 +49,7 @@ class Secrets {
   std::map<std::string, std::unique_ptr<bus::Timer>> retries_;
   std::unique_ptr<kit::Feed> feed_;
   std::unique_ptr<bus::Timer> follow_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::ingress

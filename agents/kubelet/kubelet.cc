@@ -326,20 +326,19 @@ void Kubelet::record(const PodWorkers::PodEvent& n) {
 
 void Kubelet::prepare_runtime() {
   if (options_.pause_image.empty()) return node_.set_prepared({});
-  runtime_.version([this, alive = std::weak_ptr(alive_)](const Result<RuntimeVersion>& runtime) {
-    if (alive.expired()) return;
+  runtime_.version(lifetime_.bind([this](const Result<RuntimeVersion>& runtime) {
     if (!runtime) return try_again(runtime.error());
     // CRI has no import. Other runtimes pull the image that their configuration names.
     if (runtime->name != "containerd") return node_.set_prepared({});
     find_pause_image();
-  });
+  }));
 }
 
 void Kubelet::find_pause_image() {
-  std::weak_ptr<bool> alive = alive_;
-  runtime_.image_status(options_.pause_image, [this, alive](Result<std::optional<Image>> found) {
-    if (!alive.expired()) on_pause_image(std::move(found));
-  });
+  runtime_.image_status(options_.pause_image,
+                        lifetime_.bind([this](Result<std::optional<Image>> found) {
+                          on_pause_image(std::move(found));
+                        }));
 }
 
 void Kubelet::on_pause_image(Result<std::optional<Image>> found) {
@@ -353,18 +352,16 @@ void Kubelet::on_pause_image(Result<std::optional<Image>> found) {
 
 void Kubelet::import_pause_image() {
   auto result = std::make_shared<Status>();
-  std::weak_ptr<bool> alive = alive_;
   ports_.workers.run(
       "import",
       [result, socket = options_.runtime_socket, archive = options_.pause_archive] {
         auto imported = agents::import_image(socket, archive);
         if (!imported) *result = imported.error();
       },
-      [this, alive, result] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, result] {
         if (!*result) return try_again(result->error());
         prepare_runtime();
-      });
+      }));
 }
 
 void Kubelet::try_again(const Error& error) {

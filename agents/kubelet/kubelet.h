@@ -22,6 +22,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/host/node/node_order.h"
 #include "services/common/net/bytestream/program.h"
 
@@ -135,7 +136,7 @@ class Kubelet {
   std::unique_ptr<StreamService> streams_;
   std::unique_ptr<bus::Timer> prepare_timer_;
   std::unique_ptr<RuntimeTrial> trial_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

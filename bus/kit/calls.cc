@@ -161,7 +161,7 @@ void Calls::arm() {
 }
 
 void Calls::on_timeout() {
-  std::weak_ptr<bool> alive = alive_;
+  Lifetime::Watch watch = lifetime_.watch();
   bus::Instant now = ports_.clock.now();
   while (!due_.empty() && due_.top().at <= now) {
     Due due = due_.top();
@@ -173,7 +173,7 @@ void Calls::on_timeout() {
       std::string why = at->second.unavailable.empty() ? "" : ": " + at->second.unavailable;
       finish(at,
              Error(Code::kTimeout, "no answer before the deadline; the outcome is unknown" + why));
-      if (alive.expired()) return;
+      if (watch.ended()) return;
       continue;
     }
     send(at->second);
@@ -204,10 +204,10 @@ void Calls::on_message(const bus::Message& message) {
   }
   const auto* replies = flatbuffers::GetRoot<wire::Replies>(message.payload.data())->replies();
   if (!replies) return;
-  std::weak_ptr<bool> alive = alive_;
+  Lifetime::Watch watch = lifetime_.watch();
   for (const wire::Reply* reply : *replies) {
     on_reply(*reply, message.payload);
-    if (alive.expired()) return;
+    if (watch.ended()) return;
   }
 }
 
@@ -275,12 +275,12 @@ void Calls::finish(Map::iterator at, Result<Answer> result) {
 void Calls::fail_soon(Error error, Done done) {
   failed_.emplace_back(std::move(error), std::move(done));
   failed_timer_ = ports_.clock.after(bus::Duration(0), [this] {
-    std::weak_ptr<bool> alive = alive_;
+    Lifetime::Watch watch = lifetime_.watch();
     auto failed = std::move(failed_);
     failed_.clear();
     for (auto& [error, done] : failed) {
       done(std::move(error));
-      if (alive.expired()) return;
+      if (watch.ended()) return;
     }
   });
 }

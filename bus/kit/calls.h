@@ -14,6 +14,7 @@
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kit {
 
@@ -83,7 +84,7 @@ class Calls {
   int64_t skew_ms_ = 0;  // how far the store's clock is ahead of ours, once it complained
   bus::Instant skew_learnt_;
   ClientStats stats_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   std::unique_ptr<bus::Subscription> replies_, states_, leaders_;
 };
 

@@ -10,6 +10,7 @@
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -139,10 +140,9 @@ struct Election::Impl {
 
   void look() {
     silence.reset();
-    std::weak_ptr<bool> weak = alive;
-    client.get(key, [this, weak](Result<Object> found) {
-      if (!weak.expired() && !leading) on_look(found);
-    });
+    client.get(key, lifetime.bind([this](Result<Object> found) {
+      if (!leading) on_look(found);
+    }));
   }
 
   void follow(Revision after) {
@@ -190,11 +190,10 @@ struct Election::Impl {
     if (std::exchange(asking, true)) return;
     json::object lease{{"metadata", {{"name", key.name}, {"namespace", key.ns}}},
                        {"spec", spec(1)}};
-    std::weak_ptr<bool> weak = alive;
     client.create(*key.kind, key.ns, lease, {},
-                  [this, weak, asked = ports.clock.now()](Result<Object> made) {
-                    if (!weak.expired()) on_taken(1, asked, made);
-                  });
+                  lifetime.bind([this, asked = ports.clock.now()](Result<Object> made) {
+                    on_taken(1, asked, made);
+                  }));
   }
 
   void take() {
@@ -202,11 +201,10 @@ struct Election::Impl {
     WriteOptions write;
     write.revision = seen.revision;
     uint64_t next = seen.epoch + 1;
-    std::weak_ptr<bool> weak = alive;
     client.merge_patch(key, with_health({{"spec", spec(next)}}), write,
-                       [this, weak, next, asked = ports.clock.now()](Result<Object> lease) {
-                         if (!weak.expired()) on_taken(next, asked, lease);
-                       });
+                       lifetime.bind([this, next, asked = ports.clock.now()](Result<Object> lease) {
+                         on_taken(next, asked, lease);
+                       }));
   }
 
   // The renewal carries the fence: the store rejects it once there is another leader.
@@ -217,11 +215,9 @@ struct Election::Impl {
     write.return_object = false;
     json::object patch{
         {"spec", {{"renewTime", codec::format_micro_time(ports.clock.wall_ns() / 1000)}}}};
-    std::weak_ptr<bool> weak = alive;
     client.merge_patch(key, with_health(std::move(patch)), write,
-                       [this, weak, of = epoch, asked = ports.clock.now()](Result<Object> lease) {
-                         if (!weak.expired()) on_renewed(of, asked, lease);
-                       });
+                       lifetime.bind([this, of = epoch, asked = ports.clock.now()](
+                                         Result<Object> lease) { on_renewed(of, asked, lease); }));
   }
 
   void arm_renewal() {
@@ -232,13 +228,13 @@ struct Election::Impl {
 
   // Returns false if the callback destroyed this candidate.
   bool lose() {
-    std::weak_ptr<bool> weak = alive;
+    Lifetime::Watch watch = lifetime.watch();
     leading = false;
     leader_status.Set(0);
     renewal.reset();
     ports.log.warn("no longer leads " + options.lease);
     on_lost();
-    return !weak.expired();
+    return !watch.ended();
   }
 
   void later(std::function<void()> f) {
@@ -270,7 +266,7 @@ struct Election::Impl {
   bus::Instant renewed;
   std::unique_ptr<Feed> feed;
   std::unique_ptr<bus::Timer> retry, silence, renewal;
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
   std::unique_ptr<bus::Subscription> states;
 };
 

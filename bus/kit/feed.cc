@@ -10,6 +10,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kit {
@@ -146,22 +147,19 @@ struct Feed::Impl {
   void ask() {
     request_again = false;
     retry.reset();
-    std::weak_ptr<bool> weak = alive;
     client.call(events_after_request(lane, position),
-                [this, weak, asked = episode](Result<Answer> answer) {
-                  if (!weak.expired()) on_answer(asked, answer);
-                });
+                lifetime.bind(
+                    [this, asked = episode](Result<Answer> answer) { on_answer(asked, answer); }));
   }
 
   // A head is older than this feed's position. Asks the store whether the head is late or the
   // history was restored to an earlier state. Events are delivered meanwhile.
   void check_history() {
     if (std::exchange(checking_history, true)) return;
-    std::weak_ptr<bool> weak = alive;
     client.call(events_after_request(lane, position),
-                [this, weak, asked = episode, at = position](const Result<Answer>& answer) {
-                  if (!weak.expired()) on_history_checked(asked, at, answer);
-                });
+                lifetime.bind([this, asked = episode, at = position](const Result<Answer>& answer) {
+                  on_history_checked(asked, at, answer);
+                }));
   }
 
   void on_history_checked(uint64_t asked, Revision at, const Result<Answer>& answer) {
@@ -212,7 +210,7 @@ struct Feed::Impl {
   // Returns false if this feed was destroyed or restarted, or the page is invalid.
   bool take_filled(const wire::Outcome& outcome, const Payload& payload, uint64_t asked) {
     if (!outcome.events()) return true;
-    std::weak_ptr<bool> weak = alive;
+    Lifetime::Watch watch = lifetime.watch();
     for (const wire::Bytes* bytes : *outcome.events()) {
       auto event =
           bytes->bytes()
@@ -226,7 +224,7 @@ struct Feed::Impl {
       if (event->revision() <= position) continue;
       ++stats.filled;
       deliver(*event);
-      if (weak.expired() || asked != episode) return false;
+      if (watch.ended() || asked != episode) return false;
     }
     return true;
   }
@@ -236,7 +234,7 @@ struct Feed::Impl {
     position = std::max(position, upto);
     mode = Mode::kLive;
     attempts = 0;
-    std::weak_ptr<bool> weak = alive;
+    Lifetime::Watch watch = lifetime.watch();
     uint64_t was = episode;
     auto held = std::move(waiting);
     waiting.clear();
@@ -247,7 +245,7 @@ struct Feed::Impl {
         continue;
       }
       take_live(event);
-      if (weak.expired() || mode == Mode::kExpired || (mode == Mode::kLive && was != episode)) {
+      if (watch.ended() || mode == Mode::kExpired || (mode == Mode::kLive && was != episode)) {
         return;
       }
       was = episode;
@@ -318,7 +316,7 @@ struct Feed::Impl {
   OnExpired on_expired;
   OnCurrent on_current;
   std::unique_ptr<bus::Timer> retry, head_timer;
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
   std::unique_ptr<bus::Subscription> events, heads, states;
 };
 

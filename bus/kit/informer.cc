@@ -12,6 +12,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/selectors/selectors.h"
 
@@ -107,25 +108,25 @@ struct Informer::Impl {
     clear_list_failure();
     failures = 0;
     listed = page->revision;
-    std::weak_ptr<bool> weak = alive;
+    Lifetime::Watch watch = lifetime.watch();
     // The notices since the feed's position are lost: one without an event stands for them.
     if (synced && !options.node.empty()) tell({});
-    if (weak.expired() || !replace(std::move(page->items))) return;
+    if (watch.ended() || !replace(std::move(page->items))) return;
     follow();
     mark_synced();
   }
 
   void mark_synced() {
-    std::weak_ptr<bool> weak = alive;
+    Lifetime::Watch watch = lifetime.watch();
     if (std::exchange(synced, true)) return progressed();
-    for (size_t i = 0; !weak.expired() && i < synced_handlers.size(); ++i) synced_handlers[i]();
-    if (!weak.expired()) progressed();
+    for (size_t i = 0; !watch.ended() && i < synced_handlers.size(); ++i) synced_handlers[i]();
+    if (!watch.ended()) progressed();
   }
 
   void on_event(const EventView& event) {
-    std::weak_ptr<bool> weak = alive;
+    Lifetime::Watch watch = lifetime.watch();
     take(event);
-    if (!weak.expired()) progressed();
+    if (!watch.ended()) progressed();
   }
 
   void on_read(const Key& key, const Result<Object>& object) {
@@ -138,12 +139,12 @@ struct Informer::Impl {
     failures = 0;
     rereads.erase(key);
     if (!object) return;  // deleted meanwhile: its event follows
-    std::weak_ptr<bool> weak = alive;
+    Lifetime::Watch watch = lifetime.watch();
     if (!selected(*object))
       erase(key, nullptr);
     else if (object->revision() > newest_of(key))
       set(detached(*object), nullptr);
-    if (!weak.expired()) progressed();
+    if (!watch.ended()) progressed();
   }
 
   // ---- health ----
@@ -186,15 +187,13 @@ struct Informer::Impl {
 
   void list() {
     retry.reset();
-    std::weak_ptr<bool> weak = alive;
-    auto keep = [this, weak](const Object& o) {
-      return weak.expired() ? Object() : keep_listed(o);
+    Lifetime::Watch watch = lifetime.watch();
+    auto keep = [this, watch](const Object& o) {
+      return watch.ended() ? Object() : keep_listed(o);
     };
     list_all(client,
              {options.kind, options.ns, options.label_selector, options.field_selector, keep},
-             [this, weak](Result<Page> page) {
-               if (!weak.expired()) on_list(std::move(page));
-             });
+             lifetime.bind([this](Result<Page> page) { on_list(std::move(page)); }));
   }
 
   // Handlers hold the cached copy of an unchanged object, and aren't told about a new one.
@@ -210,10 +209,8 @@ struct Informer::Impl {
   }
 
   void read(const Key& key) {
-    std::weak_ptr<bool> weak = alive;
-    client.get({options.kind, key.first, key.second}, [this, weak, key](Result<Object> object) {
-      if (!weak.expired()) on_read(key, object);
-    });
+    client.get({options.kind, key.first, key.second},
+               lifetime.bind([this, key](Result<Object> object) { on_read(key, object); }));
   }
 
   void follow() {
@@ -225,7 +222,7 @@ struct Informer::Impl {
   // Replaces the cache and reports the differences. Returns false if a callback destroyed the
   // informer.
   bool replace(std::vector<Object> items) {
-    std::weak_ptr<bool> weak = alive;
+    Lifetime::Watch watch = lifetime.watch();
     index = {};
     index.reserve(items.size());
     CachedObjects before = std::exchange(objects, {});
@@ -240,11 +237,11 @@ struct Informer::Impl {
       if (old != before.end()) before.erase(old);
       if (was && was.revision() == o.revision()) continue;
       tell({std::move(was), o, nullptr});
-      if (weak.expired()) return false;
+      if (watch.ended()) return false;
     }
     for (auto& [key, gone] : before) {
       tell({gone, Object(), nullptr});
-      if (weak.expired()) return false;
+      if (watch.ended()) return false;
     }
     return true;
   }
@@ -326,13 +323,13 @@ struct Informer::Impl {
   }
 
   void tell(const Change& change) {
-    std::weak_ptr<bool> weak = alive;
-    for (size_t i = 0; !weak.expired() && i < handlers.size(); ++i) handlers[i](change);
+    Lifetime::Watch watch = lifetime.watch();
+    for (size_t i = 0; !watch.ended() && i < handlers.size(); ++i) handlers[i](change);
   }
 
   void progressed() {
-    std::weak_ptr<bool> weak = alive;
-    for (size_t i = 0; !weak.expired() && i < progress_handlers.size(); ++i) progress_handlers[i]();
+    Lifetime::Watch watch = lifetime.watch();
+    for (size_t i = 0; !watch.ended() && i < progress_handlers.size(); ++i) progress_handlers[i]();
   }
 
   bus::Duration backoff() {
@@ -357,7 +354,7 @@ struct Informer::Impl {
   int failures = 0;      // for the backoff
   int failed_lists = 0;  // in a row
   std::shared_ptr<std::string> list_failure;
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
   std::unique_ptr<bus::Subscription> states, leaders;
 };
 

@@ -47,16 +47,15 @@ void KindFollower::catch_up(std::function<void()> done) {
 void KindFollower::ask_for_head() {
   constexpr auto kPatience = std::chrono::seconds(3);
   waiting_ = std::exchange(next_, {});
-  asking_ = std::make_shared<bool>();
+  asking_.emplace();
   patience_ = ports_.clock.after(kPatience, [this] { release(); });
   // Not the events after the informer's position: on a quiet lane that may have been compacted.
   client_.call(request_for(wire::Verb::Heads, {&custom_kinds(), "", ""}),
-               [this, asking = std::weak_ptr(asking_)](const Result<Answer>& answer) {
-                 if (asking.expired()) return;
+               asking_->bind([this](const Result<Answer>& answer) {
                  if (!answer || !status_of(answer->outcome())) return release();
                  head_ = Revision(answer->outcome().head());
                  if (informer_.synced() && informer_.position() >= *head_) release();
-               });
+               }));
 }
 
 void KindFollower::release() {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "bus/kit/informer.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kit {
 
@@ -37,7 +38,7 @@ class KindFollower {
   std::vector<std::function<void()>> next_, waiting_;  // for the next request, and the present one
   std::optional<Revision> head_;                       // the answer to the present one
   std::unique_ptr<bus::Timer> patience_;
-  std::shared_ptr<bool> asking_;  // a late answer finds it expired
+  std::optional<Lifetime> asking_;  // of the request for the head
 };
 
 }  // namespace kubus::kit

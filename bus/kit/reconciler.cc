@@ -10,6 +10,7 @@
 #include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/utf8.h"
 
 namespace kubus::kit {
@@ -141,9 +142,7 @@ struct Reconciler::Impl {
 
   void follow(Informer* informer) {
     informers.push_back(informer);
-    informer->on_progress([this, weak = std::weak_ptr(alive)] {
-      if (!weak.expired()) on_progress();
-    });
+    informer->on_progress(lifetime.bind([this] { on_progress(); }));
   }
 
   // ---- callbacks ----
@@ -267,7 +266,7 @@ struct Reconciler::Impl {
   bool paused = false, enabled = true;
   Stats stats;
   QueueMetrics measured{metrics::Labels{{"name", options.name}}};
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
 };
 
 // One pass and its writes. Exists until all writes are answered.
@@ -334,14 +333,14 @@ class Reconciler::Impl::Run : public Pass, public std::enable_shared_from_this<R
     set_cause(&request);
     shell_.writers.add(key_, shell_.ports.clock.now());
     ++outstanding_;
-    std::weak_ptr<bool> weak = shell_.alive;
-    shell_.client.call(std::move(request), [weak, self = shared_from_this(), deletes, of_status,
+    Lifetime::Watch watch = shell_.lifetime.watch();
+    shell_.client.call(std::move(request), [watch, self = shared_from_this(), deletes, of_status,
                                             touched = std::move(touched),
                                             then = std::move(then)](Result<Answer> answer) {
-      if (weak.expired()) return;
+      if (watch.ended()) return;
       if (of_status && is_refusal(answer)) self->refused_status_ = touched.front().kind;
       if (then) then(answer);
-      if (!weak.expired()) self->on_answer(touched, deletes, answer);
+      if (!watch.ended()) self->on_answer(touched, deletes, answer);
     });
   }
 
@@ -427,7 +426,7 @@ bool Reconciler::Impl::has_room() {
 }
 
 void Reconciler::Impl::on_ready() {
-  std::weak_ptr<bool> weak = alive;
+  Lifetime::Watch watch = lifetime.watch();
   for (int passes = 0; runs() && has_room(); ++passes) {
     if (passes == kPassesPerTurn) return queue.wake();
     auto key = queue.take();
@@ -457,9 +456,9 @@ void Reconciler::Impl::on_ready() {
     auto run = std::make_shared<Run>(*this, *key, std::move(cause));
     running[*key] = run;
     reconcile(*run);
-    if (weak.expired()) return;
+    if (watch.ended()) return;
     run->decided();
-    if (weak.expired()) return;
+    if (watch.ended()) return;
   }
 }
 

@@ -12,6 +12,7 @@
 #include "bus/kit/requests.h"
 #include "bus/kit/work_queue.h"
 #include "schemas/core/v1/event_generated.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 
@@ -244,10 +245,10 @@ struct Recorder::Impl {
     if (sent.empty()) return;
     sending = true;
     next_at = ports.clock.now() + kInterval;
-    client.call(std::move(request), [this, sent = std::move(sent),
-                                     alive = std::weak_ptr(alive)](const Result<Answer>& answer) {
-      if (!alive.expired()) on_answer(sent, answer);
-    });
+    client.call(std::move(request),
+                lifetime.bind([this, sent = std::move(sent)](const Result<Answer>& answer) {
+                  on_answer(sent, answer);
+                }));
   }
 
   // Creates the Event, or raises its count.
@@ -332,7 +333,7 @@ struct Recorder::Impl {
   bus::Instant busy_until, swept_at;
   std::unique_ptr<bus::Timer> timer;
   Stats stats;
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
 };
 
 Recorder::Recorder(bus::Ports ports, Client& client, RecorderOptions options)

@@ -48,9 +48,9 @@ void Selection::probe() {
   timer_.reset();
   wire::RequestT request = events_after_request({.node = lane_}, Revision());
   request.operations.front()->verb = wire::Verb::Heads;
-  client_.call(std::move(request), [this, weak = std::weak_ptr(alive_)](const Result<Answer>& a) {
-    if (!weak.expired()) on_probe(a ? status_of(a->outcome()) : Status(a.error()));
-  });
+  client_.call(std::move(request), lifetime_.bind([this](const Result<Answer>& a) {
+    on_probe(a ? status_of(a->outcome()) : Status(a.error()));
+  }));
 }
 
 void Selection::probe_after(bus::Duration delay) {
@@ -94,9 +94,9 @@ void Selection::take_next() {
   for (const auto& [key, before] : former->all()) {
     if (!current_->find(before.ns(), before.name())) changes.push_back({before, Object()});
   }
-  std::weak_ptr<bool> weak = alive_;
-  for (size_t i = 0; !weak.expired() && i < changes.size(); ++i) changed_(changes[i]);
-  if (!weak.expired()) synced_();
+  Lifetime::Watch watch = lifetime_.watch();
+  for (size_t i = 0; !watch.ended() && i < changes.size(); ++i) changed_(changes[i]);
+  if (!watch.ended()) synced_();
 }
 
 }  // namespace kubus::kit

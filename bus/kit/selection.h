@@ -8,6 +8,7 @@
 #include <string>
 
 #include "bus/kit/informer.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kit {
 
@@ -48,7 +49,7 @@ class Selection {
   std::unique_ptr<Informer> current_, next_;  // the first current_ is empty, and never starts
   std::unique_ptr<bus::Timer> timer_;
   std::unique_ptr<bus::Subscription> leaders_, states_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kit

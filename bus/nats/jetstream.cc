@@ -91,12 +91,12 @@ void JetStream::on_answer(const Message& message) {
 
 void JetStream::on_watch() {
   watch_.reset();
-  std::weak_ptr<bool> alive = alive_;
+  Lifetime::Watch watch = lifetime_.watch();
   while (!waiting_.empty() && clock_.now() - waiting_.begin()->second.since >= kPatience) {
     auto done = std::move(waiting_.begin()->second.done);
     waiting_.erase(waiting_.begin());
     done(Error(Code::kUnavailable, "JetStream does not answer"));
-    if (alive.expired()) return;
+    if (watch.ended()) return;
   }
   if (!waiting_.empty() && !watch_) watch_ = clock_.after(kWatchEvery, [this] { on_watch(); });
 }

@@ -11,6 +11,7 @@
 #include "bus/event_stream_subjects.h"
 #include "bus/nats/nats_bus.h"
 #include "bus/ports/event_log.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::bus {
 
@@ -56,7 +57,7 @@ class JetStream final : public EventLog {
   std::string nonce_;
   uint64_t next_ = 1;
   std::map<uint64_t, Waiting> waiting_;  // by number, oldest first
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   std::unique_ptr<Subscription> answers_;
   std::unique_ptr<Timer> watch_;
 };

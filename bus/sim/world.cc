@@ -7,6 +7,7 @@
 #include "bus/overtaking.h"
 #include "bus/sim/loop.h"
 #include "bus/sim/router.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::bus::sim {
 namespace {
@@ -171,8 +172,8 @@ struct Host::Parts : Bus, Clock, Log, Workers {
   Duration clock_cost{};
   mutable int64_t free_at = 0;  // when the processor has finished what it has started
   uint64_t cuts = 0, next_watcher = 1;
-  std::shared_ptr<int> life = std::make_shared<int>(0);        // ends with the host
-  std::shared_ptr<int> connection = std::make_shared<int>(0);  // ends with the connection
+  Lifetime life;        // ends with the host
+  Lifetime connection;  // ends with the connection
 };
 
 // ---- messages ----
@@ -214,11 +215,10 @@ void Host::Parts::send_to(const std::shared_ptr<Listener>& listener,
     took += world.between(Duration(0), world.faults.slow_most);
   last = std::max(last, time() + took.count());
   before.any = std::max(before.any, last);
-  schedule_at(last, Loop::Kind::kWork,
-              [connected = std::weak_ptr<int>(to.connection), listener, message] {
-                if (connected.expired() || listener->ended) return;
-                listener->to->deliver(listener, message);
-              });
+  schedule_at(last, Loop::Kind::kWork, to.connection.bind([listener, message] {
+    if (listener->ended) return;
+    listener->to->deliver(listener, message);
+  }));
 }
 
 void Host::Parts::deliver(const std::shared_ptr<Listener>& listener,
@@ -228,9 +228,9 @@ void Host::Parts::deliver(const std::shared_ptr<Listener>& listener,
     if (waiting_messages >= world.faults.pending_messages) return (void)(lost_some = true);
     ++waiting_messages;
     add_to_backlog(std::make_shared<std::function<void()>>(
-        [this, connected = std::weak_ptr<int>(connection), listener, message] {
+        [this, watch = connection.watch(), listener, message] {
           --waiting_messages;
-          if (!connected.expired() && !listener->ended) hand_over(listener, message);
+          if (!watch.ended() && !listener->ended) hand_over(listener, message);
         }));
     return;
   }
@@ -255,11 +255,10 @@ std::unique_ptr<Subscription> Host::Parts::subscribe(const Pattern& pattern, Han
       Listener{this, std::make_shared<Handler>(std::move(handler)), may_overtake(pattern.str())});
   uint64_t number = world.next_serial++;
   if (may) world.router.add(pattern.str(), number, listener);
-  return std::make_unique<Ending>(
-      [this, alive = std::weak_ptr<int>(life), listener, number, pattern] {
-        listener->ended = true;
-        if (!alive.expired()) world.router.remove(pattern.str(), number);
-      });
+  return std::make_unique<Ending>([this, watch = life.watch(), listener, number, pattern] {
+    listener->ended = true;
+    if (!watch.ended()) world.router.remove(pattern.str(), number);
+  });
 }
 
 // ---- the connection ----
@@ -269,9 +268,7 @@ std::unique_ptr<Subscription> Host::Parts::watch_state(StateHandler handler) {
   auto shared = std::make_shared<StateHandler>(std::move(handler));
   watchers.emplace(id, shared);
   (*shared)(up ? BusState::kConnected : BusState::kDisconnected);
-  return std::make_unique<Ending>([this, alive = std::weak_ptr<int>(life), id] {
-    if (!alive.expired()) watchers.erase(id);
-  });
+  return std::make_unique<Ending>(life.bind([this, id] { watchers.erase(id); }));
 }
 
 void Host::Parts::tell(BusState state) {
@@ -284,7 +281,7 @@ void Host::Parts::tell(BusState state) {
 }
 
 void Host::Parts::lose_connection() {
-  connection = std::make_shared<int>(0);
+  connection.end_callbacks();
   if (!std::exchange(up, false)) return;
   ++world.counts["disconnect"];
   if (world.heard()) world.note(name + " disconnected");
@@ -300,9 +297,7 @@ void Host::Parts::join() {
 
 void Host::Parts::join_within(Duration most) {
   auto wait = world.between(Duration(0), most);
-  world.loop.schedule(wait, Loop::Kind::kTimer, [this, alive = std::weak_ptr<int>(life)] {
-    if (!alive.expired()) join();
-  });
+  world.loop.schedule(wait, Loop::Kind::kTimer, life.bind([this] { join(); }));
 }
 
 void Host::Parts::notice_cut(uint64_t which) {
@@ -324,12 +319,12 @@ void Host::Parts::add_to_backlog(Loop::Task task) {
 // Runs one task of the backlog at a time, when the processor is free; new ones are added at its
 // end.
 void Host::Parts::catch_up() {
-  schedule_at(time(), Loop::Kind::kWork, [this, alive = std::weak_ptr<int>(life)] {
-    if (alive.expired() || is_paused || backlog.empty()) return;
+  schedule_at(time(), Loop::Kind::kWork, [this, watch = life.watch()] {
+    if (watch.ended() || is_paused || backlog.empty()) return;
     if (is_busy()) return catch_up();
     Loop::Task task = backlog.front();
     if (*task) std::exchange(*task, nullptr)();
-    if (alive.expired()) return;
+    if (watch.ended()) return;
     backlog.pop_front();
     if (!backlog.empty()) return catch_up();
     if (std::exchange(lost_some, false)) report_loss("while it was busy");
@@ -352,9 +347,7 @@ std::unique_ptr<Timer> Host::Parts::after(Duration delay, std::function<void()> 
   auto kind = delay.count() <= 0 ? Loop::Kind::kWork : Loop::Kind::kTimer;
   auto task = std::make_shared<std::function<void()>>(std::move(f));
   schedule_at(time() + std::max(delay, Duration(0)).count(), kind,
-              [this, task, alive = std::weak_ptr<int>(life)] {
-                if (!alive.expired()) on_loop(task);
-              });
+              life.bind([this, task] { on_loop(task); }));
   return std::make_unique<Pending>(std::move(task));
 }
 
@@ -370,9 +363,7 @@ void Host::Parts::run(std::string_view lane, std::function<void()> job,
         job();
         done();
       });
-  schedule_at(found->second, Loop::Kind::kWork, [this, task, alive = std::weak_ptr<int>(life)] {
-    if (!alive.expired()) on_loop(task);
-  });
+  schedule_at(found->second, Loop::Kind::kWork, life.bind([this, task] { on_loop(task); }));
 }
 
 // ---- a host ----
@@ -395,7 +386,7 @@ void Host::set_connected(bool connected) {
 
 void Host::overrun() {
   ++parts_->world.counts["overrun"];
-  parts_->connection = std::make_shared<int>(0);
+  parts_->connection.end_callbacks();
   if (parts_->world.heard()) parts_->world.note(name_ + " overrun");
   parts_->tell(BusState::kLossy);
 }
@@ -435,9 +426,7 @@ void Host::cut(bool parted) {
   ++p.world.counts["cut"];
   uint64_t which = ++p.cuts;
   p.world.loop.schedule(p.world.faults.ping_patience, Loop::Kind::kTimer,
-                        [&p, which, alive = std::weak_ptr<int>(p.life)] {
-                          if (!alive.expired()) p.notice_cut(which);
-                        });
+                        p.life.bind([&p, which] { p.notice_cut(which); }));
 }
 
 void Host::jump_wall_clock(Duration by) {

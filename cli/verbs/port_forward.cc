@@ -5,6 +5,7 @@
 #include "cli/streams/forwarded_ports.h"
 #include "cli/streams/local_ports.h"
 #include "cli/streams/pod_streams.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/net/bytestream/bridge.h"
 #include "services/common/net/bytestream/tickets.h"
@@ -70,9 +71,10 @@ class Forwarding {
     wire::ConnectT connect;
     connect.port = remote;
     auto held = std::make_shared<Stream>(std::move(local));
-    session_.client().call(
-        connect_request(pod_, "portforward", std::move(connect)),
-        [this, held](Result<kit::Answer> answer) { join(std::move(*held), std::move(answer)); });
+    session_.client().call(connect_request(pod_, "portforward", std::move(connect)),
+                           lifetime_.bind([this, held](Result<kit::Answer> answer) {
+                             join(std::move(*held), std::move(answer));
+                           }));
   }
 
   void join(Stream local, Result<kit::Answer> answer) {
@@ -102,6 +104,7 @@ class Forwarding {
   PodName pod_;
   std::list<std::unique_ptr<LocalPort>> ports_;
   std::list<std::unique_ptr<stream::Bridge>> bridges_;
+  Lifetime lifetime_;
 };
 
 Status run(const Invocation& call) {

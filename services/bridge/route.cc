@@ -64,8 +64,8 @@ Revision Route::position() const {
 
 void Route::catch_up(std::function<void()> done) {
   client_.call(kit::events_after_request(lane_, Revision(UINT64_MAX)),
-               [this, alive = std::weak_ptr(alive_), done](Result<kit::Answer> answer) {
-                 if (alive.expired() || !answer || !kit::status_of(answer->outcome())) return;
+               lifetime_.bind([this, done](Result<kit::Answer> answer) {
+                 if (!answer || !kit::status_of(answer->outcome())) return;
                  const wire::Outcome& now = answer->outcome();
                  bool current = now.head() <= seen_.value() && now.oldest() <= seen_.value();
                  if (feed_ && current && now.revision() > seen_.value()) {
@@ -73,7 +73,7 @@ void Route::catch_up(std::function<void()> done) {
                    feed_->restart(seen_);
                  }
                  done();
-               });
+               }));
 }
 
 void Route::retry_now() {
@@ -128,17 +128,15 @@ void Route::on_expired() {
 // How far the cluster is, and how far back its past goes.
 void Route::ask_present() {
   ask_again_.reset();
-  std::weak_ptr<bool> alive = alive_;
   client_.call(kit::events_after_request(lane_, Revision(UINT64_MAX)),
-               [this, alive](Result<kit::Answer> answer) {
-                 if (alive.expired()) return;
+               lifetime_.bind([this](Result<kit::Answer> answer) {
                  Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
                  if (s)
                    return on_present({Revision(answer->outcome().revision()),
                                       Revision(answer->outcome().oldest())});
                  ports_.log.warn("route " + options_.name + ": " + s.error().message);
                  ask_again_ = ports_.clock.after(kAskAgain, [this] { ask_present(); });
-               });
+               }));
 }
 
 void Route::on_present(const Present& present) {
@@ -162,9 +160,7 @@ void Route::on_present(const Present& present) {
 void Route::read_restored(const Present& present) {
   wire::RequestT request = kit::events_after_request(lane_, seen_);
   request.operations[0]->forward = true;
-  client_.call(std::move(request), [this, alive = std::weak_ptr(alive_),
-                                    present](Result<kit::Answer> answer) {
-    if (alive.expired()) return;
+  client_.call(std::move(request), lifetime_.bind([this, present](Result<kit::Answer> answer) {
     Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
     if (!s && s.error().code != Code::kExpired) {
       ports_.log.warn("route " + options_.name + ": " + s.error().message);
@@ -183,7 +179,7 @@ void Route::read_restored(const Present& present) {
       if (paused_) return;  // following again expires, and leads here
     }
     seen_ > before&& seen_ < present.oldest ? read_restored(present) : skip_gap(present);
-  });
+  }));
 }
 
 void Route::skip_gap(const Present& present) {
@@ -290,10 +286,8 @@ void Route::keep() {
   keep_wanted_ = keeping_;
   if (keeping_ || now == kept_) return;
   keeping_ = true;
-  std::weak_ptr<bool> alive = alive_;
-  positions_.keep(options_.name, now, [this, alive, now](const Status& status) {
-    if (!alive.expired()) on_kept(now, status);
-  });
+  positions_.keep(options_.name, now,
+                  lifetime_.bind([this, now](const Status& status) { on_kept(now, status); }));
 }
 
 void Route::on_kept(Revision position, const Status& status) {

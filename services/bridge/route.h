@@ -12,6 +12,7 @@
 
 #include "bus/kit/event_filter.h"
 #include "bus/kit/feed.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/bridge/positions.h"
 #include "services/bridge/sinks/sink.h"
 
@@ -104,7 +105,7 @@ class Route {
   bus::Instant trouble_since_;
   RouteStats stats_;
   std::unique_ptr<bus::Timer> retry_, ask_again_, keep_timer_, resume_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   std::unique_ptr<Sink> sink_;
   std::unique_ptr<kit::Feed> feed_;  // null: paused, not begun, or asking where to go on
 };

@@ -6,6 +6,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::eventstream {
@@ -21,7 +22,7 @@ constexpr auto kCheckEvery = std::chrono::seconds(10);
 }  // namespace
 
 struct EventStream::Attempt {
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
   std::unique_ptr<kit::Feed> feed;
   std::deque<kit::EventView> waiting;
   uint64_t received = 0;  // the last revision received
@@ -44,9 +45,8 @@ EventStream::~EventStream() = default;
 // Wraps a callback so that it does nothing once this attempt is over.
 template <class F>
 auto EventStream::mine(F f) {
-  return [weak = std::weak_ptr<bool>(attempt_->alive), f = std::move(f)](auto&&... args) {
-    if (!weak.expired()) f(std::forward<decltype(args)>(args)...);
-  };
+  return attempt_->lifetime.bind(
+      [f = std::move(f)](auto&&... args) { f(std::forward<decltype(args)>(args)...); });
 }
 
 Revision EventStream::position() const {

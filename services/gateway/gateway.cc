@@ -278,9 +278,10 @@ void Gateway::handle_resource(std::shared_ptr<Exchange> exchange, const Resource
   // Errors name the object; the path of a create doesn't.
   ResourcePath target = path;
   target.name = request->operations[0]->name;
-  auto done = [this, exchange, target, verb, format = *format](Result<kit::Answer> answer) {
-    on_answer(exchange, target, verb, format, std::move(answer));
-  };
+  auto done =
+      lifetime_.bind([this, exchange, target, verb, format = *format](Result<kit::Answer> answer) {
+        on_answer(exchange, target, verb, format, std::move(answer));
+      });
   if (path.kind->custom) return custom_.call(*std::move(request), *path.kind, std::move(done));
   bool converted = &ports_.kinds.storage_version(kind) != &kind;
   if (converted && request->operations[0]->verb == wire::Verb::Patch)
@@ -338,8 +339,8 @@ void Gateway::handle_stream(std::shared_ptr<Exchange> exchange, const ResourcePa
   auto request = connect_request(r, path, ports_.clock.wall_ns());
   if (!request) return answer_error(*exchange, request.error(), path);
   request->dry_run = forward || redirect || !upgrade;
-  client_.call(*std::move(request), [this, exchange, path, forward, proxy, redirect,
-                                     upgrade](Result<kit::Answer> answer) {
+  client_.call(*std::move(request), lifetime_.bind([this, exchange, path, forward, proxy, redirect,
+                                                    upgrade](Result<kit::Answer> answer) {
     Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
     if (status) status = upgrade;
     if (!status) {
@@ -353,7 +354,7 @@ void Gateway::handle_stream(std::shared_ptr<Exchange> exchange, const ResourcePa
     if (proxy) return answer_proxy(ports_.clock, dialer_, *ticket, exchange, path);
     if (path.subresource == "log") return answer_log(dialer_, *ticket, exchange, path);
     answer_process(dialer_, *ticket, exchange, path);
-  });
+  }));
 }
 
 void Gateway::forward_ports(const std::shared_ptr<Exchange>& exchange, const ResourcePath& path) {
@@ -383,13 +384,16 @@ void Gateway::serve_remote_cli(Exchange& exchange) {
 
 // The store decides who can get URLs that are no resources.
 void Gateway::answer_guarded_path(std::shared_ptr<Exchange> exchange) {
-  client_.call(path_review(exchange->request()), [this, exchange](Result<kit::Answer> answer) {
-    Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
-    if (status) status = check_path_review(exchange->request(), *answer);
-    if (!status) return answer_error(*exchange, status.error());
-    if (exchange->request().path == kProvidersPath) return answer_providers(exchange, id_tokens_);
-    monitoring_.answer(exchange);
-  });
+  client_.call(path_review(exchange->request()),
+               lifetime_.bind([this, exchange](Result<kit::Answer> answer) {
+                 Status status =
+                     answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+                 if (status) status = check_path_review(exchange->request(), *answer);
+                 if (!status) return answer_error(*exchange, status.error());
+                 if (exchange->request().path == kProvidersPath)
+                   return answer_providers(exchange, id_tokens_);
+                 monitoring_.answer(exchange);
+               }));
 }
 
 }  // namespace kubus::gateway

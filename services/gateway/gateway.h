@@ -7,6 +7,7 @@
 #include "bus/kit/client.h"
 #include "bus/kit/kind_follower.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/net/bytestream/ports.h"
 #include "services/common/net/reach/dialer.h"
 #include "services/gateway/aggregation/aggregator.h"
@@ -101,6 +102,7 @@ class Gateway {
       metrics::counter("kubus_gateway_failures_total", "Requests answered with an error.");
   bus::Instant second_started_;  // in which rejected_ requests were reported to the store
   int rejected_ = 0;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

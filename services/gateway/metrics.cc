@@ -115,8 +115,9 @@ void Metrics::answer(std::shared_ptr<Exchange> exchange, const ResourcePath& pat
 }
 
 void Metrics::request_page(std::shared_ptr<Query> query) {
-  client_.call(query->request,
-               [this, query](const Result<kit::Answer>& answer) { on_page(query, answer); });
+  client_.call(query->request, lifetime_.bind([this, query](const Result<kit::Answer>& answer) {
+    on_page(query, answer);
+  }));
 }
 
 void Metrics::on_page(std::shared_ptr<Query> query, const Result<kit::Answer>& answer) {

@@ -8,6 +8,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/usage/usage.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/api/path.h"
@@ -40,6 +41,7 @@ class Metrics {
   bus::Ports ports_;
   kit::Client& client_;
   usage::UsageReader usage_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

@@ -2,6 +2,7 @@
 
 #include "bus/kit/requests.h"
 #include "bus/metrics/replies.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/gateway/api/answers.h"
@@ -76,6 +77,7 @@ class Monitoring::Measured final : public ForwardingExchange {
   Series& series_;
   bus::Clock& clock_;
   bus::Instant began_;
+  Lifetime lifetime_;
 };
 
 std::shared_ptr<Exchange> Monitoring::measure(std::shared_ptr<Exchange> exchange,
@@ -118,10 +120,11 @@ void Monitoring::answer(std::shared_ptr<Exchange> exchange) {
   check.operations[0]->subresource = kept::kRequests;
   check.operations[0]->connect = std::make_unique<wire::ConnectT>();
   set_identity(exchange->request(), &check);
-  client_.call(std::move(check), [this, actor, exchange](Result<kit::Answer> answer) {
-    scrape(actor, exchange,
-           answer && kit::status_of(answer->outcome()) ? "" : "kubus_ingress_request");
-  });
+  client_.call(std::move(check),
+               lifetime_.bind([this, actor, exchange](Result<kit::Answer> answer) {
+                 scrape(actor, exchange,
+                        answer && kit::status_of(answer->outcome()) ? "" : "kubus_ingress_request");
+               }));
 }
 
 void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exchange,

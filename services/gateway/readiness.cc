@@ -37,14 +37,14 @@ void Readiness::answer(std::shared_ptr<Exchange> exchange) {
   }
   waiting_.push_back(std::move(exchange));
   if (std::exchange(asking_, true)) return;
-  client_.call(smallest_read(), [this](const Result<kit::Answer>& answer) {
+  client_.call(smallest_read(), lifetime_.bind([this](const Result<kit::Answer>& answer) {
     asking_ = false;
     std::string problem = problem_in(answer);
     // Anybody may ask, so the error stays in the log.
     if (problem.empty() && !client_.list_failure().empty())
       problem = "the gateway can't list objects";
     answer_waiting(problem);
-  });
+  }));
 }
 
 void Readiness::answer_waiting(const std::string& problem) {

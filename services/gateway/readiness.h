@@ -8,6 +8,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/http/http.h"
 
 namespace kubus::gateway {
@@ -28,6 +29,7 @@ class Readiness {
   bool asking_ = false;
   std::vector<std::shared_ptr<Exchange>> waiting_;
   std::unique_ptr<bus::Timer> timeout_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

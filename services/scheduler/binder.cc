@@ -61,17 +61,16 @@ void Binder::bind(std::vector<Decision> decisions, const kit::Fence& fence) {
   kit::stamp(options, &request);
   ++requests_;
   auto batch = std::make_shared<const std::vector<Decision>>(std::move(decisions));
-  std::weak_ptr<bool> weak = alive_;
-  client_.call(std::move(request), [this, weak, batch](Result<kit::Answer> answer) {
-    if (!weak.expired()) on_answer(batch, answer);
-  });
+  client_.call(std::move(request), lifetime_.bind([this, batch](Result<kit::Answer> answer) {
+    on_answer(batch, answer);
+  }));
 }
 
 void Binder::on_answer(const Batch& batch, const Result<kit::Answer>& answer) {
   --requests_;
-  std::weak_ptr<bool> weak = alive_;
+  Lifetime::Watch watch = lifetime_.watch();
   if (!answer) ports_.log.warn("bindings: " + answer.error().message);
-  for (size_t i = 0; i < batch->size() && !weak.expired(); ++i) {
+  for (size_t i = 0; i < batch->size() && !watch.ended(); ++i) {
     const Decision& d = (*batch)[i];
     Status status = answer ? kit::status_of(answer->outcome(i)) : Status(answer.error());
     if (status) {
@@ -94,10 +93,8 @@ void Binder::on_answer(const Batch& batch, const Result<kit::Answer>& answer) {
 
 // The request's deadline has passed, so the store won't execute it any more.
 void Binder::look_up(const Decision& decision) {
-  std::weak_ptr<bool> weak = alive_;
-  client_.get(decision.pod.key(), [this, weak, decision](Result<Object> pod) {
-    if (!weak.expired()) on_found(decision, pod);
-  });
+  client_.get(decision.pod.key(),
+              lifetime_.bind([this, decision](Result<Object> pod) { on_found(decision, pod); }));
 }
 
 void Binder::on_found(const Decision& decision, const Result<Object>& pod) {

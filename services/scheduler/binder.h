@@ -10,6 +10,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/scheduler/engine.h"
 
 namespace kubus::scheduler {
@@ -45,7 +46,7 @@ class Binder {
   size_t requests_ = 0;
   std::vector<Decision> unknown_;  // to look up when the timer fires
   std::unique_ptr<bus::Timer> look_up_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 // The cause of the writes for a decision.

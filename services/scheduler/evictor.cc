@@ -87,10 +87,9 @@ void Evictor::preempt(Decision decision, const kit::Fence& fence) {
   options.fence = fence;
   kit::stamp(options, &request);
   ++requests_;
-  std::weak_ptr<bool> weak = alive_;
-  client_.call(std::move(request), [this, weak, d = std::move(decision)](Result<kit::Answer> a) {
-    if (!weak.expired()) on_answer(d, a);
-  });
+  client_.call(
+      std::move(request),
+      lifetime_.bind([this, d = std::move(decision)](Result<kit::Answer> a) { on_answer(d, a); }));
 }
 
 void Evictor::on_answer(const Decision& d, const Result<kit::Answer>& answer) {
@@ -105,10 +104,8 @@ void Evictor::on_answer(const Decision& d, const Result<kit::Answer>& answer) {
 
 // The request's deadline has passed, so the store won't execute it any more.
 void Evictor::look_up(const Decision& decision) {
-  std::weak_ptr<bool> weak = alive_;
-  client_.get(decision.pod.key(), [this, weak, decision](Result<Object> pod) {
-    if (!weak.expired()) on_found(decision, pod);
-  });
+  client_.get(decision.pod.key(),
+              lifetime_.bind([this, decision](Result<Object> pod) { on_found(decision, pod); }));
 }
 
 void Evictor::on_found(const Decision& d, const Result<Object>& pod) {

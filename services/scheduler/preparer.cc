@@ -23,12 +23,10 @@ void Preparer::run(const std::shared_ptr<Step>& step) {
     Plugin& plugin = *profile_.plugins[step->next++].plugin;
     if (!plugin.claims(*step->assignment.demand)) continue;
     StepContext context{ports_, client_, step->fence, step->cause};
-    return plugin.before_binding(
-        step->assignment, context,
-        [this, step, alive = std::weak_ptr<bool>(alive_)](const Status& status) {
-          if (alive.expired()) return;
-          status ? run(step) : done_(step->decision, step->fence, status);
-        });
+    return plugin.before_binding(step->assignment, context,
+                                 lifetime_.bind([this, step](const Status& status) {
+                                   status ? run(step) : done_(step->decision, step->fence, status);
+                                 }));
   }
   done_(step->decision, step->fence, {});
 }

@@ -7,6 +7,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/placement/plugins/profile.h"
 #include "services/scheduler/engine.h"
 
@@ -32,7 +33,7 @@ class Preparer {
   kit::Client& client_;
   const Profile& profile_;
   Done done_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::scheduler

@@ -56,11 +56,10 @@ void Reporter::flush(const kit::Fence& fence) {
   auto send = [&] {
     if (keys.empty()) return;
     kit::stamp(options, &request);
-    std::weak_ptr<bool> weak = alive_;
     client_.call(std::exchange(request, {}),
-                 [this, weak, keys = std::exchange(keys, {})](Result<kit::Answer> answer) {
-                   if (!weak.expired()) on_answer(keys, answer);
-                 });
+                 lifetime_.bind([this, keys = std::exchange(keys, {})](Result<kit::Answer> answer) {
+                   on_answer(keys, answer);
+                 }));
   };
   for (const std::string& key : std::exchange(news_, {})) {
     auto at = wanted_.find(key);

@@ -13,6 +13,7 @@
 #include "bus/kit/client.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/scheduler/conditions.h"
 
 namespace kubus::scheduler {
@@ -57,7 +58,7 @@ class Reporter {
   std::function<void()> on_news_;
   std::set<std::string> news_, retries_;
   std::unique_ptr<bus::Timer> retry_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::scheduler

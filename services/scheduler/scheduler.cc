@@ -229,9 +229,10 @@ void Scheduler::on_head(uint64_t epoch, const Result<kit::Answer>& answer) {
 void Scheduler::request_head() {
   if (requesting_head_ || !pods_.synced()) return;
   requesting_head_ = true;
-  client_.call(
-      kit::events_after_request(pods_lane(), pods_.position()),
-      [this, epoch = fence_->epoch](Result<kit::Answer> answer) { on_head(epoch, answer); });
+  client_.call(kit::events_after_request(pods_lane(), pods_.position()),
+               lifetime_.bind([this, epoch = fence_->epoch](Result<kit::Answer> answer) {
+                 on_head(epoch, answer);
+               }));
 }
 
 bool Scheduler::may_decide() const {

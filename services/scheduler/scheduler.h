@@ -10,6 +10,7 @@
 #include "bus/kit/informer.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/scheduler/binder.h"
 #include "services/scheduler/engine.h"
 #include "services/scheduler/evictor.h"
@@ -70,6 +71,7 @@ class Scheduler {
   std::unique_ptr<bus::Timer> turn_, head_timer_;
   bus::Instant turn_at_;
   kit::Election election_;  // destroyed first
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::scheduler

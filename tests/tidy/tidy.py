@@ -10,6 +10,9 @@ import subprocess
 import sys
 import tempfile
 
+sys.dont_write_bytecode = True
+from callbacks import check_callbacks  # noqa: E402
+
 MOST_FILE_LINES = 800
 CLANG_FORMAT = 14  # Debian 12's; others lay some lines out differently
 MOST_FUNCTION_LINES = 70
@@ -62,6 +65,7 @@ BANS = [
     ("a subject written by hand", r'"kubus\.[^".]*\.(event|node|head|api|reply|admission|stats|heartbeat|store)\b', ["bus/subjects", "tests"]),
     ("a kind's name without its group (see builtin_resource())",
      r'([kK]ind_?|kind\(\))(\.|->)(resource|kind) *[!=]= *"|string(&|_view) \w+ = [\w.>()-]*kind(\(\))?(\.|->)(resource|kind);|text_of\(\w+->resource\(\)\) *[!=]= *"', ["tests", "schemas/lib/schema"]),
+    ("a flag that ends callbacks (see Lifetime)", r"weak_ptr<(bool|int|char)>|shared_ptr<\w+> alive", ["schemas/lib/base/lifetime.h"]),
     ("Boost.URL", r"#include <boost/url", ["services/common/net/url/url.cc"]),
     ("a search for words in a message (see phrases.h)",
      r'(message|note)(\(\)|"\))?\)?((\.|->)(r?find|starts_with|ends_with|contains)\(| [!=]= )R?"[^"]*[A-Za-z]|\b(has_phrase|mentions)\([^,]*, R?"|\bbetween\([^,]*message, "', []),
@@ -242,6 +246,8 @@ def check_tree(root):
         check_includes(name, text, findings)
         check_bans(name, text, findings)
         check_lengths(name, text, findings)
+        if not is_test(name):
+            check_callbacks(name, text, findings)
     check_cycles(root, findings)
     check_links(root, findings)
     check_versions(root, findings)
@@ -286,6 +292,9 @@ def self_test():
         "services/a/subject.cc": 'auto s = "kubus.default.event";\n',
         "services/a/kind.cc": 'bool node = object.kind().resource == "nodes";\n',
         "services/a/words.cc": 'bool gone = error.message.ends_with("not found");\n',
+        "services/a/flag.h": "std::shared_ptr<bool> alive_;\n",
+        "services/a/callback.cc": 'client_.get({kind, ",)"}, [key, this](auto) {});\nclient_.get(key, lifetime_.bind([this](auto) {}));\n',
+        "services/a/named.cc": 'auto done = [this] {};\nports_.workers.run("a", [this] {}, std::move(done));\n',
         "services/a/long.cc": "// x\n" * (MOST_FILE_LINES + 1),
         "services/a/function.cc": f"void g() {{\n{long_body}}}\n",
         "docs/file.md": "# A\n\n[itself](#a), [nothing](missing.md), `[code](missing.md)`\n",

@@ -55,14 +55,13 @@ void Forwarder::send(const std::string& key, bool by_tcp) {
   Open& open = open_.at(key);
   open.id = static_cast<uint16_t>(ports_.random.next());
   const std::string& server = open.servers[static_cast<size_t>(open.tries) % open.servers.size()];
-  std::weak_ptr<bool> alive = alive_;
   upstream_.ask({.server = server,
                  .message = encode_query({open.name, open.type}, open.id, open.dnssec),
                  .by_tcp = by_tcp,
                  .timeout = options_.timeout},
-                [this, alive, key, by_tcp](const Result<std::string>& message) {
-                  if (!alive.expired()) on_answer(key, by_tcp, message);
-                });
+                lifetime_.bind([this, key, by_tcp](const Result<std::string>& message) {
+                  on_answer(key, by_tcp, message);
+                }));
 }
 
 void Forwarder::on_answer(const std::string& key, bool by_tcp, const Result<std::string>& message) {
@@ -108,12 +107,12 @@ void Forwarder::probe(const std::string& server) {
       {.server = server,
        .message = encode_query({root, static_cast<uint16_t>(RecordType::kSoa)}, id, false),
        .timeout = options_.timeout},
-      [this, alive = std::weak_ptr(alive_), server](const Result<std::string>& message) {
-        if (alive.expired() || !message) return;
+      lifetime_.bind([this, server](const Result<std::string>& message) {
+        if (!message) return;
         std::vector<std::string> servers = upstream_.servers();
         if (std::ranges::find(servers, server) < std::ranges::find(servers, preferred_))
           preferred_ = server;
-      });
+      }));
 }
 
 void Forwarder::finish(const std::string& key, const SharedReply& reply, uint32_t lifetime) {

@@ -12,6 +12,7 @@
 #include "agents/dns/forward/upstream.h"
 #include "agents/dns/zone/encode.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::dns {
 
@@ -61,7 +62,7 @@ class Forwarder {
   std::map<std::string, Open> open_;   // by the same keys as in the cache
   std::string preferred_;              // the server that answered after those before it were silent
   std::unique_ptr<bus::Timer> probe_;  // of those, until the first one answers
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::dns

@@ -26,11 +26,10 @@ void Haproxy::run(std::function<T(Control&)> job, std::function<void(T)> done) {
         outcome->result = job(*control);
         outcome->pid = control->pid();
       },
-      [this, outcome, done = std::move(done), alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, outcome, done = std::move(done)] {
         watch_process(outcome->pid);
         done(std::move(outcome->result));
-      });
+      }));
 }
 
 void Haproxy::resume(std::function<void(Result<Running>)> done) {

@@ -11,6 +11,7 @@
 #include "agents/ingress/haproxy/control.h"
 #include "bus/nats/nats_bus.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::ingress {
 
@@ -35,7 +36,7 @@ class Haproxy : public Dataplane {
   std::shared_ptr<Control> control_;  // jobs may outlive this object
   std::function<void()> ended_;
   std::unique_ptr<bus::SocketWatch> process_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::ingress

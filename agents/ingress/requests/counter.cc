@@ -246,11 +246,10 @@ void RequestCounter::write(requests::Entries entries) {
   ports_.workers.run(
       "requests",
       [files = files_, result, entries = std::move(entries)] { *result = files->append(entries); },
-      [this, alive = std::weak_ptr(alive_), result, bytes, report] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, result, bytes, report] {
         unwritten_bytes_ -= bytes;
         if (!*result) report(result->error().message);
-      });
+      }));
 }
 
 }  // namespace kubus::ingress

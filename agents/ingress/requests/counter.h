@@ -11,6 +11,7 @@
 #include "agents/ingress/requests/rule_metrics.h"
 #include "agents/ingress/routing/rules.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/request_files/files.h"
 
 namespace kubus::ingress {
@@ -77,7 +78,7 @@ class RequestCounter {
   size_t unwritten_bytes_ = 0;
   std::string trouble_;  // the last failure; logged once
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::ingress

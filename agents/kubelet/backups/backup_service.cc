@@ -294,9 +294,7 @@ void BackupService::on_worker(std::function<Status()> job,
   auto result = std::make_shared<Status>();
   ports_.workers.run(
       "backups", [result, job = std::move(job)] { *result = job(); },
-      [result, done = std::move(done), alive = std::weak_ptr(alive_)] {
-        if (!alive.expired()) done(*result);
-      });
+      lifetime_.bind([result, done = std::move(done)] { done(*result); }));
 }
 
 void BackupService::run_restic(const TaskPtr& task, const std::string& directory,

@@ -15,6 +15,7 @@
 #include "agents/kubelet/backups/hook_runner.h"
 #include "agents/kubelet/volumes/foreign_files.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/backups/job.h"
 #include "services/common/net/bytestream/program.h"
 
@@ -65,7 +66,7 @@ class BackupService {
   HookRunner hooks_;
   ForeignFiles files_{ports_, [](const std::string&, bool) {}};
   std::set<TaskPtr> tasks_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

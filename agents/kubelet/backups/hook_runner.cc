@@ -120,14 +120,13 @@ void HookRunner::run_before(size_t index, Done done) {
   if (hooks.before.empty()) return run_before(index + 1, std::move(done));
   runtime_.exec(
       held.container_id, hooks.before, hooks.timeout_seconds,
-      [this, alive = std::weak_ptr(alive_), index, name, seconds = hooks.timeout_seconds,
-       done = std::move(done)](const Result<ExecResult>& result) {
-        if (alive.expired()) return;
+      lifetime_.bind([this, index, name, seconds = hooks.timeout_seconds,
+                      done = std::move(done)](const Result<ExecResult>& result) {
         auto failure = outcome_of_hook("before", name, seconds, result);
         if (failure && held_[index].shortened && !result && result.error().code == Code::kTimeout)
           failure->reason += ", its share of --claim-timeout";
         failure ? done(failure) : run_before(index + 1, done);
-      });
+      }));
 }
 
 std::optional<std::vector<std::string>> HookRunner::excluded(const std::string& ns,
@@ -187,18 +186,17 @@ void HookRunner::run_after(size_t left, std::optional<Failure> failure, Done don
     if (std::ranges::none_of(pods_.all(), may_run)) drop_owed(index);
     return run_after(index, std::move(failure), std::move(done));
   }
-  auto on_result = [this, alive = std::weak_ptr(alive_), index, failure,
-                    done = std::move(done)](const Result<ExecResult>& result) {
-    if (alive.expired()) return;
-    Owed& ran = owed_[index];
-    auto own = outcome_of_hook("after", ran.pod, ran.timeout_seconds, result);
-    if (own) ports_.log.warn("backup: " + own->reason);
-    // After other errors it may not have started.
-    if (result || result.error().code == Code::kTimeout ||
-        (result.error().code != Code::kUnavailable && ++ran.errors >= kMaxErrors))
-      drop_owed(index);
-    run_after(index, index < owed_before_ ? failure : both_failures(failure, own), done);
-  };
+  auto on_result = lifetime_.bind(
+      [this, index, failure, done = std::move(done)](const Result<ExecResult>& result) {
+        Owed& ran = owed_[index];
+        auto own = outcome_of_hook("after", ran.pod, ran.timeout_seconds, result);
+        if (own) ports_.log.warn("backup: " + own->reason);
+        // After other errors it may not have started.
+        if (result || result.error().code == Code::kTimeout ||
+            (result.error().code != Code::kUnavailable && ++ran.errors >= kMaxErrors))
+          drop_owed(index);
+        run_after(index, index < owed_before_ ? failure : both_failures(failure, own), done);
+      });
   runtime_.exec(id, owed.command, owed.timeout_seconds, std::move(on_result));
 }
 

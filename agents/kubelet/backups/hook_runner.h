@@ -14,6 +14,7 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/object.h"
 #include "services/common/kinds/backups/hooks.h"
 #include "services/common/kinds/backups/job.h"
@@ -88,7 +89,7 @@ class HookRunner {
   std::vector<Owed> owed_;
   size_t owed_before_ = 0;  // how many of them are left from earlier backups
   std::unique_ptr<bus::Timer> retry_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -60,25 +60,25 @@ grpc::ChannelArguments direct_channel() {
 
 GrpcCalls::GrpcCalls(Post post)
     : post_(std::move(post)),
-      thread_([this, alive = std::weak_ptr<bool>(alive_)] { wait_for_answers(alive); }) {}
+      thread_([this, owner = lifetime_.watch()] { wait_for_answers(owner); }) {}
 
 GrpcCalls::~GrpcCalls() {
-  alive_.reset();
+  lifetime_.end_callbacks();
   for (const auto& pending : outstanding_) pending->context.TryCancel();
   queue_.Shutdown();
   thread_.join();
 }
 
-void GrpcCalls::wait_for_answers(const std::weak_ptr<bool>& alive) {
+void GrpcCalls::wait_for_answers(const Lifetime::Watch& owner) {
   void* tag = nullptr;
   bool ok = false;
   while (queue_.Next(&tag, &ok)) {
     auto pending = static_cast<Pending*>(tag)->shared_from_this();
-    post_([this, alive, pending] {
-      if (alive.expired() || outstanding_.erase(pending) == 0) return;
+    post_(owner.bind([this, pending] {
+      if (outstanding_.erase(pending) == 0) return;
       count_operation(pending->what, !pending->status.ok());
       pending->complete();
-    });
+    }));
   }
 }
 

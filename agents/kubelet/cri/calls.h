@@ -9,6 +9,7 @@
 #include <set>
 #include <thread>
 
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::kubelet {
@@ -67,10 +68,10 @@ class GrpcCalls {
     std::function<void(Result<Response*>)> finish;
   };
 
-  void wait_for_answers(const std::weak_ptr<bool>& alive);
+  void wait_for_answers(const Lifetime::Watch& owner);
 
   Post post_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   grpc::CompletionQueue queue_;
   std::set<std::shared_ptr<Pending>> outstanding_;  // loop thread only
   std::thread thread_;

@@ -14,6 +14,7 @@
 #include "agents/kubelet/cri/unified.h"
 #include "cri.grpc.pb.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/host/system/cgroups.h"
 
 namespace kubus::kubelet {
@@ -197,9 +198,7 @@ class CriRuntime final : public Runtime {
     auto request = named<pb::ContainerStatusRequest>(id);
     request.set_verbose(true);
     auto found = [this, id, signal, grace, done = std::move(done)](const Result<int>& pid) {
-      auto kill = [this, id, done, alive = std::weak_ptr<bool>(alive_)] {
-        if (!alive.expired()) stop(id, 0, done);
-      };
+      auto kill = lifetime_.bind([this, id, done] { stop(id, 0, done); });
       bool sent =
           pid && signal_process(loop_, *pid, id, signal_number(signal), seconds(grace), kill);
       if (!sent) stop(id, grace, done);
@@ -428,19 +427,19 @@ class CriRuntime final : public Runtime {
   template <class Request, class Response>
   void stream(Prepare<RuntimeStub, Request, Response> prepare, const Request& request,
               const char* what, StreamingTarget target, StreamResult done) {
-    std::weak_ptr<bool> alive = alive_;
+    Lifetime::Watch watch = lifetime_.watch();
     unary(prepare, request, kUsual, what,
-          Done<std::string>([this, alive, target = std::move(target),
+          Done<std::string>([this, watch, target = std::move(target),
                              done = std::move(done)](Result<std::string> url) mutable {
             if (!url) return done(url.error());
             target.url = *std::move(url);
-            open_streaming(loop_, std::move(target), alive, std::move(done));
+            open_streaming(loop_, std::move(target), watch, std::move(done));
           }),
           [](const Response& r) { return r.url(); });
   }
 
   boost::asio::io_context& loop_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<RuntimeStub> runtime_;
   std::unique_ptr<ImageStub> images_;

@@ -10,6 +10,7 @@
 #include "agents/kubelet/cri/calls.h"
 #include "csi.grpc.pb.h"
 #include "plugin_registration.grpc.pb.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/phrases.h"
 #include "services/common/host/os/files.h"
 
@@ -154,10 +155,10 @@ class GrpcCsiPlugins final : public CsiPlugins {
     // The address of a socket has room for 107 bytes, so it is named by a descriptor.
     int fd = ::open(socket.c_str(), O_PATH | O_CLOEXEC);
     if (fd < 0) {
-      return post_([alive = std::weak_ptr(alive_), done = std::move(done),
-                    error = errno_error(socket, Code::kUnavailable)] {
-        if (!alive.expired()) done(error);
-      });
+      return post_(
+          lifetime_.bind([done = std::move(done), error = errno_error(socket, Code::kUnavailable)] {
+            done(error);
+          }));
     }
     if (!calls_) calls_ = std::make_unique<GrpcCalls>(post_);
     grpc::ChannelArguments settings = direct_channel();
@@ -182,7 +183,7 @@ class GrpcCsiPlugins final : public CsiPlugins {
   std::string registry_;
   Post post_;
   std::unique_ptr<GrpcCalls> calls_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace

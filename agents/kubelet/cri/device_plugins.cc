@@ -10,6 +10,7 @@
 
 #include "agents/kubelet/cri/calls.h"
 #include "device_plugin.grpc.pb.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -43,10 +44,10 @@ class GrpcPlugin final : public DevicePlugin {
         watcher_(std::move(watcher)),
         post_(post),
         calls_(std::move(post)),
-        thread_([this, alive = std::weak_ptr<bool>(alive_)] { watch(alive); }) {}
+        thread_([this, owner = lifetime_.watch()] { watch(owner); }) {}
 
   ~GrpcPlugin() override {
-    alive_.reset();
+    lifetime_.end_callbacks();
     context_.TryCancel();
     thread_.join();
   }
@@ -101,29 +102,26 @@ class GrpcPlugin final : public DevicePlugin {
   }
 
   // Reads the list of devices and its changes, on a thread of its own.
-  void watch(const std::weak_ptr<bool>& alive) {
+  void watch(const Lifetime::Watch& owner) {
     auto reader = stub_->ListAndWatch(&context_, plugin::Empty());
     plugin::ListAndWatchResponse list;
     while (reader->Read(&list)) {
       std::vector<PluginDevice> devices;
       for (const auto& d : list.devices()) devices.push_back({d.id(), d.health() == kHealthy});
-      post_([this, alive, devices = std::move(devices)] {
-        if (!alive.expired()) watcher_.devices(devices);
-      });
+      post_(owner.bind([this, devices = std::move(devices)] { watcher_.devices(devices); }));
     }
     reader->Finish();
-    post_([this, alive] {
-      if (alive.expired()) return;
+    post_(owner.bind([this] {
       auto lost = watcher_.lost;  // destroys this
       lost();
-    });
+    }));
   }
 
   std::unique_ptr<Stub> stub_;
   DevicePlugins::Watcher watcher_;
   Post post_;
   grpc::ClientContext context_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   GrpcCalls calls_;
   std::thread thread_;
 };
@@ -161,7 +159,7 @@ class GrpcPlugins final : public DevicePlugins {
       : acceptor_(loop), dir_(std::move(dir)), post_(std::move(post)) {}
 
   ~GrpcPlugins() override {
-    alive_.reset();
+    lifetime_.end_callbacks();
     if (server_) server_->Shutdown(gpr_inf_past(GPR_CLOCK_REALTIME));
   }
 
@@ -211,10 +209,8 @@ class GrpcPlugins final : public DevicePlugins {
   }
 
   void start_server() {
-    registry_ = std::make_unique<Registry>([this, alive = std::weak_ptr<bool>(alive_)](auto info) {
-      post_([this, alive, info] {
-        if (!alive.expired()) on_register_(info);
-      });
+    registry_ = std::make_unique<Registry>([this, owner = lifetime_.watch()](auto info) {
+      post_(owner.bind([this, info] { on_register_(info); }));
     });
     grpc::ServerBuilder builder;
     builder.SetSyncServerOption(grpc::ServerBuilder::NUM_CQS, 1);
@@ -227,7 +223,7 @@ class GrpcPlugins final : public DevicePlugins {
   std::string dir_;
   Post post_;
   std::function<void(const PluginInfo&)> on_register_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   std::unique_ptr<Registry> registry_;
   std::unique_ptr<grpc::Server> server_;
 };

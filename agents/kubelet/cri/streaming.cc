@@ -43,13 +43,12 @@ std::string upgrade_text(const targets::Url& url, bool forward) {
 
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(asio::io_context& loop, StreamingTarget target, std::weak_ptr<bool> alive,
-             StreamDone done)
+  Connection(asio::io_context& loop, StreamingTarget target, Lifetime::Watch owner, StreamDone done)
       : loop_(loop),
         socket_(loop),
         timer_(loop),
         target_(std::move(target)),
-        alive_(std::move(alive)),
+        owner_(std::move(owner)),
         done_(std::move(done)) {}
 
   void start() {
@@ -285,7 +284,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     auto keep = shared_from_this();
     drop();
     if (auto f = std::exchange(done_, nullptr)) {
-      if (!alive_.expired()) f(std::move(error));
+      if (!owner_.ended()) f(std::move(error));
       return;
     }
     auto h = std::exchange(handlers_, nullptr);
@@ -338,7 +337,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   tcp::socket socket_;
   asio::steady_timer timer_;
   StreamingTarget target_;
-  std::weak_ptr<bool> alive_;
+  Lifetime::Watch owner_;
   StreamDone done_;
   std::shared_ptr<Stream::Handlers> handlers_;
   std::unique_ptr<stream::SpdySession> session_;
@@ -371,7 +370,7 @@ class RuntimeStream final : public Stream {
 
 void Connection::deliver_done() {
   auto f = std::exchange(done_, nullptr);
-  if (f && !alive_.expired()) f(std::unique_ptr<Stream>(new RuntimeStream(shared_from_this())));
+  if (f && !owner_.ended()) f(std::unique_ptr<Stream>(new RuntimeStream(shared_from_this())));
 }
 
 int exit_code_of(const json::object& status) {
@@ -401,9 +400,9 @@ End end_of_status(const std::string& text) {
                                         : "the process failed without a reason from the runtime")};
 }
 
-void open_streaming(asio::io_context& loop, StreamingTarget target, std::weak_ptr<bool> alive,
+void open_streaming(asio::io_context& loop, StreamingTarget target, Lifetime::Watch owner,
                     StreamDone done) {
-  std::make_shared<Connection>(loop, std::move(target), std::move(alive), std::move(done))->start();
+  std::make_shared<Connection>(loop, std::move(target), std::move(owner), std::move(done))->start();
 }
 
 }  // namespace kubus::kubelet

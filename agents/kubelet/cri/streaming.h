@@ -8,6 +8,7 @@
 #include <string>
 
 #include "agents/kubelet/cri/runtime.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/result.h"
 #include "services/common/net/bytestream/stream.h"
 
@@ -23,9 +24,9 @@ struct StreamingTarget {
 using StreamDone = std::function<void(Result<std::unique_ptr<stream::Stream>>)>;
 
 // Calls `done` once, when the runtime has accepted all channels. Errors: kUnavailable, kTimeout, or
-// the runtime's own. Calls nothing after `alive` has expired.
-void open_streaming(boost::asio::io_context& loop, StreamingTarget target,
-                    std::weak_ptr<bool> alive, StreamDone done);
+// the runtime's own. Calls nothing after `owner` has ended.
+void open_streaming(boost::asio::io_context& loop, StreamingTarget target, Lifetime::Watch owner,
+                    StreamDone done);
 
 // Parses the runtime's status text about the end of a process. Pure.
 stream::End end_of_status(const std::string& text);

@@ -20,14 +20,15 @@ TEST(EndOfStatus, ExitCodesAndReasons) {
 
 TEST(OpenStreaming, FailsOnceForABadUrl) {
   boost::asio::io_context loop;
-  auto alive = std::make_shared<bool>(true);
+  Lifetime lifetime;
   int answers = 0;
   for (const char* url : {"", "https://127.0.0.1:1/x", "http://127.0.0.1/x", "http://localhost:1/x",
                           "http://127.0.0.1:99999/x", "http://127.0.0.1:1/x"}) {
-    open_streaming(loop, {.url = url}, alive, [&](Result<std::unique_ptr<stream::Stream>> r) {
-      EXPECT_FALSE(r.ok());
-      ++answers;
-    });
+    open_streaming(loop, {.url = url}, lifetime.watch(),
+                   [&](Result<std::unique_ptr<stream::Stream>> r) {
+                     EXPECT_FALSE(r.ok());
+                     ++answers;
+                   });
   }
   loop.run();
   EXPECT_EQ(answers, 6);

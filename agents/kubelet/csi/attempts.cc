@@ -74,9 +74,8 @@ class CsiAttempt : public std::enable_shared_from_this<CsiAttempt> {
   // Returns `f` as a completion that keeps the attempt alive.
   template <class F>
   auto later(F f) {
-    return [self = shared_from_this(), alive = t_.alive, f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
+    return t_.owner.bind(
+        [self = shared_from_this(), f = std::move(f)](auto... a) { f(std::move(a)...); });
   }
 
   // Calls `then` with an empty Object if it doesn't exist.

@@ -11,10 +11,11 @@
 #include "agents/kubelet/csi/records.h"
 #include "agents/kubelet/pods/tokens.h"
 #include "bus/kit/recorder.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
-// What attempts work with. They end silently when `alive` has expired.
+// What attempts work with. They end silently when `owner` has ended.
 struct CsiTools {
   bus::Ports ports;
   kit::Client& client;
@@ -25,7 +26,7 @@ struct CsiTools {
   TokenCache& tokens;
   std::string node, state_dir;
   std::function<void()> report_in_use;  // CsiVolume::attached has changed
-  std::weak_ptr<bool> alive;
+  Lifetime::Watch owner;
 };
 
 struct CsiOutcome {

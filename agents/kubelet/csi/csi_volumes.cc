@@ -70,12 +70,17 @@ CsiVolumes::CsiVolumes(bus::Ports ports, Edges edges, const std::string& node,
           state_dir),
       reporter_(ports, edges_.client, edges_.node, [this] { wake_attaching(); }),
       tokens_(ports, edges_.client),
-      tools_{ports,           edges_.client,
-             edges_.recorder, edges_.plugins,
-             drivers_,        reporter_,
-             tokens_,         node,
-             state_dir,       [this] { report_in_use(); },
-             alive_} {
+      tools_{ports,
+             edges_.client,
+             edges_.recorder,
+             edges_.plugins,
+             drivers_,
+             reporter_,
+             tokens_,
+             node,
+             state_dir,
+             [this] { report_in_use(); },
+             lifetime_.watch()} {
   for (CsiVolume& volume : read_records(state_dir, ports_.log)) {
     std::string id = storage::attachment_id(volume.handle);
     for (auto& [target, use] : volume.uses) {

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "agents/kubelet/csi/attempts.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -61,7 +62,7 @@ class CsiVolumes {
 
   bus::Ports ports_;
   Edges edges_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   CsiDrivers drivers_;
   CsiNodeReporter reporter_;
   TokenCache tokens_;

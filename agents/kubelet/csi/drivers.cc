@@ -34,11 +34,10 @@ Status check_offer(const PluginOffer& offer) {
 
 template <class F>
 auto CsiDrivers::about(const std::string& path, const Socket& socket, F f) {
-  return [this, alive = std::weak_ptr(alive_), path, number = socket.number, f](auto result) {
-    if (alive.expired()) return;
+  return lifetime_.bind([this, path, number = socket.number, f](auto result) {
     auto at = sockets_.find(path);
     if (at != sockets_.end() && at->second.number == number) f(at->second, result);
-  };
+  });
 }
 
 Result<CsiDriver> CsiDrivers::find(const std::string& name) const {

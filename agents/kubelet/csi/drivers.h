@@ -10,6 +10,7 @@
 
 #include "agents/kubelet/cri/csi_plugins.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::kubelet {
@@ -65,7 +66,7 @@ class CsiDrivers {
   uint64_t numbers_ = 0;
   bool reported_ = false;
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -107,10 +107,9 @@ void CsiNodeReporter::sync() {
     return patch_node(node, {{"metadata", std::move(metadata)}}, "");
   if (listed) return;
   busy_ = true;
-  client_.get({&csi_nodes(), "", std::string(node.name())},
-              [this, node, alive = std::weak_ptr(alive_)](const Result<Object>& found) {
-                if (!alive.expired()) on_csi_node(node, found);
-              });
+  client_.get(
+      {&csi_nodes(), "", std::string(node.name())},
+      lifetime_.bind([this, node](const Result<Object>& found) { on_csi_node(node, found); }));
 }
 
 void CsiNodeReporter::patch_node(const Object& node, const json::object& patch,
@@ -142,8 +141,7 @@ void CsiNodeReporter::on_csi_node(const Object& node, const Result<Object>& foun
 }
 
 kit::Client::Done<Object> CsiNodeReporter::then_sync(bool of_node) {
-  return [this, of_node, alive = std::weak_ptr(alive_)](const Result<Object>& written) {
-    if (alive.expired()) return;
+  return lifetime_.bind([this, of_node](const Result<Object>& written) {
     busy_ = false;
     std::string before = std::exchange(trouble_, written ? "" : written.error().message);
     if (written) {
@@ -159,7 +157,7 @@ kit::Client::Done<Object> CsiNodeReporter::then_sync(bool of_node) {
       removing_.clear();
       sync();
     });
-  };
+  });
 }
 
 }  // namespace kubus::kubelet

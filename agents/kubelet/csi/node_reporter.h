@@ -10,6 +10,7 @@
 
 #include "agents/kubelet/csi/drivers.h"
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -49,7 +50,7 @@ class CsiNodeReporter {
   Revision written_;                // the last own write of the Node
   bool busy_ = false;
   std::unique_ptr<bus::Timer> retry_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

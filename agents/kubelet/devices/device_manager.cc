@@ -33,10 +33,8 @@ void DeviceManager::start() {
   auto known = agents::read_kept_file(dir_ + "/resources", kMaxResourcesFile);
   std::istringstream lines(known.value_or(""));
   for (std::string resource; std::getline(lines, resource);) resources_[resource];
-  std::weak_ptr<bool> alive = alive_;
-  Status s = plugins_->listen([this, alive](const PluginInfo& info) {
-    if (!alive.expired()) on_register(info);
-  });
+  Status s =
+      plugins_->listen(lifetime_.bind([this](const PluginInfo& info) { on_register(info); }));
   if (!s) ports_.log.warn("device plugins can't register: " + s.error().message);
   report();
 }

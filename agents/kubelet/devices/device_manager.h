@@ -13,6 +13,7 @@
 #include "agents/kubelet/cri/device_plugins.h"
 #include "agents/kubelet/devices/device_grant.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -72,7 +73,7 @@ class DeviceManager {
   DeviceCounts reported_;
   std::deque<Job> jobs_;
   std::string waits_for_;  // the resource whose plugin has to answer for the first job
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

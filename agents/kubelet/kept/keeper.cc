@@ -59,33 +59,32 @@ void Keeper::run(Job job, Then then) {
       [result, files = files_, job = std::move(job)] {
         *result = {job(*files), files->bytes()};
       },
-      [this, alive = std::weak_ptr(alive_), result, then = std::move(then)] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, result, then = std::move(then)] {
         --jobs_;
         bytes_ = result->second;
         if (then) return then(result->first);
         if (!result->first) ports_.log.warn(result->first.error().message);
-      });
+      }));
 }
 
 void Keeper::run_purged(Job job, Then then) {
-  auto on_marks = [this, alive = std::weak_ptr(alive_), job = std::move(job),
-                   then = std::move(then)](const Result<Object>& marks) {
-    if (alive.expired()) return;
-    if (!marks && marks.error().code != Code::kNotFound) {
-      if (then) then(Error(Code::kUnavailable, "can't check for purges: " + marks.error().message));
-      return;
-    }
-    run(
-        [job, dir = requests_dir_, marks = marks ? *marks : Object(),
-         now = ports_.clock.wall_ns()](KeptFiles& files) {
-          kept::Purges purges = kept::purges_in(marks);
-          Status purged = files.purge(purges, now);
-          if (purged) purged = requests::purge_files(dir, purges);
-          return purged && job ? job(files) : purged;
-        },
-        then);
-  };
+  auto on_marks = lifetime_.bind(
+      [this, job = std::move(job), then = std::move(then)](const Result<Object>& marks) {
+        if (!marks && marks.error().code != Code::kNotFound) {
+          if (then)
+            then(Error(Code::kUnavailable, "can't check for purges: " + marks.error().message));
+          return;
+        }
+        run(
+            [job, dir = requests_dir_, marks = marks ? *marks : Object(),
+             now = ports_.clock.wall_ns()](KeptFiles& files) {
+              kept::Purges purges = kept::purges_in(marks);
+              Status purged = files.purge(purges, now);
+              if (purged) purged = requests::purge_files(dir, purges);
+              return purged && job ? job(files) : purged;
+            },
+            then);
+      });
   edges_.client.get(kept::purges_object(), std::move(on_marks));
 }
 
@@ -147,8 +146,8 @@ void Keeper::on_timeout() {
 }
 
 void Keeper::measure() {
-  auto on_usage = [this, alive = std::weak_ptr(alive_)](Result<std::vector<Usage>> containers) {
-    if (alive.expired() || !containers) return;
+  auto on_usage = lifetime_.bind([this](Result<std::vector<Usage>> containers) {
+    if (!containers) return;
     UsageSample now = read_node_usage(ports_.clock.wall_ns());
     now.containers = *std::move(containers);
     if (last_) {
@@ -160,7 +159,7 @@ void Keeper::measure() {
     }
     last_ = std::move(now);
     measured_ = ports_.clock.now();
-  };
+  });
   edges_.runtime.usage(identity_.labels(), std::move(on_usage));
 }
 

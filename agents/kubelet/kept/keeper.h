@@ -11,6 +11,7 @@
 #include "agents/kubelet/node/usage.h"
 #include "agents/kubelet/pods/configs.h"
 #include "bus/kit/informer.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/request_files/answers.h"
 
@@ -85,7 +86,7 @@ class Keeper {
   std::optional<UsageSample> last_;
   bus::Instant measured_;  // the time of last_
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -49,10 +49,9 @@ void LogKeeper::look_at(const Log& log) {
   if (fs::exists(rotated, code)) return;
   fs::rename(log.path, rotated, code);
   if (code) return ports_.log.warn("can't rotate " + log.path + ": " + code.message());
-  std::weak_ptr<bool> alive = alive_;
-  runtime_.reopen_log(log.container_id, [this, alive, log, rotated](Status s) {
-    if (!alive.expired()) on_reopened(log, rotated, s);
-  });
+  runtime_.reopen_log(log.container_id, lifetime_.bind([this, log, rotated](Status s) {
+    on_reopened(log, rotated, s);
+  }));
 }
 
 // If the runtime can't open a new file, it continues with the old one, which gets its name back.

@@ -11,6 +11,7 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -40,7 +41,7 @@ class LogKeeper {
   Running running_;
   LogLimits limits_;
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 // The files of a run's log, oldest first; `path` itself is last, if it exists.

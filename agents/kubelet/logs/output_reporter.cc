@@ -105,12 +105,12 @@ void OutputReporter::report(const Object& pod, const ContainerStatus& run,
   op.field_manager = "kubelet";
   op.force = true;
   op.return_object = false;
-  client_.call(std::move(request), [this, uid, container = run.name, slot, hash,
-                                    now](const Result<kit::Answer>& answer) {
+  client_.call(std::move(request), lifetime_.bind([this, uid, container = run.name, slot, hash,
+                                                   now](const Result<kit::Answer>& answer) {
     auto of_pod = seen_.find(uid);
     if (!answer || !kit::status_of(answer->outcome()) || of_pod == seen_.end()) return;
     of_pod->second[container].*slot = {hash, now};
-  });
+  }));
 }
 
 }  // namespace kubus::kubelet

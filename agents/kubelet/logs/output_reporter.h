@@ -10,6 +10,7 @@
 #include "agents/kubelet/pods/model.h"
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -51,6 +52,7 @@ class OutputReporter {
   bus::Ports ports_;
   kit::Client& client_;
   std::map<std::string, std::map<std::string, Seen>> seen_;  // by Pod uid and container
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -105,7 +105,7 @@ void NodeAgent::refresh_images() {
   if (images_known_ && now - images_listed_ < kListImagesEvery) return;
   images_listed_ = now;
   images_known_ = true;
-  runtime_.list_images(held([this](Result<std::vector<Image>> images) {
+  runtime_.list_images(lifetime_.bind([this](Result<std::vector<Image>> images) {
     if (!images || *images == report_.images) return;
     report_.images = *std::move(images);
     reconciler_.add(report_.name);
@@ -113,14 +113,15 @@ void NodeAgent::refresh_images() {
 }
 
 void NodeAgent::on_runtime_timeout() {
-  runtime_.version(held([this](Result<RuntimeVersion> v) { on_version(std::move(v)); }));
+  runtime_.version(lifetime_.bind([this](Result<RuntimeVersion> v) { on_version(std::move(v)); }));
 }
 
 void NodeAgent::on_version(Result<RuntimeVersion> version) {
   if (!version) return on_runtime_status(version.error());
   if (std::exchange(report_.runtime, *version) != *version) reconciler_.add(report_.name);
   refresh_images();
-  runtime_.status(held([this](Result<RuntimeState> s) { on_runtime_status(std::move(s)); }));
+  runtime_.status(
+      lifetime_.bind([this](Result<RuntimeState> s) { on_runtime_status(std::move(s)); }));
 }
 
 void NodeAgent::on_runtime_status(Result<RuntimeState> state) {
@@ -141,10 +142,10 @@ void NodeAgent::on_runtime_status(Result<RuntimeState> state) {
   judge();
   if (state_.network_ready || !state_.runtime_ready || cidr.empty() || cidr == sent_cidr_) return;
   sent_cidr_ = cidr;
-  runtime_.set_pod_cidr(cidr, held([this](Status s) {
-                          if (!s) ports_.log.warn("setting the Pod network: " + s.error().message);
-                          if (!s) sent_cidr_.clear();
-                        }));
+  runtime_.set_pod_cidr(cidr, lifetime_.bind([this](Status s) {
+    if (!s) ports_.log.warn("setting the Pod network: " + s.error().message);
+    if (!s) sent_cidr_.clear();
+  }));
 }
 
 bool NodeAgent::waits_for_plugin() const {
@@ -221,7 +222,7 @@ void NodeAgent::renew_lease() {
   client_.merge_patch(
       {&schema::builtin_kind("coordination.k8s.io", "leases"), kLeaseNamespace, report_.name},
       json::serialize(json::object{{"spec", spec}}), options,
-      held([this](Result<Object> r) { on_renewed(r); }));
+      lifetime_.bind([this](Result<Object> r) { on_renewed(r); }));
 }
 
 void NodeAgent::on_renewed(const Result<Object>& lease) {
@@ -243,7 +244,7 @@ void NodeAgent::create_lease() {
                     {"renewTime", codec::format_micro_time(ports_.clock.wall_ns() / 1000)}};
   client_.create(schema::builtin_kind("coordination.k8s.io", "leases"), kLeaseNamespace,
                  json::object{{"metadata", std::move(meta)}, {"spec", std::move(spec)}}, {},
-                 held([this](Result<Object> r) {
+                 lifetime_.bind([this](Result<Object> r) {
                    if (!r) ports_.log.warn("creating the node's Lease: " + r.error().message);
                  }));
 }

@@ -13,6 +13,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -71,13 +72,6 @@ class NodeAgent {
   void judge();
   Object node() const { return nodes_.find("", report_.name); }
 
-  template <class F>
-  auto held(F f) {
-    return [alive = std::weak_ptr<bool>(alive_), f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
-  }
-
   bus::Ports ports_;
   kit::Client& client_;
   kit::Recorder& recorder_;
@@ -99,7 +93,7 @@ class NodeAgent {
   bool waits_for_range_ = false;  // the runtime lacks a network, and the Node a Pod range
   std::unique_ptr<bus::Timer> runtime_timer_, heartbeat_timer_, lease_timer_;
   std::unique_ptr<bus::Subscription> bus_state_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -32,9 +32,8 @@ RuntimeTrial::RuntimeTrial(bus::Ports ports, Runtime& runtime, KernelChecks chec
 
 template <class Next>
 auto RuntimeTrial::step(Next next) {
-  return [this, next, alive = std::weak_ptr(alive_)](const auto& result) {
-    if (!alive.expired()) result ? next(result) : fail(result.error());
-  };
+  return lifetime_.bind(
+      [this, next](const auto& result) { result ? next(result) : fail(result.error()); });
 }
 
 void RuntimeTrial::attempt() {
@@ -64,22 +63,18 @@ void RuntimeTrial::run_sandbox() {
   config.dns.emplace().servers = {"127.0.0.1"};
   // An administrator's default runtime may refuse the node's network.
   config.runtime_handler = "runc";
-  runtime_.run_sandbox(config, [this, alive = std::weak_ptr(alive_)](Result<std::string> id) {
-    if (alive.expired()) return;
+  runtime_.run_sandbox(config, lifetime_.bind([this](Result<std::string> id) {
     if (id) return remove_sandbox(*id, [this] { report_({}); });
     check(checks_.cgroups, [this, error = id.error()] { fail(error); });
-  });
+  }));
 }
 
 // A sandbox that stays keeps no Pod from starting, so a failure must not make the node NotReady.
 // The next start of the kubelet tries again.
 void RuntimeTrial::remove_sandbox(const std::string& id, const std::function<void()>& then) {
-  runtime_.stop_sandbox(id, [this, id, then, alive = std::weak_ptr(alive_)](const Status&) {
-    if (alive.expired()) return;
-    runtime_.remove_sandbox(id, [then, alive](const Status&) {
-      if (!alive.expired()) then();
-    });
-  });
+  runtime_.stop_sandbox(id, lifetime_.bind([this, id, then](const Status&) {
+    runtime_.remove_sandbox(id, lifetime_.bind([then](const Status&) { then(); }));
+  }));
 }
 
 void RuntimeTrial::check(const std::function<Status()>& kernel,

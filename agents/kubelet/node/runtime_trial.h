@@ -10,6 +10,7 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -46,7 +47,7 @@ class RuntimeTrial {
   std::function<void(Status)> report_;
   uint32_t attempts_ = 0;  // the runtime refuses the name and attempt of a sandbox that it has
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

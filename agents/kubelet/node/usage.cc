@@ -131,10 +131,9 @@ void UsageReporter::look() {
   timer_.reset();
   looking_ = true;
   UsageSample sample = read_node_usage(ports_.clock.wall_ns());
-  std::weak_ptr<bool> alive = alive_;
-  runtime_.usage(labels_, [this, alive, sample](Result<std::vector<Usage>> containers) {
-    if (!alive.expired()) on_look(sample, std::move(containers));
-  });
+  runtime_.usage(labels_, lifetime_.bind([this, sample](Result<std::vector<Usage>> containers) {
+    on_look(sample, std::move(containers));
+  }));
 }
 
 void UsageReporter::on_look(UsageSample sample, Result<std::vector<Usage>> containers) {

@@ -12,6 +12,7 @@
 #include "agents/kubelet/cri/runtime.h"
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -57,7 +58,7 @@ class UsageReporter {
   bool looking_ = false;
   std::unique_ptr<bus::Timer> timer_;
   std::unique_ptr<bus::Subscription> subscription_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -36,11 +36,9 @@ void DiskWatch::wait(bus::Duration delay) {
 void DiskWatch::look() {
   if (pods_().empty()) return wait(kInterval);
   began_ = ports_.clock.now();
-  runtime_.usage(identity_.labels(), [this, alive = std::weak_ptr<bool>(alive_)](
-                                         Result<std::vector<Usage>> containers) {
-    if (alive.expired()) return;
+  runtime_.usage(identity_.labels(), lifetime_.bind([this](Result<std::vector<Usage>> containers) {
     containers ? measure(*containers) : wait(kInterval);
-  });
+  }));
 }
 
 void DiskWatch::measure(const std::vector<Usage>& containers) {
@@ -67,9 +65,7 @@ void DiskWatch::measure(const std::vector<Usage>& containers) {
       }
     }
   };
-  ports_.workers.run("disk", job, [this, all, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) on_measured(*all);
-  });
+  ports_.workers.run("disk", job, lifetime_.bind([this, all] { on_measured(*all); }));
 }
 
 void DiskWatch::on_measured(const std::vector<Measured>& all) {

@@ -11,6 +11,7 @@
 #include "agents/kubelet/pods/configs.h"
 #include "agents/kubelet/pods/disk_limits.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -39,7 +40,7 @@ class DiskWatch {
   Evict evict_;
   bus::Instant began_{};
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -17,24 +17,22 @@ void ImagePuller::pull(Request request) {
   auto pull = pulls_.insert(pulls_.end(), Pull{std::move(request)});
   if (!timer_) timer_ = clock_.after(kCheckPullsEvery, [this] { check(); });
   if (directory_) return attempt(pull);
-  runtime_.image_directory([this, alive = std::weak_ptr(alive_), pull](Result<std::string> path) {
-    if (alive.expired()) return;
+  runtime_.image_directory(lifetime_.bind([this, pull](Result<std::string> path) {
     if (path)
       directory_ =
           std::filesystem::path(*path).parent_path() / "io.containerd.content.v1.content/ingest";
     attempt(pull);
-  });
+  }));
 }
 
 void ImagePuller::attempt(Pulls::iterator pull) {
   read_downloads();
   pull->at_start = downloads_;
   pull->started = clock_.now();
-  pull->cancel =
-      runtime_.pull_image(pull->request.image, pull->request.credentials[pull->tried],
-                          [this, alive = std::weak_ptr(alive_), pull](Result<std::string> result) {
-                            if (!alive.expired()) on_pulled(pull, std::move(result));
-                          });
+  pull->cancel = runtime_.pull_image(pull->request.image, pull->request.credentials[pull->tried],
+                                     lifetime_.bind([this, pull](Result<std::string> result) {
+                                       on_pulled(pull, std::move(result));
+                                     }));
 }
 
 void ImagePuller::on_pulled(Pulls::iterator pull, Result<std::string> result) {

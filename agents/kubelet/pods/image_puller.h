@@ -11,6 +11,7 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -57,7 +58,7 @@ class ImagePuller {
   Downloads downloads_;
   bus::Instant downloads_changed_;
   std::unique_ptr<bus::Timer> timer_;  // while there are pulls
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

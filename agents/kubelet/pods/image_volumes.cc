@@ -70,7 +70,7 @@ void PodSupply::unpack(const Image& image, const std::string& dir,
       [result, socket = identity_.runtime_socket, names = names_of(image), dir] {
         *result = agents::extract_image(socket, names, dir);
       },
-      held([result, done = std::move(done)] { done(*result); }));
+      lifetime_.bind([result, done = std::move(done)] { done(*result); }));
 }
 
 }  // namespace kubus::kubelet

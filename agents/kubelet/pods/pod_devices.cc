@@ -43,7 +43,7 @@ void PodWorkers::get_devices(const std::string& uid, const std::string& containe
   if (wanted.empty()) return finish(DeviceGrant());
   devices_->allocate({std::move(wanted), devices_of(uid, container),
                       [this, uid, container] { return devices_in_use(uid, container); }},
-                     held(finish));
+                     lifetime_.bind(finish));
 }
 
 // After a restart of the kubelet only the containers themselves have the ids.

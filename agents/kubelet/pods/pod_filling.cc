@@ -61,16 +61,16 @@ void PodWorkers::copy_from_image(const std::string& uid, const std::string& cont
     if (*result && now && now->pod) return get_devices(uid, container);
     settle(uid, container, *result, "CreateContainerError");
   };
-  runtime_.version(
-      held([this, uid, container, fill, finish](const Result<RuntimeVersion>& runtime) {
-        if (!runtime) return settle(uid, container, runtime.error(), "CreateContainerError");
-        // One queue for the node: Pods that share a volume fill it one after the other.
-        if (runtime->name == "containerd")
-          return ports_.workers.run(bus::hanging_lane("fill-volumes"), fill, held(finish));
-        record(uid, container, true, "VolumeNotFilled",
-               "New volumes stay empty: the node reads the files of images only from containerd");
-        finish();
-      }));
+  runtime_.version(lifetime_.bind([this, uid, container, fill,
+                                   finish](const Result<RuntimeVersion>& runtime) {
+    if (!runtime) return settle(uid, container, runtime.error(), "CreateContainerError");
+    // One queue for the node: Pods that share a volume fill it one after the other.
+    if (runtime->name == "containerd")
+      return ports_.workers.run(bus::hanging_lane("fill-volumes"), fill, lifetime_.bind(finish));
+    record(uid, container, true, "VolumeNotFilled",
+           "New volumes stay empty: the node reads the files of images only from containerd");
+    finish();
+  }));
 }
 
 }  // namespace kubus::kubelet

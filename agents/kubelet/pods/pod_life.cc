@@ -174,9 +174,10 @@ void PodWorkers::stop_now(const std::string& uid, const Action& action) {
   auto observed = runtime_view_.of(uid);
   const ContainerStatus* run = observed->run(action.id);
   std::string signal = run ? noted(*run, kStopSignal) : "";
-  runtime_.stop_container(
-      action.id, signal, action.grace,
-      held([this, uid, action, number](Status s) { on_stopped(uid, action, number, s); }));
+  runtime_.stop_container(action.id, signal, action.grace,
+                          lifetime_.bind([this, uid, action, number](Status s) {
+                            on_stopped(uid, action, number, s);
+                          }));
 }
 
 void PodWorkers::on_stopped(const std::string& uid, const Action& action, uint64_t number,
@@ -199,7 +200,7 @@ void PodWorkers::on_stopped(const std::string& uid, const Action& action, uint64
     finish_cleanup(uid, action, result, &m.cleanup);
     settle(uid, action.container, {}, "");
   };
-  runtime_view_.refresh_container(action.id, sandbox, held(refreshed));
+  runtime_view_.refresh_container(action.id, sandbox, lifetime_.bind(refreshed));
 }
 
 // Keeps the failures of a stop or a removal, to delay the next attempt.

@@ -84,15 +84,16 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
       SandboxConfig config = sandbox_config(pod, identity_, attempt);
       config.runtime_handler = *handler;
       if (identity_.on_disk() && has_own_users(pod)) return run_with_own_users(std::move(config));
-      runtime_.run_sandbox(std::move(config),
-                           held([this, uid](Result<std::string> id) { on_sandbox_run(uid, id); }));
+      runtime_.run_sandbox(std::move(config), lifetime_.bind([this, uid](Result<std::string> id) {
+        on_sandbox_run(uid, id);
+      }));
     });
   });
 }
 
 // A runtime without user namespaces would ignore the request for one, so it is asked each time.
 void PodWorkers::run_with_own_users(SandboxConfig sandbox) {
-  runtime_.status(held([this, sandbox](const Result<RuntimeState>& state) {
+  runtime_.status(lifetime_.bind([this, sandbox](const Result<RuntimeState>& state) {
     const std::string& uid = sandbox.uid;
     Status supported =
         state ? check_user_namespaces(state->handlers, sandbox.runtime_handler) : state.error();
@@ -101,10 +102,10 @@ void PodWorkers::run_with_own_users(SandboxConfig sandbox) {
     if (!root_id) return on_sandbox_run(uid, root_id.error());
     SandboxConfig config = sandbox;
     config.sharing.root_id = *root_id;
-    runtime_.run_sandbox(config, held([this, uid](Result<std::string> id) {
-                           if (!id) id.error().message = with_path_advice(id.error().message);
-                           on_sandbox_run(uid, id);
-                         }));
+    runtime_.run_sandbox(config, lifetime_.bind([this, uid](Result<std::string> id) {
+      if (!id) id.error().message = with_path_advice(id.error().message);
+      on_sandbox_run(uid, id);
+    }));
   }));
 }
 
@@ -117,7 +118,7 @@ void PodWorkers::on_sandbox_run(const std::string& uid, Result<std::string> id) 
   if (id) {
     m.sandbox_error.clear();
     m.sandbox_failures = 0;
-    return runtime_view_.refresh_sandbox(*id, held([this, uid] {
+    return runtime_view_.refresh_sandbox(*id, lifetime_.bind([this, uid] {
       if (Worker* w = find(uid)) w->memory.sandbox_busy = false;
       mark(uid);
     }));
@@ -152,9 +153,9 @@ void PodWorkers::stop_sandbox(const std::string& uid, const Action& action) {
       if (status) w->memory.stopped.insert(action.id);
       finish_cleanup(uid, action, status, &w->memory.cleanup);
     }
-    runtime_view_.refresh_sandbox(action.id, held(refreshed));
+    runtime_view_.refresh_sandbox(action.id, lifetime_.bind(refreshed));
   };
-  runtime_.stop_sandbox(action.id, held(stopped));
+  runtime_.stop_sandbox(action.id, lifetime_.bind(stopped));
 }
 
 void PodWorkers::remove_sandbox(const std::string& uid, const Action& action) {
@@ -178,7 +179,7 @@ void PodWorkers::remove_sandbox(const std::string& uid, const Action& action) {
   for (auto c = observed->containers.rbegin(); c != observed->containers.rend(); ++c) {
     if (c->sandbox_id == action.id) keep_log(uid, *c);
   }
-  runtime_.remove_sandbox(action.id, held(removed));
+  runtime_.remove_sandbox(action.id, lifetime_.bind(removed));
 }
 
 // ---- what a container needs ----
@@ -192,7 +193,7 @@ void PodWorkers::ensure_image(const std::string& uid, const std::string& contain
   if (auto name = parse_image(image); !name)
     return settle(uid, container, name.error(), "InvalidImageName");
   supply_.find_present(*worker.pod, image, policy,
-                       held([this, uid, container, image, policy](const auto& found) {
+                       lifetime_.bind([this, uid, container, image, policy](const auto& found) {
                          on_image(uid, container, image, policy, found);
                        }));
 }
@@ -230,7 +231,7 @@ void PodWorkers::pull(const std::string& uid, const std::string& container,
     record_pulled(uid, container, image, ports_.clock.now() - began);
     use_image(uid, container, *pulled);
   };
-  supply_.pull(*workers_[uid].pod, container, image, held(on_pulled));
+  supply_.pull(*workers_[uid].pod, container, image, lifetime_.bind(on_pulled));
 }
 
 void PodWorkers::on_image(const std::string& uid, const std::string& container,
@@ -245,17 +246,16 @@ void PodWorkers::on_image(const std::string& uid, const std::string& container,
   }
   if (policy != "Never") return pull(uid, container, image);
   Error never = PodSupply::never_pulled(image, *found);
-  supply_.find_import(image, held([this, uid, container, image, never](bool imported) {
-                        imported ? pull(uid, container, image)
-                                 : settle(uid, container, never, "ErrImageNeverPull");
-                      }));
+  supply_.find_import(image, lifetime_.bind([this, uid, container, image, never](bool imported) {
+    imported ? pull(uid, container, image) : settle(uid, container, never, "ErrImageNeverPull");
+  }));
 }
 
 void PodWorkers::resolve(const std::string& uid, const std::string& container) {
   Worker& worker = workers_[uid];
   memory_of(uid, container).busy = true;
   supply_.resolve(*worker.pod, container, worker.known_since,
-                  held([this, uid, container](Result<Supplies> supplies) {
+                  lifetime_.bind([this, uid, container](Result<Supplies> supplies) {
                     on_resolved(uid, container, std::move(supplies));
                   }));
 }
@@ -376,7 +376,7 @@ void PodWorkers::create_in_runtime(const std::string& uid, const Action& action,
   const SandboxStatus* now = observed->sandbox();
   SandboxConfig sandbox = sandbox_config(*workers_[uid].pod, identity_, now ? now->attempt : 0);
   sandbox.sharing.root_id = config.security.sharing.root_id;
-  runtime_.create_container(action.id, config, sandbox, held(std::move(created)));
+  runtime_.create_container(action.id, config, sandbox, lifetime_.bind(std::move(created)));
 }
 
 void PodWorkers::start_container(const std::string& uid, const Action& action) {
@@ -385,12 +385,12 @@ void PodWorkers::start_container(const std::string& uid, const Action& action) {
   const ContainerStatus* known = observed->latest(action.container);
   std::string sandbox = known ? known->sandbox_id : "", container = action.container;
   auto started = [this, uid, container, sandbox, id = action.id](Status status) {
-    runtime_view_.refresh_container(id, sandbox, held([this, uid, container, status, id] {
-                                      settle(uid, container, status, "RunContainerError");
-                                      if (status) post_start(uid, container, id);
-                                    }));
+    runtime_view_.refresh_container(id, sandbox, lifetime_.bind([this, uid, container, status, id] {
+      settle(uid, container, status, "RunContainerError");
+      if (status) post_start(uid, container, id);
+    }));
   };
-  runtime_.start_container(action.id, held(started));
+  runtime_.start_container(action.id, lifetime_.bind(started));
 }
 
 void PodWorkers::remove_container(const std::string& uid, const Action& action) {
@@ -413,7 +413,7 @@ void PodWorkers::remove_container(const std::string& uid, const Action& action) 
     finish_cleanup(uid, action, status, &memory_of(uid, container).cleanup);
     settle(uid, container, {}, "");
   };
-  runtime_.remove_container(action.id, held(removed));
+  runtime_.remove_container(action.id, lifetime_.bind(removed));
 }
 
 void PodWorkers::settle(const std::string& uid, const std::string& container, const Status& status,

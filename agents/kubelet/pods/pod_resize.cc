@@ -105,23 +105,25 @@ void PodWorkers::resize_container(const std::string& uid, const Action& action) 
   Labels one = identity_.labels();
   one[kPodUid] = uid;
   one[kContainerName] = action.container;
-  runtime_.usage(one, held([this, uid, action, to, text](Result<std::vector<Usage>> used) {
-                   auto limit = static_cast<uint64_t>(to.memory_limit_bytes);
-                   for (const Usage& u : used ? *used : std::vector<Usage>()) {
-                     if (u.container_id != action.id || u.memory_bytes <= limit) continue;
-                     return on_resized(uid, action, text,
-                                       Error(Code::kInvalid,
-                                             "attempting to set the memory limit (" +
-                                                 std::to_string(limit) + ") below current usage (" +
-                                                 std::to_string(u.memory_bytes) + ")"));
-                   }
-                   apply_resources(uid, action, to, text);
-                 }));
+  runtime_.usage(
+      one, lifetime_.bind([this, uid, action, to, text](Result<std::vector<Usage>> used) {
+        auto limit = static_cast<uint64_t>(to.memory_limit_bytes);
+        for (const Usage& u : used ? *used : std::vector<Usage>()) {
+          if (u.container_id != action.id || u.memory_bytes <= limit) continue;
+          return on_resized(
+              uid, action, text,
+              Error(Code::kInvalid, "attempting to set the memory limit (" + std::to_string(limit) +
+                                        ") below current usage (" + std::to_string(u.memory_bytes) +
+                                        ")"));
+        }
+        apply_resources(uid, action, to, text);
+      }));
 }
 
 void PodWorkers::apply_resources(const std::string& uid, const Action& action,
                                  const Resources& resources, const std::string& text) {
-  runtime_.update_resources(action.id, resources, held([this, uid, action, text](const Status& s) {
+  runtime_.update_resources(action.id, resources,
+                            lifetime_.bind([this, uid, action, text](const Status& s) {
                               on_resized(uid, action, text, s);
                             }));
 }

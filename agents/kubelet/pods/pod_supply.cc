@@ -120,7 +120,7 @@ void PodSupply::fetch(const Object& pod, const std::string& container,
   const auto* c = container.empty() ? nullptr : container_of(pod, container);
   if (c) environment_references(*c, &keys);
   references_.fetch(std::string(pod.ns()), keys,
-                    held([this, pod, done = std::move(done)](Status fetched) {
+                    lifetime_.bind([this, pod, done = std::move(done)](Status fetched) {
                       if (!fetched) return done(fetched);
                       tokens_.fetch(pod, [done] { done({}); });
                     }));
@@ -145,7 +145,7 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
     if (!supplies.mounted) return done(std::move(supplies));
     bool all = pod.as<core::v1::Pod>()->spec()->enable_service_links().value_or(true);
     services_.links(std::string(pod.ns()), all, since, earlier_links(pod),
-                    held([finish, supplies](Environment links, bool whole) {
+                    lifetime_.bind([finish, supplies](Environment links, bool whole) {
                       finish(supplies, std::move(links), whole);
                     }));
   };
@@ -154,25 +154,26 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
     prepared.error().code == Code::kTimeout ? done(Supplies{.mounted = prepared})
                                             : done(prepared.error());
   };
-  fetch(pod, container, held([this, pod, with_host_paths, done](const Status& fetched) {
-          if (!fetched) return done(fetched.error());
-          if (!identity_.on_disk()) return with_host_paths({});
-          files_.run(
-              std::string(pod.uid()), host_paths_of(pod, identity_.state_dir),
-              [pod, dir = identity_.state_dir] { return prepare_host_paths(pod, dir); },
-              held(with_host_paths));
-        }));
+  fetch(pod, container, lifetime_.bind([this, pod, with_host_paths, done](const Status& fetched) {
+    if (!fetched) return done(fetched.error());
+    if (!identity_.on_disk()) return with_host_paths({});
+    files_.run(
+        std::string(pod.uid()), host_paths_of(pod, identity_.state_dir),
+        [pod, dir = identity_.state_dir] { return prepare_host_paths(pod, dir); },
+        lifetime_.bind(with_host_paths));
+  }));
 }
 
 void PodSupply::mount(const Object& pod, std::function<void(Supplies)> done) {
   if (!identity_.on_disk()) return done({});
-  mounts_.mount(pod,
-                held([this, pod, done = std::move(done)](Result<PersistentMounts::Paths> paths) {
-                  Supplies out;
-                  if (paths) out.volumes = *std::move(paths);
-                  if (!paths) out.mounted = paths.error();
-                  paths ? unpack_images(pod, std::move(out), done) : done(std::move(out));
-                }));
+  mounts_.mount(
+      pod,
+      lifetime_.bind([this, pod, done = std::move(done)](Result<PersistentMounts::Paths> paths) {
+        Supplies out;
+        if (paths) out.volumes = *std::move(paths);
+        if (!paths) out.mounted = paths.error();
+        paths ? unpack_images(pod, std::move(out), done) : done(std::move(out));
+      }));
 }
 
 Result<std::map<std::string, std::string>> PodSupply::prepare(const Object& pod) const {
@@ -217,12 +218,13 @@ void PodSupply::find_dns(bus::Instant since, std::function<void(std::string)> do
     std::string address = service.field("spec.clusterIP").value_or("");
     done(address == "None" ? "" : address);
   };
-  services_.find(kDnsNamespace, kDnsName, since, held(on_found));
+  services_.find(kDnsNamespace, kDnsName, since, lifetime_.bind(on_found));
 }
 
 // Reads an object that no notice tells about: it isn't cached.
 void PodSupply::read_now(const RefKey& key, std::function<void(Result<Object>)> done) {
-  references_.fetch("", {key}, held([this, key, done = std::move(done)](const Status& read) {
+  references_.fetch("", {key},
+                    lifetime_.bind([this, key, done = std::move(done)](const Status& read) {
                       if (!read) return done(read.error());
                       done(references_.lookup("")(key));
                     }));
@@ -250,7 +252,8 @@ void PodSupply::find_handler(const Object& pod, std::function<void(Result<std::s
 void PodSupply::read_pull_secrets(const Object& pod, std::function<void(const PullSecrets&)> done) {
   auto keys = pull_secrets(pod);
   std::string ns(pod.ns());
-  references_.fetch(ns, keys, held([this, ns, keys, done = std::move(done)](const Status&) {
+  references_.fetch(ns, keys,
+                    lifetime_.bind([this, ns, keys, done = std::move(done)](const Status&) {
                       PullSecrets out;
                       for (const RefKey& key : keys) {
                         Object secret = references_.lookup(ns)(key);
@@ -283,7 +286,7 @@ void PodSupply::find_present(const Object& pod, const std::string& image, const 
           done(allowed ? Present{present} : Present{std::nullopt, true});
         });
   };
-  runtime_.image_status(image, held(on_status));
+  runtime_.image_status(image, lifetime_.bind(on_status));
 }
 
 Error PodSupply::never_pulled(const std::string& image, const Present& present) {
@@ -344,7 +347,7 @@ void PodSupply::guard_and_pull(ImagePuller::Request request) {
   if (std::ranges::none_of(request.credentials, is_from_pull_secret))
     return puller_.pull(std::move(request));
   auto shared = std::make_shared<ImagePuller::Request>(std::move(request));
-  runtime_.list_images(held([this, shared](const Result<std::vector<Image>>& present) {
+  runtime_.list_images(lifetime_.bind([this, shared](const Result<std::vector<Image>>& present) {
     Status guarded =
         present ? pull_records_.guard(shared->image, *present) : Status(present.error());
     guarded ? puller_.pull(std::move(*shared)) : shared->done(guarded.error(), {});
@@ -362,7 +365,7 @@ void PodSupply::inspect_pulled(const std::string& image, const std::string& id,
       ports_.log.warn("can't record the pull of " + image + ": " + s.error().message);
     done(**found);
   };
-  runtime_.image_status(id, held(on_status));
+  runtime_.image_status(id, lifetime_.bind(on_status));
 }
 
 // ---- volumes of Pods that run ----
@@ -510,24 +513,23 @@ void PodSupply::refresh(const std::string& uid) {
   if (followed.busy || !fs::exists(identity_.volumes_dir(uid), code)) return;
   followed.busy = true;
   followed.stale = false;
-  fetch(followed.pod, "", held([this, uid](Status fetched) {
-          auto at = followed_.find(uid);
-          if (at == followed_.end()) return;
-          at->second.busy = false;
-          Status done = fetched;
-          if (done) {
-            auto volumes = prepare(at->second.pod);
-            if (!volumes) done = volumes.error();
-          }
-          if (at->second.stale) refresh_soon();  // something has changed meanwhile
-          std::set<RefKey> keys;
-          volume_references(at->second.pod, &keys);
-          at->second.stale |=
-              !done || !references_.is_current(std::string(at->second.pod.ns()), keys);
-          std::string before = std::exchange(at->second.trouble, done ? "" : done.error().message);
-          if (!done && before != at->second.trouble)
-            ports_.log.warn("pod " + uid + ": can't update its volumes: " + at->second.trouble);
-        }));
+  fetch(followed.pod, "", lifetime_.bind([this, uid](Status fetched) {
+    auto at = followed_.find(uid);
+    if (at == followed_.end()) return;
+    at->second.busy = false;
+    Status done = fetched;
+    if (done) {
+      auto volumes = prepare(at->second.pod);
+      if (!volumes) done = volumes.error();
+    }
+    if (at->second.stale) refresh_soon();  // something has changed meanwhile
+    std::set<RefKey> keys;
+    volume_references(at->second.pod, &keys);
+    at->second.stale |= !done || !references_.is_current(std::string(at->second.pod.ns()), keys);
+    std::string before = std::exchange(at->second.trouble, done ? "" : done.error().message);
+    if (!done && before != at->second.trouble)
+      ports_.log.warn("pod " + uid + ": can't update its volumes: " + at->second.trouble);
+  }));
 }
 
 }  // namespace kubus::kubelet

@@ -17,6 +17,7 @@
 #include "agents/kubelet/pods/tokens.h"
 #include "agents/kubelet/volumes/persistent_mounts.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/host/image/name.h"
 
 namespace kubus::kubelet {
@@ -132,12 +133,6 @@ class PodSupply {
   void inspect_pulled(const std::string& image, const std::string& id, const Credentials& with,
                       std::function<void(Result<Image>)> done);
   void read_now(const RefKey& key, std::function<void(Result<Object>)> done);
-  template <class F>
-  auto held(F f) {
-    return [alive = std::weak_ptr<bool>(alive_), f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
-  }
 
   bus::Ports ports_;
   Runtime& runtime_;
@@ -159,7 +154,7 @@ class PodSupply {
   // Pods from before this start of the kubelet whose volumes may lack their views, by uid.
   std::map<std::string, Object> to_adopt_;
   std::unique_ptr<bus::Timer> refresh_timer_, soon_timer_, tokens_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

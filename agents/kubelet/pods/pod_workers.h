@@ -22,6 +22,7 @@
 #include "agents/kubelet/pods/runtime_view.h"
 #include "agents/kubelet/probes/prober.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -249,13 +250,6 @@ class PodWorkers {
   Worker* find(const std::string& uid);
   ContainerMemory& memory_of(const std::string& uid, const std::string& container);
   void give_turns();
-  // Returns `f` as a callback that does nothing once this is destroyed: the runtime may outlive it.
-  template <class F>
-  auto held(F f) {
-    return [alive = std::weak_ptr<bool>(alive_), f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
-  }
 
   bus::Ports ports_;
   Runtime& runtime_;
@@ -283,7 +277,7 @@ class PodWorkers {
   std::optional<int64_t> critical_paused_until_;  // the same for critical Pods, once they stop
   bool all_known_ = false, patient_ = true;
   std::unique_ptr<bus::Timer> patience_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -49,14 +49,14 @@ void ReferenceCache::fetch(const std::string& ns, const std::set<RefKey>& keys,
       continue;
     }
     entry.pending = std::make_shared<Read>(Read{++ticks_, {fetch}});
-    client_.get(key_of(ns, key), [this, alive = std::weak_ptr(alive_), ns, key,
-                                  read = entry.pending](const Result<Object>& object) {
-      if (alive.expired()) return;
-      if (auto& pending = entries_[{ns, key}].pending; pending == read) pending.reset();
-      for (const auto& waiting : read->fetches) {
-        if (!alive.expired()) on_read(key, read->sent, object, *waiting);
-      }
-    });
+    client_.get(key_of(ns, key),
+                lifetime_.bind([this, ns, key, read = entry.pending](const Result<Object>& object) {
+                  Lifetime::Watch watch = lifetime_.watch();
+                  if (auto& pending = entries_[{ns, key}].pending; pending == read) pending.reset();
+                  for (const auto& waiting : read->fetches) {
+                    if (!watch.ended()) on_read(key, read->sent, object, *waiting);
+                  }
+                }));
   }
   finish_one(*fetch);
 }

@@ -13,6 +13,7 @@
 #include "agents/kubelet/pods/references.h"
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -68,7 +69,7 @@ class ReferenceCache {
   LastKnown& known_;
   std::map<std::pair<std::string, RefKey>, Entry> entries_;
   uint64_t ticks_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -104,10 +104,12 @@ void RuntimeView::drop_if_empty(const std::string& uid) {
 void RuntimeView::list() {
   listing_ = {.number = listing_.number + 1};
   uint64_t number = listing_.number;
-  runtime_.list_sandboxes(labels_, held([this, number](Result<std::vector<SandboxStatus>> r) {
+  runtime_.list_sandboxes(labels_,
+                          lifetime_.bind([this, number](Result<std::vector<SandboxStatus>> r) {
                             on_sandboxes(number, std::move(r));
                           }));
-  runtime_.list_containers(labels_, held([this, number](Result<std::vector<ContainerStatus>> r) {
+  runtime_.list_containers(labels_,
+                           lifetime_.bind([this, number](Result<std::vector<ContainerStatus>> r) {
                              on_containers(number, std::move(r));
                            }));
 }
@@ -205,23 +207,22 @@ void RuntimeView::compare(const std::vector<ContainerStatus>& listed) {
 // ---- details ----
 
 void RuntimeView::read_sandbox(const std::string& id, std::function<void()> done) {
-  runtime_.sandbox_status(id,
-                          held([this, id, done = std::move(done)](Result<SandboxStatus> status) {
-                            if (status) put(*std::move(status));
-                            if (!status && status.error().code == Code::kNotFound) drop_sandbox(id);
-                            if (!status && is_away(status.error()))
-                              listing_.status = status.error();
-                            done();
-                          }));
+  runtime_.sandbox_status(
+      id, lifetime_.bind([this, id, done = std::move(done)](Result<SandboxStatus> status) {
+        if (status) put(*std::move(status));
+        if (!status && status.error().code == Code::kNotFound) drop_sandbox(id);
+        if (!status && is_away(status.error())) listing_.status = status.error();
+        done();
+      }));
 }
 
 void RuntimeView::read_container(const ContainerStatus& known, std::function<void()> done) {
-  runtime_.container_status(known.id,
-                            held([this, id = known.id, sandbox = known.sandbox_id,
-                                  done = std::move(done)](Result<ContainerStatus> status) {
-                              on_container(id, sandbox, std::move(status));
-                              done();
-                            }));
+  runtime_.container_status(
+      known.id, lifetime_.bind([this, id = known.id, sandbox = known.sandbox_id,
+                                done = std::move(done)](Result<ContainerStatus> status) {
+        on_container(id, sandbox, std::move(status));
+        done();
+      }));
 }
 
 void RuntimeView::on_container(const std::string& id, const std::string& sandbox_id,

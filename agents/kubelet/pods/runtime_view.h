@@ -10,6 +10,7 @@
 
 #include "agents/kubelet/pods/model.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -82,13 +83,6 @@ class RuntimeView {
   // Returns the Pod's parts, which are about to change.
   Parts& changed_parts(const std::string& uid);
   void drop_if_empty(const std::string& uid);
-  // Returns `f` as a callback that does nothing once this is destroyed: the runtime may outlive it.
-  template <class F>
-  auto held(F f) {
-    return [alive = std::weak_ptr<bool>(alive_), f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
-  }
 
   bus::Ports ports_;
   Runtime& runtime_;
@@ -105,7 +99,7 @@ class RuntimeView {
   bus::Instant failing_since_;
   bus::Duration list_every_{};
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

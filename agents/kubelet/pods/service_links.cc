@@ -115,10 +115,10 @@ void ServiceCache::read(const Key& key) {
   static const schema::KindInfo* const kServices = &schema::builtin_kind("", "services");
   known_[key].reading = true;
   known_[key].expiry.reset();
-  auto answered = [this, alive = std::weak_ptr(alive_), key,
-                   sent = ports_.clock.now()](const Result<std::vector<Object>>& services) {
-    if (!alive.expired()) on_read(key, sent, services);
-  };
+  auto answered = lifetime_.bind(
+      [this, key, sent = ports_.clock.now()](const Result<std::vector<Object>>& services) {
+        on_read(key, sent, services);
+      });
   if (key.second.empty()) {
     return client_.list_all(*kServices, key.first, "", "", [answered](Result<kit::Page> page) {
       page ? answered(std::move(page->items)) : answered(page.error());
@@ -158,9 +158,9 @@ void ServiceCache::finish(const Key& key, Reason reason) {
   }
   if (!known.waiting.empty() && !known.reading) read(key);
   if (known.waiting.empty() || reason == Reason::kPatience) known.patience.reset();
-  std::weak_ptr<bool> alive = alive_;
+  Lifetime::Watch watch = lifetime_.watch();
   for (const Waiting& w : ready) {
-    if (!alive.expired()) w.done(known);
+    if (!watch.ended()) w.done(known);
   }
 }
 

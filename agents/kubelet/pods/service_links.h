@@ -11,6 +11,7 @@
 #include "agents/kubelet/pods/environment.h"
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -67,7 +68,7 @@ class ServiceCache {
   bus::Ports ports_;
   kit::Client& client_;
   std::map<Key, Known> known_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -89,13 +89,11 @@ void TokenCache::fetch(const Object& pod, const std::set<TokenKey>& keys,
 }
 
 void TokenCache::ask(const Object& pod, const TokenKey& key, std::function<void()> done) {
-  std::weak_ptr<bool> alive = alive_;
-  client_.call(request_for(pod, key),
-               [this, alive, uid = std::string(pod.uid()), key, done](Result<kit::Answer> answer) {
-                 if (alive.expired()) return;
-                 on_token(uid, key, answer);
-                 done();
-               });
+  client_.call(request_for(pod, key), lifetime_.bind([this, uid = std::string(pod.uid()), key,
+                                                      done](Result<kit::Answer> answer) {
+    on_token(uid, key, answer);
+    done();
+  }));
 }
 
 void TokenCache::on_token(const std::string& uid, const TokenKey& key,

@@ -11,6 +11,7 @@
 #include "agents/kubelet/pods/references.h"
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -52,7 +53,7 @@ class TokenCache {
   bus::Ports ports_;
   kit::Client& client_;
   std::map<std::string, std::map<TokenKey, Token>> tokens_;  // by uid of the Pod
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -69,7 +69,7 @@ void Checker::run(const Check& check, const Where& where, bus::Duration timeout,
     });
     return;
   }
-  auto told = held([this, number](Status s) { finish(number, verdict_of(s)); });
+  auto told = lifetime_.bind([this, number](Status s) { finish(number, verdict_of(s)); });
   switch (check.kind) {
     case Check::Kind::kExec:
       return exec(number, check, where.container_id, timeout, is_probe);
@@ -93,14 +93,14 @@ void Checker::exec(uint64_t number, const Check& check, const std::string& conta
   auto seconds = std::chrono::ceil<std::chrono::seconds>(timeout).count();
   (runtime_.*(is_probe ? &Runtime::probe : &Runtime::exec))(
       container_id, check.command, seconds,
-      held([this, number](Result<ExecResult> r) { finish(number, verdict_of(r)); }));
+      lifetime_.bind([this, number](Result<ExecResult> r) { finish(number, verdict_of(r)); }));
 }
 
 void Checker::get(uint64_t number, ClientRequest request) {
   request.timeout = runs_.at(number).until - ports_.clock.now();
-  network_.get(request, held([this, number, request](Result<ClientAnswer> answer) {
-                 on_answer(number, request, answer);
-               }));
+  network_.get(request, lifetime_.bind([this, number, request](Result<ClientAnswer> answer) {
+    on_answer(number, request, answer);
+  }));
 }
 
 // Redirects to the same host are followed; one to another host counts as a success.

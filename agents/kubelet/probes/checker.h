@@ -10,6 +10,7 @@
 #include "agents/kubelet/probes/check.h"
 #include "agents/kubelet/probes/network.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -48,19 +49,13 @@ class Checker {
   void get(uint64_t number, ClientRequest request);
   void on_answer(uint64_t number, const ClientRequest& asked, const Result<ClientAnswer>& answer);
   void finish(uint64_t number, Verdict verdict);
-  template <class F>
-  auto held(F f) {
-    return [alive = std::weak_ptr<bool>(alive_), f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
-  }
 
   bus::Ports ports_;
   Runtime& runtime_;
   Network& network_;
   std::map<uint64_t, Run> runs_;
   uint64_t next_ = 1;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

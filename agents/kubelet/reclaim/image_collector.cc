@@ -13,19 +13,19 @@ void ImageCollector::note(const std::vector<Image>& present) {
 void ImageCollector::free(int64_t bytes, bus::Duration min_age,
                           std::function<void(const Freed&)> done) {
   auto job = std::make_shared<Job>(Job{bytes, min_age, std::move(done)});
-  runtime_.list_containers({}, held([this, job](Result<std::vector<ContainerStatus>> containers) {
-                             if (!containers) {
-                               job->freed.trouble = containers.error();
-                               return job->done(job->freed);
-                             }
-                             for (const ContainerStatus& c : *containers)
-                               job->in_use.insert({c.image, c.image_ref});
-                             list_images(job);
-                           }));
+  runtime_.list_containers(
+      {}, lifetime_.bind([this, job](Result<std::vector<ContainerStatus>> containers) {
+        if (!containers) {
+          job->freed.trouble = containers.error();
+          return job->done(job->freed);
+        }
+        for (const ContainerStatus& c : *containers) job->in_use.insert({c.image, c.image_ref});
+        list_images(job);
+      }));
 }
 
 void ImageCollector::list_images(const std::shared_ptr<Job>& job) {
-  runtime_.list_images(held([this, job](Result<std::vector<Image>> images) {
+  runtime_.list_images(lifetime_.bind([this, job](Result<std::vector<Image>> images) {
     if (!images) {
       job->freed.trouble = images.error();
       return job->done(job->freed);
@@ -40,16 +40,15 @@ void ImageCollector::remove_next(const std::shared_ptr<Job>& job) {
   while (job->next < job->images.size() && job->freed.bytes < job->wanted) {
     const Image& image = job->images[job->next++];
     if (is_used(image, in_use_())) continue;
-    return runtime_.remove_image(
-        image.id, held([this, job, image](Status removed) {
-          if (removed) {
-            ports_.log.info("removed the unused image " + image.digests[0]);
-            job->freed.bytes += static_cast<int64_t>(image.size);
-          } else {
-            job->freed.trouble = removed;
-          }
-          remove_next(job);
-        }));
+    return runtime_.remove_image(image.id, lifetime_.bind([this, job, image](Status removed) {
+      if (removed) {
+        ports_.log.info("removed the unused image " + image.digests[0]);
+        job->freed.bytes += static_cast<int64_t>(image.size);
+      } else {
+        job->freed.trouble = removed;
+      }
+      remove_next(job);
+    }));
   }
   job->done(job->freed);
 }

@@ -8,6 +8,7 @@
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/reclaim/image_ages.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -39,18 +40,12 @@ class ImageCollector {
   };
   void list_images(const std::shared_ptr<Job>& job);
   void remove_next(const std::shared_ptr<Job>& job);
-  template <class F>
-  auto held(F f) {
-    return [alive = std::weak_ptr<bool>(alive_), f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
-  }
 
   bus::Ports ports_;
   Runtime& runtime_;
   std::function<ImageReferences()> in_use_;
   ImageAges ages_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

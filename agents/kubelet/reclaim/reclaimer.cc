@@ -36,7 +36,7 @@ void Reclaimer::start() {
 void Reclaimer::on_timeout() {
   timer_ = ports_.clock.after(kCheckEvery, [this] { on_timeout(); });
   if (image_dir_.empty()) {
-    edges_.runtime.image_directory(held([this](Result<std::string> dir) {
+    edges_.runtime.image_directory(lifetime_.bind([this](Result<std::string> dir) {
       if (dir) image_dir_ = *std::move(dir);
     }));
   }
@@ -131,17 +131,18 @@ void Reclaimer::relieve(const Threshold& crossed, const Readings& now) {
 }
 
 void Reclaimer::measure(const Threshold& crossed, const Readings& now) {
-  edges_.runtime.usage(
-      identity_.labels(), held([this, crossed, now](Result<std::vector<Usage>> containers) {
-        if (!containers) {
-          ports_.log.warn("usage of containers: " + containers.error().message);
-          busy_ = false;
-          return;
-        }
-        PodsUse use{.containers = *std::move(containers), .one_disk = now.one_disk};
-        if (crossed.signal == Signal::kMemory) return evict(crossed, now, use);
-        measure_on_disk(crossed, now, std::move(use));
-      }));
+  edges_.runtime.usage(identity_.labels(),
+                       lifetime_.bind([this, crossed, now](Result<std::vector<Usage>> containers) {
+                         if (!containers) {
+                           ports_.log.warn("usage of containers: " + containers.error().message);
+                           busy_ = false;
+                           return;
+                         }
+                         PodsUse use{.containers = *std::move(containers),
+                                     .one_disk = now.one_disk};
+                         if (crossed.signal == Signal::kMemory) return evict(crossed, now, use);
+                         measure_on_disk(crossed, now, std::move(use));
+                       }));
 }
 
 void Reclaimer::measure_on_disk(const Threshold& crossed, const Readings& now, PodsUse use) {
@@ -163,7 +164,7 @@ void Reclaimer::measure_on_disk(const Threshold& crossed, const Readings& now, P
             files.bytes += gauges->files_below(dir + "/logs/.").bytes;
         }
       },
-      held([this, crossed, now, result] { evict(crossed, now, *result); }));
+      lifetime_.bind([this, crossed, now, result] { evict(crossed, now, *result); }));
 }
 
 std::vector<Object> Reclaimer::candidates() const {

@@ -15,6 +15,7 @@
 #include "agents/kubelet/reclaim/image_collector.h"
 #include "agents/kubelet/reclaim/thresholds.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -57,12 +58,6 @@ class Reclaimer {
   bool waits_for_eviction() const;
   int64_t grace_for(const Threshold& crossed, const Object& pod) const;
   std::vector<Object> candidates() const;
-  template <class F>
-  auto held(F f) {
-    return [alive = std::weak_ptr<bool>(alive_), f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
-  }
 
   bus::Ports ports_;
   Edges edges_;
@@ -76,7 +71,7 @@ class Reclaimer {
   bus::Instant next_eviction_;  // unless the last one's containers have ended before
   std::string evicted_;         // the uid of the last one
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

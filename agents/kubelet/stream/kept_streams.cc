@@ -54,10 +54,9 @@ void StreamService::serve_kept(const Command& c, Opened opened) {
 
 void StreamService::serve_kept_log(const Command& c, int64_t until,
                                    const std::shared_ptr<Waiting>& waiting) {
-  auto on_logs = [this, alive = std::weak_ptr(alive_), c, until,
-                  waiting](Result<std::vector<RunLog>> logs) {
+  auto on_logs = [this, c, until, waiting](Result<std::vector<RunLog>> logs) {
     Opened client = std::move(waiting->client);
-    if (alive.expired() || waiting->gone) return;
+    if (waiting->gone) return;
     if (!logs) return client->end({logs.error()});
     if (auto view = find_(c->uid)) {
       for (const ContainerStatus& run : view->observed.containers) {
@@ -70,7 +69,7 @@ void StreamService::serve_kept_log(const Command& c, int64_t until,
     send_log(
         *path, *c, until, [] { return true; }, std::move(client));
   };
-  keeper_->find_logs(c->uid, std::move(on_logs));
+  keeper_->find_logs(c->uid, lifetime_.bind(std::move(on_logs)));
 }
 
 }  // namespace kubus::kubelet

@@ -38,7 +38,6 @@ LogStream::~LogStream() = default;
 // On a worker, because the search for the last lines may read a lot.
 void LogStream::open() {
   auto result = std::make_shared<std::optional<Result<LogFiles>>>();
-  std::weak_ptr<bool> alive = alive_;
   ports_.workers.run(
       "logs",
       [result, path = path_, tail = options_.tail_lines, until = options_.until_ns] {
@@ -47,9 +46,7 @@ void LogStream::open() {
         if (!cut) result->emplace(cut.error());
         if (**result && tail) (**result)->seek_tail(*tail);
       },
-      [this, alive, result] {
-        if (!alive.expired()) on_open(*std::move(*result));
-      });
+      lifetime_.bind([this, result] { on_open(*std::move(*result)); }));
 }
 
 void LogStream::on_open(Result<LogFiles> files) {

@@ -8,6 +8,7 @@
 
 #include "agents/kubelet/stream/log_files.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/net/bytestream/stream.h"
 
 namespace kubus::kubelet {
@@ -42,7 +43,7 @@ class LogStream {
   int idle_reads_ = 0;      // in a row
   bool last_look_ = false;  // the container ended before the last read
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

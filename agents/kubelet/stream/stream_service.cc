@@ -137,23 +137,22 @@ std::shared_ptr<StreamService::Waiting> StreamService::hold(Opened opened) {
 }
 
 StreamService::OnRuntimeStream StreamService::joiner(std::shared_ptr<Waiting> waiting) {
-  return [this, waiting, alive = std::weak_ptr<bool>(alive_)](Result<Opened> runtime) {
-    if (alive.expired() || waiting->gone) return;
+  return lifetime_.bind([this, waiting](Result<Opened> runtime) {
+    if (waiting->gone) return;
     if (!runtime) return waiting->client->end({runtime.error()});
     auto at = bridges_.emplace(bridges_.end());
-    auto over = [this, at, alive](const stream::End&) {
-      if (alive.expired()) return;
+    auto over = lifetime_.bind([this, at](const stream::End&) {
       // Destroyed after the current call, which is its own.
       auto gone = std::make_shared<std::unique_ptr<stream::Bridge>>(std::move(*at));
       bridges_.erase(at);
       ports_.workers.run(
           "streams", [] {}, [gone] {});
-    };
+    });
     stream::Stream& client = *waiting->client;
     *at = std::make_unique<stream::Bridge>(std::move(waiting->client), *std::move(runtime),
                                            std::move(over));
     client.open();
-  };
+  });
 }
 
 void StreamService::serve_process(const Command& c, const PodWorkers::View& view, Opened opened) {
@@ -208,14 +207,13 @@ std::string StreamService::log_path(const std::string& uid, const ContainerStatu
 void StreamService::send_log(const std::string& path, const wire::StreamCommandT& c, int64_t until,
                              std::function<bool()> ended, Opened opened) {
   auto at = logs_.emplace(logs_.end());
-  auto over = [this, at, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  auto over = lifetime_.bind([this, at] {
     // Destroyed after the current call, which is its own.
     auto gone = std::make_shared<std::unique_ptr<LogStream>>(std::move(*at));
     logs_.erase(at);
     ports_.workers.run(
         "logs", [] {}, [gone] {});
-  };
+  });
   *at = std::make_unique<LogStream>(ports_, std::move(opened), path, log_options(*c.connect, until),
                                     std::move(ended), std::move(over));
 }

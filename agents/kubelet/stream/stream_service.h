@@ -13,6 +13,7 @@
 #include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/stream/log_stream.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/net/bytestream/bridge.h"
 #include "services/common/net/bytestream/ports.h"
 
@@ -86,7 +87,7 @@ class StreamService {
   std::list<std::unique_ptr<stream::Bridge>> bridges_;
   std::list<std::unique_ptr<bus::Timer>> retries_;  // of await_lists()
   std::unique_ptr<bus::Subscription> commands_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -62,9 +62,7 @@ void ForeignFiles::run(const std::string& uid, std::vector<std::string> paths,
         progress->looking_at = SIZE_MAX;
         progress->result = job();
       },
-      [this, number, alive = std::weak_ptr(alive_)] {
-        if (!alive.expired()) on_end(number);
-      });
+      lifetime_.bind([this, number] { on_end(number); }));
 }
 
 void ForeignFiles::on_end(uint64_t number) {

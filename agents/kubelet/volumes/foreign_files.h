@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::kubelet {
@@ -45,7 +46,7 @@ class ForeignFiles {
   OnEnd on_end_;
   std::map<uint64_t, Call> calls_;
   uint64_t numbers_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

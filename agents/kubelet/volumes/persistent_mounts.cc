@@ -86,11 +86,10 @@ void PersistentMounts::fetch_and_look_up(const std::shared_ptr<Request>& request
   std::set<RefKey> claims;
   for (const storage::PodClaim& used : storage::claims_of(request->pod))
     claims.insert({"persistentvolumeclaims", used.name});
-  references_.fetch(
-      std::string(request->pod.ns()), claims,
-      [this, request, done = std::move(done), alive = std::weak_ptr(alive_)](const Status& read) {
-        if (!alive.expired()) read ? look_up(request, done) : done(read);
-      });
+  references_.fetch(std::string(request->pod.ns()), claims,
+                    lifetime_.bind([this, request, done = std::move(done)](const Status& read) {
+                      read ? look_up(request, done) : done(read);
+                    }));
 }
 
 void PersistentMounts::look_up(const std::shared_ptr<Request>& request,
@@ -98,11 +97,10 @@ void PersistentMounts::look_up(const std::shared_ptr<Request>& request,
   if (Status s = look_up_claims(request.get()); !s) return done(s);
   std::set<RefKey> keys;
   for (const auto& [volume, name] : request->claimed) keys.insert({"persistentvolumes", name});
-  references_.fetch(
-      "", keys,
-      [this, request, done = std::move(done), alive = std::weak_ptr(alive_)](const Status& read) {
-        if (!alive.expired()) done(read ? look_up_volumes(request.get()) : read);
-      });
+  references_.fetch("", keys,
+                    lifetime_.bind([this, request, done = std::move(done)](const Status& read) {
+                      done(read ? look_up_volumes(request.get()) : read);
+                    }));
 }
 
 Status PersistentMounts::look_up_claims(Request* request) const {
@@ -167,13 +165,12 @@ void PersistentMounts::make_source_available(const std::shared_ptr<Request>& req
       [result, source = source, group = volume_group_of(request->pod)] {
         *result = make_available(source, group);
       },
-      [this, request, result, alive = std::weak_ptr(alive_)] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, request, result] {
         const auto& [name, source] = request->sources[request->ready.size()];
         if (!*result) return request->done(about_volume(name, result->error()));
         request->ready[name] = source.path;
         prepare(request);
-      });
+      }));
 }
 
 void PersistentMounts::finish(const std::shared_ptr<Request>& shared) {

@@ -16,6 +16,7 @@
 #include "agents/kubelet/volumes/foreign_files.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -86,7 +87,7 @@ class PersistentMounts {
   const Identity& identity_;
   std::map<std::string, std::optional<Mounted>> pods_;  // by uid; nullopt: not all is mounted yet
   std::map<std::string, std::optional<Paths>> claim_paths_;  // by uid; nullopt: not found yet
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

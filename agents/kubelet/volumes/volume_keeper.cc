@@ -109,12 +109,14 @@ bool VolumeKeeper::drop_kept() {
   dropping_since_ = ports_.clock.now();
   kit::WriteOptions options;
   options.uid = oldest.uid();
-  client_.remove(oldest.key(), std::nullopt, options, [this, oldest](const Status& status) {
-    if (!status) return ports_.log.warn("deleting a kept volume: " + status.error().message);
-    recorder_.warning(oldest, "KeptFilesDeleted",
-                      fmt::format("the disk is filling up: deleting the kept files of the claim {}",
-                                  storage::claim_key_of(oldest)));
-  });
+  client_.remove(
+      oldest.key(), std::nullopt, options, lifetime_.bind([this, oldest](const Status& status) {
+        if (!status) return ports_.log.warn("deleting a kept volume: " + status.error().message);
+        recorder_.warning(
+            oldest, "KeptFilesDeleted",
+            fmt::format("the disk is filling up: deleting the kept files of the claim {}",
+                        storage::claim_key_of(oldest)));
+      }));
   return true;
 }
 
@@ -159,8 +161,7 @@ void VolumeKeeper::create(const Object& volume, const PersistentSource& source) 
         *empty = made ? Result<bool>(std::filesystem::is_empty(source.path, code))
                       : Result<bool>(made.error());
       },
-      [this, volume, empty, path = source.path, alive = std::weak_ptr(alive_)] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, volume, empty, path = source.path] {
         auto at = creations_.find(std::string(volume.uid()));
         if (at == creations_.end()) return;
         // A Pod that needs the volume reports the error.
@@ -174,18 +175,17 @@ void VolumeKeeper::create(const Object& volume, const PersistentSource& source) 
           recorder_.warning(volume, "VolumeEmpty",
                             path + " has no files. If the volume had some, they are lost");
         reconciler_.add(std::string(volume.name()));
-      });
+      }));
 }
 
 void VolumeKeeper::remove(const Object& volume) {
   deletions_[std::string(volume.uid())] = Deletion::kRunning;
   client_.get(backups::system_namespace(),
-              [this, volume, alive = std::weak_ptr(alive_)](const Result<Object>& system) {
-                if (alive.expired()) return;
+              lifetime_.bind([this, volume](const Result<Object>& system) {
                 if (!system && system.error().code != Code::kNotFound)
                   return end_deletion(volume, kRetryDirectory);
                 delete_files(volume, system ? backups::restored_at(*system) : 0);
-              });
+              }));
 }
 
 void VolumeKeeper::delete_files(const Object& volume, int64_t restored_at) {
@@ -206,8 +206,7 @@ void VolumeKeeper::delete_files(const Object& volume, int64_t restored_at) {
         *left = delete_volume_files(users,
                                     {own_directory(users.state_dir, volume), waiting, restored_at});
       },
-      [this, volume, left, alive = std::weak_ptr(alive_)] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, volume, left] {
         if (!*left) recorder_.warning(volume, "VolumeFailedDelete", left->error().message);
         if (*left && **left > kNoticeableSeconds) {
           recorder_.warning(volume, "FilesKept",
@@ -216,7 +215,7 @@ void VolumeKeeper::delete_files(const Object& volume, int64_t restored_at) {
                                 "; the policy Retain keeps them for good");
         }
         end_deletion(volume, *left ? std::chrono::seconds(**left) : kRetryDirectory);
-      });
+      }));
 }
 
 // `retry_after` 0: the files are dealt with.

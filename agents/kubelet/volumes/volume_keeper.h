@@ -14,6 +14,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -53,7 +54,7 @@ class VolumeKeeper {
   std::string dropping_;                       // the volume that drop_kept() chose last
   bus::Instant dropping_since_;
   std::unique_ptr<bus::Timer> use_timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -101,9 +101,7 @@ void WebAccess::authorize(size_t subresource) {
 void WebAccess::review(const char* group, const char* resource, json::object spec, OnStatus done) {
   json::object body;
   body["spec"] = std::move(spec);
-  auto answered = [this, alive = std::weak_ptr(alive_),
-                   done = std::move(done)](const Result<Object>& answer) {
-    if (alive.expired()) return;
+  auto answered = lifetime_.bind([this, done = std::move(done)](const Result<Object>& answer) {
     if (answer && *answer) {
       json::value status = codec::part_to_value(answer->kind(), answer->bytes(), "status");
       return done(status.is_object() ? status.get_object() : json::object());
@@ -113,7 +111,7 @@ void WebAccess::review(const char* group, const char* resource, json::object spe
     // The clients of the other requests have waited as long.
     if (answer || answer.error().code != Code::kTimeout) return finish(why);
     for (const Check& check : std::exchange(checks_, {})) check.done(why);
-  };
+  });
   client_.create(schema::builtin_kind(group, resource), "", body, {}, std::move(answered));
 }
 

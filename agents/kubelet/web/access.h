@@ -9,6 +9,7 @@
 #include <string>
 
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/net/http/http.h"
 
 namespace kubus::kubelet {
@@ -40,7 +41,7 @@ class WebAccess {
   kit::Client& client_;
   std::string node_;
   std::deque<Check> checks_;  // the first is being reviewed
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

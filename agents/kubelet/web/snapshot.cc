@@ -102,14 +102,13 @@ SnapshotTaker::SnapshotTaker(bus::Ports ports, Edges edges, Identity identity, M
 void SnapshotTaker::take(Done done) {
   waiting_.push_back(std::move(done));
   if (waiting_.size() > 1) return;
-  std::weak_ptr<bool> alive = alive_;
-  edges_.runtime.image_directory([this, alive](const Result<std::string>& found) {
-    if (alive.expired()) return;
-    edges_.runtime.usage(identity_.labels(), [this, alive, dir = found ? *found : ""](
-                                                 const Result<std::vector<Usage>>& usage) {
-      if (!alive.expired()) measure(usage, dir);
-    });
-  });
+  edges_.runtime.image_directory(lifetime_.bind([this](const Result<std::string>& found) {
+    edges_.runtime.usage(
+        identity_.labels(),
+        lifetime_.bind([this, dir = found ? *found : ""](const Result<std::vector<Usage>>& usage) {
+          measure(usage, dir);
+        }));
+  }));
 }
 
 void SnapshotTaker::measure(const Result<std::vector<Usage>>& usage, const std::string& image_dir) {
@@ -139,11 +138,10 @@ void SnapshotTaker::measure(const Result<std::vector<Usage>>& usage, const std::
     out->gauges = gauges->read(image_dir);
     measure_files(*gauges, identity, out.get());
   };
-  ports_.workers.run("snapshot", std::move(work), [this, out, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
+  ports_.workers.run("snapshot", std::move(work), lifetime_.bind([this, out] {
     history_.complete(out.get());
     for (const Done& done : std::exchange(waiting_, {})) done(*out);
-  });
+  }));
 }
 
 }  // namespace kubus::kubelet

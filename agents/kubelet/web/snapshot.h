@@ -13,6 +13,7 @@
 #include "agents/kubelet/reclaim/gauges.h"
 #include "agents/kubelet/web/cgroup_stats.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -90,7 +91,7 @@ class SnapshotTaker {
   Machine machine_;
   CpuHistory history_;
   std::vector<Done> waiting_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

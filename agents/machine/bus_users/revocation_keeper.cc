@@ -48,13 +48,13 @@ Status RevocationKeeper::reconcile() {
   for (const auto& [name, one] : list->by_name()) {
     if (stored_.find("", name) || std::exchange(creating_, true)) continue;
     client_.create(revocations::kind(), "", one.object(), {.return_object = false},
-                   [this](const Result<Object>& created) {
+                   lifetime_.bind([this](const Result<Object>& created) {
                      creating_ = false;
                      bool stored = created || created.error().code == Code::kAlreadyExists;
                      if (!stored)
                        ports_.log.warn("revocation not restored: " + created.error().message);
                      reconcile_after(stored ? kAwaitRevocationEvent : kKeepRevocationsAgain);
-                   });
+                   }));
   }
   return {};
 }

@@ -8,6 +8,7 @@
 #include "agents/machine/state/disk.h"
 #include "agents/machine/state/layout.h"
 #include "bus/kit/informer.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::machine {
 
@@ -30,6 +31,7 @@ class RevocationKeeper {
   kit::Informer stored_;
   std::unique_ptr<bus::Timer> timer_;
   bool creating_ = false;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::machine

@@ -72,13 +72,13 @@ void RangeKeeper::on_node(const Object& node) {
 void RangeKeeper::read_ranges() {
   read_timer_.reset();
   client_.get({&schema::builtin_kind("", "namespaces"), "", "kube-system"},
-              [this](const Result<Object>& cluster) {
+              lifetime_.bind([this](const Result<Object>& cluster) {
                 Status s = cluster ? adopt_added_ranges(layout_, *cluster) : cluster.error();
                 if (s) s = adopt_pod_network(layout_, *cluster);
                 if (s) return;
                 ports_.log.warn("Pod network not updated: " + s.error().message);
                 read_timer_ = ports_.clock.after(kReadRangesAgain, [this] { read_ranges(); });
-              });
+              }));
 }
 
 void RangeKeeper::report_networks() {
@@ -92,10 +92,10 @@ void RangeKeeper::report_networks() {
                                   {agents::kWireguardSupportAnnotation, support}};
   boost::json::object patch{{"metadata", {{"annotations", annotations}}}};
   client_.merge_patch(node_.key(), boost::json::serialize(patch), {.return_object = false},
-                      [this](const Result<Object>& answer) {
+                      lifetime_.bind([this](const Result<Object>& answer) {
                         if (!answer)
                           ports_.log.warn("networks not reported: " + answer.error().message);
-                      });
+                      }));
 }
 
 }  // namespace kubus::machine

@@ -11,6 +11,7 @@
 #include "agents/machine/state/config.h"
 #include "bus/kit/client.h"
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::machine {
 
@@ -40,6 +41,7 @@ class RangeKeeper {
   Object node_;
   std::optional<std::string> announced_;  // the list and the network on the Node
   std::unique_ptr<bus::Timer> read_timer_, report_timer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::machine

@@ -9,6 +9,7 @@
 #include "agents/machine/state/config.h"
 #include "bus/host/host.h"
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/history/inquiry/source.h"
 
 namespace kubus::machine {
@@ -67,6 +68,7 @@ class Session : public inquiry::Source {
   std::unique_ptr<bus::Host> host_;
   std::unique_ptr<kit::Client> client_;
   bool interrupted_ = false, awaits_kinds_ = false, warns_of_dry_runs_ = true;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::machine

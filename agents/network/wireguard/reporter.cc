@@ -37,7 +37,7 @@ void Reporter::send() {
   if (!due_ || busy_) return;
   due_ = false;
   busy_ = true;
-  auto done = [this](const Result<Object>& answer) {
+  auto done = lifetime_.bind([this](const Result<Object>& answer) {
     if (!answer && std::exchange(refusal_, answer.error().message) != answer.error().message)
       ports_.log.warn("the Node lacks the state of the WireGuard tunnel: " + refusal_);
     if (answer) refusal_.clear();
@@ -46,7 +46,7 @@ void Reporter::send() {
       busy_ = false;
       send();
     });
-  };
+  });
   client_.merge_patch({&schema::builtin_kind("", "nodes"), "", node_}, patch_of(wanted_),
                       {.return_object = false}, done);
 }

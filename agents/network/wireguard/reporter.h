@@ -8,6 +8,7 @@
 
 #include "agents/network/wireguard/mesh.h"
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::network {
 
@@ -31,6 +32,7 @@ class Reporter {
   bool due_ = false, busy_ = false;
   std::string refusal_;  // the last logged one
   std::unique_ptr<bus::Timer> timer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::network

@@ -119,16 +119,14 @@ Upkeep::Upkeep(const bus::Ports& ports, UpkeepOptions options)
 
 void Upkeep::check() {
   ports_.workers.run(
-      "upkeep", [check = check_] { check->run(); },
-      [this, alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired()) return;
+      "upkeep", [check = check_] { check->run(); }, lifetime_.bind([this] {
         std::string error = check_->status ? "" : check_->status.error().message;
         if (std::exchange(reported_, error) != error && !error.empty()) ports_.log.warn(error);
         const UpkeepOptions& options = check_->options;
         if (check_->services_lost && options.services_lost) options.services_lost();
         if (check_->tables_lost && options.tables_lost) options.tables_lost();
         timer_ = ports_.clock.after(kUpkeepInterval, [this] { check(); });
-      });
+      }));
 }
 
 Status remove_upkept_rules(const std::string& name) {

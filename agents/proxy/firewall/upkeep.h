@@ -9,6 +9,7 @@
 #include "agents/proxy/firewall/openings.h"
 #include "agents/proxy/mode.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::proxy {
 
@@ -38,7 +39,7 @@ class Upkeep {
   std::shared_ptr<Check> check_;
   std::unique_ptr<bus::Timer> timer_;
   std::string reported_;  // the last error
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 // Removes the openings and the address translation.

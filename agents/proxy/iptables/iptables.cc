@@ -40,11 +40,10 @@ void Iptables::apply(std::string commands, std::function<void(Status)> done) {
   workers_.run(
       kLane,
       [result, name = name_, commands = std::move(commands)] { *result = run(name, commands); },
-      [this, result, done = std::move(done), alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, result, done = std::move(done)] {
         if (*result && !check_) check_later();
         done(*result);
-      });
+      }));
 }
 
 void Iptables::on_foreign_change(std::function<void()> handler) {
@@ -55,12 +54,10 @@ void Iptables::check_later() {
   check_ = clock_.after(kCheckInterval, [this] {
     auto intact = std::make_shared<bool>();
     workers_.run(
-        kLane, [name = name_, intact] { *intact = present(name); },
-        [this, intact, alive = std::weak_ptr<bool>(alive_)] {
-          if (alive.expired()) return;
+        kLane, [name = name_, intact] { *intact = present(name); }, lifetime_.bind([this, intact] {
           check_later();
           if (!*intact && on_foreign_change_) on_foreign_change_();
-        });
+        }));
   });
 }
 

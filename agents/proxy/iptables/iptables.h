@@ -6,6 +6,7 @@
 
 #include "agents/proxy/dataplane.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::proxy {
 
@@ -35,7 +36,7 @@ class Iptables : public Dataplane {
   std::string name_;
   std::function<void()> on_foreign_change_;
   std::unique_ptr<bus::Timer> check_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::proxy

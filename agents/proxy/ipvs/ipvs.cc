@@ -76,11 +76,10 @@ void Ipvs::apply(std::string commands, std::function<void(Status)> done) {
       commands.find("-C\n") != std::string::npos || commands.find("-d ") != std::string::npos;
   ports_.workers.run(
       kIpvsLane, [result, commands = std::move(commands)] { *result = run(commands); },
-      [this, result, drains, done = std::move(done), alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired()) return;
+      lifetime_.bind([this, result, drains, done = std::move(done)] {
         if (drains) sweep_later();
         done(*result);
-      });
+      }));
 }
 
 // Deletes drained endpoints, and repeats that while others still have connections.
@@ -97,11 +96,10 @@ void Ipvs::sweep_later() {
           *draining = is_draining(kernel);
           *result = change_servers(deletions_of_drained(kernel));
         },
-        [this, draining, result, alive = std::weak_ptr<bool>(alive_)] {
-          if (alive.expired()) return;
+        lifetime_.bind([this, draining, result] {
           if (!*result) ports_.log.warn(result->error().message);
           if (*draining || !*result) sweep_later();
-        });
+        }));
   });
 }
 

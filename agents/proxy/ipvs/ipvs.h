@@ -6,6 +6,7 @@
 
 #include "agents/proxy/dataplane.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::proxy {
 
@@ -28,7 +29,7 @@ class Ipvs : public Dataplane {
 
   bus::Ports ports_;
   std::unique_ptr<bus::Timer> sweep_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::proxy

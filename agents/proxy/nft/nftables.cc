@@ -65,9 +65,7 @@ void Nftables::apply(std::string commands, std::function<void(Status)> done) {
       [result, context = context_, commands = std::move(commands)] {
         *result = context->run(commands);
       },
-      [this, result, done = std::move(done), alive = std::weak_ptr<bool>(alive_)] {
-        if (!alive.expired()) on_applied(*result, done);
-      });
+      lifetime_.bind([this, result, done = std::move(done)] { on_applied(*result, done); }));
 }
 
 // One of the transactions since then was this process's own. If notifications were lost it was a
@@ -78,9 +76,9 @@ void Nftables::on_applied(const Status& status, const std::function<void(Status)
   bool foreign =
       watch_ && !watch_->during.overrun && watch_->during.transactions > (status ? 1 : 0);
   if (watch_) watch_->during = {};
-  std::weak_ptr<bool> alive = alive_;
+  Lifetime::Watch watch = lifetime_.watch();
   done(status);
-  if (foreign && !alive.expired() && on_foreign_change_) on_foreign_change_();
+  if (foreign && !watch.ended() && on_foreign_change_) on_foreign_change_();
 }
 
 void Nftables::on_foreign_change(std::function<void()> handler) {
@@ -96,13 +94,12 @@ Status Nftables::watch(boost::asio::io_context& loop, const std::string& table) 
 }
 
 void Nftables::wait() {
-  watch_->readable.async_wait(
-      boost::asio::posix::stream_descriptor::wait_read,
-      [this, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error) {
-        if (alive.expired() || error) return;
-        read();
-        wait();
-      });
+  watch_->readable.async_wait(boost::asio::posix::stream_descriptor::wait_read,
+                              lifetime_.bind([this](const boost::system::error_code& error) {
+                                if (error) return;
+                                read();
+                                wait();
+                              }));
 }
 
 void Nftables::read() {

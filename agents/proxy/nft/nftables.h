@@ -6,6 +6,7 @@
 
 #include "agents/proxy/dataplane.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace boost::asio {
 class io_context;
@@ -46,7 +47,7 @@ class Nftables : public Dataplane {
   std::unique_ptr<Watch> watch_;
   std::function<void()> on_foreign_change_;
   bool applying_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::proxy

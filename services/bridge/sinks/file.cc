@@ -166,13 +166,10 @@ Result<std::unique_ptr<File>> File::open(bus::Workers& workers, FileOptions opti
 
 void File::deliver(Items items, Done done) {
   auto result = std::make_shared<Delivery>();
-  std::weak_ptr<bool> alive = alive_;
   workers_.run(
       "file " + writer_->path(),
       [result, writer = writer_, items = std::move(items)] { *result = writer->write(items); },
-      [result, alive, done = std::move(done)] {
-        if (!alive.expired()) done(std::move(*result));
-      });
+      lifetime_.bind([result, done = std::move(done)] { done(std::move(*result)); }));
 }
 
 size_t File::most_items() const {

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/bridge/sinks/sink.h"
 
 namespace kubus::bridge {
@@ -34,7 +35,7 @@ class File : public Sink {
   bus::Workers& workers_;
   std::shared_ptr<Writer> writer_;  // touched by one job at a time
   Revision has_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::bridge

@@ -68,11 +68,10 @@ std::optional<std::string> MessageSource::encode(const kit::EventView& event) co
 }
 
 void MessageSource::call(wire::RequestT request, kit::Client::Done<kit::Answer> done) {
-  auto checked = [alive = std::weak_ptr(alive_), done = std::move(done)](Result<kit::Answer> got) {
-    if (alive.expired()) return;
+  auto checked = lifetime_.bind([done = std::move(done)](Result<kit::Answer> got) {
     Status s = got ? kit::status_of(got->outcome()) : Status();
     s ? done(std::move(got)) : done(s.error());
-  };
+  });
   if (context_.call) return context_.call(std::move(request), std::move(checked));
   context_.client.call(std::move(request), std::move(checked));
 }

@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/bridge/sinks/explainer.h"
 #include "services/bridge/sinks/message.h"
 #include "services/bridge/sinks/targets.h"
@@ -40,7 +41,7 @@ class MessageSource {
 
   const TargetContext& context_;
   std::optional<Explainer> explainer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::bridge

@@ -44,11 +44,10 @@ void Webhook::deliver(Items items, Done done) {
   } else {
     post.message.body = items.front()->text;
   }
-  std::weak_ptr<bool> alive = alive_;
-  client_.post(std::move(post), [this, alive, items = std::move(items),
-                                 done = std::move(done)](const Result<ClientAnswer>& answer) {
-    if (!alive.expired()) done(judge(items, answer));
-  });
+  client_.post(
+      std::move(post),
+      lifetime_.bind([this, items = std::move(items), done = std::move(done)](
+                         const Result<ClientAnswer>& answer) { done(judge(items, answer)); }));
 }
 
 Delivery Webhook::judge(const Items& items, const Result<ClientAnswer>& answer) {

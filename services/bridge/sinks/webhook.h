@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/bridge/http/http_client.h"
 #include "services/bridge/sinks/sink.h"
 
@@ -40,7 +41,7 @@ class Webhook : public Sink {
   HttpClient& client_;
   WebhookOptions options_;
   size_t one_by_one_ = 0;  // so many more are sent alone, after a batch was refused
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::bridge

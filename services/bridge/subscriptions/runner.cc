@@ -8,6 +8,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -133,29 +134,28 @@ class Runner::Gate final : public Sink {
 
  private:
   void check_and_deliver(Items items, Done done) {
-    runner_.check([this, alive = std::weak_ptr(alive_), items = std::move(items),
-                   done = std::move(done)](const Status& allowed) {
-      if (alive.expired()) return;
-      if (!allowed) return done({.taken = 0, .problem = allowed, .not_before = {}});
-      sink_->deliver(items, [&runner = runner_, done](const Delivery& delivery) {
-        if (delivery.taken > 0) {
-          runner.delivered_at_ = runner.shared_.ports.clock.wall_seconds();
-          runner.position_due_ = true;
-          runner.sample_failure_.clear();
-        }
-        if (!delivery.skipped.empty()) runner.failure_ = delivery.skipped;
-        if (!delivery.problem) runner.failure_ = delivery.problem.error().message;
-        runner.report_within(kReportProgress);
-        done(delivery);
-      });
-    });
+    runner_.check(lifetime_.bind(
+        [this, items = std::move(items), done = std::move(done)](const Status& allowed) {
+          if (!allowed) return done({.taken = 0, .problem = allowed, .not_before = {}});
+          sink_->deliver(items, [&runner = runner_, done](const Delivery& delivery) {
+            if (delivery.taken > 0) {
+              runner.delivered_at_ = runner.shared_.ports.clock.wall_seconds();
+              runner.position_due_ = true;
+              runner.sample_failure_.clear();
+            }
+            if (!delivery.skipped.empty()) runner.failure_ = delivery.skipped;
+            if (!delivery.problem) runner.failure_ = delivery.problem.error().message;
+            runner.report_within(kReportProgress);
+            done(delivery);
+          });
+        }));
   }
 
   Runner& runner_;
   std::unique_ptr<TargetSink> sink_;
   std::unique_ptr<Turns::Turn> turn_;
   bool failing_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 Runner::Runner(Shared& shared, Object subscription)
@@ -201,15 +201,14 @@ void Runner::check(std::function<void(Status)> done) {
     request.operations.back()->label_selector = fmt::format("subscription={}", object_.name());
   }
   shared_.client.call(std::move(request),
-                      [this, alive = std::weak_ptr(alive_), generation = object_.generation(),
-                       done = std::move(done)](Result<kit::Answer> answer) {
-                        if (alive.expired()) return;
+                      lifetime_.bind([this, generation = object_.generation(),
+                                      done = std::move(done)](Result<kit::Answer> answer) {
                         if (answer && generation != object_.generation())
                           answer = Error(Code::kConflict, "the Subscription has changed");
                         Status allowed = answer ? on_checked(*answer) : Status(answer.error());
                         if (allowed) run_test();
                         if (done) done(allowed);
-                      });
+                      }));
 }
 
 Status Runner::on_checked(const kit::Answer& answer) {
@@ -406,8 +405,7 @@ void Runner::report() {
   options.return_object = false;
   shared_.client.merge_patch(
       object_.key(), json::serialize(json::object{{"status", next}}), std::move(options),
-      [this, alive = std::weak_ptr(alive_), next](const Result<Object>& written) {
-        if (alive.expired()) return;
+      lifetime_.bind([this, next](const Result<Object>& written) {
         writing_ = false;
         if (written) {
           status_ = next;
@@ -417,7 +415,7 @@ void Runner::report() {
                                            written.error().message));
         position_due_ = true;
         report_within(kCheckEvery);
-      });
+      }));
 }
 
 }  // namespace kubus::bridge

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/bridge/route.h"
 #include "services/bridge/sinks/targets.h"
 #include "services/bridge/subscriptions/shared_memory.h"
@@ -82,7 +83,7 @@ class Runner : private Positions {
   std::unique_ptr<bus::Timer> check_timer_, report_timer_, catch_up_timer_;
   TargetSink* sink_ = nullptr;  // owned by the route
   std::unique_ptr<Route> route_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::bridge

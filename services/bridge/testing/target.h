@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/bridge/http/http_client.h"
 #include "services/bridge/positions.h"
 
@@ -107,22 +108,19 @@ class MemoryPositions : public Positions {
   }
   void keep(const std::string& route, Revision position,
             std::function<void(Status)> done) override {
-    auto alive = std::weak_ptr<bool>(alive_);
     workers_.run(
-        "positions",
-        [this, alive, route, position] {
-          if (!alive.expired() && !disk_.full) disk_.positions[route] = position;
-        },
-        [this, alive, done = std::move(done)] {
-          if (!alive.expired())
-            done(disk_.full ? Status(Error(Code::kUnavailable, "the disk is full")) : Status());
-        });
+        "positions", lifetime_.bind([this, route, position] {
+          if (!disk_.full) disk_.positions[route] = position;
+        }),
+        lifetime_.bind([this, done = std::move(done)] {
+          done(disk_.full ? Status(Error(Code::kUnavailable, "the disk is full")) : Status());
+        }));
   }
 
  private:
   bus::Workers& workers_;
   Disk& disk_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::bridge::testing

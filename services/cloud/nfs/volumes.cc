@@ -70,9 +70,7 @@ void NfsVolumes::run(const char* lane, std::function<Status()> job,
   auto result = std::make_shared<Status>();
   workers_.run(
       lane, [result, job = std::move(job)] { *result = job(); },
-      [result, done = std::move(done), alive = std::weak_ptr(alive_)] {
-        if (!alive.expired()) done(*result);
-      });
+      lifetime_.bind([result, done = std::move(done)] { done(*result); }));
 }
 
 }  // namespace kubus::cloud

@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/cloud/volumes/provisioner.h"
 
 namespace kubus::cloud {
@@ -20,7 +21,7 @@ class NfsVolumes final : public Provisioner {
   void run(const char* lane, std::function<Status()> job, std::function<void(Status)> done);
 
   bus::Workers& workers_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::cloud

@@ -169,13 +169,13 @@ void Placement::remove_orphan(const Object& address) {
   shared_.client.get(
       {shared_.services.options().kind, std::string(key.substr(0, slash)),
        std::string(key.substr(slash + 1))},
-      [this, address](const Result<Object>& found) {
+      lifetime_.bind([this, address](const Result<Object>& found) {
         bool gone =
             found ? found->uid() != spec_of(address).uid : found.error().code == Code::kNotFound;
         if (!gone || !shared_.fence) return;
         kit::WriteOptions options{.fence = shared_.fence, .uid = std::string(address.uid())};
         shared_.client.remove(address.key(), {}, std::move(options), [](const Status&) {});
-      });
+      }));
 }
 
 }  // namespace kubus::cloud

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "bus/kit/reconciler.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/cloud/pool/announcers.h"
 #include "services/cloud/shared/shared.h"
 
@@ -54,6 +55,7 @@ class Placement {
   kit::Reconciler reconciler_;
   std::unique_ptr<bus::Subscription> heartbeats_, states_;
   std::unique_ptr<bus::Timer> tick_timer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::cloud

@@ -166,20 +166,21 @@ void Pool::fill(const Object& service, std::vector<Slot> slots, Ensured done) {
   taken_[*address] = service.uid();
   json::value object{{"metadata", {{"name", *address}}},
                      {"spec", {{"service", key_of(service)}, {"serviceUID", service.uid()}}}};
-  shared_.client.create(*addresses_.options().kind, "", object, {.fence = shared_.fence},
-                        [this, service, slots, next, address = *address,
-                         done = std::move(done)](const Result<Object>& created) mutable {
-                          if (created) {
-                            slots[next].address = address;
-                            return fill(service, slots, done);
-                          }
-                          bool exists = created.error().code == Code::kAlreadyExists;
-                          if (!exists) taken_.erase(address);
-                          if (!exists || !requested_address(service, slots[next].family).empty())
-                            return done(created.error());
-                          taken_[address] = "";  // the cache will show whose it is
-                          fill(service, slots, done);
-                        });
+  shared_.client.create(
+      *addresses_.options().kind, "", object, {.fence = shared_.fence},
+      lifetime_.bind([this, service, slots, next, address = *address,
+                      done = std::move(done)](const Result<Object>& created) mutable {
+        if (created) {
+          slots[next].address = address;
+          return fill(service, slots, done);
+        }
+        bool exists = created.error().code == Code::kAlreadyExists;
+        if (!exists) taken_.erase(address);
+        if (!exists || !requested_address(service, slots[next].family).empty())
+          return done(created.error());
+        taken_[address] = "";  // the cache will show whose it is
+        fill(service, slots, done);
+      }));
 }
 
 void Pool::remove(const Object& service, std::function<void(Status)> done) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/cloud/balancers/balancers.h"
 #include "services/cloud/shared/shared.h"
@@ -45,6 +46,7 @@ class Pool final : public Balancers {
   std::vector<ip::Range> ranges_;
   // Addresses that the cache doesn't show yet, with the uid of their Service; "" : unknown.
   std::map<std::string, std::string> taken_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::cloud

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "bus/kit/reconciler.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
 #include "services/controllers/certificates/plan.h"
@@ -69,7 +70,7 @@ class Certificates : public Controller {
   kit::Reconciler reconciler_;
   // By the uid of a request: the permission that its creator has; "" while that is reviewed.
   std::map<std::string, std::string_view, std::less<>> reviews_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 Certificates::Certificates(Shared& shared)
@@ -108,8 +109,8 @@ void Certificates::review(const Object& csr, const json::object& spec, Permissio
   const schema::KindInfo& reviews =
       schema::builtin_kind("authorization.k8s.io", "subjectaccessreviews");
   client_.create(reviews, "", review_of(spec, permission), {},
-                 [=, this, alive = std::weak_ptr(alive_)](const Result<Object>& answer) {
-                   if (alive.expired() || !requests_.find("", csr.name())) return;
+                 lifetime_.bind([=, this](const Result<Object>& answer) {
+                   if (!requests_.find("", csr.name())) return;
                    bool allowed = answer && is_allowed(*answer);
                    if (!allowed && !permissions.empty()) return review(csr, spec, permissions);
                    if (allowed) {
@@ -118,7 +119,7 @@ void Certificates::review(const Object& csr, const json::object& spec, Permissio
                      reviews_.erase(std::string(csr.uid()));
                    }
                    reconciler_.add(key_of(csr), {}, allowed ? bus::Duration() : kReviewAgain);
-                 });
+                 }));
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

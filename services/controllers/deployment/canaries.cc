@@ -65,9 +65,8 @@ bool Canaries::are_known(kit::Pass& pass, const Object& deployment) {
   }
   Answer answer{std::string(deployment.uid()), deployment.generation()};
   client_.list(guards::kind(), deployment.ns(), "", "", 0, "",
-               [this, alive = std::weak_ptr(alive_), key = pass.key(),
-                cause = deployment.revision(), answer](const Result<kit::Page>& page) mutable {
-                 if (alive.expired()) return;
+               lifetime_.bind([this, key = pass.key(), cause = deployment.revision(),
+                               answer](const Result<kit::Page>& page) mutable {
                  // Without an answer, the cache must do. A store of an earlier release has no
                  // Guards.
                  bool matters = page && std::ranges::any_of(page->items, runs_with_canary);
@@ -78,7 +77,7 @@ bool Canaries::are_known(kit::Pass& pass, const Object& deployment) {
                  }
                  asked_[key] = answer;
                  wake_(key, cause, {});
-               });
+               }));
   return false;
 }
 

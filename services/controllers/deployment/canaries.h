@@ -8,6 +8,7 @@
 #include <string>
 
 #include "bus/kit/reconciler.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/controllers/controller.h"
 
 namespace kubus::controllers::deployment {
@@ -38,7 +39,7 @@ class Canaries {
   kit::Client& client_;
   kit::Informer& guards_;
   Wake wake_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  Lifetime lifetime_;
   std::map<std::string, Answer> asked_;  // by the Deployment's key
 };
 

@@ -14,6 +14,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -127,7 +128,7 @@ class GarbageCollector : public Controller {
   std::set<std::string> looking_up_;
   std::set<std::string, std::less<>> of_unknown_kinds_;  // uids of owners
   kit::Reconciler reconciler_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 GarbageCollector::GarbageCollector(Shared& shared)
@@ -300,10 +301,9 @@ void GarbageCollector::look_up(const Object& object, const std::string& uid) {
     if (kind == nullptr || !looking_up_.insert(uid).second) continue;
     ObjectKey owner{kind, kind->namespaced ? std::string(object.ns()) : "",
                     std::string(text_of(r->name()))};
-    client_.get(owner, [this, dependent = object.key(), uid,
-                        alive = std::weak_ptr<bool>(alive_)](Result<Object> found) {
-      if (!alive.expired()) on_found(dependent, uid, found);
-    });
+    client_.get(owner, lifetime_.bind([this, dependent = object.key(), uid](Result<Object> found) {
+      on_found(dependent, uid, found);
+    }));
   }
 }
 
@@ -318,11 +318,10 @@ void GarbageCollector::on_found(const ObjectKey& dependent, const std::string& u
   } else {
     // It exists, or the store couldn't answer: retry with a newer cache.
     auto timer = std::make_shared<std::unique_ptr<bus::Timer>>();
-    *timer = ports_.clock.after(kRetryDelay,
-                                [this, dependent, timer, alive = std::weak_ptr<bool>(alive_)] {
-                                  if (!alive.expired()) wake(dependent, {});
-                                  timer->reset();
-                                });
+    *timer = ports_.clock.after(kRetryDelay, [this, dependent, timer, watch = lifetime_.watch()] {
+      if (!watch.ended()) wake(dependent, {});
+      timer->reset();
+    });
   }
 }
 

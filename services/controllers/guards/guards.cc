@@ -13,6 +13,7 @@
 #include "schemas/guards/v1/guards_generated.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "services/controllers/controller.h"
@@ -41,12 +42,10 @@ class BlockingRun : public inquiry::Source {
   void resume() {
     coroutine_.resume();
     if (coroutine_.done()) return std::exchange(done_, nullptr)();
-    shared_.client.call(std::move(request_),
-                        [this, alive = std::weak_ptr(answer_)](Result<kit::Answer> answer) {
-                          if (alive.expired()) return;
-                          answer_->emplace(std::move(answer));
-                          resume();
-                        });
+    shared_.client.call(std::move(request_), lifetime_.bind([this](Result<kit::Answer> answer) {
+      answer_.emplace(std::move(answer));
+      resume();
+    }));
   }
 
   Result<kit::Answer> call(wire::RequestT request) override {
@@ -56,7 +55,7 @@ class BlockingRun : public inquiry::Source {
       request_.epoch = fence_->epoch;
     }
     if (!coroutine_.suspend()) return Error(Code::kUnavailable, "this process no longer leads");
-    Result<kit::Answer> answer = *std::exchange(*answer_, std::nullopt);
+    Result<kit::Answer> answer = *std::exchange(answer_, std::nullopt);
     for (size_t i = 0; answer && i < answer->reply().outcomes()->size(); ++i) {
       if (Status s = kit::status_of(answer->outcome(i)); !s) return s.error();
     }
@@ -70,9 +69,9 @@ class BlockingRun : public inquiry::Source {
   std::optional<kit::Fence> fence_;
   std::function<void()> done_;
   wire::RequestT request_;
-  std::shared_ptr<std::optional<Result<kit::Answer>>> answer_ =
-      std::make_shared<std::optional<Result<kit::Answer>>>();
+  std::optional<Result<kit::Answer>> answer_;
   bus::Coroutine coroutine_;  // last: its destructor runs the rest of the function
+  Lifetime lifetime_;
 };
 
 // Returns when the Guard can be deleted, in Unix seconds; nullopt: it hasn't ended.

@@ -11,6 +11,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -125,7 +126,7 @@ class Namespaces : public Controller {
       confirmed_;  // uids of Namespaces: the store has no more content
   std::map<std::string, Pace, std::less<>> paces_;                   // by name
   std::map<std::string, std::unique_ptr<bus::Timer>> retry_timers_;  // by name
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 Namespaces::Namespaces(Shared& shared)
@@ -241,12 +242,10 @@ void Namespaces::confirm_empty(const Object& object) {
   for (wire::RequestT& request : requests) {
     request.min_revision = object.revision().value();
     client_.call(std::move(request),
-                 [this, name, uid, known, tally,
-                  alive = std::weak_ptr<bool>(alive_)](const Result<kit::Answer>& answer) {
+                 lifetime_.bind([this, name, uid, known, tally](const Result<kit::Answer>& answer) {
                    tally->empty = tally->empty && shows_nothing(answer, known);
-                   if (--tally->left == 0 && !alive.expired())
-                     on_confirmed(name, uid, tally->empty);
-                 });
+                   if (--tally->left == 0) on_confirmed(name, uid, tally->empty);
+                 }));
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "bus/kit/reconciler.h"
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/podgc/plan.h"
@@ -81,7 +82,7 @@ class PodGc : public Controller {
   Finished finished_;
   std::map<std::string, MissingNode, std::less<>> missing_;
   kit::Reconciler pod_reconciler_, node_reconciler_, finished_reconciler_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 PodGc::PodGc(Shared& shared)
@@ -174,16 +175,14 @@ void PodGc::reconcile_node(kit::Pass& pass) {
 void PodGc::confirm(const std::string& node) {
   MissingNode& missing = missing_[node];
   if (std::exchange(missing.looking_up, true)) return;
-  client_.get({nodes_.options().kind, "", node},
-              [this, node, alive = std::weak_ptr(alive_)](Result<Object> found) {
-                if (alive.expired()) return;
-                auto at = missing_.find(node);
-                if (at == missing_.end()) return;
-                at->second.looking_up = false;
-                at->second.confirmed = !found && found.error().code == Code::kNotFound;
-                if (!at->second.confirmed) at->second.since = ports_.clock.now();
-                node_reconciler_.add(node);
-              });
+  client_.get({nodes_.options().kind, "", node}, lifetime_.bind([this, node](Result<Object> found) {
+    auto at = missing_.find(node);
+    if (at == missing_.end()) return;
+    at->second.looking_up = false;
+    at->second.confirmed = !found && found.error().code == Code::kNotFound;
+    if (!at->second.confirmed) at->second.since = ports_.clock.now();
+    node_reconciler_.add(node);
+  }));
 }
 
 void PodGc::reconcile_finished(kit::Pass& pass) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "bus/kit/reconciler.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/token/account.h"
 #include "services/controllers/controller.h"
 
@@ -47,7 +48,7 @@ class TokenSecrets : public Controller {
   std::set<std::string> holders_;   // keys of Secrets
   std::set<std::string> orphaned_;  // uids of those whose account the store doesn't have
   kit::Reconciler reconciler_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 TokenSecrets::TokenSecrets(Shared& shared)
@@ -93,18 +94,17 @@ void TokenSecrets::reconcile(kit::Pass& pass) {
 
 // Confirms with the store that the account is gone: the cache may be behind.
 void TokenSecrets::confirm(const Object& secret, const std::string& account_uid) {
-  client_.list_all(
-      *accounts_.options().kind, secret.ns(), "", "",
-      [this, secret, account_uid, alive = std::weak_ptr(alive_)](const Result<kit::Page>& page) {
-        if (alive.expired()) return;
-        Object present = find(secrets_, key_of(secret));
-        if (!present || present.revision() != secret.revision()) return;
-        bool gone = page && std::ranges::none_of(page->items, [&](const Object& account) {
-                      return account.uid() == account_uid;
-                    });
-        if (gone) orphaned_.emplace(secret.uid());
-        reconciler_.add(key_of(secret), {}, gone ? bus::Duration() : kConfirmRetry);
-      });
+  client_.list_all(*accounts_.options().kind, secret.ns(), "", "",
+                   lifetime_.bind([this, secret, account_uid](const Result<kit::Page>& page) {
+                     Object present = find(secrets_, key_of(secret));
+                     if (!present || present.revision() != secret.revision()) return;
+                     bool gone =
+                         page && std::ranges::none_of(page->items, [&](const Object& account) {
+                           return account.uid() == account_uid;
+                         });
+                     if (gone) orphaned_.emplace(secret.uid());
+                     reconciler_.add(key_of(secret), {}, gone ? bus::Duration() : kConfirmRetry);
+                   }));
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

@@ -10,6 +10,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/controllers/controller.h"
@@ -92,13 +93,6 @@ class Volumes : public Controller {
     return bus::Duration(ports_.clock.now().ns) / std::chrono::seconds(1);
   }
 
-  template <class F>
-  auto held(F f) {
-    return [alive = std::weak_ptr<bool>(alive_), f = std::move(f)](auto... a) {
-      if (!alive.expired()) f(std::move(a)...);
-    };
-  }
-
   bus::Ports ports_;
   kit::Client& client_;
   std::chrono::seconds keep_;  // the files of deleted claims
@@ -112,7 +106,7 @@ class Volumes : public Controller {
   std::map<std::string, std::string> reported_;  // the last Event of each waiting object, by uid
   std::map<std::string, int64_t> released_;      // seconds of the monotonic clock, by volume
   kit::Reconciler claim_reconciler_, volume_reconciler_, pod_reconciler_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 Volumes::Volumes(Shared& shared)
@@ -275,7 +269,7 @@ void Volumes::release_claim(kit::Pass& pass, const Object& claim) {
 
 void Volumes::request_head(const std::string& claim) {
   client_.call(kit::events_after_request(pods_lane(), pods_.position()),
-               held([this, claim](const Result<kit::Answer>& answer) {
+               lifetime_.bind([this, claim](const Result<kit::Answer>& answer) {
                  if (succeeded(answer)) heads_[claim] = Revision(answer->outcome().head());
                  claim_reconciler_.add(claim, {}, succeeded(answer) ? bus::Duration(0) : kRetry);
                }));
@@ -308,7 +302,7 @@ void Volumes::confirm(const Object& volume) {
   std::string claim = storage::claim_key_of(volume), uid = storage::claim_uid_of(volume);
   size_t slash = claim.find('/');
   client_.get({claims_.options().kind, claim.substr(0, slash), claim.substr(slash + 1)},
-              held([this, key = key_of(volume), uid](const Result<Object>& found) {
+              lifetime_.bind([this, key = key_of(volume), uid](const Result<Object>& found) {
                 bool gone = found ? found->uid() != uid : found.error().code == Code::kNotFound;
                 if (gone) gone_[key] = uid;
                 volume_reconciler_.add(key, {}, gone ? bus::Duration(0) : kRetry);

@@ -99,14 +99,15 @@ bool Aggregator::answer(const std::shared_ptr<Exchange>& exchange,
     answer_error(*exchange, access.error());
     return true;
   }
-  auto done = [this, exchange, name, access = *access](const Result<kit::Answer>& review) {
-    Status status = review ? kit::status_of(review->outcome()) : Status(review.error());
-    if (!status) return answer_error(*exchange, status.error());
-    auto other = impersonated(exchange->request());
-    const Peer& user = other && *other ? **other : exchange->request().peer;
-    if (!is_allowed(*review)) return answer_error(*exchange, access_denied(user.user, access));
-    forward(exchange, name, user);
-  };
+  auto done =
+      lifetime_.bind([this, exchange, name, access = *access](const Result<kit::Answer>& review) {
+        Status status = review ? kit::status_of(review->outcome()) : Status(review.error());
+        if (!status) return answer_error(*exchange, status.error());
+        auto other = impersonated(exchange->request());
+        const Peer& user = other && *other ? **other : exchange->request().peer;
+        if (!is_allowed(*review)) return answer_error(*exchange, access_denied(user.user, access));
+        forward(exchange, name, user);
+      });
   client_.call(access_review(r, *std::move(access)), std::move(done));
   return true;
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/net/reach/connections.h"
 #include "services/gateway/aggregation/api_servers.h"
 
@@ -48,6 +49,7 @@ class Aggregator {
   std::shared_ptr<Documents> documents_;
   std::unique_ptr<bus::Timer> documents_expiry_;
   std::unique_ptr<bus::Subscription> subscription_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

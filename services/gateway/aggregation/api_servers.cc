@@ -115,14 +115,14 @@ void ApiServers::check_after(const std::shared_ptr<Entry>& entry, bus::Duration 
 // A store that doesn't answer says nothing about the server.
 void ApiServers::check_service(const std::shared_ptr<Entry>& entry) {
   const reach::Destination& to = entry->server.to;
-  auto done = [this, to, weak = Weak(entry)](const Result<Object>& service) {
+  auto done = lifetime_.bind([this, to, weak = Weak(entry)](const Result<Object>& service) {
     auto e = weak.lock();
     if (!e) return;
     if (service) return check_endpoints(e, *service);
     if (service.error().code != Code::kNotFound) return check_after(e, kMaxRecheck);
     conclude(e, {"ServiceNotFound",
                  fmt::format("service/{} in \"{}\" is not present", to.service, to.ns)});
-  };
+  });
   client_.get({&schema::builtin_kind("", "services"), to.ns, to.service}, std::move(done));
   entry->checked = ports_.clock.now();
   entry->timer.reset();
@@ -130,7 +130,8 @@ void ApiServers::check_service(const std::shared_ptr<Entry>& entry) {
 
 void ApiServers::check_endpoints(const std::shared_ptr<Entry>& entry, const Object& service) {
   const reach::Destination& to = entry->server.to;
-  auto done = [this, to, service, weak = Weak(entry)](const Result<kit::Page>& slices) {
+  auto done = lifetime_.bind([this, to, service,
+                              weak = Weak(entry)](const Result<kit::Page>& slices) {
     auto e = weak.lock();
     if (!e) return;
     if (!slices) return check_after(e, kMaxRecheck);
@@ -141,7 +142,7 @@ void ApiServers::check_endpoints(const std::shared_ptr<Entry>& entry, const Obje
       return conclude(e, {"ServicePortError", fmt::format("{} has no TCP port {}", of, to.port)});
     conclude(e, {slices->items.empty() ? "EndpointsNotFound" : "MissingEndpoints",
                  fmt::format("{} has no ready endpoints", of)});
-  };
+  });
   client_.list_all(schema::builtin_kind("discovery.k8s.io", "endpointslices"), to.ns,
                    reach::slices_of(to.service), "", std::move(done));
 }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "bus/kit/informer.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/net/reach/https.h"
 #include "services/gateway/api/discovery.h"
 
@@ -75,6 +76,7 @@ class ApiServers {
   std::map<std::string, std::shared_ptr<Entry>> all_;  // a change of the server replaces its entry
   std::vector<ForeignVersion> versions_;
   kit::Informer informer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

@@ -125,7 +125,8 @@ void IdTokens::check_users(std::shared_ptr<Verified> verified, const Done& done)
   bus::Instant asked = ports_.clock.now();
   if (verified->checked && asked - *verified->checked < kUsersTrusted) return done(verified->peer);
   ObjectKey key{&schema::builtin_kind("kubus.io", "users"), "", verified->peer.user};
-  client_.get(key, [this, verified = std::move(verified), asked, done](const Result<Object>& user) {
+  client_.get(key, lifetime_.bind([this, verified = std::move(verified), asked,
+                                   done](const Result<Object>& user) {
     if (user) {
       std::string name = oidc::quoted_claim(verified->peer.user);
       return done(refuse(
@@ -135,7 +136,7 @@ void IdTokens::check_users(std::shared_ptr<Verified> verified, const Done& done)
     if (user.error().code != Code::kNotFound) return done(user.error());
     verified->checked = asked;
     done(verified->peer);
-  });
+  }));
 }
 
 Error IdTokens::refuse(const std::string& whose, const std::string& why, bool is_signed) {

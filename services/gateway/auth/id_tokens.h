@@ -13,6 +13,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/auth/provider.h"
 #include "services/gateway/http/http.h"
 
@@ -77,6 +78,7 @@ class IdTokens {
   std::unordered_map<std::string, std::shared_ptr<Verified>> verified_;  // by token
   size_t verified_bytes_ = 0;
   RefusalLog of_signed_, of_others_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

@@ -56,13 +56,14 @@ void LoginRecorder::send(const Person& person) {
                                {"user", person.second},
                                {"time", codec::format_time(latest.time)},
                                {"groups", json::array(latest.groups.begin(), latest.groups.end())}};
-  auto sent = [this, person](const Result<Object>& written) { on_sent(person, written); };
+  auto sent =
+      lifetime_.bind([this, person](const Result<Object>& written) { on_sent(person, written); });
   client_.merge_patch({&logins::kind(), "", name}, json::serialize(login), {.return_object = false},
-                      [this, login, sent](const Result<Object>& patched) {
+                      lifetime_.bind([this, login, sent](const Result<Object>& patched) {
                         if (patched || patched.error().code != Code::kNotFound)
                           return sent(patched);
                         client_.create(logins::kind(), "", login, {.return_object = false}, sent);
-                      });
+                      }));
 }
 
 void LoginRecorder::on_sent(const Person& person, const Result<Object>& written) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/http/http.h"
 
 namespace kubus::gateway {
@@ -37,6 +38,7 @@ class LoginRecorder {
   kit::Client& client_;
   std::map<Person, Latest> latest_;
   std::unique_ptr<bus::Timer> retry_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

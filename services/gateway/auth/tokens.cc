@@ -63,9 +63,7 @@ void Tokens::reread_key() {
 void Tokens::authenticate_machine(const token::JoinToken& given, Done done) {
   ObjectKey secret{&schema::builtin_kind("", "secrets"), "kube-system",
                    token::secret_name_of(given.id)};
-  std::weak_ptr<bool> alive = alive_;
-  client_.get(secret, [this, alive, given, done](Result<Object> found) {
-    if (alive.expired()) return;
+  client_.get(secret, lifetime_.bind([this, given, done](Result<Object> found) {
     if (!found && found.error().code != Code::kNotFound) return done(found.error());
     auto known = found ? token::read_join_token(*found) : std::nullopt;
     bool same =
@@ -75,7 +73,7 @@ void Tokens::authenticate_machine(const token::JoinToken& given, Done done) {
     Peer peer{token::user_of_token(given.id), {"system:bootstrappers"}};
     peer.groups.insert(peer.groups.end(), known->groups.begin(), known->groups.end());
     done(std::move(peer));
-  });
+  }));
 }
 
 Result<Tokens::Known> Tokens::read(const std::string& bearer) const {
@@ -92,11 +90,9 @@ Result<Tokens::Known> Tokens::read(const std::string& bearer) const {
 }
 
 void Tokens::check_account(const std::string& bearer, std::shared_ptr<Known> known, Done done) {
-  std::weak_ptr<bool> alive = alive_;
   ObjectKey key{&schema::builtin_kind("", "serviceaccounts"), known->token.ns,
                 known->token.account};
-  client_.get(key, [this, alive, bearer, known, done](Result<Object> found) {
-    if (alive.expired()) return;
+  client_.get(key, lifetime_.bind([this, bearer, known, done](Result<Object> found) {
     if (is_gone(found, known->token.account_uid))
       return done(refused("the service account of the bearer token doesn't exist"));
     if (!found) return done(found.error());
@@ -104,33 +100,29 @@ void Tokens::check_account(const std::string& bearer, std::shared_ptr<Known> kno
     if (!known->token.secret.empty()) return check_secret(bearer, known, done);
     keep(bearer, *known);
     done(known->peer);
-  });
+  }));
 }
 
 void Tokens::check_pod(const std::string& bearer, std::shared_ptr<Known> known, Done done) {
-  std::weak_ptr<bool> alive = alive_;
   ObjectKey key{&schema::builtin_kind("", "pods"), known->token.ns, known->token.pod};
-  client_.get(key, [this, alive, bearer, known, done](Result<Object> found) {
-    if (alive.expired()) return;
+  client_.get(key, lifetime_.bind([this, bearer, known, done](Result<Object> found) {
     if (is_gone(found, known->token.pod_uid))
       return done(refused("the Pod that the bearer token is bound to doesn't exist"));
     if (!found) return done(found.error());
     keep(bearer, *known);
     done(known->peer);
-  });
+  }));
 }
 
 void Tokens::check_secret(const std::string& bearer, std::shared_ptr<Known> known, Done done) {
-  std::weak_ptr<bool> alive = alive_;
   ObjectKey key{&schema::builtin_kind("", "secrets"), known->token.ns, known->token.secret};
-  client_.get(key, [this, alive, bearer, known, done](Result<Object> found) {
-    if (alive.expired()) return;
+  client_.get(key, lifetime_.bind([this, bearer, known, done](Result<Object> found) {
     if (!found && found.error().code != Code::kNotFound) return done(found.error());
     if (!found || !known->token.is_held_by(*found, bearer))
       return done(refused("the bearer token was removed from its Secret"));
     keep(bearer, *known);
     done(known->peer);
-  });
+  }));
 }
 
 void Tokens::keep(const std::string& bearer, const Known& known) {

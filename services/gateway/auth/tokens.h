@@ -11,6 +11,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/token/account.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/token.h"
@@ -68,7 +69,7 @@ class Tokens {
   Guards of_tokens_{ports_.clock};                  // by token
   std::map<std::string, bus::Instant> next_check_;  // of tokens that had open requests in a sweep
   std::unique_ptr<bus::Timer> sweep_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

@@ -34,7 +34,7 @@ void UserTokens::authenticate(const std::string& bearer, std::shared_ptr<Exchang
 void UserTokens::read_user(const std::string& name, kit::Client::Done<Object> done) {
   static const schema::KindInfo& kUsers = schema::builtin_kind("kubus.io", "users");
   client_.call(kit::request_for(wire::Verb::Get, {&kUsers, "", name}),
-               [this, name, done](Result<kit::Answer> answer) {
+               lifetime_.bind([this, name, done](Result<kit::Answer> answer) {
                  Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
                  if (!s) return done(s.error());
                  const auto* bytes = answer->outcome().object();
@@ -45,7 +45,7 @@ void UserTokens::read_user(const std::string& name, kit::Client::Done<Object> do
                  if (!user) return done(Error(Code::kInternal, "the store sent a malformed user"));
                  done(*std::move(user));
                  follow(name, Revision(answer->outcome().revision()));
-               });
+               }));
 }
 
 // Ensures that every change of the User after `read_at` leads to a check.

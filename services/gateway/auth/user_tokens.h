@@ -10,6 +10,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/kit/feed.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/auth/guards.h"
 
 namespace kubus::gateway {
@@ -42,6 +43,7 @@ class UserTokens {
   std::unique_ptr<bus::Timer> retry_;
   std::map<std::string, int64_t> expiries_;  // of users with open requests, in unix seconds
   std::unique_ptr<bus::Timer> expiry_check_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

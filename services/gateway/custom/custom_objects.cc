@@ -134,12 +134,12 @@ void CustomObjects::call(wire::RequestT request, const schema::KindInfo& kind,
 }
 
 void CustomObjects::send(const std::shared_ptr<Write>& write) {
-  client_.call(write->request, [this, write](Result<kit::Answer> answer) {
+  client_.call(write->request, lifetime_.bind([this, write](Result<kit::Answer> answer) {
     if (!answer || text_of(answer->outcome().convert_to()).empty())
       return write->done(std::move(answer));
     if (++write->conversions <= kMaxConversionsOfWrite) return convert_for(write, *answer);
     write->done(Error(Code::kConflict, "the object was modified during each conversion; retry"));
-  });
+  }));
 }
 
 void CustomObjects::convert_for(const std::shared_ptr<Write>& write, const kit::Answer& answer) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/custom/conversions.h"
@@ -58,6 +59,7 @@ class CustomObjects {
   kit::Client& client_;
   Definitions definitions_;
   Conversions conversions_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

@@ -79,13 +79,13 @@ void CustomOpenApi::write(const std::shared_ptr<Document>& document) {
               foreign = std::move(document->foreign)] {
     *text = write_openapi(form, kinds, definitions, foreign);
   };
-  ports_.workers.run("openapi", std::move(job), [this, document, text] {
+  ports_.workers.run("openapi", std::move(job), lifetime_.bind([this, document, text] {
     document->text = std::move(*text);
     for (const auto& exchange : std::exchange(document->waiting, {}))
       answer_cacheable(*exchange, content_type_of(document->form), document->text, document->tag);
     document->expiry = ports_.clock.after(
         kKeepDocument, [this, key = document->key] { documents_.erase(std::string(key)); });
-  });
+  }));
 }
 
 }  // namespace kubus::gateway

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/api/openapi.h"
 #include "services/gateway/custom/definitions.h"
 
@@ -31,6 +32,7 @@ class CustomOpenApi {
   Definitions& definitions_;
   OpenApi& builtin_;
   std::map<std::string, std::shared_ptr<Document>> documents_;  // by path and form
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

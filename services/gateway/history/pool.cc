@@ -197,15 +197,14 @@ void Pool::start(size_t slot, const std::shared_ptr<Job>& job) {
       job->result = Error(Code::kInternal, e.what());
     }
   };
-  threads_->run(std::to_string(slot), work, [this, slot, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
+  threads_->run(std::to_string(slot), work, lifetime_.bind([this, slot] {
     std::shared_ptr<Job> ended = std::move(running_[slot]);
     ended->work = nullptr;
     ended->collector.reset();
     ended->awaited.reset();
     std::exchange(ended->done, nullptr)(ended->result);
     dispatch();
-  });
+  }));
 }
 
 Admission::Admission(std::string what, size_t max, size_t max_per_user)

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/http/http.h"
 #include "services/history/inquiry/source.h"
 #include "services/history/kept/collector.h"
@@ -63,7 +64,7 @@ class Pool {
   int64_t exported_ns_;
   std::list<std::shared_ptr<Job>> waiting_;
   std::vector<std::shared_ptr<Job>> running_;  // by thread; null: idle
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   std::unique_ptr<bus::Workers> threads_;
 };
 

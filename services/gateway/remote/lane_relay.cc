@@ -42,9 +42,7 @@ void LaneRelay::read() {
   wire::RequestT request = kit::events_after_request(lane_, position_);
   request.operations[0]->without_objects = is_filtered();
   peer_.call(std::move(request),
-             [this, alive = std::weak_ptr(alive_)](const Result<kit::Answer>& answer) {
-               if (!alive.expired()) on_answer(answer);
-             });
+             lifetime_.bind([this](const Result<kit::Answer>& answer) { on_answer(answer); }));
 }
 
 void LaneRelay::on_answer(const Result<kit::Answer>& answer) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/remote/peer.h"
 
 namespace kubus::gateway {
@@ -37,7 +38,7 @@ class LaneRelay {
   bool changed_ = false, reading_ = false, stalled_ = false;
   std::vector<std::unique_ptr<bus::Subscription>> events_;
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

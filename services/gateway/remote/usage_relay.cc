@@ -53,11 +53,9 @@ void UsageRelay::resume() {
     const schema::KindInfo& kind = schema::builtin_kind("metrics.k8s.io", query.resource);
     wire::RequestT list = kit::request_for(wire::Verb::List, {&kind, query.ns, ""});
     list.operations[0]->limit = 1;
-    peer_.call(std::move(list), [this, alive = std::weak_ptr(alive_), id,
-                                 query](const Result<kit::Answer>& reply) {
-      if (alive.expired()) return;
+    peer_.call(std::move(list), lifetime_.bind([this, id, query](const Result<kit::Answer>& reply) {
       on_authorized(id, query, reply ? kit::status_of(reply->outcome()) : Status(reply.error()));
-    });
+    }));
   }
 }
 

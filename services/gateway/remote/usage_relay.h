@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/usage/stats.h"
 #include "services/gateway/remote/peer.h"
 
@@ -34,7 +35,7 @@ class UsageRelay {
   std::deque<Query> waiting_;
   std::map<uint64_t, std::unique_ptr<usage::StatsRequest>> running_;  // null: being authorized
   uint64_t last_id_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

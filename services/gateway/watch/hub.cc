@@ -108,16 +108,14 @@ WatchChannel::WatchChannel(bus::Ports ports, kit::Client& client, const schema::
 // Events after the ring's position were compacted: it restarts at the store's revision, since the
 // lane's head may be compacted too. Watchers behind the horizon get kExpired when they catch up.
 void WatchChannel::on_expired() {
-  std::weak_ptr<bool> alive = alive_;
-  client_.call(head_request(kind_), [this, alive](Result<kit::Answer> answer) {
-    if (alive.expired()) return;
+  client_.call(head_request(kind_), lifetime_.bind([this](Result<kit::Answer> answer) {
     if (!answer) return on_expired();
     ++restarts_;
     waiting_.clear();
     Revision newest(answer->outcome().revision());
     feed_->restart(newest);
     skip_to(newest);
-  });
+  }));
 }
 
 std::shared_ptr<SharedEvent> WatchChannel::next(Revision revision) const {
@@ -136,15 +134,14 @@ void WatchChannel::on_event(const kit::EventView& event) {
 }
 
 void WatchChannel::fetch_next_confidential() {
-  std::weak_ptr<bool> alive = alive_;
   client_.call(content_request(kind_, waiting_.front().event()),
-               [this, alive](Result<kit::Answer> answer) {
-                 if (alive.expired() || waiting_.empty()) return;
+               lifetime_.bind([this](Result<kit::Answer> answer) {
+                 if (waiting_.empty()) return;
                  kit::EventView event = waiting_.front();
                  waiting_.pop_front();
                  append(event, answer ? answered_object(*answer, kind_) : Object());
                  if (!waiting_.empty()) fetch_next_confidential();
-               });
+               }));
 }
 
 void WatchChannel::append(const kit::EventView& event, Object object) {
@@ -236,13 +233,11 @@ void Hub::start_reads() {
     if (read.reader.expired()) continue;
     ++running_reads_;
     client_.call(kit::events_after_request(read.lane, read.after),
-                 [this, alive = std::weak_ptr(alive_),
-                  done = std::move(read.done)](Result<kit::Answer> answer) {
-                   if (alive.expired()) return;
+                 lifetime_.bind([this, done = std::move(read.done)](Result<kit::Answer> answer) {
                    --running_reads_;
                    start_reads();
                    done(std::move(answer));
-                 });
+                 }));
   }
 }
 

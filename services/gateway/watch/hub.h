@@ -12,6 +12,7 @@
 #include "bus/kit/client.h"
 #include "bus/kit/feed.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/api/format.h"
 #include "services/gateway/watch/index.h"
 
@@ -100,7 +101,7 @@ class WatchChannel {
   size_t ring_bytes_ = 0;
   std::deque<kit::EventView>
       waiting_;  // events of a confidential kind, until their content is fetched
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   WatchIndex index_;
   std::vector<std::pair<const WatchIndex::Group*, WatchEventType>> matches_;  // of one event
   std::deque<std::pair<bus::Instant, std::weak_ptr<WatchListener>>> held_;    // by their turns
@@ -156,7 +157,7 @@ class Hub {
   std::unique_ptr<bus::Timer> drop_timer_;
   std::deque<LaneRead> waiting_reads_;
   size_t running_reads_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

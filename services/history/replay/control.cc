@@ -177,13 +177,11 @@ void Control::obey(const Command& command, std::function<void(Result<PlayState>)
       break;
     case Command::What::kSeek:
       if (command.time_ns != 0) {
-        std::weak_ptr<bool> alive = alive_;
         return source_.revision_at(
-            command.time_ns, [this, alive, done = std::move(done)](Result<Revision> found) {
-              if (alive.expired()) return;
+            command.time_ns, lifetime_.bind([this, done = std::move(done)](Result<Revision> found) {
               Status moved = found ? player_.seek(*found) : Status(found.error());
               done(moved ? Result<PlayState>(player_.state()) : moved.error());
-            });
+            }));
       }
       if (Status moved = player_.seek(command.revision); !moved) return done(moved.error());
       break;
@@ -197,12 +195,11 @@ void Control::on_message(const bus::Message& message) {
   if (!home_.reply_belongs_to(message.reply, "admin")) return;
   if (message.payload.size() > kMaxBytes) return;
   auto request = kit::decode_report(kit::Report::kReplayCommand, message.payload.view());
-  auto answer = [this, alive = std::weak_ptr(alive_), to = message.reply,
-                 as_json = !request](const Result<PlayState>& state) {
-    if (alive.expired()) return;
+  auto answer = lifetime_.bind([this, to = message.reply,
+                                as_json = !request](const Result<PlayState>& state) {
     ports_.bus.publish(bus::Subject::received(to),
                        kit::encode_answer(kit::Report::kReplayState, report_of(state), as_json));
-  };
+  });
   auto command =
       Command::parse(request ? text_in(*request, "words") : as_text(message.payload.view()));
   command ? obey(*command, answer) : answer(command.error());

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/history/replay/player.h"
 
 namespace kubus::replay {
@@ -50,7 +51,7 @@ class Control {
   Player& player_;
   Source& source_;
   std::unique_ptr<bus::Subscription> subscription_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::replay

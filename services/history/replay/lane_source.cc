@@ -40,13 +40,12 @@ wire::RequestT history_request(const bus::LaneId& lane, Revision after) {
 }
 
 void LaneSource::read(Revision after, Revision to, std::function<void(Result<Page>)> done) {
-  std::weak_ptr<bool> alive = alive_;
-  client_.call(history_request(lane_, after), [alive, &kinds = client_.kinds(), after, to,
-                                               done = std::move(done)](Result<kit::Answer> answer) {
-    if (alive.expired()) return;
-    Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
-    done(s ? page_of(*answer, kinds, after, to) : Result<Page>(s.error()));
-  });
+  client_.call(history_request(lane_, after),
+               lifetime_.bind([&kinds = client_.kinds(), after, to,
+                               done = std::move(done)](Result<kit::Answer> answer) {
+                 Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+                 done(s ? page_of(*answer, kinds, after, to) : Result<Page>(s.error()));
+               }));
 }
 
 // The answer to a list at a time has the revision of that time.
@@ -62,13 +61,11 @@ wire::RequestT revision_at_request(int64_t time_ns) {
 }
 
 void LaneSource::revision_at(int64_t time_ns, std::function<void(Result<Revision>)> done) {
-  std::weak_ptr<bool> alive = alive_;
   client_.call(revision_at_request(time_ns),
-               [alive, done = std::move(done)](Result<kit::Answer> answer) {
-                 if (alive.expired()) return;
+               lifetime_.bind([done = std::move(done)](Result<kit::Answer> answer) {
                  Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
                  done(s ? Result<Revision>(Revision(answer->outcome().revision())) : s.error());
-               });
+               }));
 }
 
 }  // namespace kubus::replay

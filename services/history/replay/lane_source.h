@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/history/replay/player.h"
 
 namespace kubus::replay {
@@ -30,7 +31,7 @@ class LaneSource : public Source {
  private:
   kit::Client& client_;
   bus::LaneId lane_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::replay

@@ -135,9 +135,9 @@ bool Player::play_front() {
   kit::EventView event = std::move(events_.front());
   events_.pop_front();
   uint64_t before = episode_;
-  std::weak_ptr<bool> alive = alive_;
+  Lifetime::Watch watch = lifetime_.watch();
   bool taken = sink_(event);
-  if (alive.expired() || before != episode_) return false;
+  if (watch.ended() || before != episode_) return false;
   if (!taken) {
     events_.push_front(std::move(event));
     timer_ = clock_.after(kAgain, [this] { tick(); });
@@ -157,10 +157,10 @@ bool Player::play_front() {
 
 void Player::read() {
   reading_ = true;
-  std::weak_ptr<bool> alive = alive_;
-  source_.read(read_to_, state_.to, [this, alive, asked = episode_](Result<Source::Page> page) {
-    if (!alive.expired() && asked == episode_) on_page(std::move(page));
-  });
+  source_.read(read_to_, state_.to,
+               lifetime_.bind([this, asked = episode_](Result<Source::Page> page) {
+                 if (asked == episode_) on_page(std::move(page));
+               }));
 }
 
 void Player::on_page(Result<Source::Page> page) {

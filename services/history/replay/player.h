@@ -11,6 +11,7 @@
 
 #include "bus/kit/feed.h"
 #include "bus/ports/clock.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/history/replay/speed.h"
 
 namespace kubus::replay {
@@ -99,7 +100,7 @@ class Player {
   std::optional<Anchor> anchor_;       // while the replay's clock runs
   std::optional<int64_t> stopped_at_;  // the time of the stopped clock
   std::unique_ptr<bus::Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::replay

@@ -58,9 +58,7 @@ void GroupCommit::run() {
       [job, writer = writer_] {
         if (!job->cancelled) job->status = writer(job->group, &job->durable);
       },
-      [this, job] {
-        if (!job->cancelled) on_written(*job);
-      });
+      lifetime_.bind([this, job] { on_written(*job); }));
 }
 
 void GroupCommit::on_written(const Job& job) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/store/journal/journal.h"
 
 namespace kubus::store {
@@ -41,6 +42,7 @@ class GroupCommit {
   std::shared_ptr<Job> running_;
   uint64_t syncs_ = 0;
   bool failed_ = false;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::store

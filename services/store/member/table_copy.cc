@@ -80,12 +80,11 @@ void TablesSender::on_request(Payload payload) {
   if (request->page() != copy->next_page) return;
   copy->reading = true;
   ports_.workers.run(
-      "copy", [held = copy] { held->read_page(); },
-      [this, name, held = copy] {
+      "copy", [held = copy] { held->read_page(); }, lifetime_.bind([this, name, held = copy] {
         held->reading = false;
         ++held->next_page;
         send(name, *held);
-      });
+      }));
 }
 
 void TablesSender::send(const std::string& to, const Copy& copy) {
@@ -161,12 +160,11 @@ void TablesReceiver::on_page(Payload payload) {
   Payload rows = part_of(payload, page->rows());
   if (rows.empty()) return done_(copy_->source.base);
   ports_.workers.run(
-      "copy", [copy = copy_, rows] { copy->write(rows.view()); },
-      [this] {
+      "copy", [copy = copy_, rows] { copy->write(rows.view()); }, lifetime_.bind([this] {
         if (!copy_->status) return done_(copy_->status.error());
         ++copy_->page;
         request();
-      });
+      }));
 }
 
 }  // namespace kubus::store

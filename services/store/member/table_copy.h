@@ -8,6 +8,7 @@
 #include <string>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/store/engine/engine.h"
 #include "services/store/replication/replica.h"
 
@@ -33,6 +34,7 @@ class TablesSender {
   // By the receiver's name. The timer ends a copy that isn't continued.
   std::map<std::string, std::pair<std::shared_ptr<Copy>, std::unique_ptr<bus::Timer>>> copies_;
   std::unique_ptr<bus::Subscription> requests_;
+  Lifetime lifetime_;
 };
 
 class TablesReceiver {
@@ -62,6 +64,7 @@ class TablesReceiver {
   std::shared_ptr<Copy> copy_;
   std::unique_ptr<bus::Timer> timer_;
   std::unique_ptr<bus::Subscription> pages_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::store

@@ -108,11 +108,10 @@ void SideWork::schedule() {
         [job = std::move(task->job), result] {
           if (job) result->second = contain([&] { result->first = job(); });
         },
-        [this, lane, task, result, alive = std::weak_ptr<int>(alive_)] {
-          if (alive.expired()) return;
+        lifetime_.bind([this, lane, task, result] {
           busy_[lane] = false;
           finish(*task, std::move(result->first), result->second);
-        });
+        }));
   }
 }
 

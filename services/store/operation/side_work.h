@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/result.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/operation/step.h"
@@ -95,7 +96,7 @@ class SideWork {
   std::map<std::string, std::deque<Task>> queues_;  // by source, while it has jobs
   std::deque<std::string> ready_;                   // sources without a running job
   bool busy_[kThreads] = {};
-  std::shared_ptr<int> alive_ = std::make_shared<int>();
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::store

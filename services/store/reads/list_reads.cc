@@ -255,9 +255,7 @@ void ListReads::start(std::shared_ptr<Job> job) {
       [job] {
         if (Status ran = contain([&] { job->run(); }); !ran) job->status = ran;
       },
-      [this, job, alive = std::weak_ptr<int>(alive_)] {
-        if (!alive.expired()) on_done(*job);
-      });
+      lifetime_.bind([this, job] { on_done(*job); }));
 }
 
 void ListReads::on_done(Job& job) {

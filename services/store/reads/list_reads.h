@@ -17,6 +17,7 @@
 #include <memory>
 #include <vector>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/store/intake/queues.h"
 #include "services/store/operation/scope.h"
 
@@ -68,7 +69,7 @@ class ListReads {
   std::unique_ptr<LabelIndex> labels_;
   uint64_t purge_ = 0;  // the last one
   std::unique_ptr<bus::Timer> timer_, next_timer_;
-  std::shared_ptr<int> alive_ = std::make_shared<int>(0);  // ends with this object
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::store

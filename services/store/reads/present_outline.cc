@@ -65,9 +65,7 @@ void PresentOutline::read_page() {
       [pages = pages_] {
         if (Status ran = contain([&] { pages->read(); }); !ran) pages->status = ran;
       },
-      [this, alive = std::weak_ptr<int>(alive_)] {
-        if (!alive.expired()) on_page();
-      });
+      lifetime_.bind([this] { on_page(); }));
 }
 
 void PresentOutline::on_page() {

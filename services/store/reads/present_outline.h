@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/history/outline/outline.h"
 #include "services/store/state/state.h"
 
@@ -34,7 +35,7 @@ class PresentOutline {
   State& state_;
   Revision start_, ended_at_;
   std::shared_ptr<Pages> pages_;  // shared with the worker
-  std::shared_ptr<int> alive_ = std::make_shared<int>(0);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::store

@@ -230,20 +230,14 @@ void RaftLog::write_next() {
   if (writing_ || waiting_.empty()) return;
   writing_ = true;
   auto group = take_group();
-  std::weak_ptr<int> alive = alive_;
-  workers_->run(
-      "log",
-      [group, alive, disk = disk_] {
-        if (!alive.expired()) group->write(*disk);
-      },
-      [this, group, alive] {
-        if (alive.expired()) return;
-        if (!group->status) return written_(group->status);
-        on_written(*group);
-        writing_ = false;
-        write_next();
-        written_({});
-      });
+  workers_->run("log", lifetime_.bind([group, disk = disk_] { group->write(*disk); }),
+                lifetime_.bind([this, group] {
+                  if (!group->status) return written_(group->status);
+                  on_written(*group);
+                  writing_ = false;
+                  write_next();
+                  written_({});
+                }));
 }
 
 // Entries of the group may have been replaced meanwhile: those that wait begin there.
@@ -290,15 +284,11 @@ void RaftLog::trim(uint64_t index, size_t keep) {
   uncached_ = std::max(uncached_, to);
   uint64_t first = segments_.empty() ? next_segment_ : segments_.front().number;
   auto status = std::make_shared<Status>();
-  std::weak_ptr<int> alive = alive_;
-  workers_->run(
-      "log-files",
-      [status, alive, base, first, disk = disk_] {
-        if (!alive.expired()) *status = move_base(*disk, base, first);
-      },
-      [this, status, alive] {
-        if (!alive.expired() && !*status) written_(*status);
-      });
+  auto job = lifetime_.bind(
+      [status, base, first, disk = disk_] { *status = move_base(*disk, base, first); });
+  workers_->run("log-files", std::move(job), lifetime_.bind([this, status] {
+    if (!*status) written_(*status);
+  }));
 }
 
 Status RaftLog::reset(const LogBase& base) {

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/store/replication/disk.h"
 #include "services/store/replication/log_format.h"
 
@@ -100,7 +101,7 @@ class RaftLog {
   uint64_t durable_ = 0;
   uint64_t uncached_ = 0;  // entries up to here have no data in memory
   size_t cached_bytes_ = 0;
-  std::shared_ptr<int> alive_ = std::make_shared<int>(0);
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::store

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "bus/host/work_loop.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/host/secrets/seal.h"
 #include "services/history/records/file/tracker.h"
 #include "services/store/state/overlay.h"
@@ -99,11 +100,10 @@ class Load {
     ++in_flight_;
     auto batch = std::make_shared<Batch>();
     workers_->run(
-        "read", [this, batch] { read(batch.get()); },
-        [this, batch] {
+        "read", [this, batch] { read(batch.get()); }, lifetime_.bind([this, batch] {
           over_ |= batch->last;
           for (size_t s = 0; s < kShards; ++s) share_out(batch, s);
-        });
+        }));
   }
   void share_out(const Shared& batch, size_t shard) {
     workers_->run(
@@ -111,11 +111,12 @@ class Load {
         [this, batch, shard] {
           if (batch->status) batch->of_shard[shard] = unpack(batch.get(), shard);
         },
-        [this, batch] {
+        lifetime_.bind([this, batch] {
           if (--batch->waiting > 0) return;
           workers_->run(
-              "load", [this, batch] { load(batch.get()); }, [this, batch] { on_loaded(batch); });
-        });
+              "load", [this, batch] { load(batch.get()); },
+              lifetime_.bind([this, batch] { on_loaded(batch); }));
+        }));
   }
   void on_loaded(const Shared& batch) {
     --in_flight_;
@@ -295,6 +296,7 @@ class Load {
   uint64_t unreported_ = 0;
   bool over_ = false;
   Status status_;
+  Lifetime lifetime_;
 };
 
 }  // namespace

@@ -156,9 +156,9 @@ void Applier::run(std::shared_ptr<ApplyJob> job, void (*work)(ApplyJob&, Engine&
       [job, work, engine = context_.engine] {
         if (!job->cancelled) work(*job, *engine);
       },
-      [this, job, then] {
+      lifetime_.bind([this, job, then] {
         if (!job->cancelled) (this->*then)(*job);
-      });
+      }));
 }
 
 void Applier::on_done(ApplyJob& job) {

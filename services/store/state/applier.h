@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "schemas/lib/base/lifetime.h"
 #include "services/store/state/apply.h"
 #include "services/store/state/compactor.h"
 #include "services/store/state/context.h"
@@ -106,6 +107,7 @@ class Applier {
   std::vector<AuditPut> audit_undone_;  // of a job that failed
   std::function<void()> on_relief_;
   bool wants_relief_ = false;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::store

@@ -21,10 +21,10 @@ void NodeOrder::confirm(const std::string& order) {
   client_.merge_patch(
       node_.key(), std::string(R"({"metadata":{"annotations":{")") + annotation_ + R"(":null}}})",
       {.revision = node_.revision(), .return_object = false},
-      [this, order](const Result<Object>& answer) {
+      lifetime_.bind([this, order](const Result<Object>& answer) {
         if (answer || order != order_) return;
         retry_ = clock_.after(kConfirmAgainAfter, [this, order] { confirm(order); });
-      });
+      }));
 }
 
 }  // namespace kubus::agents

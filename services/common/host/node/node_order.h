@@ -7,6 +7,7 @@
 #include <string>
 
 #include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::agents {
 
@@ -36,6 +37,7 @@ class NodeOrder {
   Object node_;        // only while it has an order
   std::string order_;  // "" : none
   std::unique_ptr<bus::Timer> retry_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::agents

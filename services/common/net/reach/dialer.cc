@@ -13,6 +13,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/net/bytestream/tcp.h"
 #include "services/common/net/bytestream/tickets.h"
@@ -84,7 +85,7 @@ class DialedStream final : public Stream {
       return;
     }
     parts_.client.get({&schema::builtin_kind("", "services"), to_.ns, to_.service},
-                      step<Result<Object>>([this](auto service) { on_service(service); }));
+                      attempt_.bind([this](auto service) { on_service(service); }));
   }
 
   void listen(Handlers handlers) override {
@@ -109,16 +110,8 @@ class DialedStream final : public Stream {
   }
 
  private:
-  // Returns a callback that does nothing once the present attempt is over.
-  template <class Value, class F>
-  std::function<void(Value)> step(F f) {
-    return [attempt = std::weak_ptr(attempt_), f = std::move(f)](Value value) {
-      if (!attempt.expired()) f(std::move(value));
-    };
-  }
-
   void abandon() {
-    attempt_ = std::make_shared<bool>();
+    attempt_.end_callbacks();
     timer_.reset();
     lookup_.reset();
     inner_.reset();
@@ -138,7 +131,7 @@ class DialedStream final : public Stream {
       try_next(Error(Code::kUnavailable, ""));
     };
     parts_.client.list_all(schema::builtin_kind("discovery.k8s.io", "endpointslices"), to_.ns,
-                           slices_of(to_.service), "", step<Result<kit::Page>>(on_slices));
+                           slices_of(to_.service), "", attempt_.bind(on_slices));
   }
 
   // Reports `why` the last attempt failed if no candidate is left. May destroy this.
@@ -155,7 +148,7 @@ class DialedStream final : public Stream {
     if (present_.pod.empty()) return connect_directly();
     if (present_.node.empty()) return connect_through_node();
     parts_.client.get({&schema::builtin_kind("", "nodes"), "", present_.node},
-                      step<Result<Object>>([this](auto node) { on_node(node); }));
+                      attempt_.bind([this](auto node) { on_node(node); }));
   }
 
   void look_up() {
@@ -178,12 +171,12 @@ class DialedStream final : public Stream {
 
   void connect_directly() {
     using Dialed = Result<std::unique_ptr<Stream>>;
-    stream::dial_tcp(parts_.loop, present_.host, present_.port, step<Dialed>([this](Dialed tcp) {
-                       if (!tcp && !present_.pod.empty()) return connect_through_node();
-                       if (!tcp) return try_next(tcp.error());
-                       inner_ = *std::move(tcp);
-                       on_open();
-                     }));
+    stream::dial_tcp(parts_.loop, present_.host, present_.port, attempt_.bind([this](Dialed tcp) {
+      if (!tcp && !present_.pod.empty()) return connect_through_node();
+      if (!tcp) return try_next(tcp.error());
+      inner_ = *std::move(tcp);
+      on_open();
+    }));
   }
 
   void connect_through_node() {
@@ -196,7 +189,7 @@ class DialedStream final : public Stream {
     op.connect = std::make_unique<wire::ConnectT>();
     op.connect->command = {"GET"};
     parts_.client.call(std::move(request),
-                       step<Result<kit::Answer>>([this](auto answer) { on_ticket(answer); }));
+                       attempt_.bind([this](auto answer) { on_ticket(answer); }));
   }
 
   void on_ticket(const Result<kit::Answer>& answer) {
@@ -219,10 +212,10 @@ class DialedStream final : public Stream {
     timer_.reset();
     open_ = true;
     auto opened = handlers_.opened;
-    std::weak_ptr alive = attempt_;
+    Lifetime::Watch attempt = attempt_.watch();
     inner_->listen(std::move(handlers_));
     if (!unsent_.empty()) inner_->write(stream::Channel::kIn, std::exchange(unsent_, {}));
-    if (opened && !alive.expired()) opened();
+    if (opened && !attempt.ended()) opened();
   }
 
   const DialerParts& parts_;
@@ -230,7 +223,7 @@ class DialedStream final : public Stream {
   Handlers handlers_;                 // until it is open
   std::vector<Endpoint> candidates_;  // the last is tried next
   Endpoint present_;
-  std::shared_ptr<bool> attempt_ = std::make_shared<bool>();
+  Lifetime attempt_;
   std::unique_ptr<http::NameLookup> lookup_;
   std::unique_ptr<bus::Timer> timer_;
   std::unique_ptr<Stream> inner_;

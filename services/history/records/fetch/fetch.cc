@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/host/secrets/seal.h"
 #include "services/history/records/file/tracker.h"
 #include "services/history/records/file/trimmer.h"
@@ -57,15 +58,13 @@ class Fetch::Attempt {
     op->max_bytes = options_.page_bytes;
     op->continue_token = token;
     request.operations.push_back(std::move(op));
-    std::weak_ptr<bool> alive = alive_;
-    client_.call(std::move(request), [this, alive](const Result<kit::Answer>& answer) {
-      if (alive.expired()) return;
+    client_.call(std::move(request), lifetime_.bind([this](const Result<kit::Answer>& answer) {
       Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
       if (s) s = chain_ ? take(answer->outcome()) : begin(answer->outcome());
       if (!s) return end(s.error());
       std::string next = token_in(answer->outcome());
       next.empty() ? finish() : ask(next);
-    });
+    }));
   }
 
   Status begin(const wire::Outcome& outcome) {
@@ -184,7 +183,7 @@ class Fetch::Attempt {
   Buffer purge_marks_;      // entries
   bool reads_old_ = false;  // the records are complete, and the old changes follow
   uint64_t unreported_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 Fetch::Fetch(bus::Ports ports, kit::Client& client, FetchOptions options, Done done)

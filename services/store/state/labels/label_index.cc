@@ -147,15 +147,14 @@ void LabelIndex::build(const ListQuery& query, Scope scope) {
   auto job = [base, snapshot = *std::move(snapshot), max_bytes = limits_.max_bytes] {
     *base = postings_of(*snapshot, max_bytes);
   };
-  workers_.run("labels", std::move(job), [this, base, alive = std::weak_ptr<int>(alive_)] {
-    if (alive.expired()) return;
+  workers_.run("labels", std::move(job), lifetime_.bind([this, base] {
     building_ = false;
     if (!next_) return;
     next_->base = std::move(*base);
     next_->used = ++uses_;
     indexes_[next_scope_] = std::move(next_);
     drop_least_used();
-  });
+  }));
 }
 
 void LabelIndex::on_committed(const Committed& committed) {

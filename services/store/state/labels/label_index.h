@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/store/state/labels/candidates.h"
 #include "services/store/state/state.h"
@@ -70,7 +71,7 @@ class LabelIndex {
   Scope next_scope_;
   std::unique_ptr<Index> next_;  // null: none, or it was dropped
   uint64_t uses_ = 0;
-  std::shared_ptr<int> alive_ = std::make_shared<int>(0);  // ends with this object
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::store

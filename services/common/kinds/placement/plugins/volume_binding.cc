@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "bus/kit/requests.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/placement/plugins/plugin.h"
 #include "services/common/kinds/placement/plugins/volume_claims.h"
@@ -143,11 +144,10 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
     for (const VolumeClaims::Choice& c : choices)
       waiting.claims[namespaced_name(c.claim)] = {std::string(c.claim.uid()), !c.volume, {}};
     finish_after(uid, kMaxWait, Error(Code::kTimeout, "binding volumes: the claims weren't bound"));
-    context.client.call(
-        binding_request(choices, a.node, context),
-        [this, uid, choices, alive = std::weak_ptr(alive_)](const Result<kit::Answer>& answer) {
-          if (!alive.expired()) on_written(uid, choices, answer);
-        });
+    context.client.call(binding_request(choices, a.node, context),
+                        lifetime_.bind([this, uid, choices](const Result<kit::Answer>& answer) {
+                          on_written(uid, choices, answer);
+                        }));
   }
 
  private:
@@ -208,7 +208,7 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
   VolumeClaims claims_;
   std::map<std::string, std::vector<VolumeClaims::Choice>> choices_;  // by uid of the Pod
   std::map<std::string, Waiting> waiting_;                            // by uid of the Pod
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace
