@@ -2,7 +2,7 @@
 
 #include "agents/kubelet/cri/cri_runtime.h"
 #include "agents/kubelet/cri/csi_plugins.h"
-#include "agents/kubelet/hollow/hollow_nodes.h"
+#include "agents/kubelet/hollow_nodes.h"
 #include "agents/kubelet/kubelet.h"
 #include "agents/kubelet/options.h"
 #include "agents/kubelet/probes/edge/socket_network.h"

@@ -7,7 +7,7 @@
 #include <array>
 #include <cmath>
 
-#include "agents/kubelet/hollow/hollow_nodes.h"
+#include "agents/kubelet/hollow_nodes.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/strings.h"

@@ -6,10 +6,10 @@
 
 #include "agents/kubelet/csi/records.h"
 #include "agents/kubelet/kept/kept_usage.h"
-#include "agents/kubelet/pods/pull_records.h"
+#include "agents/kubelet/logs/log_text.h"
 #include "agents/kubelet/pods/user_namespace.h"
-#include "agents/kubelet/stream/log_text.h"
 #include "agents/kubelet/web/cgroup_stats.h"
+#include "agents/kubelet/workers/pull_records.h"
 #include "bus/sim/world.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"

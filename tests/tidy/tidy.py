@@ -39,7 +39,7 @@ STOREYS = {
     "services/store": ("kinds", "operation", "custom", "admission", "write", "reads", "verbs", "executor"),
 }
 # Components whose folders may still include each other in a circle. Don't add to it.
-MAY_HAVE_CYCLES = {"agents/kubelet", "agents/proxy", "schemas", "services/controllers"}
+MAY_HAVE_CYCLES = {"agents/proxy", "schemas", "services/controllers"}
 VERSIONED = ("bus/clients/python/pyproject.toml", "bus/clients/typescript/package.json", "bus/clients/typescript/package-lock.json",
              "compose/examples/node/package-lock.json")
 # (what, pattern, folders or files where it may stand)

@@ -12,7 +12,7 @@
 
 #include "agents/kubelet/csi/requests.h"
 #include "agents/kubelet/pods/sources.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "bus/ports/lanes.h"
 #include "schemas/lib/base/flat_fields.h"

@@ -12,9 +12,6 @@
 
 namespace kubus::kubelet {
 
-// The directory with a Pod's CSI volumes, among its other volumes.
-inline constexpr std::string_view kCsiDirectory = "kubernetes.io~csi";
-
 struct CsiSource {
   Object pod;
   std::string name;      // of the volume in the Pod

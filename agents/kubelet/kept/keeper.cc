@@ -11,7 +11,7 @@
 
 #include "agents/kubelet/kept/kept_usage.h"
 #include "agents/kubelet/logs/log_keeper.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "bus/kit/aside.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/requests/names.h"

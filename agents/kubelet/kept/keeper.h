@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "agents/kubelet/node/usage.h"
-#include "agents/kubelet/pods/configs.h"
+#include "agents/kubelet/pods/identity.h"
 #include "bus/kit/informer.h"
 #include "schemas/lib/base/lifetime.h"
 #include "services/common/kinds/kept/query.h"

@@ -11,7 +11,7 @@
 #include <filesystem>
 #include <tuple>
 
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"

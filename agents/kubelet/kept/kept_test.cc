@@ -7,8 +7,8 @@
 
 #include "agents/kubelet/kept/kept_usage.h"
 #include "agents/kubelet/pods/model.h"
+#include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/stream/log_files.h"
-#include "agents/kubelet/units.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/os/files.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "agents/kubelet/pods/model.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/os/files.h"

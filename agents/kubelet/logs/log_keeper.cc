@@ -5,7 +5,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "agents/kubelet/stream/log_text.h"
+#include "agents/kubelet/logs/log_text.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kubelet {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "agents/kubelet/node/huge_pages.h"
+#include "agents/kubelet/devices/huge_pages.h"
 #include "services/common/kinds/nodes/node_settings.h"
 
 namespace kubus::kubelet {

@@ -9,7 +9,7 @@
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/devices/device_manager.h"
 #include "agents/kubelet/node/machine.h"
-#include "agents/kubelet/reclaim/thresholds.h"
+#include "agents/kubelet/node/thresholds.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::kubelet {

@@ -9,9 +9,9 @@
 #include <fstream>
 #include <sstream>
 
+#include "agents/kubelet/node/gauges.h"
 #include "agents/kubelet/pods/model.h"
-#include "agents/kubelet/reclaim/gauges.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "bus/kit/reports.h"
 #include "schemas/lib/base/lookup.h"
 

@@ -5,7 +5,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "agents/kubelet/pods/model.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "bus/kit/reports.h"
 
 namespace kubus::kubelet {

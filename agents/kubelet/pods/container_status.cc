@@ -4,7 +4,7 @@
 #include <boost/json/parse.hpp>
 
 #include "agents/kubelet/pods/resize.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/image/containerd_errors.h"

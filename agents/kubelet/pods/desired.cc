@@ -1,7 +1,7 @@
 #include "agents/kubelet/pods/desired.h"
 
 #include "agents/kubelet/pods/resize.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/pod_options.h"

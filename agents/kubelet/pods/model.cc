@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/numbers.h"
 

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "agents/kubelet/pods/resize.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "agents/kubelet/pods/resize.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -7,7 +7,7 @@
 #include "agents/kubelet/pods/container_status.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/resize.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"

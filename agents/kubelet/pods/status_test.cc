@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "agents/kubelet/pods/desired.h"
+#include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/testing.h"
-#include "agents/kubelet/units.h"
 
 namespace kubus::kubelet {
 namespace {

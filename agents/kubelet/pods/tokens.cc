@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <boost/json/object.hpp>
 
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "schemas/authentication/v1/authentication_generated.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/core/v1/pod_generated.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/phrases.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "agents/kubelet/cri/runtime.h"
-#include "agents/kubelet/reclaim/thresholds.h"
+#include "agents/kubelet/node/thresholds.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::kubelet {

@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
+#include "agents/kubelet/node/gauges.h"
 #include "agents/kubelet/node/node_agent.h"
-#include "agents/kubelet/pods/pod_workers.h"
+#include "agents/kubelet/node/thresholds.h"
 #include "agents/kubelet/reclaim/eviction.h"
-#include "agents/kubelet/reclaim/gauges.h"
 #include "agents/kubelet/reclaim/image_collector.h"
-#include "agents/kubelet/reclaim/thresholds.h"
+#include "agents/kubelet/workers/pod_workers.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
 

@@ -3,8 +3,8 @@
 
 #include <map>
 
+#include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/stream/stream_service.h"
-#include "agents/kubelet/units.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/codec/scalars.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "agents/kubelet/stream/log_text.h"
+#include "agents/kubelet/logs/log_text.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::kubelet {

@@ -6,9 +6,9 @@
 #include <filesystem>
 #include <fstream>
 
+#include "agents/kubelet/logs/log_text.h"
+#include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/stream/log_files.h"
-#include "agents/kubelet/stream/log_text.h"
-#include "agents/kubelet/units.h"
 
 namespace kubus::kubelet {
 namespace {

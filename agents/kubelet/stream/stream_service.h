@@ -10,8 +10,8 @@
 
 #include "agents/kubelet/cri/runtime.h"
 #include "agents/kubelet/kept/keeper.h"
-#include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/stream/log_stream.h"
+#include "agents/kubelet/workers/pod_workers.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
 #include "services/common/net/bytestream/bridge.h"

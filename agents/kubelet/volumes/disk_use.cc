@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "agents/kubelet/csi/requests.h"
 #include "services/common/host/node/pod_directories.h"
 #include "services/common/host/os/mounts.h"
 
@@ -19,7 +18,7 @@ constexpr int64_t kStatBlock = 512;  // the unit of st_blocks
 // mount point is inspected.
 bool is_foreign(const FTSENT& directory) {
   std::string_view name = directory.fts_name;
-  return name == kCsiDirectory || name == agents::kNfsDirectory ||
+  return name == agents::kCsiDirectory || name == agents::kNfsDirectory ||
          is_mount_root(directory.fts_path);
 }
 

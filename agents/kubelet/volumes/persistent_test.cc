@@ -10,7 +10,7 @@
 
 #include "agents/kubelet/testing.h"
 #include "agents/kubelet/volumes/deletion.h"
-#include "agents/kubelet/volumes/persistent_mounts.h"
+#include "agents/kubelet/workers/persistent_mounts.h"
 #include "services/common/kinds/storage/directories.h"
 
 namespace kubus::kubelet {

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <optional>
 
-#include "agents/kubelet/node/huge_pages.h"
+#include "agents/kubelet/devices/huge_pages.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/volumes/files.h"
 #include "agents/kubelet/volumes/host_path.h"

@@ -6,9 +6,9 @@
 #include <memory>
 #include <string>
 
-#include "agents/kubelet/pods/pod_workers.h"
 #include "agents/kubelet/web/snapshot.h"
 #include "agents/kubelet/web/volume_meter.h"
+#include "agents/kubelet/workers/pod_workers.h"
 #include "bus/kit/informer.h"
 #include "services/common/net/bytestream/stream.h"
 

@@ -5,7 +5,7 @@
 #include <fstream>
 
 #include "agents/kubelet/node/usage.h"
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 
 namespace kubus::kubelet {
 namespace {

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "agents/kubelet/cri/runtime.h"
+#include "agents/kubelet/node/gauges.h"
 #include "agents/kubelet/node/machine.h"
-#include "agents/kubelet/pods/configs.h"
-#include "agents/kubelet/reclaim/gauges.h"
 #include "agents/kubelet/web/cgroup_stats.h"
+#include "agents/kubelet/workers/configs.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
 

@@ -4,7 +4,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "agents/kubelet/units.h"
+#include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/web/reports.h"
 #include "schemas/lib/codec/scalars.h"
 

@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <fstream>
 
+#include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/testing.h"
-#include "agents/kubelet/units.h"
 #include "agents/kubelet/web/reports.h"
 #include "bus/sim/world.h"
 

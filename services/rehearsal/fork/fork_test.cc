@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "agents/kubelet/hollow/hollow_nodes.h"
+#include "agents/kubelet/hollow_nodes.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/flat_fields.h"

@@ -4,7 +4,7 @@
 #include "agents/images/catalog.h"
 #include "agents/ingress/controller.h"
 #include "agents/ingress/testing/dataplane.h"
-#include "agents/kubelet/hollow/hollow_nodes.h"
+#include "agents/kubelet/hollow_nodes.h"
 #include "agents/machine/join/keeper.h"
 #include "agents/machine/join/range_keeper.h"
 #include "agents/network/network.h"

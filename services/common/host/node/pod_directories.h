@@ -7,5 +7,6 @@ namespace kubus::agents {
 // Has the mounts of a Pod's claims of local volumes. Their files aren't the Pod's.
 inline constexpr const char* kLocalVolumesDirectory = "kubernetes.io~local-volume";
 inline constexpr const char* kNfsDirectory = "kubernetes.io~nfs";
+inline constexpr const char* kCsiDirectory = "kubernetes.io~csi";
 
 }  // namespace kubus::agents
