@@ -330,7 +330,7 @@ BusUser user_of(const ActorInfo& actor, const std::string& node) {
               .role = actor.role,
               .node = actor.role == Role::kKubelet || actor.announces ? node : "",
               .lanes = actor.lanes,
-              .follows_machines = actor.role == Role::kKubelet,
+              .follows_machines = actor.role == Role::kKubelet || actor.name == "subscriptions",
               .keeps_member = actor.name == "supervisor"};
   for (LaneId& lane : out.lanes) {
     if (lane.node == ActorInfo::kOwnNode) lane.node = node;

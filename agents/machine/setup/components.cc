@@ -559,10 +559,9 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   out.push_back(controllers_of(c, layout));
   add_cloud(c, layout, &out);
   if (read_needs(layout).subscriptions && !is_trial(layout)) {
-    out.push_back(elected(
-        "subscriptions", layout,
-        {"--allow-addresses", c.subscription_addresses, "--machines", PlaneFiles(layout).machines(),
-         "--dashboard", dashboard_url_of(c, layout), "--source", c.subscription_source}));
+    out.push_back(elected("subscriptions", layout,
+                          {"--allow-addresses", c.subscription_addresses, "--dashboard",
+                           dashboard_url_of(c, layout), "--source", c.subscription_source}));
     out.back().uses_proxies = c.subscription_proxy;
   }
   if (c.hollow > 0) {

@@ -5,15 +5,17 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "bus/machine_subjects.h"
+#include "schemas/bus/machines_generated.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/node/endpoints.h"
-#include "services/common/host/os/files.h"
 
 namespace kubus::bridge {
 namespace {
@@ -87,28 +89,27 @@ Error network_unknown() {
   return {Code::kUnavailable, "the addresses of the cluster's machines aren't known yet"};
 }
 
-// The addresses of this machine and of the control plane's others, up to a second old.
+// The addresses of this machine, up to a second old, and of the control plane's others.
 class LocalAddresses {
  public:
-  LocalAddresses(bus::Clock& clock, std::string machines_file)
-      : clock_(&clock), machines_file_(std::move(machines_file)) {}
+  LocalAddresses(bus::Clock& clock, const std::vector<ip::Address>& machines)
+      : clock_(&clock), machines_(&machines) {}
 
   std::vector<ip::Address> operator()() {
-    if (read_at_ && clock_->now() - *read_at_ < std::chrono::seconds(1)) return addresses_;
-    read_at_ = clock_->now();
-    addresses_.clear();
-    for (const agents::InterfaceAddress& each : agents::interface_addresses())
-      addresses_.push_back(each.address);
-    boost::system::error_code absent;
-    json::value list = json::parse(read_or_empty(machines_file_), absent);
-    for (const json::value& machine : array_in(list, "machines"))
-      add_address(value_in(machine, "address"), &addresses_);
-    return addresses_;
+    if (!read_at_ || clock_->now() - *read_at_ >= std::chrono::seconds(1)) {
+      read_at_ = clock_->now();
+      addresses_.clear();
+      for (const agents::InterfaceAddress& each : agents::interface_addresses())
+        addresses_.push_back(each.address);
+    }
+    std::vector<ip::Address> out = addresses_;
+    out.insert(out.end(), machines_->begin(), machines_->end());
+    return out;
   }
 
  private:
   bus::Clock* clock_;
-  std::string machines_file_;
+  const std::vector<ip::Address>* machines_;
   std::optional<bus::Instant> read_at_;
   std::vector<ip::Address> addresses_;
 };
@@ -263,8 +264,12 @@ Result<std::optional<Network::Endpoint>> Network::find_service(const Endpoint& n
 }
 
 ClusterNetwork::ClusterNetwork(bus::Ports ports, kit::Client& client,
-                               std::vector<ip::Range> allowed, std::string machines_file)
-    : network_(std::move(allowed), LocalAddresses(ports.clock, std::move(machines_file))) {
+                               std::vector<ip::Range> allowed, bool replicated)
+    : network_(std::move(allowed), LocalAddresses(ports.clock, machines_)),
+      awaits_machines_(replicated),
+      lists_(
+          ports.bus.subscribe(bus::Pattern::given(bus::machine_list(client.subjects()).str()),
+                              [this](const bus::Message& m) { on_machines(m.payload.view()); })) {
   for (const schema::KindInfo* kind :
        {&schema::builtin_kind("", "nodes"), &schema::builtin_kind("", "services"),
         &schema::builtin_kind("discovery.k8s.io", "endpointslices")}) {
@@ -275,12 +280,25 @@ ClusterNetwork::ClusterNetwork(bus::Ports ports, kit::Client& client,
       network_.set(kind->resource, std::string(object.ns()), std::string(object.name()),
                    change.now);
     });
-    informer.on_synced([this] {
-      if (std::ranges::all_of(informers_, [](const auto& each) { return each->synced(); }))
-        network_.set_complete();
-    });
+    informer.on_synced([this] { check_complete(); });
   }
   for (const auto& informer : informers_) informer->start();
+}
+
+void ClusterNetwork::on_machines(ByteView list) {
+  if (!flatbuffers::Verifier(list.data(), list.size()).VerifyBuffer<wire::MachineList>()) return;
+  machines_.clear();
+  for (const auto* machine :
+       Elements(flatbuffers::GetRoot<wire::MachineList>(list.data())->machines()))
+    add_address(json::value(text_of(machine->address())), &machines_);
+  awaits_machines_ = false;
+  check_complete();
+}
+
+void ClusterNetwork::check_complete() {
+  if (!awaits_machines_ &&
+      std::ranges::all_of(informers_, [](const auto& each) { return each->synced(); }))
+    network_.set_complete();
 }
 
 }  // namespace kubus::bridge

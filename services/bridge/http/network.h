@@ -78,13 +78,20 @@ class Network {
 // EndpointSlices. Loop thread only.
 class ClusterNetwork {
  public:
-  // `machines_file` lists the machines of a replicated control plane; it need not exist.
+  // If the control plane is `replicated`, the Network is incomplete until the list of its machines
+  // has arrived.
   ClusterNetwork(bus::Ports ports, kit::Client& client, std::vector<ip::Range> allowed,
-                 std::string machines_file = "");
+                 bool replicated);
   const Network& network() const { return network_; }
 
  private:
+  void on_machines(ByteView list);
+  void check_complete();
+
+  std::vector<ip::Address> machines_;  // of a replicated control plane, which need not be Nodes
   Network network_;
+  bool awaits_machines_;
+  std::unique_ptr<bus::Subscription> lists_;
   std::vector<std::unique_ptr<kit::Informer>> informers_;
 };
 

@@ -9,7 +9,7 @@ int main(int argc, char** argv) {
   program.options.text("allow-addresses", "RANGES",
                        "Loopback, link-local and machines' addresses that targets may have: "
                        "FIRST-LAST or a CIDR; several are separated by commas");
-  program.options.text("machines", "FILE", "The machines of a replicated control plane");
+  program.options.text("machines", "FILE", "Ignored; supervisors of 0.2.0 pass it");
   program.options.text("dashboard", "URL", "The dashboard to which messages link, up to /ui/");
   program.options.text("source", "URI", "The source of CloudEvents (default: /kubus/CLUSTER)");
   bus::declare_member_option(&program);
@@ -25,7 +25,7 @@ int main(int argc, char** argv) {
   kit::Client client(host.ports(), {.cluster = ClusterName(credentials.cluster),
                                     .actor = Actor(credentials.actor)});
   bridge::ClusterNetwork network(host.ports(), client, *std::move(allowed),
-                                 program.values().text("machines"));
+                                 !program.values().text("member").empty());
   // The supervisor passes these variables on only with `kubus up --subscription-proxy on`.
   const auto proxies = bridge::Proxies::from_environment();
   auto http = [&](const std::string& ca_pem) {
