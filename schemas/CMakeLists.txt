@@ -3,13 +3,14 @@ flatbuffer_schema(rehearsal OBJECT_API FILES bus/rehearsal.fbs)
 target_link_libraries(kubus_schema_rehearsal PUBLIC kubus_schema_bus)
 flatbuffer_schema(audit OBJECT_API FILES bus/audit.fbs)
 target_link_libraries(kubus_schema_audit PUBLIC kubus_schema_bus)
+flatbuffer_schema(metrics FILES bus/metrics.fbs)
 flatbuffer_schema(requests FILES bus/requests.fbs)
 flatbuffer_schema(machines FILES bus/machines.fbs bus/rotation.fbs)
 flatbuffer_schema(members FILES bus/members.fbs bus/replication.fbs)
 # Every schema of an API group belongs to the API: a new file is found by itself.
 file(GLOB api RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */v*/*.fbs)
 flatbuffer_schema(api READ_ONLY FILES ${api})
-flatbuffer_reflection(FILES ${api} bus/reports.fbs)
+flatbuffer_reflection(FILES ${api} bus/orders.fbs bus/questions.fbs bus/reports.fbs)
 # The attributes declare no type, but the headers of the others include their header. Writing it only if it differs avoids
 # rebuilding everything after each configuration.
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/schemas/attributes_generated.h CONTENT "#pragma once\n")

@@ -10,9 +10,25 @@ namespace kubus::kit {
 namespace {
 
 const schema::TypeInfo& table_of(Report report) {
-  static constexpr std::array kNames{
-      "Query",         "Usage",       "StoreStatistics", "BridgeStatistics", "BalancerHeartbeat",
-      "ReplayCommand", "ReplayState", "ReplayClock",     "MetricsQuery",     "MetricsAnswer"};
+  static constexpr std::array kNames{"Query",
+                                     "Usage",
+                                     "StoreStatistics",
+                                     "BridgeStatistics",
+                                     "BalancerHeartbeat",
+                                     "ReplayCommand",
+                                     "ReplayState",
+                                     "ReplayClock",
+                                     "MetricsQuery",
+                                     "MetricsAnswer",
+                                     "GatewayName",
+                                     "DiagnosisQuestion",
+                                     "Diagnosis",
+                                     "PlanQuestion",
+                                     "PlanAnswer",
+                                     "Rotation",
+                                     "RotationReport",
+                                     "BackupJob",
+                                     "BackupReply"};
   std::string name = std::string("kubus.reports.") + kNames.at(static_cast<size_t>(report));
   return *schema::builtin_registry().type(name);
 }
@@ -20,8 +36,7 @@ const schema::TypeInfo& table_of(Report report) {
 }  // namespace
 
 Buffer encode_report(Report report, const boost::json::value& value) {
-  std::vector<codec::Problem> unknown;
-  auto bytes = codec::from_value(table_of(report), value, &unknown);
+  auto bytes = codec::from_value(table_of(report), value, nullptr);
   return bytes ? *std::move(bytes) : Buffer();
 }
 
@@ -38,8 +53,19 @@ std::optional<boost::json::value> decode_report(Report report, ByteView message)
   return std::make_optional<boost::json::value>(codec::to_value(table_of(report), aligned));
 }
 
+bool is_table(Report report, ByteView message) {
+  return !as_text(message).starts_with('{') &&
+         codec::verify(table_of(report), Buffer(message.begin(), message.end()));
+}
+
+std::string report_as_text(Report report, ByteView message) {
+  if (!is_table(report, message)) return std::string(as_text(message));
+  return boost::json::serialize(
+      codec::to_value(table_of(report), Buffer(message.begin(), message.end())));
+}
+
 bool expects_json(ByteView request) {
-  return !codec::verify(table_of(Report::kQuery), Buffer(request.begin(), request.end()));
+  return !is_table(Report::kQuery, request);
 }
 
 Buffer encode_answer(Report report, const boost::json::value& value, bool as_json) {

@@ -79,8 +79,8 @@ class Encoder {
     }
     for (size_t id = 0; id < type.fields.size(); ++id) {
       const json::value* v = slots_[base + id].value;
-      if (!v || v->is_null()) continue;
       const FieldInfo& f = type.fields[id];
+      if (!v || (v->is_null() && !keeps_null(f))) continue;
       steps_.push_back({f.name});
       Slot slot;
       slot.value = v;

@@ -48,4 +48,9 @@ const T* read_pointer(const flatbuffers::Table& t, const schema::FieldInfo& f) {
   return t.GetPointer<const T*>(f.voffset);
 }
 
+// Whether null is a value of the field, and differs from its absence.
+inline bool keeps_null(const schema::FieldInfo& f) {
+  return f.keep_zero && f.kind == schema::ValueKind::kRawJson;
+}
+
 }  // namespace kubus::codec

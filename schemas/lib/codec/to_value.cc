@@ -35,7 +35,8 @@ class Decoder {
       if (!here(type.places[i])) continue;
       const FieldInfo& f = type.fields[i];
       json::value v = field(f, t);
-      if (!v.is_null() || (f.always && null_if_absent(f))) out.emplace(f.name, std::move(v));
+      if (!v.is_null() || keeps_null(f) || (f.always && null_if_absent(f)))
+        out.emplace(f.name, std::move(v));
     }
     return out;
   }
