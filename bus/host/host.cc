@@ -19,6 +19,7 @@
 #include "bus/host/signs_of_life.h"
 #include "bus/host/thread_workers.h"
 #include "bus/metrics/metrics.h"
+#include "bus/metrics/scrape.h"
 #include "bus/nats/nats_bus.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/printable.h"
@@ -153,7 +154,8 @@ struct Host::Impl {
     scrapes = bus->subscribe(own, [this, subjects](const Message& request) {
       if (!subjects.reply_belongs_to(request.reply, "gateway")) return;
       if (update_metrics) update_metrics();
-      bus->publish(Subject::received(request.reply), as_bytes(metrics::text()), nullptr);
+      bus->publish(Subject::received(request.reply), metrics::scrape_answer(request.payload.view()),
+                   nullptr);
     });
   }
 

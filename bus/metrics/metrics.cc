@@ -59,9 +59,13 @@ Histogram& durations(const char* name, const char* help, const Labels& labels) {
       .Add(labels, seconds);
 }
 
-std::string text() {
+std::vector<prometheus::MetricFamily> collect() {
   measure_process();
-  return prometheus::TextSerializer().Serialize(registry().Collect());
+  return registry().Collect();
+}
+
+std::string text() {
+  return prometheus::TextSerializer().Serialize(collect());
 }
 
 }  // namespace kubus::metrics

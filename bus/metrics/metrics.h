@@ -38,7 +38,7 @@ inline void raise_to(Counter& counter, double total) {
 
 // Returns all metrics in Prometheus' text format, with the present use of processor and memory.
 std::string text();
-// On which an actor answers with that text.
+// On which an actor answers a scrape (scrape.h).
 inline bus::Subject subject_of(const bus::Subjects& subjects, std::string_view actor) {
   return subjects.stats("metrics", actor);
 }

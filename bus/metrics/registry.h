@@ -7,4 +7,7 @@ namespace kubus::metrics {
 
 prometheus::Registry& registry();
 
+// Returns all metrics, with the present use of processor and memory.
+std::vector<prometheus::MetricFamily> collect();
+
 }  // namespace kubus::metrics

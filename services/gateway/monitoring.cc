@@ -2,6 +2,7 @@
 
 #include "bus/kit/requests.h"
 #include "bus/metrics/replies.h"
+#include "bus/metrics/scrape.h"
 #include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/kept/query.h"
@@ -149,13 +150,13 @@ void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exch
   const bus::Subjects& subjects = client_.subjects();
   auto reply = bus::Subject::received(metrics::reply_subject(subjects, ports_.random.uuid()));
   auto on_reply = [this, scrape, finish](const bus::Message& m) {
-    std::string text(as_text(m.payload.view()));
+    std::string text = metrics::scraped_text(m.payload.view());
     if (!is_of_standby(text)) return finish(text);
     scrape->timeout = ports_.clock.after(kPatienceForLeader, [finish, text] { finish(text); });
   };
   scrape->reply = ports_.bus.subscribe(bus::Pattern::given(reply.str()), std::move(on_reply));
   scrape->timeout = ports_.clock.after(kPatience, [finish] { finish(""); });
-  ports_.bus.publish(metrics::subject_of(subjects, actor), {}, &reply);
+  ports_.bus.publish(metrics::subject_of(subjects, actor), metrics::scrape_request(), &reply);
 }
 
 }  // namespace kubus::gateway

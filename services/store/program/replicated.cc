@@ -11,6 +11,7 @@
 #include "bus/host/host_thread.h"
 #include "bus/host/work_loop.h"
 #include "bus/metrics/metrics.h"
+#include "bus/metrics/scrape.h"
 #include "services/common/host/os/files.h"
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/segment.h"
@@ -68,7 +69,8 @@ std::unique_ptr<bus::Subscription> serve_metrics(bus::Ports ports, const StoreOp
       return;
     update_metrics(member.store(), ports.kinds);
     update_metrics(stats);
-    ports.bus.publish(bus::Subject::received(request.reply), as_bytes(metrics::text()));
+    ports.bus.publish(bus::Subject::received(request.reply),
+                      metrics::scrape_answer(request.payload.view()));
   };
   return ports.bus.subscribe(bus::Pattern::given(metrics::subject_of(subjects, "store").str()),
                              answer);
