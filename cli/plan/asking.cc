@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "bus/kit/reports.h"
 #include "bus/questions.h"
 #include "cli/command/private_replay.h"
 #include "cli/command/remote.h"
@@ -26,7 +27,7 @@ boost::json::value json_or_null(std::string_view text) {
 // Publishes a question, and returns the first answer. That is empty if the bus server says that
 // no gateway listens, as while one starts. kTimeout: none came in time.
 Result<std::string> ask_on_bus(Session& session, std::string_view gateway, std::string_view route,
-                               std::string_view body, bus::Duration patience) {
+                               ByteView body, bus::Duration patience) {
   bus::Ports ports = session.host().ports();
   const bus::Subjects& subjects = session.client().subjects();
   const Actor& actor = session.client().options().actor;
@@ -38,21 +39,27 @@ Result<std::string> ask_on_bus(Session& session, std::string_view gateway, std::
   bool late = false;
   auto timer = ports.clock.after(patience, [&] { late = true; });
   session.run_until([&] { return late || ports.bus.connected(); });
-  ports.bus.publish(bus::question(subjects, actor.value(), gateway, route), as_bytes(body), &inbox);
+  ports.bus.publish(bus::question(subjects, actor.value(), gateway, route), body, &inbox);
   session.run_until([&] { return late || answer; });
   if (answer) return *std::move(answer);
   return Error(Code::kTimeout,
                session.interrupted() ? "interrupted" : "the gateway didn't answer; retry");
 }
 
-Result<std::string> plan_on_bus(Session& session, const std::string& body) {
+Result<std::string> plan_on_bus(Session& session, const boost::json::value& question) {
+  using kit::Report;
+  Buffer search = kit::encode_report(Report::kQuery, boost::json::object());
   bus::Clock& clock = session.host().ports().clock;
   for (bus::Instant end = clock.now() + kMaxSearch; clock.now() < end && !session.interrupted();) {
-    auto found = ask_on_bus(session, "", "", "", std::chrono::seconds(1));
-    if (found && !found->empty()) {
-      auto answer =
-          ask_on_bus(session, text_in(json_or_null(*found), "gateway"), "plan", body, kMaxPlanWait);
-      if (!answer || !answer->empty()) return answer;
+    auto found = ask_on_bus(session, "", "", search, std::chrono::seconds(1));
+    if (auto name =
+            found ? kit::decode_report(Report::kGatewayName, as_bytes(*found)) : std::nullopt) {
+      bool as_json = !kit::is_table(Report::kGatewayName, as_bytes(*found));
+      Buffer body = kit::encode_answer(Report::kPlanQuestion, question, as_json);
+      auto answer = ask_on_bus(session, text_in(*name, "gateway"), "plan", body, kMaxPlanWait);
+      if (!answer) return answer;
+      if (!answer->empty())
+        return kit::report_as_text(Report::kPlanAnswer, as_bytes(*answer)) + (as_json ? "" : "\n");
     }
     bool is_due = false;
     auto pause = clock.after(kSearchAgainAfter, [&] { is_due = true; });
@@ -90,10 +97,11 @@ Result<std::unique_ptr<Session>> open_planning_session(const Invocation& call) {
 
 Result<plan::Answer> ask_for_plan(Session& session, const Invocation& call,
                                   const plan::Question& question, std::string* json) {
-  std::string body = boost::json::serialize(plan::question_json(question));
+  boost::json::value asked = plan::question_json(question);
+  std::string body = boost::json::serialize(asked);
   if (Status s = plan::check_limits(question.operations.size(), body.size()); !s) return s.error();
   auto text = call.remote != nullptr ? plan_over_https(session, *call.remote, std::move(body))
-                                     : plan_on_bus(session, body);
+                                     : plan_on_bus(session, asked);
   if (!text) return text.error();
   boost::json::value value = json_or_null(*text);
   if (text_in(value, "status") == "Failure") {

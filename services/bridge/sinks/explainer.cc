@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "bus/kit/reports.h"
 #include "bus/questions.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
@@ -83,7 +84,7 @@ void Explainer::request(const Message& m, bool awaited) {
   // By now the object can have another problem, with another cause.
   if (bus::Duration(ports_.clock.wall_ns() - m.time_ns) > kLateMessage)
     body["at"] = m.revision.value();
-  questions_.push_back({uid, boost::json::serialize(body), awaited});
+  questions_.push_back({uid, std::move(body), awaited});
 }
 
 void Explainer::add_known(std::vector<Message>* messages) {
@@ -100,35 +101,44 @@ void Explainer::ask_next() {
   if (timeout_ || questions_.empty()) return;
   std::ranges::stable_partition(questions_, &Question::awaited);
   timeout_ = ports_.clock.after(kQuestionTimeout, [this] { end_question(); });
-  send("", "", "");
+  search();
 }
 
-// Without a gateway's name, searches for one until it answers.
-void Explainer::send(std::string_view gateway, std::string_view route, std::string_view body) {
+// Repeats the search for a gateway until one answers.
+void Explainer::search() {
+  send("", "", kit::encode_report(kit::Report::kQuery, boost::json::object()));
+  retry_ = ports_.clock.after(kAskAgainAfter, [this] { search(); });
+}
+
+void Explainer::send(std::string_view gateway, std::string_view route, ByteView body) {
   const kit::Client& client = context_.client;
   auto reply = bus::Subject::received(fmt::format("{}.{}", inbox_, ++sent_));
   ports_.bus.publish(
-      bus::question(client.subjects(), client.options().actor.value(), gateway, route),
-      as_bytes(body), &reply);
-  retry_ =
-      gateway.empty() ? ports_.clock.after(kAskAgainAfter, [this] { send("", "", ""); }) : nullptr;
+      bus::question(client.subjects(), client.options().actor.value(), gateway, route), body,
+      &reply);
+  searching_ = gateway.empty();
+  retry_.reset();
 }
 
 void Explainer::on_answer(const bus::Message& message) {
   if (!timeout_ || message.subject != fmt::format("{}.{}", inbox_, sent_)) return;
-  boost::system::error_code malformed;
-  boost::json::value answer = boost::json::parse(as_text(message.payload.view()), malformed);
-  if (malformed) return;
-  if (std::string_view gateway = text_in(answer, "gateway"); !gateway.empty())
-    return send(gateway, "diagnosis", questions_.front().body);
-  if (int64_t code = number_in(answer, "code"); code == 429 || code == 503) {
-    retry_ = ports_.clock.after(kAskAgainAfter, [this] { send("", "", ""); });
+  kit::Report expected = searching_ ? kit::Report::kGatewayName : kit::Report::kDiagnosis;
+  auto answer = kit::decode_report(expected, message.payload.view());
+  if (!answer) return;
+  if (std::string_view gateway = text_in(*answer, "gateway"); !gateway.empty()) {
+    bool as_json = !kit::is_table(expected, message.payload.view());
+    return send(
+        gateway, "diagnosis",
+        kit::encode_answer(kit::Report::kDiagnosisQuestion, questions_.front().body, as_json));
+  }
+  if (int64_t code = number_in(*answer, "code"); code == 429 || code == 503) {
+    retry_ = ports_.clock.after(kAskAgainAfter, [this] { search(); });
     return;
   }
   if (known_.size() >= kMaxKnownCauses)
     known_.erase(
         std::ranges::min_element(known_, {}, [](const auto& one) { return one.second.at; }));
-  known_[questions_.front().uid] = {cause_in(answer), ports_.clock.now()};
+  known_[questions_.front().uid] = {cause_in(*answer), ports_.clock.now()};
   end_question();
 }
 

@@ -32,7 +32,7 @@ class Explainer {
  private:
   struct Question {
     std::string uid;  // of the Problem
-    std::string body;
+    boost::json::object body;
     bool awaited = false;  // by the delivery
   };
   struct Known {
@@ -43,7 +43,8 @@ class Explainer {
   void request(const Message& message, bool awaited);
   void add_known(std::vector<Message>* messages);
   void ask_next();
-  void send(std::string_view gateway, std::string_view route, std::string_view body);
+  void search();
+  void send(std::string_view gateway, std::string_view route, ByteView body);
   void on_answer(const bus::Message& message);
   void end_question();
   void end_wait();
@@ -57,7 +58,8 @@ class Explainer {
   bus::Instant waiting_since_, period_end_;
   bus::Duration wait_left_{};
   std::string inbox_;
-  uint64_t sent_ = 0;  // the last token of the subject of the expected answer
+  uint64_t sent_ = 0;       // the last token of the subject of the expected answer
+  bool searching_ = false;  // that answer is a gateway's name
   std::unique_ptr<bus::Timer> timeout_, retry_, deadline_;
   std::unique_ptr<bus::Subscription> answers_;
 };

@@ -7,6 +7,7 @@
 
 #include <set>
 
+#include "bus/kit/reports.h"
 #include "bus/kit/testing/cluster.h"
 #include "bus/questions.h"
 #include "schemas/bus/event_generated.h"
@@ -256,10 +257,16 @@ constexpr std::string_view kDiagnosis = R"({"state":"problem","certainty":"infer
 
 TEST_F(TargetsTest, AnExplanationHasNamesAndNoValues) {
   bus::Ports gateway = c.host("gateway").ports();
+  bool of_0_2_0 = false;
   auto questions =
       gateway.bus.subscribe(bus::all_questions(client.subjects()), [&](const bus::Message& m) {
-        gateway.bus.publish(bus::Subject::received(m.reply),
-                            as_bytes(m.payload.empty() ? R"({"gateway":"g"})" : kDiagnosis));
+        Buffer answer =
+            kit::encode_answer(kit::Report::kGatewayName, json::object{{"gateway", "g"}}, of_0_2_0);
+        if (m.subject.ends_with(".diagnosis")) {
+          EXPECT_NE(kit::is_table(kit::Report::kDiagnosisQuestion, m.payload.view()), of_0_2_0);
+          answer = kit::encode_answer(kit::Report::kDiagnosis, json::parse(kDiagnosis), of_0_2_0);
+        }
+        gateway.bus.publish(bus::Subject::received(m.reply), answer);
       });
   explain = true;
   for (const char* target : {R"({"type":"Webhook","url":"http://a.example"})",
@@ -275,6 +282,7 @@ TEST_F(TargetsTest, AnExplanationHasNamesAndNoValues) {
     }
     EXPECT_THAT(receiver.all(), Not(HasSubstr("horse")));
     resolve_problem();
+    of_0_2_0 = !of_0_2_0;
   }
 }
 

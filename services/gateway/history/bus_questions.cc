@@ -1,13 +1,15 @@
 #include "services/gateway/history/bus_questions.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include <fmt/format.h>
+#include <array>
+#include "bus/kit/reports.h"
 #include "bus/questions.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/history/routes.h"
 
@@ -16,14 +18,40 @@ namespace {
 
 constexpr size_t kMaxQuestionBytes = 64 << 10;
 
-void publish_answer(bus::Bus& bus, const std::string& to, Result<std::string> body) {
-  if (body && body->size() > bus.max_payload()) {
-    body = Error(Code::kTooLarge,
-                 "the answer exceeds a message of the bus; lower the limit, or name an object");
-  }
+struct RouteTables {
+  std::string_view route;  // as in the subject
+  kit::Report question, answer;
+};
+constexpr std::array kRouteTables{
+    RouteTables{"_", kit::Report::kQuery, kit::Report::kGatewayName},
+    RouteTables{"diagnosis", kit::Report::kDiagnosisQuestion, kit::Report::kDiagnosis},
+    RouteTables{"plan", kit::Report::kPlanQuestion, kit::Report::kPlanAnswer}};
+
+// Returns null unless the question is its route's table.
+const RouteTables* tables_for(std::string_view route, ByteView question) {
+  const auto* found = std::ranges::find(kRouteTables, route, &RouteTables::route);
+  return found != kRouteTables.end() && kit::is_table(found->question, question) ? found : nullptr;
+}
+
+std::string answer_message(const RouteTables* tables, Result<std::string> body) {
   std::string text = body ? *std::move(body) : boost::json::serialize(status_of(body.error(), {}));
   repair_utf8(text);  // errors quote the question
-  bus.publish(bus::Subject::received(to), as_bytes(text));
+  if (tables == nullptr) return text;
+  auto value = codec::parse_json(text, nullptr);
+  if (!value) value = boost::json::value(status_of(value.error(), {}));
+  return std::string(as_text(kit::encode_report(tables->answer, *value)));
+}
+
+void publish_answer(bus::Bus& bus, const std::string& to, const RouteTables* tables,
+                    Result<std::string> body) {
+  std::string message = answer_message(tables, std::move(body));
+  if (message.size() > bus.max_payload()) {
+    message = answer_message(
+        tables,
+        Error(Code::kTooLarge,
+              "the answer exceeds a message of the bus; lower the limit, or name an object"));
+  }
+  bus.publish(bus::Subject::received(to), as_bytes(message));
 }
 
 }  // namespace
@@ -40,12 +68,15 @@ void BusQuestions::on_message(const bus::Message& message) {
   auto tokens = split(message.subject.substr(subjects_.prefix().size()), '.');
   auto sender = tokens.size() == 4 ? bus::unescape_token(tokens[1]) : std::nullopt;
   if (!sender || sender->empty() || !subjects_.reply_belongs_to(message.reply, *sender)) return;
+  if (tokens[2] != "_" && tokens[2] != name_) return;
+  ByteView question = message.payload.view();
+  const RouteTables* tables = tables_for(tokens[3], question);
   HistoryApi::Respond respond =
-      std::bind_front(publish_answer, std::ref(ports_.bus), message.reply);
+      std::bind_front(publish_answer, std::ref(ports_.bus), message.reply, tables);
   if (tokens[2] == "_") return respond(fmt::format(R"({{"gateway":"{}"}})", name_));
-  if (tokens[2] != name_) return;
-  if (Status s = ask(*sender, tokens[3], as_text(message.payload.view()), respond); !s)
-    respond(s.error());
+  std::string body(as_text(question));
+  if (tables != nullptr) body = kit::report_as_text(tables->question, question);
+  if (Status s = ask(*sender, tokens[3], body, respond); !s) respond(s.error());
 }
 
 Status BusQuestions::ask(const std::string& sender, const std::string& route_name,

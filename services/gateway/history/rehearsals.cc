@@ -11,15 +11,19 @@
 #include <cstring>
 #include <utility>
 
+#include "bus/kit/reports.h"
 #include "bus/rehearsal_subjects.h"
 #include "schemas/bus/rehearsal_generated.h"
 #include "schemas/lib/base/error_codes.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/memory_limit.h"
 #include "services/common/host/os/programs.h"
 #include "services/gateway/api/requests.h"
+#include "services/history/plan/operations.h"
 
 namespace kubus::gateway::history {
 namespace {
@@ -58,6 +62,19 @@ Error early_end(int status) {
   return {Code::kUnavailable, fmt::format("the rehearsal ended {} before it had an answer; {}", how,
                                           was_killed ? "the machine may be short of memory"
                                                      : "the gateway's log may have the reason")};
+}
+
+std::unique_ptr<wire::AdmittedObjectT> admitted_object(size_t operation,
+                                                       const boost::json::value& value) {
+  auto out = std::make_unique<wire::AdmittedObjectT>();
+  out->operation = static_cast<uint32_t>(operation);
+  out->api_version = text_in(value, "apiVersion");
+  out->kind = text_in(value, "kind");
+  // The rehearsal reports a missing object.
+  if (auto bytes =
+          codec::from_value(plan::admitted_kind(out->api_version, out->kind), value, nullptr))
+    out->object = *std::move(bytes);
+  return out;
 }
 
 Buffer packed_question(const wire::RehearsalQuestionT& message) {
@@ -126,7 +143,8 @@ class Rehearsals::Run {
     flatbuffers::Verifier verifier(bytes.data(), bytes.size());
     if (!verifier.VerifyBuffer<wire::RehearsalAnswer>()) return;
     const auto* answer = flatbuffers::GetRoot<wire::RehearsalAnswer>(bytes.data());
-    if (answer->answer() != nullptr) return finish(answer->answer()->str());
+    if (const auto* plan = answer->plan())
+      return finish(kit::report_as_text(kit::Report::kPlanAnswer, {plan->data(), plan->size()}));
     if (const wire::Failure* failure = answer->failure()) {
       return finish(
           Error(code_of_reason(text_of(failure->reason())), string_of(failure->message())));
@@ -164,13 +182,11 @@ RehearsalRequest Rehearsals::request_for(const plan::Question& question, const H
   for (size_t i = 0; i < question.operations.size(); ++i) {
     if (question.operations[i].admitted.is_null()) continue;
     wire::RehearsalQuestionT part;
-    part.admitted = std::make_unique<wire::AdmittedObjectT>();
-    part.admitted->operation = static_cast<uint32_t>(i);
-    part.admitted->json = boost::json::serialize(question.operations[i].admitted);
+    part.admitted = admitted_object(i, question.operations[i].admitted);
     out.messages.push_back(packed_question(part));
   }
   wire::RehearsalQuestionT last;
-  last.question = boost::json::serialize(plan::question_json(question));
+  last.plan = kit::encode_report(kit::Report::kPlanQuestion, plan::question_json(question));
   last.time = options_.time_ns;
   last.limit_ms = std::chrono::milliseconds(options_.max_time).count();
   if (actor.empty()) {

@@ -6,6 +6,7 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/versions/convert.h"
 
@@ -101,6 +102,13 @@ Result<wire::RequestT> request_of(const std::vector<Operation>& operations,
     out.operations.push_back(std::move(one->operations[0]));
   }
   return out;
+}
+
+schema::KindInfo admitted_kind(std::string_view api_version, std::string_view kind) {
+  const schema::KindInfo* builtin = schema::builtin_registry().by_api_version(api_version, kind);
+  if (builtin != nullptr && builtin->layout().body == 0) return *builtin;
+  std::string_view group = take_until(&api_version, '/');
+  return schema::custom_kind(schema::kFirstCustomNumber, group, api_version, "", kind, true);
 }
 
 }  // namespace kubus::plan

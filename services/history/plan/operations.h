@@ -22,4 +22,8 @@ Result<schema::KindInfo> kind_of(const Operation& operation, const std::vector<O
 Result<wire::RequestT> request_of(const std::vector<Operation>& operations,
                                   const schema::Registry& kinds, size_t* refused = nullptr);
 
+// Returns the kind whose table carries an Operation::admitted to a rehearsal. It needs no
+// definition, because the same plan may create that.
+schema::KindInfo admitted_kind(std::string_view api_version, std::string_view kind);
+
 }  // namespace kubus::plan

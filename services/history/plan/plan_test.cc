@@ -3,6 +3,7 @@
 
 #include <boost/json.hpp>
 
+#include "bus/kit/reports.h"
 #include "services/history/plan/answer.h"
 #include "services/history/plan/operations.h"
 #include "services/history/plan/planning.h"
@@ -109,6 +110,18 @@ Answer shop_answer() {
     "notRehearsed":[{"type":"Containers","text":"whether the containers start."}]})");
   EXPECT_TRUE(answer) << answer.error().message;
   return *answer;
+}
+
+TEST(PlanAnswer, ItsTableLosesNothing) {
+  Answer answer = shop_answer();
+  answer.refusals.emplace_back();
+  answer.cases.push_back({.node = "a", .consequences = {{.certain = false}}});
+  inquiry::FieldChange& field = answer.changes.emplace_back().changes.emplace_back();
+  field.before.emplace(nullptr);
+  field.after.emplace("");
+  Buffer table = kit::encode_report(kit::Report::kPlanAnswer, answer_json(answer));
+  EXPECT_EQ(kit::report_as_text(kit::Report::kPlanAnswer, table),
+            boost::json::serialize(answer_json(answer)));
 }
 
 TEST(PlanAnswer, Text) {

@@ -8,10 +8,12 @@
 #include <optional>
 
 #include "bus/kit/client.h"
+#include "bus/kit/reports.h"
 #include "bus/rehearsal_subjects.h"
 #include "schemas/bus/rehearsal_generated.h"
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/history/plan/operations.h"
 #include "services/rehearsal/rehearse.h"
 
 namespace kubus::rehearsal {
@@ -26,6 +28,15 @@ Result<kit::Answer> first_error_in(Result<kit::Answer> answer) {
     if (Status s = kit::status_of(answer->outcome(i)); !s) return s.error();
   }
   return answer;
+}
+
+Result<boost::json::value> admitted_value(const wire::AdmittedObjectT& admitted) {
+  if (!admitted.json.empty()) return codec::parse_json(admitted.json, nullptr);
+  schema::KindInfo kind = plan::admitted_kind(admitted.api_version, admitted.kind);
+  if (!codec::verify(kind, admitted.object)) return Error(Code::kBadRequest, "invalid FlatBuffer");
+  boost::json::value out = codec::to_value(kind, admitted.object);
+  out.as_object().insert({{"apiVersion", admitted.api_version}, {"kind", admitted.kind}});
+  return out;
 }
 
 class PlanRun : public inquiry::Source {
@@ -46,7 +57,11 @@ class PlanRun : public inquiry::Source {
       return Error(Code::kTimeout, "no question has arrived");
     Result<plan::Answer> answer = answer_question();
     wire::RehearsalAnswerT message;
-    if (answer) message.answer = boost::json::serialize(plan::answer_json(*answer));
+    if (answer && asked_.plan.empty()) {
+      message.answer = boost::json::serialize(plan::answer_json(*answer));
+    } else if (answer) {
+      message.plan = kit::encode_report(kit::Report::kPlanAnswer, plan::answer_json(*answer));
+    }
     if (!answer) {
       publish_error(answer.error());
     } else if (!publish(message)) {
@@ -100,7 +115,9 @@ class PlanRun : public inquiry::Source {
     if (!asker_.empty() || !verifier.VerifyBuffer<wire::RehearsalQuestion>()) return;
     asked_ = {};
     flatbuffers::GetRoot<wire::RehearsalQuestion>(bytes.data())->UnPackTo(&asked_);
-    if (asked_.admitted) admitted_[asked_.admitted->operation] = std::move(asked_.admitted->json);
+    if (asked_.admitted) admitted_[asked_.admitted->operation] = *asked_.admitted;
+    if (!asked_.plan.empty())
+      asked_.question = kit::report_as_text(kit::Report::kPlanQuestion, asked_.plan);
     if (asked_.question.empty()) return;
     asker_ =
         bus::unescape_token(message.subject.substr(message.subject.rfind('.') + 1)).value_or("");
@@ -109,9 +126,8 @@ class PlanRun : public inquiry::Source {
   Result<plan::Question> read_question() const {
     auto question = plan::parse_question(asked_.question);
     if (!question) return question;
-    for (const auto& [index, text] : admitted_) {
-      std::vector<codec::Problem> duplicates;
-      auto object = codec::parse_json(text, &duplicates);
+    for (const auto& [index, admitted] : admitted_) {
+      auto object = admitted_value(admitted);
       if (!object || index >= question->operations.size())
         return Error(Code::kInternal, "the gateway sent a malformed object");
       question->operations[index].admitted = *std::move(object);
@@ -147,7 +163,7 @@ class PlanRun : public inquiry::Source {
   bus::Subject answers_;
   std::string asker_;  // "": the question hasn't arrived
   wire::RehearsalQuestionT asked_;
-  std::map<size_t, std::string> admitted_;  // by operation
+  std::map<size_t, wire::AdmittedObjectT> admitted_;  // by operation
   std::unique_ptr<bus::Subscription> questions_, state_;
 };
 
