@@ -47,9 +47,14 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string_view text = fuzz::Input(data, size).rest();
   std::string passed = through_gate(text, size);
   KUBUS_CHECK(passed == through_gate(text, 5) && passed == through_gate(passed, 1));
-  if (auto job = backups::parse_job(text)) KUBUS_CHECK(backups::parse_job(line_of(*job)).ok());
-  if (auto reply = backups::parse_reply(text))
-    KUBUS_CHECK(backups::parse_reply(line_of(*reply)).ok());
+  for (backups::Form form : {backups::Form::kTable, backups::Form::kJson}) {
+    if (auto job = backups::parse_job(text))
+      KUBUS_CHECK(backups::parse_job(message_of(*job, form)).ok());
+    if (auto reply = backups::parse_reply(text))
+      KUBUS_CHECK(backups::parse_reply(message_of(*reply, form)).ok());
+  }
+  std::string rest(text), first = backups::take_message(&rest);
+  KUBUS_CHECK(first + rest == text);
   if (auto manifest = machine::parse_manifest(text))
     KUBUS_CHECK(machine::parse_manifest(text_of_manifest(*manifest)).ok());
   if (auto ended = credentials::EndedList::parse(text))

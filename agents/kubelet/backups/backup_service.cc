@@ -51,9 +51,14 @@ struct BackupService::Task {
   std::string failure;  // of the first file that a partial restore lacks
   std::function<void(const Status&)> on_restic_end;
   std::unique_ptr<bus::Timer> timer;
-  bool gone = false;      // the client
-  bool holds = false;     // the commands before the backup have run
-  bool released = false;  // the client has closed kIn, or is gone
+  bool gone = false;                          // the client
+  bool holds = false;                         // the commands before the backup have run
+  bool released = false;                      // the client has closed kIn, or is gone
+  backups::Form form = backups::Form::kJson;  // until the greeting
+
+  void send(const backups::Reply& reply) const {
+    client->write(stream::Channel::kErr, backups::message_of(reply, form));
+  }
 };
 
 BackupService::BackupService(bus::Ports ports, Edges edges, std::string state_dir)
@@ -93,13 +98,16 @@ void BackupService::on_input(const TaskPtr& task, std::string_view bytes) {
   if (task->answers) return task->answers->pass(bytes, bytes.size());
   task->input.append(bytes);  // up to a window
   if (task->job) return;
-  size_t newline = task->input.find('\n');
-  if (newline == std::string::npos && task->input.size() < backups::kMaxLineBytes) return;
-  auto job = backups::parse_job(std::string_view(task->input).substr(0, newline));
+  std::string message = backups::take_message(&task->input);
+  if (message.empty() && task->input.size() < backups::kMaxMessageBytes) return;
+  task->client->consumed(message.size());
+  if (message == backups::kGreeting && task->form == backups::Form::kJson) {
+    task->form = backups::Form::kTable;
+    return task->send({});
+  }
+  auto job = backups::parse_job(message);
   if (!job) return end(task, job.error());
   task->job = *std::move(job);
-  task->input.erase(0, newline + 1);
-  task->client->consumed(newline + 1);
   using Action = backups::Job::Action;
   if (task->job->action == Action::kHold) return hold(task);
   // The steps that follow use the directory on the loop, so they start only if it answers.
@@ -143,7 +151,7 @@ void BackupService::on_client_gone(const TaskPtr& task) {
 
 void BackupService::end(const TaskPtr& task, Status status, const backups::Reply& reply) {
   if (!task->gone) {
-    task->client->write(stream::Channel::kErr, backups::line_of(reply));
+    task->send(reply);
     task->client->end({std::move(status)});
   }
   tasks_.erase(task);
@@ -163,7 +171,7 @@ void BackupService::hold(const TaskPtr& task) {
   hooks_.begin(*task->job, [this, task](const std::optional<HookRunner::Failure>& failure) {
     if (failure || task->released) return release(task, failure);
     task->holds = true;
-    task->client->write(stream::Channel::kErr, backups::line_of(backups::Reply{.held = true}));
+    task->send({.held = true});
   });
 }
 

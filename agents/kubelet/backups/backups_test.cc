@@ -41,7 +41,10 @@ struct Client {
   std::optional<Status> end;
 
   std::string error() const { return end && !*end ? end->error().message : ""; }
-  bool held() const { return !end && replies.find(R"("held":true)") != std::string::npos; }
+  bool held() const {
+    auto reply = backups::parse_reply(replies);
+    return !end && reply && reply->held;
+  }
 };
 
 class NodeBackups : public ::testing::Test {
@@ -91,7 +94,12 @@ class NodeBackups : public ::testing::Test {
     service_->serve(std::move(theirs));
     Job job{action, "shop",  {"data"}, "pv",       volume_, true,
             0,      "horse", "t",      "0123abcd", replace, limit_seconds_};
-    out->stream->write(stream::Channel::kIn, backups::line_of(job));
+    if (form_ == backups::Form::kTable) {
+      out->stream->write(stream::Channel::kIn, backups::kGreeting);
+      world_.run_until([&] { return !out->replies.empty(); });
+      EXPECT_EQ(std::exchange(out->replies, ""), backups::message_of(backups::Reply(), form_));
+    }
+    out->stream->write(stream::Channel::kIn, backups::message_of(job, form_));
     pass();
     return out;
   }
@@ -122,10 +130,16 @@ class NodeBackups : public ::testing::Test {
   std::string dir_, volume_, container_ = "first";
   std::vector<Object> pods_;
   int64_t limit_seconds_ = 0;
+  backups::Form form_ = backups::Form::kTable;
   stream::ProgramOptions restic_options_;
   std::unique_ptr<stream::Stream> restic_;
   std::unique_ptr<BackupService> service_;
 };
+
+TEST_F(NodeBackups, AnswersAnEarlierReleaseInJson) {
+  form_ = backups::Form::kJson;
+  EXPECT_THAT(send(Job::Action::kHold)->replies, HasSubstr("\"held\":true}\n"));
+}
 
 TEST_F(NodeBackups, CommandsEncloseTheBackupAndASecondOneWaits) {
   pods_ = {pod_with("db", kBoth)};

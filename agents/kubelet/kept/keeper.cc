@@ -13,6 +13,7 @@
 #include "agents/kubelet/logs/log_keeper.h"
 #include "agents/kubelet/pods/units.h"
 #include "bus/kit/aside.h"
+#include "bus/kit/reports.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/requests/names.h"
 
@@ -230,7 +231,7 @@ void Keeper::read_usage(const std::string& ns, const kept::Query& query, int64_t
     auto found =
         since_ns > 0 ? usage_series(files, ns, query, since_ns) : usage_at(files, ns, query);
     if (!found) return Error(found.error().code, found.error().message + "; " + why);
-    *text = boost::json::serialize(*found);
+    *text = as_text(kit::encode_answer(kit::Report::kUsage, *found, !query.as_table));
     return {};
   };
   run_purged(read, [text, done = std::move(done)](const Status& s) {

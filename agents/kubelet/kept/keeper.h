@@ -50,7 +50,7 @@ class Keeper {
 
   // Returns the kept logs of a Pod.
   void find_logs(const std::string& uid, Runtime::Done<std::vector<RunLog>> done);
-  // Returns the answer to a kept::kUsage as JSON.
+  // Returns the answer to a kept::kUsage.
   void read_usage(const std::string& ns, const kept::Query& query, int64_t since_ns,
                   Runtime::Done<std::string> done);
   // Returns what `read` finds in the files of the Ingress agent.

@@ -20,7 +20,7 @@ std::string short_line(std::string_view text) {
 
 }  // namespace
 
-Status NodeJob::connect(const backups::Job& job) {
+Status NodeJob::dial() {
   wire::RequestT request =
       kit::request_for(wire::Verb::Connect, {&schema::builtin_kind("", "nodes"), "", node_});
   request.operations[0]->subresource = backups::kStream;
@@ -40,8 +40,24 @@ Status NodeJob::connect(const backups::Job& job) {
     if (!end_) end_ = end.status;
   };
   stream_ = dialer_.connect(*ticket, std::move(h));
+  return {};
+}
+
+Status NodeJob::connect(const backups::Job& job) {
+  if (Status s = dial(); !s) return s;
+  stream_->write(stream::Channel::kIn, backups::kGreeting);
+  session_.run_until([this] { return greeted_ || end_; });
+  backups::Form form = backups::Form::kTable;
+  if (!greeted_) {
+    // A kubelet of 0.2.0 refuses the greeting.
+    if (Status s = await_end(); !s && s.error().code != Code::kBadRequest) return s;
+    form = backups::Form::kJson;
+    end_.reset();
+    opened_ = false;
+    if (Status s = dial(); !s) return s;
+  }
   // In the stream, since the bus and the audit must not get the password.
-  stream_->write(stream::Channel::kIn, backups::line_of(job));
+  stream_->write(stream::Channel::kIn, backups::message_of(job, form));
   return {};
 }
 
@@ -52,14 +68,15 @@ void NodeJob::on_data(stream::Channel channel, std::string_view bytes) {
     if (Status s = gate_->pass(bytes, &checked); !s) return abort(s.error());
     return requests_->pass(checked, bytes.size());
   }
-  if ((reply_bytes_ += bytes.size()) > backups::kMaxLineBytes)
+  if ((reply_bytes_ += bytes.size()) > backups::kMaxMessageBytes)
     return abort({Code::kBadRequest, "the node's reply is too long"});
   stream_->consumed(bytes.size());
-  line_.append(bytes);
-  for (size_t at; (at = line_.find('\n')) != std::string::npos; line_.erase(0, at + 1)) {
-    auto reply = backups::parse_reply(std::string_view(line_).substr(0, at));
+  input_.append(bytes);
+  for (std::string message; !(message = backups::take_message(&input_)).empty();) {
+    auto reply = backups::parse_reply(message);
     if (!reply) return abort(reply.error());
     reply_ = *std::move(reply);
+    greeted_ = !message.starts_with('{');
   }
 }
 

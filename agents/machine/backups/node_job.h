@@ -43,6 +43,7 @@ class NodeJob {
   bool has_stalled() const { return stalled_; }
 
  private:
+  Status dial();
   Status connect(const backups::Job& job);
   Status serve(const BackupDestination& destination, const std::string& repository, bool writes);
   void on_data(stream::Channel channel, std::string_view bytes);
@@ -56,11 +57,12 @@ class NodeJob {
   std::optional<stream::Forwarder> requests_, answers_;
   std::optional<RequestGate> gate_;
   std::optional<StallWatch> watch_;
-  std::string line_, rclone_error_;
+  std::string input_, rclone_error_;
   size_t reply_bytes_ = 0;
   backups::Reply reply_;
   std::optional<Status> end_;
   std::unique_ptr<bus::Timer> deadline_;
+  bool greeted_ = false;  // the node has answered the greeting with a table
   bool opened_ = false, late_ = false, rclone_ended_ = false, stalled_ = false;
 };
 

@@ -132,16 +132,17 @@ Buffer encode(const KeyFile& file) {
 
 std::optional<RotationMessage> decode_rotation_message(ByteView bytes) {
   return decode<wire::RotationMessage>(bytes, [](const wire::RotationMessage& m) {
-    return RotationMessage{string_of(m.machine()), string_of(m.sender_key()),
-                           string_of(m.machine_key()),
-                           m.body() ? Buffer(m.body()->begin(), m.body()->end()) : Buffer()};
+    return RotationMessage{
+        string_of(m.machine()), string_of(m.sender_key()), string_of(m.machine_key()),
+        m.body() ? Buffer(m.body()->begin(), m.body()->end()) : Buffer(), m.reads_tables()};
   });
 }
 
 Buffer encode(const RotationMessage& m) {
   FlatBufferBuilder b;
-  return finish(b, wire::CreateRotationMessageDirect(b, m.machine.c_str(), m.sender_key.c_str(),
-                                                     m.machine_key.c_str(), &m.body));
+  return finish(b,
+                wire::CreateRotationMessageDirect(b, m.machine.c_str(), m.sender_key.c_str(),
+                                                  m.machine_key.c_str(), &m.body, m.reads_tables));
 }
 
 Buffer encode_removal(const std::string& member) {

@@ -56,6 +56,7 @@ struct KeyFile {
 struct RotationMessage {
   std::string machine, sender_key, machine_key = {};
   Buffer body = {};
+  bool reads_tables = true;
 };
 
 std::optional<MemberStatus> decode_member_status(ByteView bytes);

@@ -5,6 +5,7 @@
 #include "agents/machine/rotation/steps.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
+#include "bus/kit/reports.h"
 #include "bus/machine_subjects.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/os/files.h"
@@ -33,12 +34,17 @@ Result<PlaneAccess> access_of(const Layout& layout) {
   return PlaneAccess{(*plane)->member, *key + (*plane)->peer_password};
 }
 
-boost::json::value parse_or_null(const std::string& text) {
-  boost::system::error_code ignored;
-  return boost::json::parse(text, ignored);
+boost::json::value decoded_body(kit::Report table, const std::string& body) {
+  return kit::decode_report(table, as_bytes(body)).value_or(nullptr);
 }
 
-std::string report_text(const Layout& layout, bool obeyed, Status outcome) {
+// Returns the body in the form that the sender of `received` reads.
+std::string body_for(const RotationMessage& received, kit::Report table,
+                     const boost::json::value& value) {
+  return std::string(as_text(kit::encode_answer(table, value, !received.reads_tables)));
+}
+
+boost::json::object own_report(const Layout& layout, bool obeyed, Status outcome) {
   boost::json::array keys;
   for (const SigningKey* key : kSigningKeys) {
     auto rotation = read_rotation(layout, *key);
@@ -49,7 +55,7 @@ std::string report_text(const Layout& layout, bool obeyed, Status outcome) {
   }
   boost::json::object out{{"obeyed", obeyed}, {"error", outcome ? "" : outcome.error().message}};
   out["keys"] = std::move(keys);
-  return boost::json::serialize(out);
+  return out;
 }
 
 KeyReport report_from(const boost::json::value& value) {
@@ -93,7 +99,9 @@ void RotationKeeper::on_request(const RotationMessage& request) {
   std::string password = *agreed + access->secret;
   // An order for an earlier process only gets a report, which has this one's key.
   auto order = decrypt_with(password, kOrderTo + request.machine, request.body);
-  std::string report = report_text(layout_, order.has_value(), order ? obey(*order) : Status());
+  std::string report =
+      body_for(request, kit::Report::kRotationReport,
+               own_report(layout_, order.has_value(), order ? obey(*order) : Status()));
   Buffer answer = encode(
       RotationMessage{request.machine, request.sender_key, own_->certificate_pem,
                       encrypt_with(password, kReportOf + request.machine, report, ports_.random)});
@@ -104,7 +112,7 @@ void RotationKeeper::on_request(const RotationMessage& request) {
 }
 
 Status RotationKeeper::obey(const std::string& text) {
-  auto order = parse_rotation(parse_or_null(text));
+  auto order = parse_rotation(decoded_body(kit::Report::kRotation, text));
   if (!order) return order.error();
   auto config = read_config(layout_);
   if (!config) return config.error();
@@ -155,13 +163,14 @@ void KeyExchange::on_answer(const RotationMessage& answer) {
   std::string password = *agreed + secret_;
   auto text = decrypt_with(password, kReportOf + answer.machine, answer.body);
   if (!text) return;
-  boost::json::value report = parse_or_null(*text);
+  boost::json::value report = decoded_body(kit::Report::kRotationReport, *text);
   if (!order_ || flag_in(report, "obeyed")) {
     reports_[answer.machine] = report_from(report);
     waiting_.erase(request);
   } else if (std::exchange(request->second.machine_key, answer.machine_key) != answer.machine_key) {
-    request->second.body = encrypt_with(password, kOrderTo + answer.machine,
-                                        boost::json::serialize(as_json(*order_)), ports_.random);
+    request->second.body =
+        encrypt_with(password, kOrderTo + answer.machine,
+                     body_for(answer, kit::Report::kRotation, as_json(*order_)), ports_.random);
     ports_.bus.publish(bus::rotation_requests(subjects_), encode(request->second));
   }
 }

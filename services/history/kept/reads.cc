@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "bus/kit/reports.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
@@ -134,15 +135,16 @@ Result<inquiry::Notes> read_usage(inquiry::Source& source, const Fetch& fetch,
                                   const UsageRequest& request, const OnUsage& on_usage) {
   NodeQuestions questions{
       {&schema::builtin_kind("", request.query.of_node ? "nodes" : "pods"), request.ns, ""}};
+  Query query = request.query;
+  query.as_table = true;
   for (const std::string& node : request.nodes) {
-    questions.options[node].command = request.query.words();
+    questions.options[node].command = query.words();
     questions.options[node].since = request.since_ns;
   }
   return ask_nodes(source, fetch, questions, [&](const std::string& node, const std::string& text) {
-    boost::system::error_code ignored;
-    boost::json::value answer = boost::json::parse(text, ignored);
-    if (!answer.is_object()) return false;
-    on_usage(node, std::move(answer));
+    auto answer = kit::decode_report(kit::Report::kUsage, as_bytes(text));
+    if (!answer) return false;
+    on_usage(node, *std::move(answer));
     return true;
   });
 }

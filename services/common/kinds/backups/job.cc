@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/json/parse.hpp>
+#include <boost/endian/conversion.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "bus/kit/reports.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
@@ -18,9 +19,18 @@ namespace json = boost::json;
 
 constexpr std::array<std::string_view, 3> kActions = {"hold", "save", "restore"};
 
-json::value parse_line(std::string_view line) {
-  boost::system::error_code ignored;
-  return json::parse(line, ignored);
+constexpr size_t kHeadBytes = 1 + sizeof(uint32_t);
+
+std::string framed(kit::Report table, const json::value& value, Form form) {
+  if (form == Form::kJson) return json::serialize(value) + "\n";
+  Buffer head(kHeadBytes), body = kit::encode_report(table, value);
+  boost::endian::store_little_u32(&head[1], static_cast<uint32_t>(body.size()));
+  return std::string(as_text(head)).append(as_text(body));
+}
+
+json::value unframed(kit::Report table, std::string_view message) {
+  if (message.starts_with('\0')) message.remove_prefix(std::min(kHeadBytes, message.size()));
+  return kit::decode_report(table, as_bytes(message)).value_or(nullptr);
 }
 
 std::string excerpt(std::string_view text) {
@@ -42,7 +52,7 @@ std::string_view part_of(std::string_view line, std::string_view start, std::str
 
 }  // namespace
 
-std::string line_of(const Job& job) {
+std::string message_of(const Job& job, Form form) {
   json::object out{{"action", kActions.at(static_cast<size_t>(job.action))},
                    {"namespace", job.ns},
                    {"claims", json::array(job.claims.begin(), job.claims.end())},
@@ -56,19 +66,32 @@ std::string line_of(const Job& job) {
                    {"replace", job.replace},
                    {"limitSeconds", job.limit_seconds},
                    {"partial", job.partial}};
-  return json::serialize(out) + "\n";
+  return framed(kit::Report::kBackupJob, out, form);
 }
 
-std::string line_of(const Reply& reply) {
+std::string message_of(const Reply& reply, Form form) {
   json::object out{{"snapshot", reply.snapshot},
                    {"summary", repaired_utf8(reply.summary)},
                    {"output", repaired_utf8(reply.output)},
                    {"held", reply.held}};
-  return json::serialize(out) + "\n";
+  return framed(kit::Report::kBackupReply, out, form);
 }
 
-Result<Job> parse_job(std::string_view line) {
-  json::value v = parse_line(line);
+std::string take_message(std::string* input) {
+  size_t size = 0;
+  if (!input->starts_with('\0')) {
+    size = input->find('\n') + 1;  // one more than npos is 0
+  } else if (input->size() >= kHeadBytes) {
+    size = kHeadBytes + boost::endian::load_little_u32(&as_bytes(*input)[1]);
+  }
+  if (size > input->size()) return "";
+  std::string out = input->substr(0, size);
+  input->erase(0, size);
+  return out;
+}
+
+Result<Job> parse_job(std::string_view message) {
+  json::value v = unframed(kit::Report::kBackupJob, message);
   auto action = std::ranges::find(kActions, text_in(v, "action"));
   if (action == kActions.end())
     return Error(Code::kBadRequest, "this kubelet doesn't know the requested step of a backup");
@@ -99,8 +122,8 @@ Result<Job> parse_job(std::string_view line) {
   return out;
 }
 
-Result<Reply> parse_reply(std::string_view line) {
-  json::value v = parse_line(line);
+Result<Reply> parse_reply(std::string_view message) {
+  json::value v = unframed(kit::Report::kBackupReply, message);
   Reply out{string_in(v, "snapshot"), excerpt(text_in(v, "summary")), string_in(v, "output"),
             flag_in(v, "held")};
   if (!v.is_object() || (!out.snapshot.empty() && !is_snapshot_id(out.snapshot)))

@@ -1,8 +1,12 @@
 // What the machine that takes or restores a backup sends to a node, and gets back. Pure.
 //
-// A stream starts with the Job, as a line of JSON on kIn. After it, kOut has the requests of the
-// node's restic to the claim's repository and kIn their answers, in the HTTP/2 of `rclone serve
-// restic --stdio`. Each Reply is a line on kErr.
+// A stream starts with kGreeting on kIn, an empty Reply on kErr, and the Job on kIn. After that,
+// kOut has the requests of the node's restic to the claim's repository and kIn their answers, in
+// the HTTP/2 of `rclone serve restic --stdio`. Each further Reply is on kErr too.
+//
+// A message is a zero byte, a size of 32 bits, and a table of schemas/bus/orders.fbs. For programs
+// of 0.2.0 it is a line of JSON. They send no greeting, and end a stream that has one with
+// kBadRequest.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +20,10 @@
 namespace kubus::backups {
 
 // Of a Job, and of all Replies to it.
-inline constexpr size_t kMaxLineBytes = 128 << 10;
+inline constexpr size_t kMaxMessageBytes = 128 << 10;
+inline constexpr std::string_view kGreeting = "\n";
+
+enum class Form : uint8_t { kTable, kJson };
 
 struct Job {
   enum class Action : uint8_t {
@@ -51,12 +58,13 @@ struct Reply {
   bool held = false;  // kHold: the commands before the backup have succeeded
 };
 
-// Both end with a newline.
-std::string line_of(const Job& job);
-std::string line_of(const Reply& reply);
-// kBadRequest: the line is malformed. Errors never quote it.
-Result<Job> parse_job(std::string_view line);
-Result<Reply> parse_reply(std::string_view line);
+std::string message_of(const Job& job, Form form);
+std::string message_of(const Reply& reply, Form form);
+// Removes the first message from the input, and returns it; "" if it is incomplete.
+std::string take_message(std::string* input);
+// Both read either form. kBadRequest: the message is malformed. Errors never quote it.
+Result<Job> parse_job(std::string_view message);
+Result<Reply> parse_reply(std::string_view message);
 
 bool is_snapshot_id(std::string_view text);
 

@@ -15,8 +15,9 @@ namespace kubus::kept {
 std::vector<std::string> Query::words() const {
   std::vector<std::string> out{std::to_string(until_ns), owner, of_node ? "node" : "pods",
                                std::to_string(after)};
-  if (step_seconds != 0)
+  if (step_seconds != 0 || as_table)
     out.insert(out.end(), {std::to_string(step_seconds), detailed ? "rows" : "sums"});
+  if (as_table) out.emplace_back("table");
   return out;
 }
 
@@ -30,6 +31,7 @@ std::optional<Query> Query::from(const std::vector<std::string>& words) {
   if (words.size() < kWords + 2) return out;
   out.step_seconds = leading_integer<uint32_t>(words[kWords]);
   out.detailed = words[kWords + 1] == "rows";
+  out.as_table = words.size() > kWords + 2 && words[kWords + 2] == "table";
   return out;
 }
 

@@ -29,9 +29,8 @@ inline bool is_about_requests(std::string_view subresource) {
 inline constexpr const char* kHoursAnnotation = "kubus.io/keep-log-hours";
 inline constexpr int64_t kMaxHours = 168;
 
-// Travels in Connect.command. With Connect.since, kUsage returns a series:
-// {"points":[{"minute","cpuMilli","memoryBytes","pods"}]}, in minutes since 1970. Without it,
-// kUsage returns one measurement in the form of a kubelet's present usage.
+// Travels in Connect.command. kUsage returns the table Usage of schemas/bus/reports.fbs: a series
+// with Connect.since, and otherwise one measurement.
 struct Query {
   int64_t until_ns = 0;
   std::string owner;  // only Pods that have it among owners_of(); "": all
@@ -41,6 +40,8 @@ struct Query {
   // For kRequests, whose owner may also be a route or a Service.
   uint32_t step_seconds = 0;
   bool detailed = false;  // a row for each rule and Pod, instead of one for the route
+  // For kUsage. The answer is JSON without it, or if the store or the kubelet is of 0.2.0.
+  bool as_table = false;
 
   std::vector<std::string> words() const;
   // Returns nullopt if the words are malformed.
