@@ -11,6 +11,7 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
+from bus_json import check_bus_json  # noqa: E402
 from callbacks import check_callbacks  # noqa: E402
 
 MOST_FILE_LINES = 800
@@ -250,6 +251,7 @@ def check_tree(root):
             check_callbacks(name, text, findings)
     check_cycles(root, findings)
     check_links(root, findings)
+    check_bus_json(root, findings)
     check_versions(root, findings)
     for component in sorted({component_of(p.relative_to(root).as_posix()) for p in sources(root)}):
         readme = root / component / "README.md"
@@ -297,6 +299,8 @@ def self_test():
         "services/a/named.cc": 'auto done = [this] {};\nports_.workers.run("a", [this] {}, std::move(done));\n',
         "services/a/long.cc": "// x\n" * (MOST_FILE_LINES + 1),
         "services/a/function.cc": f"void g() {{\n{long_body}}}\n",
+        "schemas/bus/a.fbs": 'table A {\n  /// As JSON.\n  b:[ubyte];\n  c:string (json: "C");\n}\n',
+        "schemas/bus/b.fbs": "table A { b:string (raw_json); }\n",
         "docs/file.md": "# A\n\n[itself](#a), [nothing](missing.md), `[code](missing.md)`\n",
         "docs/heading.md": "# The `a` page\n\n[itself](heading.md#the-a-page), [nothing](#b)\n\n```\n# b\n```\n",
     }
