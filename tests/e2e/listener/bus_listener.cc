@@ -159,9 +159,9 @@ class Listener {
         out += json_in(inner, *flatbuffers::GetFieldT(table, *field));
         continue;
       }
-      for (const auto* item :
-           *flatbuffers::GetFieldV<flatbuffers::Offset<flatbuffers::Table>>(table, *field))
-        out += json_in(inner, *item);
+      const auto* items =
+          flatbuffers::GetFieldV<flatbuffers::Offset<flatbuffers::Table>>(table, *field);
+      for (const auto* item : *items) out += json_in(inner, *item);
     }
     return out;
   }
