@@ -133,12 +133,29 @@ std::string_view controller_uid(const Object& object) {
   return whole_kind(object) ? text_of(controller_reference(object)->uid()) : "";
 }
 
+std::optional<ObjectKey> owner_key(const Object& part) {
+  const schema::KindInfo* kind = whole_kind(part);
+  if (!kind) return std::nullopt;
+  return ObjectKey{kind, std::string(part.ns()), string_of(controller_reference(part)->name())};
+}
+
+ObjectKey workload_key(Object part, const std::function<Object(const ObjectKey&)>& read,
+                       const std::function<std::optional<ObjectKey>(const Object&)>& owner) {
+  constexpr int kMaxSteps = 3;  // owners can form a circle
+  ObjectKey key = part.key();
+  for (int i = 0; part && i < kMaxSteps; ++i) {
+    auto next = owner(part);
+    if (!next) break;
+    key = *std::move(next);
+    part = read(key);
+  }
+  return key;
+}
+
 Object owner_of(View& view, const Object& object) {
-  const schema::KindInfo* kind = whole_kind(object);
-  if (!kind) return {};
-  const auto* reference = controller_reference(object);
-  auto owner = view.find({kind, std::string(object.ns()), string_of(reference->name())});
-  return owner && *owner && owner->uid() == text_of(reference->uid()) ? *owner : Object();
+  auto key = owner_key(object);
+  Object owner = key ? view.find(*key).value_or(Object()) : Object();
+  return owner && owner.uid() == controller_uid(object) ? owner : Object();
 }
 
 Object workload_of(View& view, const Object& object) {

@@ -2,6 +2,7 @@
 // trouble is its workload. Normal transients are no findings. Pure.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -33,6 +34,13 @@ bool is_custom(const schema::KindInfo& kind);
 // False if the object of such a kind has no finding, whatever the time. It may be empty.
 bool may_have_finding(const Object& custom);
 
+// Returns the key of the workload that the object is directly a part of.
+std::optional<ObjectKey> owner_key(const Object& part);
+// Follows `owner` for up to three steps, and returns the last key: the part's own if it has no
+// owner. An empty object from `read` ends the walk at that key.
+ObjectKey workload_key(
+    Object part, const std::function<Object(const ObjectKey&)>& read,
+    const std::function<std::optional<ObjectKey>(const Object&)>& owner = owner_key);
 // Returns the workload that the object is a part of, such as a Pod's Deployment; else the object.
 Object workload_of(View& view, const Object& object);
 // Returns the uid of the workload that the object is directly a part of; "" if there is none.

@@ -60,6 +60,17 @@ class Diagnosis : public ::testing::Test, public testing::States, public inquiry
   Finding found_;
 };
 
+TEST_F(Diagnosis, WalksFromAPodToItsWorkload) {
+  Object web = workload("deployments", "web", 1);
+  Object set = workload("replicasets", "v1", 1, "", part_of(web));
+  Object part = pod("a", part_of(set), true, running());
+  auto read = [&](const ObjectKey& key) { return c.store.find(key); };
+  EXPECT_EQ(workload_key(part, read).name, "web");
+  EXPECT_EQ(workload_key(web, read).name, "web");
+  EXPECT_EQ(workload_key(part, [](const ObjectKey&) { return Object(); }).name, "v1");
+  EXPECT_EQ(workload_key(part, read, [](const Object& self) { return self.key(); }).name, "a");
+}
+
 TEST_F(Diagnosis, ReportsCrashingPodsOnceForTheirDeployment) {
   Object web = workload("deployments", "web", 3);
   pod("old", part_of(workload("replicasets", "v1", 1, "", part_of(web))), true, running());

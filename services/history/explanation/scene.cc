@@ -9,6 +9,7 @@
 #include "services/common/kinds/admission/pod_resources.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/policy/policy.h"
+#include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/explanation/changes.h"
 #include "services/history/undo/revert.h"
@@ -219,15 +220,11 @@ std::function<bool(const Object&)> selection_of(const Object& object) {
 }
 
 ObjectKey whole_of(Reader& reader, Object part) {
-  constexpr size_t kMaxLevels = 3;
-  ObjectKey key = part.key();
-  for (size_t i = 0; part && i < kMaxLevels; ++i) {
-    auto owner = controller_of(part, reader.kinds());
-    if (!owner || owner->kind->custom) break;
-    key = *owner;
-    part = last_version_of(reader, key);
-  }
-  return key;
+  auto read = [&](const ObjectKey& key) { return last_version_of(reader, key); };
+  return diagnosis::workload_key(std::move(part), read, [&](const Object& object) {
+    auto owner = controller_of(object, reader.kinds());
+    return owner && !owner->kind->custom ? owner : std::nullopt;
+  });
 }
 
 }  // namespace kubus::explanation

@@ -64,20 +64,13 @@ Trouble::Step step_of(const Object& problem, Moment at, const schema::Registry& 
 
 // Returns the workload of a part, as far as the part itself tells.
 std::optional<ObjectKey> whole_of(const Object& part) {
-  std::string_view uid = diagnosis::controller_uid(part);
-  if (uid.empty()) return std::nullopt;
-  for (const auto* owner : *part.meta().owner_references()) {
-    const auto* kind = schema::builtin_registry().by_api_version(text_of(owner->api_version()),
-                                                                 text_of(owner->kind()));
-    if (kind == nullptr || text_of(owner->uid()) != uid) continue;
-    ObjectKey key{kind, std::string(part.ns()), string_of(owner->name())};
-    auto hash = part.label("pod-template-hash");
-    if (kind->builtin_name() != "ReplicaSet" || !hash || !key.name.ends_with(*hash)) return key;
-    key.name.resize(key.name.size() - std::min(key.name.size(), hash->size() + 1));
-    key.kind = &builtin_kind("apps", "deployments");
-    return key;
-  }
-  return std::nullopt;
+  auto key = diagnosis::owner_key(part);
+  if (!key || key->kind->builtin_name() != "ReplicaSet") return key;
+  auto hash = part.label("pod-template-hash");
+  if (!hash || !key->name.ends_with(*hash)) return key;
+  key->name.resize(key->name.size() - std::min(key->name.size(), hash->size() + 1));
+  key->kind = &builtin_kind("apps", "deployments");
+  return key;
 }
 
 std::vector<ObjectKey> uses_of(const Object& workload) {

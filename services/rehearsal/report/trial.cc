@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "schemas/lib/object_meta.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/inquiry/object_reads.h"
@@ -49,16 +48,7 @@ Object Trial::last_known(const ObjectKey& key) {
 }
 
 ObjectKey Trial::workload_of(const Object& pod) {
-  ObjectKey key = pod.key();
-  // A Pod's owner can't be a Pod, and only its owner can be a part again.
-  for (Object part = pod; part && !diagnosis::controller_uid(part).empty();) {
-    const auto* owner = controller_reference(part);
-    key.kind = schema::builtin_registry().by_api_version(text_of(owner->api_version()),
-                                                         text_of(owner->kind()));
-    key.name = text_of(owner->name());
-    part = last_known(key);
-  }
-  return key;
+  return diagnosis::workload_key(pod, [this](const ObjectKey& key) { return last_known(key); });
 }
 
 std::string Trial::name(const ObjectKey& key) const {
