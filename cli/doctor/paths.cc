@@ -10,6 +10,7 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/host/node/endpoints.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/policy/policy.h"
 
@@ -24,28 +25,10 @@ constexpr uint16_t kDiscardPort = 9, kDnsPort = 53;
 constexpr char kDnsQuestion[] =
     "kb\1\0\0\1\0\0\0\0\0\0\12kubernetes\7default\3svc\7cluster\5local\0\0\1\0\1";
 
-struct ReadyEndpoint {
-  std::string address, node;
-  uint16_t port = 0;  // 0: it has none of that name
-  bool is_pod = false;
-};
+using agents::PortEndpoint;
 
-std::vector<ReadyEndpoint> ready_endpoints(const Object& slice, std::string_view port_name) {
-  const auto* s = slice.as<discovery::v1::EndpointSlice>();
-  std::vector<ReadyEndpoint> out;
-  if (text_of(s->address_type()) != "IPv4" || !s->endpoints()) return out;
-  uint16_t port = 0;
-  for (flatbuffers::uoffset_t i = 0; s->ports() && i < s->ports()->size(); ++i) {
-    if (text_of(s->ports()->Get(i)->name()) == port_name)
-      port = static_cast<uint16_t>(s->ports()->Get(i)->port().value_or(0));
-  }
-  for (const auto* e : *s->endpoints()) {
-    if (e->conditions() && !e->conditions()->ready().value_or(true)) continue;
-    if (!e->addresses() || e->addresses()->size() == 0) continue;
-    out.push_back({e->addresses()->Get(0)->str(), string_of(e->node_name()), port,
-                   e->target_ref() && text_of(e->target_ref()->kind()) == "Pod"});
-  }
-  return out;
+std::vector<PortEndpoint> ready_on_any_port(const std::vector<Object>& slices) {
+  return agents::endpoints_of_port(slices, "", "", ip::Family::kV4, kDiscardPort).ready;
 }
 
 class PathPlanner {
@@ -56,15 +39,14 @@ class PathPlanner {
     }
     for (const Object& pod : view.pods) add_pod(pod);
     for (const Object& slice : view.slices) {
-      slices_.emplace(
-          fmt::format("{}/{}", slice.ns(), slice.label("kubernetes.io/service-name").value_or("")),
-          slice);
+      auto service = slice.label("kubernetes.io/service-name").value_or("");
+      slices_[fmt::format("{}/{}", slice.ns(), service)].push_back(slice);
       if (is_isolated(slice.ns(), nullptr, &policy::Policy::ingress)) continue;
-      for (const ReadyEndpoint& e : ready_endpoints(slice, "")) {
+      for (const PortEndpoint& e : ready_on_any_port({slice})) {
         auto address = ip::parse_address(e.address);
-        bool on_pod_network = address && address->family == ip::Family::kV4 &&
-                              view.pod_ranges.contains({*address, *address});
-        if (e.is_pod && on_pod_network && e.node != view.node) add_target(e.node, e.address);
+        bool on_pod_network = address && view.pod_ranges.contains({*address, *address});
+        std::string node = string_of(e.endpoint->node_name());
+        if (e.is_pod && on_pod_network && node != view.node) add_target(node, e.address);
       }
     }
   }
@@ -132,12 +114,8 @@ class PathPlanner {
     if (address.empty() || !spec->ports() || spec->ports()->size() == 0) return;
     const auto* port = spec->ports()->Get(0);
     auto number = static_cast<uint16_t>(port->port().value_or(0));
-    std::vector<ReadyEndpoint> endpoints;
-    for (auto [at, end] = slices_.equal_range(name); at != end; ++at) {
-      for (ReadyEndpoint& e : ready_endpoints(at->second, text_of(port->name())))
-        endpoints.push_back(std::move(e));
-    }
-    if (name == "kube-system/kube-dns") return add_path_to_dns(address, !endpoints.empty());
+    if (name == "kube-system/kube-dns")
+      return add_path_to_dns(address, !ready_on_any_port(slices_[name]).empty());
     if (name == "default/kubernetes") {
       out_.push_back({"the API", true, view_.api_elsewhere, "proxy"});
       for (const std::string& from : senders_)
@@ -146,7 +124,8 @@ class PathPlanner {
                text_of(spec->internal_traffic_policy()) != "Local" &&
                !is_isolated(service.ns(), nullptr, &policy::Policy::ingress) &&
                !service.label("service.kubernetes.io/service-proxy-name")) {
-      add_path_to_service(name, address, number, endpoints);
+      auto endpoints = agents::endpoints_of_port(slices_[name], text_of(port->name()), "TCP");
+      add_path_to_service(name, address, number, endpoints.ready);
     }
   }
 
@@ -165,16 +144,16 @@ class PathPlanner {
 
   // Only Services of the cluster's own Pods: others lead to machines of other people.
   void add_path_to_service(const std::string& name, const std::string& address, uint16_t port,
-                           const std::vector<ReadyEndpoint>& endpoints) {
+                           const std::vector<PortEndpoint>& endpoints) {
     if (services_ == kMaxTriedServices || endpoints.size() > kMaxTriedEndpoints) return;
-    if (endpoints.empty() || !std::ranges::all_of(endpoints, &ReadyEndpoint::is_pod)) return;
+    if (endpoints.empty() || !std::ranges::all_of(endpoints, &PortEndpoint::is_pod)) return;
     auto from = std::ranges::find_if(senders_, [&](const std::string& pod) {
-      return view_.hairpin || std::ranges::count(endpoints, pod, &ReadyEndpoint::address) == 0;
+      return view_.hairpin || std::ranges::count(endpoints, pod, &PortEndpoint::address) == 0;
     });
     if (from == senders_.end()) return;
     Path path{fmt::format("the Service {}", name), false, false, "proxy"};
     path.tries.push_back(probe(Probe::Kind::kPort, *from, address, port));
-    for (const ReadyEndpoint& e : endpoints)
+    for (const PortEndpoint& e : endpoints)
       path.controls.push_back(probe(Probe::Kind::kPort, *from, e.address, e.port));
     out_.push_back(std::move(path));
     ++services_;
@@ -182,7 +161,7 @@ class PathPlanner {
 
   const NetworkView& view_;
   std::multimap<std::string, policy::Policy, std::less<>> policies_;  // by namespace
-  std::multimap<std::string, Object> slices_;                         // by "namespace/service"
+  std::map<std::string, std::vector<Object>> slices_;                 // by "namespace/service"
   std::vector<std::string> senders_;  // addresses of this node's Pods that may connect anywhere
   std::string any_pod_;
   std::map<std::string, std::set<std::string>> targets_;  // by node: Pods that anybody may reach

@@ -27,6 +27,7 @@ void add(const discovery::v1::Endpoint& e, uint16_t port, std::optional<ip::Fami
   std::string_view address = text_of(e.addresses()->Get(0));
   PortEndpoint found{family ? ip::canonical(address, *family) : std::string(address), port, &e};
   if (found.address.empty()) return;
+  found.is_pod = e.target_ref() && text_of(e.target_ref()->kind()) == "Pod";
   const auto* c = e.conditions();
   if (!c || c->ready().value_or(true)) {
     to->ready.push_back(std::move(found));

@@ -28,6 +28,7 @@ struct PortEndpoint {
   std::string address;
   uint16_t port = 0;
   const discovery::v1::Endpoint* endpoint = nullptr;  // in its slice
+  bool is_pod = false;
 };
 
 // New connections go to ready endpoints. If there are none, terminating ones that still serve take

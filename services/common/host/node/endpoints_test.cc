@@ -59,6 +59,14 @@ TEST(PortEndpoints, OthersPortsProtocolsAndFamiliesAreIgnored) {
   EXPECT_EQ(usable({ready}, "other"), "");
 }
 
+TEST(EndpointsOfPort, MarksPods) {
+  std::vector slices{slice(R"({"addresses":["10.0.0.1"],"targetRef":{"kind":"Pod"}},
+      {"addresses":["10.0.0.2"],"targetRef":{"kind":"Node"}})")};
+  auto ready = endpoints_of_port(slices, "http", "TCP").ready;
+  EXPECT_TRUE(ready.at(0).is_pod);
+  EXPECT_FALSE(ready.at(1).is_pod);
+}
+
 TEST(EndpointsOfPort, AnyFamilyAndAFixedPort) {
   std::vector slices{slice(R"({"addresses":["fd00::1"]},{"addresses":["db.example"]})")};
   EXPECT_EQ(endpoints_of_port(slices, "http", "TCP", std::nullopt).ready.size(), 2U);

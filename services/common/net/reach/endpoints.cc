@@ -27,9 +27,7 @@ Result<std::vector<Endpoint>> endpoints_of(const Object& service, const std::vec
     for (const agents::PortEndpoint& e : found.ready) {
       Endpoint& added = out.emplace_back(Endpoint{e.address, e.port});
       const auto* ref = e.endpoint->target_ref();
-      if (ref == nullptr || text_of(ref->kind()) != "Pod" ||
-          text_of(ref->namespace_()) != service.ns())
-        continue;
+      if (!e.is_pod || text_of(ref->namespace_()) != service.ns()) continue;
       added.pod = string_of(ref->name());
       added.node = string_of(e.endpoint->node_name());
     }
