@@ -45,8 +45,7 @@ EventStream::~EventStream() = default;
 // Wraps a callback so that it does nothing once this attempt is over.
 template <class F>
 auto EventStream::mine(F f) {
-  return attempt_->lifetime.bind(
-      [f = std::move(f)](auto&&... args) { f(std::forward<decltype(args)>(args)...); });
+  return attempt_->lifetime.bind(std::move(f));
 }
 
 Revision EventStream::position() const {

@@ -384,16 +384,14 @@ void Gateway::serve_remote_cli(Exchange& exchange) {
 
 // The store decides who can get URLs that are no resources.
 void Gateway::answer_guarded_path(std::shared_ptr<Exchange> exchange) {
-  client_.call(path_review(exchange->request()),
-               lifetime_.bind([this, exchange](Result<kit::Answer> answer) {
-                 Status status =
-                     answer ? kit::status_of(answer->outcome()) : Status(answer.error());
-                 if (status) status = check_path_review(exchange->request(), *answer);
-                 if (!status) return answer_error(*exchange, status.error());
-                 if (exchange->request().path == kProvidersPath)
-                   return answer_providers(exchange, id_tokens_);
-                 monitoring_.answer(exchange);
-               }));
+  auto on_review = [this, exchange](Result<kit::Answer> answer) {
+    Status status = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
+    if (status) status = check_path_review(exchange->request(), *answer);
+    if (!status) return answer_error(*exchange, status.error());
+    if (exchange->request().path == kProvidersPath) return answer_providers(exchange, id_tokens_);
+    monitoring_.answer(exchange);
+  };
+  client_.call(path_review(exchange->request()), lifetime_.bind(on_review));
 }
 
 }  // namespace kubus::gateway

@@ -3,7 +3,6 @@
 #include "bus/kit/requests.h"
 #include "bus/metrics/replies.h"
 #include "bus/metrics/scrape.h"
-#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/gateway/api/answers.h"
@@ -78,7 +77,6 @@ class Monitoring::Measured final : public ForwardingExchange {
   Series& series_;
   bus::Clock& clock_;
   bus::Instant began_;
-  Lifetime lifetime_;
 };
 
 std::shared_ptr<Exchange> Monitoring::measure(std::shared_ptr<Exchange> exchange,

@@ -9,6 +9,7 @@
 
 #include "bus/kit/client.h"
 #include "bus/metrics/metrics.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/gateway/api/path.h"
 #include "services/gateway/http/http.h"
 
@@ -48,6 +49,7 @@ class Monitoring {
   std::map<std::tuple<const schema::KindInfo*, std::string, std::string, std::string_view>, Series>
       series_;
   std::list<Scrape> scrapes_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::gateway

@@ -70,8 +70,8 @@ class Scheduler {
   bool requesting_head_ = false;
   std::unique_ptr<bus::Timer> turn_, head_timer_;
   bus::Instant turn_at_;
-  kit::Election election_;  // destroyed first
   Lifetime lifetime_;
+  kit::Election election_;  // destroyed first
 };
 
 }  // namespace kubus::scheduler

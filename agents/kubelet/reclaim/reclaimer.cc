@@ -131,18 +131,17 @@ void Reclaimer::relieve(const Threshold& crossed, const Readings& now) {
 }
 
 void Reclaimer::measure(const Threshold& crossed, const Readings& now) {
-  edges_.runtime.usage(identity_.labels(),
-                       lifetime_.bind([this, crossed, now](Result<std::vector<Usage>> containers) {
-                         if (!containers) {
-                           ports_.log.warn("usage of containers: " + containers.error().message);
-                           busy_ = false;
-                           return;
-                         }
-                         PodsUse use{.containers = *std::move(containers),
-                                     .one_disk = now.one_disk};
-                         if (crossed.signal == Signal::kMemory) return evict(crossed, now, use);
-                         measure_on_disk(crossed, now, std::move(use));
-                       }));
+  auto on_usage = [this, crossed, now](Result<std::vector<Usage>> containers) {
+    if (!containers) {
+      ports_.log.warn("usage of containers: " + containers.error().message);
+      busy_ = false;
+      return;
+    }
+    PodsUse use{.containers = *std::move(containers), .one_disk = now.one_disk};
+    if (crossed.signal == Signal::kMemory) return evict(crossed, now, use);
+    measure_on_disk(crossed, now, std::move(use));
+  };
+  edges_.runtime.usage(identity_.labels(), lifetime_.bind(on_usage));
 }
 
 void Reclaimer::measure_on_disk(const Threshold& crossed, const Readings& now, PodsUse use) {

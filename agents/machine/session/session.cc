@@ -70,13 +70,12 @@ std::unique_ptr<Session> Session::without_cluster(const Layout& layout) {
 
 void Session::ask_for_kinds() {
   awaits_kinds_ = true;
-  client_->list_all(custom_kinds(), "", "", "",
-                    lifetime_.bind([this](const Result<kit::Page>& page) {
-                      awaits_kinds_ = false;
-                      if (!page) return;
-                      for (const Object& kind : page->items)
-                        (void)learn_kind(host_->ports().kinds, kind);
-                    }));
+  auto on_kinds = [this](const Result<kit::Page>& page) {
+    awaits_kinds_ = false;
+    if (!page) return;
+    for (const Object& kind : page->items) (void)learn_kind(host_->ports().kinds, kind);
+  };
+  client_->list_all(custom_kinds(), "", "", "", lifetime_.bind(on_kinds));
 }
 
 const schema::Registry& Session::kinds() const {

@@ -94,12 +94,13 @@ Status Nftables::watch(boost::asio::io_context& loop, const std::string& table) 
 }
 
 void Nftables::wait() {
+  auto on_readable = [this](const boost::system::error_code& error) {
+    if (error) return;
+    read();
+    wait();
+  };
   watch_->readable.async_wait(boost::asio::posix::stream_descriptor::wait_read,
-                              lifetime_.bind([this](const boost::system::error_code& error) {
-                                if (error) return;
-                                read();
-                                wait();
-                              }));
+                              lifetime_.bind(on_readable));
 }
 
 void Nftables::read() {

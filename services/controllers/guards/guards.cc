@@ -70,8 +70,8 @@ class BlockingRun : public inquiry::Source {
   std::function<void()> done_;
   wire::RequestT request_;
   std::optional<Result<kit::Answer>> answer_;
-  bus::Coroutine coroutine_;  // last: its destructor runs the rest of the function
   Lifetime lifetime_;
+  bus::Coroutine coroutine_;  // last: its destructor runs the rest of the function
 };
 
 // Returns when the Guard can be deleted, in Unix seconds; nullopt: it hasn't ended.

@@ -94,17 +94,16 @@ void TokenSecrets::reconcile(kit::Pass& pass) {
 
 // Confirms with the store that the account is gone: the cache may be behind.
 void TokenSecrets::confirm(const Object& secret, const std::string& account_uid) {
-  client_.list_all(*accounts_.options().kind, secret.ns(), "", "",
-                   lifetime_.bind([this, secret, account_uid](const Result<kit::Page>& page) {
-                     Object present = find(secrets_, key_of(secret));
-                     if (!present || present.revision() != secret.revision()) return;
-                     bool gone =
-                         page && std::ranges::none_of(page->items, [&](const Object& account) {
-                           return account.uid() == account_uid;
-                         });
-                     if (gone) orphaned_.emplace(secret.uid());
-                     reconciler_.add(key_of(secret), {}, gone ? bus::Duration() : kConfirmRetry);
-                   }));
+  auto on_accounts = [this, secret, account_uid](const Result<kit::Page>& page) {
+    Object present = find(secrets_, key_of(secret));
+    if (!present || present.revision() != secret.revision()) return;
+    bool gone = page && std::ranges::none_of(page->items, [&](const Object& account) {
+                  return account.uid() == account_uid;
+                });
+    if (gone) orphaned_.emplace(secret.uid());
+    reconciler_.add(key_of(secret), {}, gone ? bus::Duration() : kConfirmRetry);
+  };
+  client_.list_all(*accounts_.options().kind, secret.ns(), "", "", lifetime_.bind(on_accounts));
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

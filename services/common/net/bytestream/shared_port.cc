@@ -12,6 +12,8 @@
 #include <cerrno>
 #include <map>
 
+#include "schemas/lib/base/lifetime.h"
+
 namespace kubus::stream {
 namespace {
 
@@ -59,7 +61,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
 
 }  // namespace
 
-struct SharedPort::Impl : std::enable_shared_from_this<SharedPort::Impl> {
+struct SharedPort::Impl {
   using Tcp = boost::asio::ip::tcp;
   struct Silent {
     Tcp::socket socket;
@@ -68,14 +70,6 @@ struct SharedPort::Impl : std::enable_shared_from_this<SharedPort::Impl> {
 
   Impl(boost::asio::io_context& l, SharedPortOptions o)
       : loop(l), options(std::move(o)), acceptor(l), pause(l) {}
-
-  // Returns a handler that does nothing once the port is destroyed.
-  template <class F>
-  auto held(F f) {
-    return [weak = weak_from_this(), f](auto... arguments) {
-      if (auto self = weak.lock()) f(std::move(arguments)...);
-    };
-  }
 
   Status listen() {
     PortError code;
@@ -91,10 +85,10 @@ struct SharedPort::Impl : std::enable_shared_from_this<SharedPort::Impl> {
   }
 
   void accept() {
-    acceptor.async_accept(held([this](PortError code, Tcp::socket socket) {
+    acceptor.async_accept(lifetime.bind([this](PortError code, Tcp::socket socket) {
       if (code) {
         pause.expires_after(kPauseAfterFailedAccept);
-        return pause.async_wait(held([this](PortError) { accept(); }));
+        return pause.async_wait(lifetime.bind([this](PortError) { accept(); }));
       }
       wait_for_first_byte(std::move(socket));
       accept();
@@ -106,9 +100,9 @@ struct SharedPort::Impl : std::enable_shared_from_this<SharedPort::Impl> {
     uint64_t id = ++accepted;
     Silent added{std::move(socket), boost::asio::steady_timer(loop, options.max_silence)};
     Silent& one = silent.emplace(id, std::move(added)).first->second;
-    one.timer.async_wait(held([this, id](PortError) { silent.erase(id); }));
+    one.timer.async_wait(lifetime.bind([this, id](PortError) { silent.erase(id); }));
     one.socket.async_receive(boost::asio::buffer(&first, 1), Tcp::socket::message_peek,
-                             held([this, id](PortError, size_t) { on_first_byte(id); }));
+                             lifetime.bind([this, id](PortError, size_t) { on_first_byte(id); }));
   }
 
   void on_first_byte(uint64_t id) {
@@ -143,6 +137,7 @@ struct SharedPort::Impl : std::enable_shared_from_this<SharedPort::Impl> {
   uint64_t accepted = 0;
   unsigned char first = 0;
   std::shared_ptr<bool> relays = std::make_shared<bool>();  // each relay has a copy
+  Lifetime lifetime;
 };
 
 Result<std::unique_ptr<SharedPort>> SharedPort::open(boost::asio::io_context& loop,
