@@ -65,8 +65,10 @@ const std::vector<ActorInfo>& actors() {
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
                  {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
-                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}, {kKubus, "revocations"}, {"", "secrets", "kube-system"}},
-       .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}, {{"read"}, {"secrets"}, "kube-system"}, {{"create"}, {"revocations"}, "", kKubus}}, .single = true},
+                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}, {kKubus, "revocations"}, {"", "secrets", "kube-system"},
+                 {kKubus, "clustersettings"}},
+       .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}, {{"read"}, {"secrets"}, "kube-system"}, {{"create"}, {"revocations"}, "", kKubus},
+                   {{"create", "patch"}, {"clustersettings/*"}, "", kKubus}}, .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,
        .permits = cloud_permits(kEvents, kElections)},

@@ -66,6 +66,8 @@ Status take_kind(std::string_view text, std::string_view resource, const schema:
     return wrong(text, "users can be read and written by administrators only");
   if (grant->right == Right::kWrite && grant->kind->builtin_resource() == "revocations")
     return wrong(text, "certificates can be revoked by administrators only");
+  if (grant->right == Right::kWrite && grant->kind->builtin_resource() == "clustersettings")
+    return wrong(text, "the settings can be changed by administrators only");
   if (grant->right == Right::kWrite && grant->kind->builtin_resource() == "serviceaccounts")
     return wrong(text, "service accounts can be written by administrators only");
   if (grant->right == Right::kWrite && grant->kind->group == "rbac.authorization.k8s.io")

@@ -12,7 +12,9 @@
 #include "agents/machine/join/membership.h"
 #include "agents/machine/members/health.h"
 #include "agents/machine/rotation/procedure.h"
+#include "agents/machine/settings/choices.h"
 #include "agents/machine/setup/private_network.h"
+#include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/stats.h"
 #include "cli/doctor/checks.h"
@@ -167,6 +169,10 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   for (const Check& check : checks) add_to_report(check, &out);
   if (checks.back().subject != "store") check_node();
   report_saved_keys(**session, &out);
+  Check shared{.subject = "settings"};
+  if (checks.back().subject != "store" && !is_trial(layout))
+    shared.warnings = settings_not_in_force(**session);
+  if (!shared.warnings.empty()) add_to_report(shared, &out);
   if (auto providers = check_providers(layout, config)) add_to_report(*providers, &out);
   auto writes = check_writes(**session);
   if (writes) add_to_report(*writes, &out);

@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <signal.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -13,6 +12,7 @@
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/backups/upload.h"
 #include "agents/machine/backups/verify.h"
+#include "agents/machine/settings/choices.h"
 #include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "cli/cluster/backup_arguments.h"
@@ -20,6 +20,7 @@
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/validation/validation.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::cli::verb_backup {
@@ -33,6 +34,9 @@ void declare(Options* options) {
   options
       ->number("keep", "N", "With --to: delete all but the newest N backups of this cluster there")
       .range(1, INT32_MAX);
+  options->text("define", "NAME",
+                "With --to: make it this machine's destination for the schedule with that name "
+                "(default with --every: the machine's name)");
   options->flag("volumes", "With --to: also save the files of the local claims on all nodes");
   options->text("claim-timeout", "DURATION",
                 "With --volumes: the longest time for the files of one claim, and for the commands "
@@ -71,16 +75,14 @@ Status catch_up(const Layout& layout, const BackupSchedule& done, const LastBack
   return report_schedule(layout, *schedule, now);
 }
 
-void reload(const Layout& layout) {
-  if (pid_t pid = lock_owner(layout.lock()); pid != 0) ::kill(pid, SIGHUP);
+void await_schedule(const Layout& layout) {
+  if (std::string pending = await_shared_settings(layout); !pending.empty())
+    std::fprintf(stderr, "Warning: %s\n", pending.c_str());
 }
 
 Status stop_schedule(const Layout& layout) {
-  if (auto config = read_config(layout); !config) return config.error();
-  std::error_code code;
-  std::filesystem::remove(layout.backup_schedule(), code);
-  if (code) return Error(Code::kInternal, layout.backup_schedule() + ": " + code.message());
-  reload(layout);
+  if (Status s = choose_backup_schedule(layout, std::nullopt, ""); !s) return s;
+  await_schedule(layout);
   if (lock_owner(layout.lock()) != 0 && exists(layout.credentials("admin")))
     warn_about_report(withdraw_reports(layout));
   std::printf("no backups are scheduled\n");
@@ -128,12 +130,13 @@ Status save_at_destination(Session& session, const OptionValues& options) {
   LastBackup last{now, now, "", clock.wall_seconds() - now};
   if (!options.given("every")) {
     warn_about_report(catch_up(layout, schedule, last));
-    return {};
+    if (!options.given("define")) return {};
+    return define_backup_destination(layout, options.text("define"), schedule.destination);
   }
   if (Status s = write_last_backup(layout, last); !s) return s;
-  if (Status s = write_backup_schedule(layout, schedule); !s) return s;
+  if (Status s = choose_backup_schedule(layout, schedule, options.text("define")); !s) return s;
   warn_about_report(report_schedule(layout, schedule, last));
-  reload(layout);
+  await_schedule(layout);
   std::printf("another one follows every %s\n", duration_text(schedule.every).c_str());
   return {};
 }
@@ -186,6 +189,9 @@ Status back_up(const Invocation& call) {
     return stop_schedule(layout_of(options.text("state")));
   if (!to && (options.given("every") || options.given("keep")))
     return Error(Code::kBadRequest, "--every and --keep need --to");
+  if (options.given("define") &&
+      (!to || !validation::check_dns1123_subdomain(options.text("define")).empty()))
+    return Error(Code::kBadRequest, "--define needs --to, and a name such as offsite");
   if (!to && options.flag("volumes"))
     return Error(Code::kBadRequest,
                  "--volumes needs --to, as in `kubus backup --volumes --to /backup`");
@@ -214,7 +220,7 @@ Status run(const Invocation& call) {
   bool verifies = options.given("verify"),
        for_keys = options.given("save-keys") || options.flag("replace-key");
   bool saves = !call.words.empty() || options.flag("volumes");
-  for (const char* option : {"to", "every", "keep", "claim-timeout"})
+  for (const char* option : {"to", "every", "keep", "claim-timeout", "define"})
     saves |= options.given(option);
   if (int{verifies} + int{for_keys} + int{saves} > 1)
     return Error(Code::kBadRequest,

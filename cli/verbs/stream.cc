@@ -6,8 +6,10 @@
 #include <limits>
 #include <optional>
 
+#include "agents/machine/settings/choices.h"
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "bus/kit/requests.h"
 #include "bus/nats/jetstream.h"
@@ -119,9 +121,12 @@ Status apply(const Layout& layout, ClusterConfig config, bool deletes = false) {
   config.stream_changed =
       std::max(config.stream_changed + 1, static_cast<uint64_t>(::time(nullptr)) * 1000);
   if (deletes) config.stream_deleted = config.stream_changed;
+  if (config.follows_store) choose_setting("streamEvents", &config);
   if (Status s = write_config(layout, config); !s) return s;
   machine::remove_deleted_streams(config, layout);
   if (pid_t pid = lock_owner(layout.lock()); pid != 0) ::kill(pid, SIGHUP);
+  if (std::string pending = await_shared_settings(layout); !pending.empty())
+    std::fprintf(stderr, "Warning: %s\n", pending.c_str());
   return {};
 }
 
@@ -159,8 +164,10 @@ Status rebuild(const Invocation& call) {
 
 Status enable(const Invocation& call, const Layout& layout, ClusterConfig config) {
   config.stream = true;
-  if (call.options.has("max-bytes"))
+  if (call.options.has("max-bytes")) {
     config.stream_max_bytes = static_cast<uint64_t>(call.options.number("max-bytes"));
+    if (config.follows_store) choose_setting("streamMaxBytes", &config);
+  }
   if (Status s = apply(layout, config); !s) return s;
   if (lock_owner(layout.lock()) == 0) {
     std::printf("the next `kubus up` creates the stream\n");

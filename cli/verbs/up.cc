@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "agents/machine/join/membership.h"
+#include "agents/machine/settings/choices.h"
 #include "agents/machine/setup/components.h"
 #include "agents/machine/setup/places.h"
 #include "agents/machine/setup/prepare.h"
@@ -17,7 +18,6 @@
 #include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/passwords.h"
-#include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
@@ -33,6 +33,7 @@
 #include "services/common/host/node/stop_request.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 
 namespace kubus::cli::verb_up {
 namespace {
@@ -160,13 +161,6 @@ RequestedPlaces requested_ports(const Invocation& call) {
           .nodes_port = port_given(call, "nodes-port")};
 }
 
-Status check_balancers_beside_pods(const ClusterConfig& c, const Layout& layout) {
-  std::string added = machine::read_added_ranges(layout);
-  if (!machine::overlap(c.load_balancer_range, added)) return {};
-  return Error(Code::kBadRequest, "--load-balancer-range " + c.load_balancer_range +
-                                      " overlaps the added Pod ranges " + added);
-}
-
 // `c`: the settings of an existing cluster, with the options.
 Result<ClusterConfig> present_config(const Invocation& call, ClusterConfig c, Claims* claims) {
   if (Status s = choose_address(call, &c); !s) return s.error();
@@ -277,6 +271,10 @@ Status create(const Invocation& call, const Layout& layout) {
 
 Status start_again(const Invocation& call, const Layout& layout, const ClusterConfig& present) {
   Claims claims;
+  if (auto saved = read_config(layout)) {
+    auto lowered = settings::lowered_limits(shared_values(*saved), shared_values(present));
+    if (!lowered.empty()) std::fprintf(stderr, "Data: %s\n", settings::loss_text(lowered).c_str());
+  }
   auto config = present_config(call, present, &claims);
   return config ? start(call, layout, *config) : Status(config.error());
 }
@@ -354,10 +352,7 @@ Result<Settings> take_changes(const Invocation& call, const Layout& layout, Clus
   if (Settings ignored = ignored_options(call.options, *config); !ignored.empty())
     note("a node ignores " + option_names(ignored) + "; set that on the control plane");
   if (Status s = check_fixed_settings(*taken, *config, *requested); !s) return s.error();
-  if (Status s = check_settings(*requested); !s) return s.error();
-  if (Status s = check_balancers_beside_pods(*requested, layout); !s) return s.error();
-  if (requested->api_names != config->api_names && !exists(layout.pki("ca.key")))
-    return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
+  if (Status s = check_changed_settings(layout, *config, *requested); !s) return s.error();
   if (!config->joined()) return taken;
   Status s = follow_address(call, layout, *config, requested);
   if (s) s = check_joined(layout, *requested);
@@ -406,6 +401,7 @@ Status start_or_await(const Invocation& call, const Layout& layout) {
   Status s = config ? start_again(call, layout, requested) : create(call, layout);
   if (s) s = finish_switch(call, layout, *network);
   if (!s) return s;
+  if (call.options.number("wait") != 0) note(await_shared_settings(layout));
   for (const std::string& command : taint_commands(config ? *config : requested, requested))
     note("a node can't remove or change its taints; run `" + command + "`");
   std::printf("ready after %.1f s\n", now_seconds() - began);

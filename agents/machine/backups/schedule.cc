@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <filesystem>
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/utf8.h"
@@ -17,27 +18,42 @@ Result<BackupSchedule> read_backup_schedule(const Layout& layout) {
   Error malformed(Code::kBadRequest, path + " needs a destination, everySeconds above 0, and keep");
   try {
     boost::json::value v = boost::json::parse(*text);
-    BackupSchedule out{std::string(v.at("destination").as_string()),
-                       std::chrono::seconds(v.at("everySeconds").as_int64()),
-                       v.at("keep").as_int64(), flag_in(v, "volumes")};
-    if (int64_t seconds = number_in(v, "claimTimeoutSeconds"); seconds > 0)
-      out.claim_timeout = std::chrono::seconds(seconds);
-    if (out.every.count() <= 0 || out.keep < 0) return malformed;
+    BackupSchedule out = schedule_of(std::string(v.at("destination").as_string()), v.as_object());
+    if (out.every.count() <= 0 || v.at("keep").as_int64() < 0) return malformed;
     return out;
   } catch (const std::exception&) {
     return malformed;
   }
 }
 
-Status write_backup_schedule(const Layout& layout, const BackupSchedule& schedule) {
-  boost::json::object o{{"destination", schedule.destination},
+BackupSchedule schedule_of(const std::string& destination, const boost::json::object& fields) {
+  BackupSchedule out{destination, std::chrono::seconds(number_in(fields, "everySeconds")),
+                     number_in(fields, "keep"), flag_in(fields, "volumes")};
+  if (int64_t seconds = number_in(fields, "claimTimeoutSeconds"); seconds > 0)
+    out.claim_timeout = std::chrono::seconds(seconds);
+  return out;
+}
+
+boost::json::object schedule_as_json(const BackupSchedule& schedule,
+                                     const std::string& destination) {
+  boost::json::object o{{"destination", destination},
                         {"everySeconds", schedule.every.count()},
                         {"keep", schedule.keep}};
   if (schedule.volumes) {
     o["volumes"] = true;
     o["claimTimeoutSeconds"] = schedule.claim_timeout.count();
   }
-  return write_file(layout.backup_schedule(), boost::json::serialize(o) + "\n");
+  return o;
+}
+
+Status write_backup_schedule(const Layout& layout, const std::optional<BackupSchedule>& schedule) {
+  std::string path = layout.backup_schedule();
+  if (schedule)
+    return write_file(
+        path, boost::json::serialize(schedule_as_json(*schedule, schedule->destination)) + "\n");
+  std::error_code code;
+  std::filesystem::remove(path, code);
+  return code ? Error(Code::kInternal, path + ": " + code.message()) : Status();
 }
 
 LastBackup read_last_backup(const Layout& layout) {

@@ -1,8 +1,10 @@
 // When and where a cluster saves backups by itself, and how the last attempt ended.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "agents/machine/state/layout.h"
@@ -17,11 +19,17 @@ struct BackupSchedule {
   bool volumes = false;  // with the files of claims
   // For the files of each claim, for the commands before them, and for those after them.
   std::chrono::seconds claim_timeout = std::chrono::hours(4);
+  friend bool operator==(const BackupSchedule&, const BackupSchedule&) = default;
 };
+// The fields are those of backups.json, and of a schedule in the ClusterSettings.
+BackupSchedule schedule_of(const std::string& destination, const boost::json::object& fields);
+boost::json::object schedule_as_json(const BackupSchedule& schedule,
+                                     const std::string& destination);
 
 // kNotFound: the cluster has none; kBadRequest: the file is malformed.
 Result<BackupSchedule> read_backup_schedule(const Layout& layout);
-Status write_backup_schedule(const Layout& layout, const BackupSchedule& schedule);
+// nullopt removes it.
+Status write_backup_schedule(const Layout& layout, const std::optional<BackupSchedule>& schedule);
 
 // Times are Unix seconds.
 struct LastBackup {

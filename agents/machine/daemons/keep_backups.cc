@@ -43,9 +43,7 @@ bool report_last(const Layout& layout, const BackupSchedule& schedule, const Las
   return s.ok();
 }
 
-}  // namespace
-
-Status keep_backups(const Layout& layout) {
+Status follow_schedule(const Layout& layout) {
   auto session = Session::open(layout);
   if (!session) return session.error();
   std::optional<LastBackup> reported;
@@ -64,6 +62,14 @@ Status keep_backups(const Layout& layout) {
     if (reported != last && report_last(layout, *schedule, last)) reported = last;
     if (!(*session)->run_for(std::min(pause, kLongestPause))) return {};
   }
+}
+
+}  // namespace
+
+Status keep_backups(const Layout& layout) {
+  Status ended = follow_schedule(layout);
+  // A schedule that the ClusterSettings have ended must not become overdue.
+  return exists(layout.backup_schedule()) ? ended : withdraw_reports(layout);
 }
 
 }  // namespace kubus::machine

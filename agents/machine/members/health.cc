@@ -76,6 +76,8 @@ std::vector<Finding> member_risks(const Roster& roster) {
     std::string both = first->machine.name + " and " + member.name;
     if (status->keys != first->keys)
       out.push_back({both + " have different keys of Secrets", "`kubus secrets rotate`"});
+    // Such a machine follows the ClusterSettings, whose status has the differences.
+    if (status->settings.empty() || first->settings.empty()) continue;
     if (status->authentication != first->authentication) {
       out.push_back({both + " differ in single sign-on or --service-account-issuer",
                      "if that lasts, one of them runs an earlier release: `kubus upgrade`"});

@@ -44,8 +44,7 @@ MemberKeeper::MemberKeeper(bus::Ports ports, MemberKeeperEdges edges, MemberKeep
 
 void MemberKeeper::on_tick_timeout() {
   tick_ = ports_.clock.after(kTick, [this] { on_tick_timeout(); });
-  share_stream_setting();
-  share_authentication();
+  share_former_settings();
   report();
   if (++ticks_ % 2 == 0 && leads()) publish_list();
   // The last process may have ended between a change of a file and its signal.
@@ -99,10 +98,23 @@ void MemberKeeper::report() {
   ports_.bus.publish(bus::machine_status(subjects_), encode(options_.status));
 }
 
-// After a failed write, the next tick tries again.
-void MemberKeeper::share_stream_setting() {
+// The ClusterSettings exist only once all members are upgraded. Until then, settings spread as
+// machines of 0.2.0 expect it. After a failed write, the next tick tries again.
+void MemberKeeper::share_former_settings() {
+  if (follows_store_) return;
   auto config = read_config(options_.layout);
   if (!config) return;
+  follows_store_ = config->follows_store;
+  if (follows_store_) {
+    options_.status.settings = options_.status.authentication = "";
+    options_.status.stream = {};
+    return;
+  }
+  share_stream_setting(&*config);
+  share_authentication(&*config);
+}
+
+void MemberKeeper::share_stream_setting(ClusterConfig* config) {
   StreamSetting latest = options_.status.stream = {
       config->stream_changed, config->stream, config->stream_max_bytes, config->stream_deleted};
   for (const PlaneMachine& machine : options_.machines.machines) {
@@ -121,15 +133,12 @@ void MemberKeeper::share_stream_setting() {
     edges_.on_written();
 }
 
-// After a failed write, the next tick tries again.
-void MemberKeeper::share_authentication() {
-  auto config = read_config(options_.layout);
-  if (!config) return;
+void MemberKeeper::share_authentication(ClusterConfig* config) {
   options_.status.authentication = shared_settings(*config);
   std::string source;
   for (const PlaneMachine& machine : options_.machines.machines) {
     const MachineStatus* status = roster_.machine(machine.name);
-    if (status && adopt_shared_settings(status->authentication, &*config)) source = machine.name;
+    if (status && adopt_shared_settings(status->authentication, config)) source = machine.name;
   }
   if (source.empty() ||
       !edges_.disk.write(options_.layout.config(), config_files(*config)["config.json"], 0644))

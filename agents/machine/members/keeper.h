@@ -11,6 +11,7 @@
 
 #include "agents/machine/members/api_address.h"
 #include "agents/machine/members/roster.h"
+#include "agents/machine/state/config.h"
 
 namespace kubus::machine {
 
@@ -54,8 +55,9 @@ class MemberKeeper {
   bool leads() const;
   std::vector<Buffer> proofs_of(uint64_t epoch) const;
   void report();
-  void share_stream_setting();
-  void share_authentication();
+  void share_former_settings();
+  void share_stream_setting(ClusterConfig* config);
+  void share_authentication(ClusterConfig* config);
   void publish_list();
   void keep(const MachineList& list);
   void check_membership();
@@ -77,7 +79,7 @@ class MemberKeeper {
   std::optional<bus::Instant> unlisted_since_;
   std::map<std::string, Peer> peers_;  // by URL
   int64_t ticks_ = 0, ticks_without_leader_ = 0;
-  bool left_ = false;
+  bool left_ = false, follows_store_ = false;
   std::unique_ptr<bus::Subscription> lists_, keys_;
   std::unique_ptr<bus::Timer> tick_;
 };

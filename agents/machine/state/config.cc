@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "agents/machine/state/settings.h"
+#include "services/common/host/os/file_lock.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine {
@@ -52,6 +53,14 @@ Status take_file(const std::string& path, std::string_view former_file, ClusterC
   return s ? s : Error(Code::kBadRequest, path + ": " + s.error().message);
 }
 
+Status write_config_files(const Layout& layout, const ClusterConfig& config) {
+  std::map<std::string, std::string> files = config_files(config);
+  for (const char* file : kFormerFiles) {
+    if (Status s = write_file(layout.dir + "/" + file, files[file]); !s) return s;
+  }
+  return write_file(layout.config(), files["config.json"]);
+}
+
 }  // namespace
 
 void set_defaults_of_new_node(bool any_address, ClusterConfig* config) {
@@ -89,11 +98,19 @@ std::map<std::string, std::string> config_files(const ClusterConfig& config) {
 }
 
 Status write_config(const Layout& layout, const ClusterConfig& config) {
-  std::map<std::string, std::string> files = config_files(config);
-  for (const char* file : kFormerFiles) {
-    if (Status s = write_file(layout.dir + "/" + file, files[file]); !s) return s;
-  }
-  return write_file(layout.config(), files["config.json"]);
+  FileLock lock;
+  lock.take(layout.run(), O_RDONLY);  // without that folder, no other writer runs
+  return write_config_files(layout, config);
+}
+
+Status replace_config(const Layout& layout, const ClusterConfig& before,
+                      const ClusterConfig& after) {
+  FileLock lock;
+  if (!lock.take(layout.run(), O_RDONLY)) return errno_error("cannot lock " + layout.run());
+  auto present = read_config(layout);
+  if (!present) return present.error();
+  if (*present != before) return Error(Code::kConflict, layout.config() + " has just changed");
+  return write_config_files(layout, after);
 }
 
 // With default values for all newer settings, this is the text of earlier releases.

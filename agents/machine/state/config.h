@@ -32,7 +32,7 @@ struct ClusterConfig {
   bool stream = false;            // whether events go to the optional JetStream stream
   uint64_t stream_max_bytes = 0;  // of that stream, which then drops its oldest events; 0: no limit
   uint64_t stream_deleted = 0;    // Unix milliseconds of the last deletion of its files; 0: never
-  uint64_t stream_changed = 0;    // Unix milliseconds; of several machines, the latest change wins
+  uint64_t stream_changed = 0;    // Unix milliseconds; for machines of 0.2.0
   std::string proxy_mode = "nftables";  // how the node forwards packets to Services
   // How Pods reach those of other machines: "auto", "vxlan", "wireguard", or "none" for a CNI
   // plugin that the user installs.
@@ -97,10 +97,19 @@ struct ClusterConfig {
   std::string authentication_config;  // an AuthenticationConfiguration as JSON, instead of those
   std::vector<std::string> service_account_issuers;  // the first is in new tokens
   std::string service_account_jwks_uri;
-  // Unix milliseconds of the last change of these; of several machines, the latest change wins.
+  // Unix milliseconds of the last change of these; for machines of 0.2.0.
   uint64_t authentication_changed = 0;
   // "REGISTRY=URL", "REGISTRY=CERTIFICATES" and "REGISTRY".
   std::vector<std::string> registry_mirrors, registry_cas, plain_http_registries;
+
+  // The shared settings above are a copy of the ClusterSettings: see settings/README.md. These
+  // members lie in the same file, so that no crash can part them from that copy.
+  bool follows_store = false;   // whether it has ever seen that object
+  std::string agreed_settings;  // as JSON: the values on which both last agreed; "": none yet
+  std::vector<std::string> chosen_settings;  // keys that root has set here since
+  std::vector<std::string> trial_settings;   // keys with a new value that the machine is trying
+  // Where this machine's scheduled backups go, and the name by which a schedule refers to that.
+  std::string backup_destination, backup_destination_name;
 
   bool joined() const { return !server.empty(); }
   bool uses_cloud() const { return !load_balancer_range.empty() || !cloud_provider.empty(); }
@@ -115,6 +124,9 @@ bool connects_machines(const ClusterConfig& config);
 // kNotFound if there is no cluster in the directory; kBadRequest names a malformed field.
 Result<ClusterConfig> read_config(const Layout& layout);
 Status write_config(const Layout& layout, const ClusterConfig& config);
+// kConflict: another process has changed the file since `before` was read.
+Status replace_config(const Layout& layout, const ClusterConfig& before,
+                      const ClusterConfig& after);
 // Returns the files that write_config() writes, by their names.
 std::map<std::string, std::string> config_files(const ClusterConfig& config);
 // Returns a text that is equal on machines of the control plane whose settings agree.

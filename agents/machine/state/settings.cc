@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "agents/machine/state/ranges.h"
 #include "schemas/lib/base/duration.h"
 #include "services/common/host/os/files.h"
 #include "services/history/records/retention.h"
@@ -118,13 +119,12 @@ Settings changeable_settings(bool only_of_cluster) {
 std::string settings_as_markdown() {
   constexpr const char* kOwners[] = {"the cluster", "a machine of the control plane", "each node"};
   constexpr const char* kChanges[] = {"no", "yes", "unless it is `none`", "with `kubus stream`"};
-  std::string out =
-      "| Option | Key in `config.json` | Belongs to | Can change |\n|---|---|---|---|\n";
+  std::string out = "| Option | Key | Belongs to | Can change |\n|---|---|---|---|\n";
   for (const Setting& s : all_settings()) {
     if (s.option.empty() || s.key.empty()) continue;
-    out +=
-        fmt::format("| `--{}` | `{}` | {} | {} |\n", s.option, s.key,
-                    kOwners[static_cast<size_t>(s.owner)], kChanges[static_cast<size_t>(s.change)]);
+    out += fmt::format("| `--{}` | `{}` | {} | {} |\n", s.option, s.key,
+                       kOwners[s.is_shared() ? 0 : static_cast<size_t>(s.owner)],
+                       kChanges[static_cast<size_t>(s.change)]);
   }
   return out;
 }
@@ -160,6 +160,8 @@ Result<Settings> apply_options(const OptionValues& options, ClusterConfig* confi
     if (Status applied = apply_option(s, options, config); !applied)
       return Error(Code::kBadRequest, fmt::format("--{} {}", s.option, applied.error().message));
     if (*config != before) changed.push_back(&s);
+    // Also without a change, because this machine's copy may be out of date.
+    if (s.is_shared() && config->follows_store) choose_setting(s.key, config);
   }
   return changed;
 }
@@ -195,6 +197,17 @@ Status check_fixed_settings(const Settings& changed, const ClusterConfig& before
                                          : "create another one with --state DIR"));
 }
 
+Status check_changed_settings(const Layout& layout, const ClusterConfig& before,
+                              const ClusterConfig& after) {
+  if (Status s = check_settings(after); !s) return s;
+  if (std::string added = read_added_ranges(layout); overlap(after.load_balancer_range, added))
+    return Error(Code::kBadRequest, "--load-balancer-range " + after.load_balancer_range +
+                                        " overlaps the added Pod ranges " + added);
+  if (after.api_names != before.api_names && !exists(layout.pki("ca.key")))
+    return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
+  return {};
+}
+
 json::object settings_as_json(const ClusterConfig& config, bool only_of_cluster) {
   json::object out;
   for (const Setting& s : all_settings()) {
@@ -204,6 +217,30 @@ json::object settings_as_json(const ClusterConfig& config, bool only_of_cluster)
     if (!value.is_null() && !no_port) out[s.key] = std::move(value);
   }
   return out;
+}
+
+json::object shared_values(const ClusterConfig& config) {
+  static const ClusterConfig kDefaults;
+  json::object out;
+  for (const Setting& s : all_settings()) {
+    if (s.is_shared() && s.field.get(config) != s.field.get(kDefaults))
+      out[s.key] = s.field.get(config);
+  }
+  return out;
+}
+
+void choose_setting(const std::string& key, ClusterConfig* config) {
+  std::erase(config->trial_settings, key);
+  if (std::ranges::count(config->chosen_settings, key) == 0) config->chosen_settings.push_back(key);
+}
+
+// Neither has the stream or a schedule. An existing machine keeps its own, so a restore doesn't
+// change its backups.
+void agree_on_copied_settings(ClusterConfig* config) {
+  config->agreed_settings = json::serialize(shared_values(*config));
+  config->trial_settings = config->chosen_settings = {};
+  if (config->follows_store)
+    config->chosen_settings = {"streamEvents", "streamMaxBytes", "backupSchedules"};
 }
 
 Status take_settings(const json::object& from, ClusterConfig* config) {
@@ -232,6 +269,7 @@ Result<Settings> take_restored_settings(const Layout& layout, ClusterConfig* con
     s.field.set(s.field.get(saved), config);
     changed.push_back(&s);
   }
+  agree_on_copied_settings(config);
   return changed;
 }
 

@@ -37,8 +37,14 @@ struct Setting {
   std::vector<std::string> choices = {};
   // Checks and normalizes a value that the option has just set. An error continues "--OPTION".
   Status (*accept)(ClusterConfig*) = nullptr;
-  // A change on one machine of the control plane reaches the others: see authentication.h.
+  // Machines of 0.2.0 pass it to each other: see authentication.h.
   bool spreads = false;
+
+  // Whether it is a field of the ClusterSettings.
+  bool is_shared() const {
+    return change == Change::kWithStreamVerb ||
+           (owner == Owner::kCluster && change == Change::kWithRestart && !option.empty());
+  }
 };
 using Settings = std::vector<const Setting*>;
 
@@ -60,6 +66,9 @@ Result<Settings> apply_options(const OptionValues& options, ClusterConfig* confi
 Settings ignored_options(const OptionValues& options, const ClusterConfig& config);
 // kBadRequest names options whose values contradict each other.
 Status check_settings(const ClusterConfig& config);
+// The same for a change on an existing machine, whose files can stand against it too.
+Status check_changed_settings(const Layout& layout, const ClusterConfig& before,
+                              const ClusterConfig& after);
 // Returns the kubelet's options for the number of Pods, reservations, labels and taints. Defaults
 // are left out: a kubelet of an earlier release doesn't know these options.
 std::vector<std::string> node_arguments(const ClusterConfig& config);
@@ -71,6 +80,14 @@ Status check_node_name(const std::string& name);
 // kBadRequest names those of the `changed` settings that an existing cluster can't change.
 Status check_fixed_settings(const Settings& changed, const ClusterConfig& before,
                             const ClusterConfig& after);
+
+// Returns the shared settings that don't have their default.
+boost::json::object shared_values(const ClusterConfig& config);
+// Marks a shared setting as root's choice, which then replaces the cluster's value.
+void choose_setting(const std::string& key, ClusterConfig* config);
+// Takes the settings that came with a token or a backup for the cluster's, so that only later
+// changes count as root's.
+void agree_on_copied_settings(ClusterConfig* config);
 
 boost::json::object settings_as_json(const ClusterConfig& config, bool only_of_cluster = false);
 // Sets the values that the object has, and ignores unknown keys. kBadRequest names a malformed one.

@@ -275,7 +275,7 @@ void Supervisor::on_reload() {
     child.removed = spec == specs.end();
     if (child.removed) continue;
     // A child whose arguments or variables have changed ends and is started with the new ones.
-    bool same = spec->argv == child.spec.argv && spec->environment == child.spec.environment;
+    bool same = spec->starts_like(child.spec);
     int signal = same ? spec->reload_signal : SIGTERM;
     if (same && !spec->reload_key.empty() && spec->reload_key == child.spec.reload_key) signal = 0;
     child.spec = *spec;

@@ -35,6 +35,12 @@ struct ChildSpec {
   int hang_seconds = 0;
   std::string down_file = {};        // exists while it has given no sign of life for a few seconds
   bool restarts_on_request = false;  // it is killed and started again at kRestartSignal
+
+  // If not, a reload restarts the child.
+  bool starts_like(const ChildSpec& other) const {
+    return argv == other.argv && environment == other.environment &&
+           uses_proxies == other.uses_proxies;
+  }
 };
 
 // Supervisors of earlier releases ignore it.

@@ -9,7 +9,8 @@ namespace kubus::schema {
 // `guards` stays the custom kind, and the built-in one is `guards.kubus.io`.
 inline bool yields_to_custom_kinds(const KindInfo& kind) {
   std::string_view resource = kind.builtin_resource();
-  return resource == "guards" || resource == "revocations" || resource == "logins";
+  return resource == "guards" || resource == "revocations" || resource == "logins" ||
+         resource == "clustersettings";
 }
 
 }  // namespace kubus::schema

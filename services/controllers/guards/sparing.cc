@@ -31,6 +31,7 @@ using SparedAction = UndoStep::Action;
 
 constexpr std::string_view kChangedSince = "somebody has changed it since",
                            kHoldsData = "it holds data",
+                           kLowersLimit = "a lower limit would delete data",
                            kTakesClaim = "a claim would be deleted with it",
                            kScalesClaims = "scaling it down would delete claims",
                            kTakesOthers = "another writer's objects would be deleted with it",
@@ -232,6 +233,9 @@ class Sparer {
       for (UndoStep& step : steps_) {
         if (step.action == SparedAction::kNothing || std::ranges::count(loss.causes, step.key) == 0)
           continue;
+        // The other settings must return: they may have locked their writer out.
+        for (const std::string& limit : loss.limits) leave_field(&step, limit, kLowersLimit);
+        if (!loss.limits.empty()) continue;
         bool itself = step.key == loss.holder || step.key.name == loss.volume;
         leave(&step, itself                                ? kHoldsData
                      : step.action == SparedAction::kPatch ? kScalesClaims

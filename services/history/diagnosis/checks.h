@@ -37,6 +37,7 @@ Verdict check_route(View& view, const Object& route, bool consequences);
 Verdict check_node(View& view, const Object& node);
 Verdict check_store(View& view, const Object& ns);
 Verdict check_backups(View& view, const Object& report);
+Verdict check_settings(const Object& object);
 Verdict check_autoscaler(View& view, const Object& autoscaler);
 Verdict check_certificate(View& view, const Object& holder);
 Verdict check_custom(View& view, const Object& object);

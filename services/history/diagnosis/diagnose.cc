@@ -23,6 +23,7 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   if (kind == "Service") return check_service(view, subject, consequences);
   if (kind == "Ingress" || kind == "HTTPRoute") return check_route(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
+  if (kind == "ClusterSettings") return check_settings(subject);
   if (kind == "Node") return check_node(view, subject);
   if (kind == "Namespace") return check_store(view, subject);
   if (kind == "HorizontalPodAutoscaler") return check_autoscaler(view, subject);
@@ -62,8 +63,9 @@ std::string_view name_of(Reason reason) {
       "NoBackends",         "NodeNotReady", "NodeFull",         "CertificateExpiring",
       "CertificateExpired", "StoreFull",    "DrainBlocked",     "ScalingLimited",
       "ScalingFailed",      "NotReady",     "BackupFailed",     "BackupOverdue",
-      "RequestsFailing",    "PagesMissing", "RequestsSlow",     "NotServed"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kNotServed) + 1);
+      "RequestsFailing",    "PagesMissing", "RequestsSlow",     "NotServed",
+      "SettingRefused"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kSettingRefused) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
 
@@ -194,7 +196,8 @@ const std::vector<const schema::KindInfo*>& subject_kinds() {
       &builtin_kind("", "Node"),
       &builtin_kind("", "Namespace"),
       &builtin_kind("", "PersistentVolume"),
-      &builtin_kind("kubus.io", "NodeCredential")};
+      &builtin_kind("kubus.io", "NodeCredential"),
+      &builtin_kind("kubus.io", "ClusterSettings")};
   return kKinds;
 }
 

@@ -45,6 +45,7 @@ enum class Reason : uint8_t {
   kPagesMissing,
   kRequestsSlow,
   kNotServed,
+  kSettingRefused,
 };
 // In the order of requests::kSignals.
 inline constexpr std::array kRequestReasons = {Reason::kRequestsFailing, Reason::kPagesMissing,

@@ -12,6 +12,7 @@
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/nodes/conditions.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
@@ -208,6 +209,18 @@ Verdict check_backups(View& view, const Object& report) {
       finding_of(report, Reason::kBackupOverdue, "A scheduled backup is overdue", *overdue);
   out.message = "the last one is from " + codec::format_time(*saved);
   return out;
+}
+
+Verdict check_settings(const Object& object) {
+  for (const settings::MachineEntry& machine : settings::machines_of(object)) {
+    if (machine.state != settings::kRefused || machine.generation != object.generation()) continue;
+    Finding out = finding_of(object, Reason::kSettingRefused,
+                             "A machine can't run with these settings, and keeps its former ones",
+                             last_write_of(object));
+    out.message = machine.name + ": " + machine.message;
+    return out;
+  }
+  return {};
 }
 
 Verdict check_certificate(View& view, const Object& holder) {

@@ -200,6 +200,7 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   const Finding& finding = problem.finding;
   if (finding.reason == kDeletionStuck) return find_finalizer_cause(reader, finding, out);
   if (finding.reason == kDrainBlocked) return find_budget_cause(reader, finding, out);
+  if (finding.reason == kSettingRefused) return find_setting_cause(reader, out);
   if (finding.reason == kStoreFull) return describe_full_store(reader, finding.subject, out);
   if (finding.reason == kBackupFailed || finding.reason == kBackupOverdue) {
     // The report isn't the cause, and all of its message matters.

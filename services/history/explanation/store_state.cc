@@ -1,8 +1,9 @@
-// Problems of the store itself.
+// Problems of the store itself, and of the settings.
 #include "bus/kit/requests.h"
 #include "schemas/bus/majority.h"
 #include "schemas/bus/store_disk.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/history/explanation/proofs.h"
 #include "services/history/explanation/stuck.h"
 
@@ -16,6 +17,28 @@ Repair describe_full_store(Reader& reader, const ObjectKey& ns, Explanation* out
     out->since_ns = report.time_ns;
     if (!report.fields[0].before) break;
   }
+  return {};
+}
+
+Repair find_setting_cause(Reader& reader, Explanation* out) {
+  std::set<std::string> refused;
+  for (const settings::MachineEntry& machine : settings::machines_of(reader.get(settings::key()))) {
+    if (machine.state != settings::kRefused) continue;
+    for (const auto& field : machine.in_force) refused.insert("spec." + std::string(field.key()));
+  }
+  // Later changes are held back with the harmful one, so several fields can be refused.
+  std::vector<Change> suspects;
+  for (Change& change : changes_of(reader, settings::key())) {
+    size_t sets = 0;
+    for (const inquiry::FieldChange& field : change.fields)
+      sets += refused.erase(field.path.substr(0, field.path.find_first_of(".[", sizeof "spec")));
+    if (sets > 0) suspects.push_back(std::move(change));
+  }
+  if (suspects.size() == 1)
+    return convict(suspects.front(), Certainty::kRecorded, "The machine has refused nothing else.",
+                   out);
+  out->evidence = "The machine has refused these changes together.";
+  out->others = std::move(suspects);
   return {};
 }
 

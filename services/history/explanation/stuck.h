@@ -49,6 +49,8 @@ Repair find_finalizer_cause(Reader& reader, const diagnosis::Finding& finding, E
 
 // ---- store_state.cc ----
 
+// Blames the last change of the fields that a machine has refused.
+Repair find_setting_cause(Reader& reader, Explanation* out);
 // Dates the report of a full disk from the history.
 Repair describe_full_store(Reader& reader, const ObjectKey& ns, Explanation* out);
 // Returns a problem if a member without a majority answers a read of the present.

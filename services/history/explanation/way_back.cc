@@ -79,6 +79,8 @@ std::string advice_for(const Case& problem) {
           finding.subject.name);
     case Reason::kNodeFull:
       return "free some on its machine, or add a node";
+    case Reason::kSettingRefused:
+      return "correct the setting with `kubus edit clustersettings cluster`";
     case Reason::kStoreFull:
       return "free disk space on the machines of the control plane, or delete large objects";
     case Reason::kBackupFailed:

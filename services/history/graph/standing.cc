@@ -50,8 +50,9 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Requests fail",
                                                 "Pages missing",
                                                 "Slow",
-                                                "Not served"};
-  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kNotServed) + 1);
+                                                "Not served",
+                                                "Setting refused"};
+  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kSettingRefused) + 1);
   return kWords[static_cast<size_t>(reason)];
 }
 

@@ -1,2 +1,2 @@
 optimize_less()
-component(inquiry DEPS fmt::fmt kubus_bus_kit kubus_codec kubus_pods kubus_replay kubus_storage Boost::json)
+component(inquiry DEPS fmt::fmt kubus_bus_kit kubus_codec kubus_pods kubus_replay kubus_settings kubus_storage Boost::json)

@@ -13,6 +13,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/history/inquiry/object_reads.h"
@@ -147,7 +148,19 @@ class LossFinder {
       if (fate != DataFate::kStays) add(loss_of_volume(volume, fate), write.key);
     } else if (resource == "statefulsets") {
       if (Object set = get(write.key)) check_scaling(set, spec);
+    } else if (resource == "clustersettings") {
+      if (Object present = get(write.key)) check_limits(present, spec);
     }
+  }
+
+  void check_limits(const Object& present, const boost::json::object& patch) {
+    const boost::json::object before = settings::spec_of(present);
+    boost::json::object after = before;
+    for (const auto& [field, value] : patch) after[field] = value;
+    DataLoss loss{.holder = present.key(),
+                  .fate = DataFate::kDeleted,
+                  .limits = settings::lowered_limits(before, after)};
+    if (!loss.limits.empty()) add(std::move(loss), present.key());
   }
 
   // With the policy whenScaled: Delete, the claims of all ordinals outside the set are deleted.
@@ -222,6 +235,7 @@ class LossFinder {
 }  // namespace
 
 std::string DataLoss::text() const {
+  if (!limits.empty()) return settings::loss_text(limits);
   std::string_view resource = holder.kind->builtin_resource();
   std::string name = resource == "persistentvolumeclaims" ? "pvc"
                      : resource == "persistentvolumes"    ? "pv"

@@ -31,9 +31,10 @@ enum class DataFate : uint8_t {
 struct DataLoss {
   ObjectKey holder;  // a claim, a Queue, a volume without a claim, or an unreadable namespace
   DataFate fate = DataFate::kUnknown;
-  std::string volume = {}, node = {};  // "": there is none, or it isn't known
-  std::string former_claim = {};       // of a volume without one: "shop/data"
-  std::vector<ObjectKey> causes = {};  // of the proposed writes
+  std::string volume = {}, node = {};    // "": there is none, or it isn't known
+  std::string former_claim = {};         // of a volume without one: "shop/data"
+  std::vector<ObjectKey> causes = {};    // of the proposed writes
+  std::vector<std::string> limits = {};  // if the holder is the ClusterSettings: its lowered fields
 
   bool destroys() const { return fate != DataFate::kStays; }
   // "pvc/data in shop: its files on n2 are deleted at once"

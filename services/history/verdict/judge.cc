@@ -166,6 +166,7 @@ class ObjectJudge {
       case kQuotaExceeded:
       case kPodsRefused:
       case kJobFailed:
+      case kSettingRefused:
       case kCertificateExpired:
         return true;
       default:

@@ -224,7 +224,8 @@ class WatchFinder {
     } else if (!change.versions.empty() &&
                (candidates_.contains(key) || diagnosis::is_custom(*key.kind) ||
                 runs_pods(key, change.versions.back()) ||
-                is_kind(key, {"nodes", "horizontalpodautoscalers", "services", "ingresses"}))) {
+                is_kind(key, {"nodes", "horizontalpodautoscalers", "services", "ingresses",
+                              "clustersettings"}))) {
       Watched& watched = watch(key, change.versions.back());
       watched.changed = true;
       watched.gets_new_pods |= change.changes("spec.template");

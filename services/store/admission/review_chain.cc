@@ -52,6 +52,8 @@ bool is_exempt(const Scope& s, const Target& target) {
     return !target.kind.builtin_resource().ends_with("webhookconfigurations");
   // Whoever had a stolen certificate could have left a reviewer that refuses its revocation.
   if (target.kind.builtin_resource() == "revocations") return true;
+  // An administrator must always be able to correct a setting.
+  if (target.kind.builtin_resource() == "clustersettings") return true;
   const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
   if (s.caller.identity != nullptr || actor == nullptr || actor->role == bus::Role::kAdmin)
     return false;

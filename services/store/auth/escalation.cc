@@ -82,6 +82,8 @@ Granted granted_by(const Object& before, const Object& now, const Roles& roles, 
   // The rights of a user of the bus are no rules, and a token gets all that is bound to its name,
   // now or later.
   if (kind.group == "kubus.io" && kind.builtin_name() == "User") return {all_rules(), ""};
+  // Whoever chooses the provider of single sign-on can be anybody.
+  if (kind.builtin_resource() == "clustersettings") return {all_rules(), ""};
   // It can lock anybody out, for good.
   if (kind.builtin_resource() == "revocations") return {all_rules(), ""};
   return {};

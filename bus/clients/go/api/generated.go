@@ -58,6 +58,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "addresssets", "AddressSet", true, "addressset", (*AddressSet)(nil)},
 	{"kubus.io", "v1", "admissionsubscribers", "AdmissionSubscriber", false, "admissionsubscriber", (*AdmissionSubscriber)(nil)},
 	{"kubus.io", "v1", "clusterproblems", "ClusterProblem", false, "clusterproblem", (*ClusterProblem)(nil)},
+	{"kubus.io", "v1", "clustersettings", "ClusterSettings", false, "clustersettings", (*ClusterSettings)(nil)},
 	{"kubus.io", "v1", "customkinds", "CustomKind", false, "customkind", (*CustomKind)(nil)},
 	{"kubus.io", "v1", "guards", "Guard", true, "guard", (*Guard)(nil)},
 	{"kubus.io", "v1", "images", "Image", false, "image", (*Image)(nil)},
@@ -3362,6 +3363,7 @@ func (o *Guard) Meta() *ObjectMeta { return &o.Metadata }
 type GuardSpec struct {
 	WatchSeconds   int32 `json:"watchSeconds,omitempty" fb:"0"`
 	ConfirmSeconds int32 `json:"confirmSeconds,omitempty" fb:"1"`
+	Canary         bool  `json:"canary,omitempty" fb:"2"`
 }
 
 type GuardStatus struct {
@@ -3379,6 +3381,7 @@ type GuardStatus struct {
 	Restarted     []GuardedObject     `json:"restarted,omitempty" fb:"11"`
 	Problem       *GuardedObject      `json:"problem,omitempty" fb:"12"`
 	Left          []GuardedObject     `json:"left,omitempty" fb:"13"`
+	Held          []GuardedObject     `json:"held,omitempty" fb:"14"`
 }
 
 type GuardedObject struct {
@@ -4101,6 +4104,76 @@ type PriorityClass struct {
 }
 
 func (o *PriorityClass) Meta() *ObjectMeta { return &o.Metadata }
+
+type BackupSchedule struct {
+	Destination         string `json:"destination,omitempty" fb:"0"`
+	EverySeconds        int64  `json:"everySeconds,omitempty" fb:"1"`
+	Keep                int64  `json:"keep,omitempty" fb:"2"`
+	Volumes             bool   `json:"volumes,omitempty" fb:"3"`
+	ClaimTimeoutSeconds int64  `json:"claimTimeoutSeconds,omitempty" fb:"4"`
+}
+
+type ClusterSettings struct {
+	TypeMeta
+	Metadata ObjectMeta            `json:"metadata" fb:"0"`
+	Spec     ClusterSettingsSpec   `json:"spec" fb:"1"`
+	Status   ClusterSettingsStatus `json:"status" fb:"2"`
+}
+
+func (o *ClusterSettings) Meta() *ObjectMeta { return &o.Metadata }
+
+type ClusterSettingsSpec struct {
+	Undecided                  []string          `json:"undecided,omitempty" fb:"0"`
+	BackupSchedules            []BackupSchedule  `json:"backupSchedules,omitempty" fb:"1"`
+	Schedulable                bool              `json:"schedulable,omitempty" fb:"2"`
+	APINames                   []string          `json:"apiNames,omitempty" fb:"3"`
+	LoadBalancerRange          string            `json:"loadBalancerRange,omitempty" fb:"4"`
+	LoadBalancerOnNodes        bool              `json:"loadBalancerOnNodes,omitempty" fb:"5"`
+	CloudProvider              string            `json:"cloudProvider,omitempty" fb:"6"`
+	AllowSubscriptionAddresses string            `json:"allowSubscriptionAddresses,omitempty" fb:"7"`
+	SubscriptionProxy          bool              `json:"subscriptionProxy,omitempty" fb:"8"`
+	SubscriptionSource         string            `json:"subscriptionSource,omitempty" fb:"9"`
+	DashboardURL               string            `json:"dashboardURL,omitempty" fb:"10"`
+	PodEvictionSeconds         int64             `json:"podEvictionSeconds,omitempty" fb:"11"`
+	StreamEvents               bool              `json:"streamEvents,omitempty" fb:"12"`
+	StreamMaxBytes             int64             `json:"streamMaxBytes,omitempty" fb:"13"`
+	StreamDeleted              int64             `json:"streamDeleted,omitempty" fb:"14"`
+	KeepHours                  int64             `json:"keepHours,omitempty" fb:"15"`
+	KeepRevisions              int64             `json:"keepRevisions,omitempty" fb:"16"`
+	KeepMiB                    int64             `json:"keepMiB,omitempty" fb:"17"`
+	KeepChangesDays            int64             `json:"keepChangesDays,omitempty" fb:"18"`
+	KeepChangesMiB             int64             `json:"keepChangesMiB,omitempty" fb:"19"`
+	AuditAccess                bool              `json:"auditAccess,omitempty" fb:"20"`
+	KeepAuditMiB               int64             `json:"keepAuditMiB,omitempty" fb:"21"`
+	KeepKinds                  map[string]string `json:"keepKinds,omitempty" fb:"22"`
+	KeepVolumeHours            int64             `json:"keepVolumeHours,omitempty" fb:"23"`
+	OidcIssuerURL              string            `json:"oidcIssuerURL,omitempty" fb:"24"`
+	OidcClientID               string            `json:"oidcClientID,omitempty" fb:"25"`
+	OidcCA                     string            `json:"oidcCA,omitempty" fb:"26"`
+	OidcUsernameClaim          string            `json:"oidcUsernameClaim,omitempty" fb:"27"`
+	OidcUsernamePrefix         string            `json:"oidcUsernamePrefix,omitempty" fb:"28"`
+	OidcGroupsClaim            string            `json:"oidcGroupsClaim,omitempty" fb:"29"`
+	OidcGroupsPrefix           string            `json:"oidcGroupsPrefix,omitempty" fb:"30"`
+	OidcRequiredClaims         []string          `json:"oidcRequiredClaims,omitempty" fb:"31"`
+	OidcSigningAlgs            []string          `json:"oidcSigningAlgs,omitempty" fb:"32"`
+	AuthenticationConfig       string            `json:"authenticationConfig,omitempty" fb:"33"`
+	LoginGroupsTime            string            `json:"loginGroupsTime,omitempty" fb:"34"`
+	ServiceAccountIssuers      []string          `json:"serviceAccountIssuers,omitempty" fb:"35"`
+	ServiceAccountJWKSURI      string            `json:"serviceAccountJWKSURI,omitempty" fb:"36"`
+}
+
+type ClusterSettingsStatus struct {
+	Machines []MachineSettings `json:"machines,omitempty" fb:"0"`
+}
+
+type MachineSettings struct {
+	Name               string            `json:"name,omitempty" fb:"0"`
+	State              string            `json:"state,omitempty" fb:"1"`
+	ObservedGeneration int64             `json:"observedGeneration,omitempty" fb:"2"`
+	Message            string            `json:"message,omitempty" fb:"3"`
+	InForce            map[string]string `json:"inForce,omitempty" fb:"4"`
+	BackupDestination  string            `json:"backupDestination,omitempty" fb:"5"`
+}
 
 type CSIDriver struct {
 	TypeMeta

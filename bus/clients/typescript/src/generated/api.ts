@@ -440,8 +440,8 @@ export interface RouteParentStatus { parentRef: ParentReference; controllerName:
 export interface SecretObjectReference { group?: string; kind?: string; name: string; namespace?: string }
 export interface SupportedFeature { name: string }
 export interface Guard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GuardSpec; status: GuardStatus }
-export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number }
-export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject> }
+export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; canary?: boolean }
+export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject> }
 export interface GuardedObject { name?: string; revision?: number; note?: string }
 export interface Image { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ImageSpec }
 export interface ImageSpec { image?: string; digest?: string; size?: number; nodes?: Record<string, string> }
@@ -546,6 +546,11 @@ export interface ResourcePool { name: string; generation: number; resourceSliceC
 export interface ResourceSlice { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceSliceSpec }
 export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; devices?: Array<Device>; perDeviceNodeSelection?: boolean; sharedCounters?: Array<CounterSet> }
 export interface PriorityClass { apiVersion: string; kind: string; metadata: ObjectMeta; value: number; globalDefault?: boolean; description?: string; preemptionPolicy?: string }
+export interface BackupSchedule { destination?: string; everySeconds?: number; keep?: number; volumes?: boolean; claimTimeoutSeconds?: number }
+export interface ClusterSettings { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ClusterSettingsSpec; status: ClusterSettingsStatus }
+export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string }
+export interface ClusterSettingsStatus { machines?: Array<MachineSettings> }
+export interface MachineSettings { name?: string; state?: string; observedGeneration?: number; message?: string; inForce?: Record<string, string>; backupDestination?: string }
 export interface CSIDriver { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSIDriverSpec }
 export interface CSIDriverSpec { attachRequired?: boolean; podInfoOnMount?: boolean; volumeLifecycleModes?: Array<string>; storageCapacity?: boolean; fsGroupPolicy?: string; tokenRequests?: Array<TokenRequest>; requiresRepublish?: boolean; seLinuxMount?: boolean; nodeAllocatableUpdatePeriodSeconds?: number; serviceAccountTokenInSecrets?: boolean; preventPodSchedulingIfMissing?: boolean }
 export interface CSINode { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSINodeSpec }
@@ -1012,8 +1017,8 @@ export const layouts = {
   SecretObjectReference: '0:group:string 1:kind:string 2:name:string:0 3:namespace:string',
   SupportedFeature: '0:name:string:0',
   Guard: '0:metadata:ObjectMeta:0 1:spec:GuardSpec:0 2:status:GuardStatus:0',
-  GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32',
-  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject',
+  GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32 2:canary:bool',
+  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject',
   GuardedObject: '0:name:string 1:revision:i64 2:note:string',
   Image: '0:metadata:ObjectMeta:0 1:spec:ImageSpec:0',
   ImageSpec: '0:image:string 1:digest:string 2:size:i64 3:nodes:%string',
@@ -1118,6 +1123,11 @@ export const layouts = {
   ResourceSlice: '0:metadata:ObjectMeta:0 1:spec:ResourceSliceSpec:0',
   ResourceSliceSpec: '0:driver:string:0 1:pool:ResourcePool:0 2:nodeName:string 3:nodeSelector:NodeSelector 4:allNodes:bool 5:devices:*Device 6:perDeviceNodeSelection:bool 7:sharedCounters:*CounterSet',
   PriorityClass: '0:metadata:ObjectMeta:0 1:value:i32:0 2:globalDefault:bool 3:description:string 4:preemptionPolicy:string',
+  BackupSchedule: '0:destination:string 1:everySeconds:i64 2:keep:i64 3:volumes:bool 4:claimTimeoutSeconds:i64',
+  ClusterSettings: '0:metadata:ObjectMeta:0 1:spec:ClusterSettingsSpec:0 2:status:ClusterSettingsStatus:0',
+  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string',
+  ClusterSettingsStatus: '0:machines:*MachineSettings',
+  MachineSettings: '0:name:string 1:state:string 2:observedGeneration:i64 3:message:string 4:inForce:%string 5:backupDestination:string',
   CSIDriver: '0:metadata:ObjectMeta:0 1:spec:CSIDriverSpec:0',
   CSIDriverSpec: '0:attachRequired:bool 1:podInfoOnMount:bool 2:volumeLifecycleModes:*string 3:storageCapacity:bool 4:fsGroupPolicy:string 5:tokenRequests:*TokenRequest 6:requiresRepublish:bool 7:seLinuxMount:bool 8:nodeAllocatableUpdatePeriodSeconds:i64 9:serviceAccountTokenInSecrets:bool 10:preventPodSchedulingIfMissing:bool',
   CSINode: '0:metadata:ObjectMeta:0 1:spec:CSINodeSpec:0',
@@ -1228,6 +1238,8 @@ export interface Resources {
   'admissionsubscribers.kubus.io': AdmissionSubscriber;
   'clusterproblems': ClusterProblem;
   'clusterproblems.kubus.io': ClusterProblem;
+  'clustersettings': ClusterSettings;
+  'clustersettings.kubus.io': ClusterSettings;
   'customkinds': CustomKind;
   'customkinds.kubus.io': CustomKind;
   'guards': Guard;
@@ -1352,6 +1364,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "addresssets", "AddressSet", "kubus.io/v1", true, "AddressSet", ["addressset"]],
   ["kubus.io", "admissionsubscribers", "AdmissionSubscriber", "kubus.io/v1", false, "AdmissionSubscriber", ["admissionsubscriber"]],
   ["kubus.io", "clusterproblems", "ClusterProblem", "kubus.io/v1", false, "ClusterProblem", ["clusterproblem"]],
+  ["kubus.io", "clustersettings", "ClusterSettings", "kubus.io/v1", false, "ClusterSettings", ["clustersettings"]],
   ["kubus.io", "customkinds", "CustomKind", "kubus.io/v1", false, "CustomKind", ["customkind"]],
   ["kubus.io", "guards", "Guard", "kubus.io/v1", true, "Guard", ["guard"]],
   ["kubus.io", "images", "Image", "kubus.io/v1", false, "Image", ["image"]],

@@ -1,0 +1,2 @@
+optimize_less()
+component(settings DEPS fmt::fmt kubus_codec kubus_object Boost::json)

@@ -1,0 +1,89 @@
+// ClusterSettings: who writes them, and the form of their values. Each machine checks the rest.
+#include <algorithm>
+
+#include "bus/actors.h"
+#include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/range_list.h"
+#include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/settings/cluster_settings.h"
+#include "services/history/records/retention.h"
+#include "services/store/kinds/kinds.h"
+
+namespace kubus::store::kinds {
+namespace {
+
+class SettingsRules final : public KindBehaviour {
+ public:
+  std::string check_name(std::string_view name) const override {
+    return name == settings::key().name ? "" : "must be " + settings::key().name;
+  }
+  bool has_generation() const override { return true; }
+
+  // It must start with the values that are in force.
+  Status admit(Context& ctx, json::object& object) const override {
+    if (is_machine(ctx)) return {};
+    return forbidden(ctx.kind, object, "only the machines of the control plane create it");
+  }
+
+  // check_escalation() refuses the users of the API who aren't administrators.
+  Status admit_change(Context& ctx, const json::object&, json::object& after) const override {
+    if (bus::find_actor(ctx.actor) != nullptr) return {};
+    return forbidden(ctx.kind, after, "only administrators can change the settings");
+  }
+
+  void prepare_update(Context&, const json::object& before, json::object& after) const override {
+    // With an owner, the garbage collector would try to delete it without end.
+    make_object(after, "metadata").erase("ownerReferences");
+    const json::object& old = object_in(before, "spec");
+    json::object& spec = make_object(after, "spec");
+    // An order never falls, so that neither an undo nor its undo repeats it.
+    if (number_in(spec, "streamDeleted") < number_in(old, "streamDeleted"))
+      carry(old, spec, "streamDeleted");
+    json::array undecided(spec.storage());
+    for (const json::value& field : array_in(spec, "undecided")) {
+      if (same(old, spec, field.as_string())) undecided.push_back(field);
+    }
+    spec.erase("undecided");
+    if (!undecided.empty()) spec["undecided"] = std::move(undecided);
+  }
+
+  void prepare_status(Context& ctx, const json::object& before,
+                      json::object& after) const override {
+    if (!is_machine(ctx)) carry(before, after, "status");
+  }
+
+  void validate(const json::object*, const json::object& object,
+                FieldErrors* errors) const override {
+    const json::object& spec = object_in(object, "spec");
+    auto check = [&](const std::string& field, auto parse, std::string_view form) {
+      if (std::string text = string_in(spec, field); !text.empty() && !parse(text))
+        errors->invalid("spec." + field, json::value(text), form);
+    };
+    for (const char* field : {"loadBalancerRange", "allowSubscriptionAddresses"})
+      check(field, ip::parse_range_list, "must be FIRST-LAST or a CIDR");
+    check("loginGroupsTime", parse_duration, "must be a time such as 12h");
+    for (const auto& [kind, time] : object_in(spec, "keepKinds")) {
+      auto kept = archive::parse_kind_kept(std::string(kind) + "=" + time.as_string().c_str(),
+                                           schema::builtin_registry());
+      if (!kept) errors->invalid("spec.keepKinds", json::value(kind), kept.error().message);
+    }
+    if (text_in(spec, "oidcCA").find("PRIVATE KEY") != std::string_view::npos)
+      errors->forbidden("spec.oidcCA", "must have only certificates, and no key");
+  }
+
+  void warn(const json::object* before, const json::object& object,
+            std::vector<std::string>* warnings) const override {
+    if (before == nullptr) return;
+    auto lowered = settings::lowered_limits(object_in(*before, "spec"), object_in(object, "spec"));
+    if (!lowered.empty()) warnings->push_back(settings::loss_text(lowered));
+  }
+
+ private:
+  static bool is_machine(const Context& ctx) { return ctx.actor == "supervisor"; }
+};
+
+}  // namespace
+
+KUBUS_KIND("kubus.io", ClusterSettings, SettingsRules);
+
+}  // namespace kubus::store::kinds
