@@ -170,9 +170,12 @@ void PodSupply::mount(const Object& pod, std::function<void(Supplies)> done) {
       pod,
       lifetime_.bind([this, pod, done = std::move(done)](Result<PersistentMounts::Paths> paths) {
         Supplies out;
-        if (paths) out.volumes = *std::move(paths);
-        if (!paths) out.mounted = paths.error();
-        paths ? unpack_images(pod, std::move(out), done) : done(std::move(out));
+        if (!paths) {
+          out.mounted = paths.error();
+          return done(std::move(out));
+        }
+        out.volumes = *std::move(paths);
+        unpack_images(pod, std::move(out), done);
       }));
 }
 
