@@ -47,6 +47,23 @@ def overlapping_guards(c: Cluster) -> None:
     c.kubus("delete pvc renamed -n shop --ignore-not-found")
 
 
+def change_settings(c: Cluster) -> None:
+    """One change restarts the store and stays. The machine refuses another one, which is then undone."""
+    def change(fields: str, state: str) -> None:
+        c.apply(f"{{apiVersion: kubus.io/v1, kind: ClusterSettings, metadata: {{name: cluster}}, spec: {{{fields}}}}}", "--force-conflicts")
+        wait_for(f"the settings aren't {state}", lambda: has_state(state))
+
+    def has_state(state: str) -> bool:
+        settings = c.get("clustersettings cluster")
+        return [(one["state"], one["observedGeneration"]) for one in settings["status"]["machines"]] == [(state, settings["metadata"]["generation"])]
+
+    size = f"keepMiB: {c.random.randint(5000, 9000)}"
+    change(size, "Current")
+    change(f"{size}, oidcClientID: without-issuer", "Refused")
+    c.kubus("undo clustersettings/cluster --yes")
+    wait_for("the refusal outlasts its undo", lambda: has_state("Current"))
+
+
 def deleted(c: Cluster, target: str, result: Result) -> None:
     announced = any(line.startswith("Data: ") and f"pvc/{CLAIM}" in line for line in result.text.splitlines())
     c.deletion = Deletion(target, c.lab.now(), announced)

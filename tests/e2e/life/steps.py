@@ -62,6 +62,7 @@ STEPS = {
     "release-and-undo": Step(changes.release_and_undo, serving, 1),
     "guard": Step(changes.guarded_bad_release, serving),
     "overlapping-guards": Step(changes.overlapping_guards, serving),
+    "change-settings": Step(changes.change_settings, always, 3),
     "delete-claim": Step(changes.delete_claim, serving, 1),
     "delete-namespace": Step(changes.delete_namespace, serving, 1),
     "prune-claim": Step(changes.prune_claim, serving, 1),
