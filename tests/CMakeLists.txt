@@ -1,6 +1,8 @@
 add_test(NAME tidy COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(tidy PROPERTIES SKIP_RETURN_CODE 77)
 add_test(NAME tidy_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/tidy.py --self-test)
+add_test(NAME tidy_fields COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/fields.py ${CMAKE_SOURCE_DIR})
+add_test(NAME tidy_fields_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/fields.py --self-test)
 add_test(NAME levels_self_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/levels.py --self-test)
 foreach(tool ruff mypy shellcheck)
   add_test(NAME tidy_${tool} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy/scripts ${tool})
@@ -15,6 +17,7 @@ set_tests_properties(tidy_clang PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1500)
 add_test(NAME released_schemas COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/released/run)
 add_test(NAME hardened COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/hardened ${CMAKE_BINARY_DIR})
 add_test(NAME client_bindings COMMAND ${CMAKE_SOURCE_DIR}/bus/clients/generate --check)
+set_tests_properties(tidy tidy_fields released_schemas client_bindings PROPERTIES LABELS quick) # for tests/quick
 
 add_subdirectory(bench)
 add_subdirectory(components/controllers)
