@@ -9,6 +9,12 @@ set(CMAKE_BUILD_RPATH $ORIGIN/kubus-libraries)
 # Frame pointers cost a percent of speed, and make every profile of a running program show who called.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG -fno-omit-frame-pointer")
 set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1 -fno-omit-frame-pointer")
+option(KUBUS_DEBUG "keep every variable for a debugger" OFF)
+if(KUBUS_DEBUG)
+  # Split debug information stays beside the objects, so that the test programs don't each get a copy.
+  # fmt optimizes its own functions. If gcc tracks their variables, gdb stops at every function before its arguments are in place.
+  set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g -gsplit-dwarf -fno-var-tracking")
+endif()
 
 set(KUBUS_SANITIZE "" CACHE STRING "sanitizers, as -fsanitize= takes them")
 if(KUBUS_SANITIZE)
@@ -21,7 +27,8 @@ endif()
 # position-independent by default. tests/release/hardened checks the result.
 add_compile_options(-fstack-protector-strong -Wformat -Werror=format-security -D_GLIBCXX_ASSERTIONS)
 add_link_options(LINKER:-z,relro,-z,now,-z,noexecstack,--build-id)
-if(NOT KUBUS_SANITIZE) # its variants of the C library's functions would bypass the sanitizers
+# Its variants of the C library's functions would bypass the sanitizers, and need optimization.
+if(NOT KUBUS_SANITIZE AND NOT KUBUS_DEBUG)
   add_compile_options(-D_FORTIFY_SOURCE=2)
 endif()
 
@@ -46,8 +53,8 @@ endif()
 set(KUBUS_TEST_OPTIONS -O0 -U_FORTIFY_SOURCE)
 set(KUBUS_TEST_BATCH_SIZE 8)
 set(KUBUS_UNIT_TEST_SECONDS 120)
-if(CMAKE_CROSSCOMPILING OR KUBUS_SANITIZE)
-  set(KUBUS_UNIT_TEST_SECONDS 1800) # in an emulator, or with a sanitizer
+if(CMAKE_CROSSCOMPILING OR KUBUS_SANITIZE OR KUBUS_DEBUG)
+  set(KUBUS_UNIT_TEST_SECONDS 1800) # in an emulator, with a sanitizer, or without optimization
 endif()
 
 find_program(KUBUS_CCACHE ccache)
@@ -56,6 +63,9 @@ if(KUBUS_CCACHE)
   # The sloppiness lets ccache accept precompiled headers.
   set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_INODECACHE=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${KUBUS_CCACHE})
+  if(KUBUS_DEBUG) # an object of another checkout would lead the debugger to that checkout's sources
+    list(FILTER CMAKE_C_COMPILER_LAUNCHER EXCLUDE REGEX "^CCACHE_(BASEDIR|NOHASHDIR)=")
+  endif()
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 find_program(KUBUS_MOLD mold)
@@ -144,9 +154,13 @@ target_link_libraries(kubus_test_headers PRIVATE GTest::gmock)
 
 # For folders whose speed no benchmark depends on: -O1 compiles faster.
 macro(optimize_less)
-  add_compile_options(-O1)
+  if(NOT KUBUS_DEBUG)
+    add_compile_options(-O1)
+  endif()
 endmacro()
 # For commands that mostly wait for others: -Og compiles a quarter faster than -O1, and its code is a sixth larger.
 macro(optimize_least)
-  add_compile_options(-Og)
+  if(NOT KUBUS_DEBUG)
+    add_compile_options(-Og)
+  endif()
 endmacro()

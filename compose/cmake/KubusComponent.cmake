@@ -63,10 +63,10 @@ function(compile_as_test)
   endforeach()
 endfunction()
 
-# Call it after the last add_test() of a folder: programs with a sanitizer are several times as slow.
+# Call it after the last add_test() of a folder: programs with a sanitizer or without optimization are several times as slow.
 function(extend_timeouts_for_sanitizers)
   get_directory_property(tests TESTS)
-  if(KUBUS_SANITIZE AND tests)
+  if((KUBUS_SANITIZE OR KUBUS_DEBUG) AND tests)
     set_tests_properties(${tests} PROPERTIES TIMEOUT 1800)
   endif()
 endfunction()
