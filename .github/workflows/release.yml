@@ -1,12 +1,17 @@
-# Publishes what compose/release builds, for a tag such as v0.2.0.
+# Publishes what compose/release builds, for a tag such as v0.2.0, after the tests have passed.
 name: release
 on:
   push:
     tags: ["v*"]
 permissions:
-  contents: write
+  contents: read
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
   release:
+    needs: test
+    permissions:
+      contents: write
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
