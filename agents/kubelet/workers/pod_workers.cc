@@ -12,6 +12,7 @@
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
 
 namespace kubus::kubelet {

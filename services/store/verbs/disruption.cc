@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/common/kinds/admission/values.h"

@@ -4,6 +4,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/store/admission/phases.h"
 #include "services/store/auth/escalation.h"

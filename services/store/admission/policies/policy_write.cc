@@ -5,6 +5,7 @@
 #include <boost/json/serialize.hpp>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/admission/policies/expressions.h"
 #include "services/store/admission/policies/kind_types.h"
