@@ -6,6 +6,7 @@
 #include "schemas/lib/base/range_list.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/settings/cluster_settings.h"
+#include "services/common/kinds/settings/values.h"
 #include "services/history/records/retention.h"
 #include "services/store/kinds/kinds.h"
 
@@ -62,6 +63,11 @@ class SettingsRules final : public KindBehaviour {
     for (const char* field : {"loadBalancerRange", "allowSubscriptionAddresses"})
       check(field, ip::parse_range_list, "must be FIRST-LAST or a CIDR");
     check("loginGroupsTime", parse_duration, "must be a time such as 12h");
+    check_form(spec, "dnsHosts", settings::parse_dns_host, errors);
+    check_form(spec, "dnsForwards", settings::parse_dns_forward, errors);
+    check_form(spec, "serviceNodePortRange", settings::parse_port_range, errors);
+    check_form(spec, "loginScopes", settings::check_scopes, errors);
+    check_form(spec, "loginSecretName", settings::check_secret_name, errors);
     for (const auto& [kind, time] : object_in(spec, "keepKinds")) {
       auto kept = archive::parse_kind_kept(std::string(kind) + "=" + time.as_string().c_str(),
                                            schema::builtin_registry());
@@ -79,6 +85,17 @@ class SettingsRules final : public KindBehaviour {
   }
 
  private:
+  // The field is a text or a list of texts.
+  static void check_form(const json::object& spec, const std::string& field, auto parse,
+                         FieldErrors* errors) {
+    json::array values = array_in(spec, field);
+    if (!text_in(spec, field).empty()) values.push_back(spec.at(field));
+    for (const json::value& value : values) {
+      if (auto parsed = parse(text_of(value)); !parsed)
+        errors->invalid("spec." + field, value, parsed.error().message);
+    }
+  }
+
   static bool is_machine(const Context& ctx) { return ctx.actor == "supervisor"; }
 };
 

@@ -4160,6 +4160,11 @@ type ClusterSettingsSpec struct {
 	LoginGroupsTime            string            `json:"loginGroupsTime,omitempty" fb:"34"`
 	ServiceAccountIssuers      []string          `json:"serviceAccountIssuers,omitempty" fb:"35"`
 	ServiceAccountJWKSURI      string            `json:"serviceAccountJWKSURI,omitempty" fb:"36"`
+	DNSHosts                   []string          `json:"dnsHosts,omitempty" fb:"37"`
+	DNSForwards                []string          `json:"dnsForwards,omitempty" fb:"38"`
+	ServiceNodePortRange       string            `json:"serviceNodePortRange,omitempty" fb:"39"`
+	LoginScopes                string            `json:"loginScopes,omitempty" fb:"40"`
+	LoginSecretName            string            `json:"loginSecretName,omitempty" fb:"41"`
 }
 
 type ClusterSettingsStatus struct {

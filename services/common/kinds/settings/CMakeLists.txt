@@ -1,2 +1,2 @@
 optimize_less()
-component(settings DEPS fmt::fmt kubus_codec kubus_object Boost::json)
+component(settings DEPS fmt::fmt kubus_codec kubus_object kubus_validation Boost::json)
