@@ -37,6 +37,18 @@ std::vector<std::string> external_addresses(const Object& service) {
   return strings_of(spec != nullptr ? spec->external_ips() : nullptr);
 }
 
+// The setting of the range can include all ports, so outside the usual one only those in use count.
+std::vector<int64_t> unusual_node_ports(const Object& service) {
+  std::vector<int64_t> out;
+  const auto* spec = service ? service.as<core::v1::Service>()->spec() : nullptr;
+  if (spec == nullptr || spec->ports() == nullptr) return out;
+  for (const auto* port : *spec->ports()) {
+    int64_t number = port->node_port().value_or(0);
+    if (number != 0 && (number < kFirstNodePort || number > kLastNodePort)) out.push_back(number);
+  }
+  return out;
+}
+
 // None if load balancers don't use the node.
 std::vector<std::string> usable_addresses(const Object& node) {
   bool usable = node && is_ready(node) && !node.terminating() && !node.label(kExcluded);
@@ -141,7 +153,8 @@ OnNodes::OnNodes(Shared& shared, std::optional<BalancerClass> own)
 
 void OnNodes::on_service(const kit::Informer::Change& change) {
   auto matters = [](const Object& service) {
-    return balancing::is_relevant(service) || !external_addresses(service).empty();
+    return balancing::is_relevant(service) || !external_addresses(service).empty() ||
+           !unusual_node_ports(service).empty();
   };
   if (!matters(change.before) && !matters(change.now)) return;
   if (change.before) keys_.erase(key_of(change.before));
@@ -179,6 +192,7 @@ const OnNodes::Index& OnNodes::index() {
       for (const Port& port : balancing::ports_of(service))
         out.external[{ip::canonical(address, ip::family_of(address)), port}] = key_of(service);
     }
+    for (int64_t port : unusual_node_ports(service)) out.node_ports[port] = key_of(service);
     if (!is_own(service)) continue;
     if (is_local(service)) out.ready[key_of(service)];
     for (const Port& port : balancing::ports_of(service)) {
@@ -200,6 +214,9 @@ std::string OnNodes::obstacle_of(const Object& service) {
     if (port.protocol == "SCTP") return "the nodes' addresses serve only TCP and UDP, not SCTP";
     if (port.number >= kFirstNodePort && port.number <= kLastNodePort)
       return "port " + port.text() + " is in the range of node ports";
+    if (auto at = index().node_ports.find(port.number);
+        at != index().node_ports.end() && at->second != key_of(service))
+      return "port " + port.text() + " is a node port of Service " + at->second;
     if (const Object& owner = index().owners.at(port); owner.uid() != service.uid())
       return "port " + port.text() + " belongs to Service " + key_of(owner);
   }

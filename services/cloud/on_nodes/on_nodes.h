@@ -29,6 +29,8 @@ class OnNodes {
   // What all Services and EndpointSlices mean for each Service.
   struct Index {
     std::map<balancing::Port, Object> owners;
+    std::map<int64_t, std::string>
+        node_ports;  // those outside the usual range, with their Services
     std::map<std::pair<std::string, balancing::Port>, std::string>
         external;                                        // Services' externalIPs
     std::map<std::string, std::set<std::string>> ready;  // nodes with endpoints, for policy Local

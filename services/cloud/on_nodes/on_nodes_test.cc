@@ -159,6 +159,17 @@ TEST_F(OnNodesTest, TheOlderOfTwoWaitingServicesGetsThePort) {
   EXPECT_EQ(w.ingress("new"), "");
 }
 
+TEST_F(OnNodesTest, LeavesANodePortOfAWideRangeToItsService) {
+  service("game", R"(,"ports":[{"port":25565,"nodePort":25565}])");
+  service("web", R"(,"ports":[{"port":8080}])");
+  settle();
+  w.put("services", "", "d", R"({"metadata":{"name":"other"},
+        "spec":{"type":"NodePort","ports":[{"port":1,"nodePort":8080}]}})");
+  w.run();
+  EXPECT_EQ(w.ingress("game"), kBoth);
+  EXPECT_EQ(message("web"), "port 8080/TCP is a node port of Service d/other");
+}
+
 TEST_F(OnNodesTest, SaysWhatItCannotServe) {
   service("high", R"(,"ports":[{"port":30080}])");
   service("sctp", R"(,"ports":[{"port":1,"protocol":"SCTP"}])");

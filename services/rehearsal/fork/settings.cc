@@ -28,8 +28,12 @@ const json::value& first_in(JsonFields from, std::string_view key) {
 
 // The range of Pods matters only for new Nodes, but it must have the families of Services.
 store::Ranges ranges_of(const Snapshot& snapshot) {
-  // No object shows the range of node ports, so the fork refuses none.
-  store::Ranges out{.node_ports = "1-65535"};
+  store::Ranges out;
+  json::value chosen = value_in_snapshot(snapshot, "kubus.io", "clustersettings", "", "cluster");
+  std::string ports = string_in(object_in(chosen, "spec"), "serviceNodePortRange");
+  if (!ports.empty()) out.node_ports = ports;
+  // Beside members of an earlier release no object shows the range, so the fork refuses no port.
+  if (chosen.is_null()) out.node_ports = "1-65535";
   json::value range =
       value_in_snapshot(snapshot, "networking.k8s.io", "servicecidrs", "", "kubernetes");
   const json::array& cidrs = array_in(object_in(range, "spec"), "cidrs");

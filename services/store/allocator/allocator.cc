@@ -5,12 +5,12 @@
 #include <boost/json/object.hpp>
 #include <optional>
 
-#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/settings/values.h"
 #include "services/store/allocator/each_object.h"
 
 namespace kubus::store {
@@ -53,20 +53,21 @@ Result<std::unique_ptr<ClusterAllocator>> ClusterAllocator::make(const Ranges& r
        pods = ip::parse_cluster_ranges(ranges.pod_cidr);
   if (!services || !pods || services->v6.has_value() != pods->v6.has_value())
     return Error(Code::kBadRequest, "the ranges of pods and services must have the same families");
-  std::string_view ports = ranges.node_ports;
-  size_t dash = ports.find('-');
-  uint32_t low = parse_integer<uint16_t>(ports.substr(0, dash)).value_or(0), high = 0;
-  if (dash != std::string_view::npos)
-    high = parse_integer<uint16_t>(ports.substr(dash + 1)).value_or(0);
-  if (low == 0 || low > high)
-    return Error(Code::kBadRequest, "the range of node ports must be FIRST-LAST");
+  auto ports = settings::parse_port_range(ranges.node_ports);
+  if (!ports) return Error(Code::kBadRequest, "the range of node ports " + ports.error().message);
   std::unique_ptr<ClusterAllocator> out(new ClusterAllocator(ranges));
   out->add_services(services->v4, random);
   if (services->v6) out->add_services(*services->v6, random);
   out->pod_ranges_ = *pods;
   out->set_pod_ranges({});
-  out->ports_ = {low, uint64_t{high} - low + 1, 0, {}, 0};
-  out->ports_.next = random.below(out->ports_.count);
+  // Prefers the usual range, or the nearest ports: servers listen below it, clients use those
+  // above.
+  const settings::PortRange usual = *settings::parse_port_range(settings::kUsualNodePorts);
+  uint64_t count = uint64_t{ports->last} - ports->first + 1;
+  uint64_t preferred = std::min(count, uint64_t{usual.last} - usual.first + 1);
+  uint64_t start = std::clamp<uint64_t>(usual.first, ports->first, ports->last - preferred + 1);
+  out->ports_ = {ports->first, count, start - ports->first, {}, random.below(preferred)};
+  out->preferred_ports_ = preferred;
   return out;
 }
 
@@ -184,14 +185,26 @@ void ClusterAllocator::release_cluster_ip(std::string_view address) {
   for (auto& [family, pool] : addresses_) release(&pool, pool.index_of(parse_single(address)));
 }
 
-ClusterAllocator::Outcome ClusterAllocator::claim_node_port(int32_t* port) {
-  uint64_t index = 0;
-  if (*port == 0) {
-    Outcome got = claim_any(&ports_, &index);
-    if (got == Outcome::kOk) *port = static_cast<int32_t>(ports_.first + index);
-    return got;
+// After the preferred ports come the others, from the highest down.
+ClusterAllocator::Outcome ClusterAllocator::claim_any_port(int32_t* port) {
+  for (uint64_t i = 0, end = preferred_ports_ + ports_.count; i < end; ++i) {
+    uint64_t at =
+        i < preferred_ports_ ? ports_.dynamic + (ports_.next + i) % preferred_ports_ : end - 1 - i;
+    auto number = static_cast<int32_t>(ports_.first + at);
+    if (settings::is_known_port(number) || ranges_.own_ports.contains(ports_.first + at) ||
+        claim(&ports_, at) != Outcome::kOk)
+      continue;
+    ports_.next = (ports_.next + i + 1) % preferred_ports_;
+    *port = number;
+    return Outcome::kOk;
   }
+  return Outcome::kExhausted;
+}
+
+ClusterAllocator::Outcome ClusterAllocator::claim_node_port(int32_t* port) {
+  if (*port == 0) return claim_any_port(port);
   if (*port < static_cast<int64_t>(ports_.first)) return Outcome::kOutOfRange;
+  if (ranges_.own_ports.contains(static_cast<uint64_t>(*port))) return Outcome::kTaken;
   return claim(&ports_, static_cast<uint64_t>(*port) - ports_.first);
 }
 

@@ -20,6 +20,7 @@ struct Ranges {
   std::string service_cidr = "10.96.0.0/16";
   std::string pod_cidr = "10.244.0.0/16";
   std::string node_ports = "30000-32767";
+  std::unordered_set<uint64_t> own_ports = {};  // no Service gets them
 };
 
 // Returns the cluster's list of added Pod ranges; "" if it has none.
@@ -78,12 +79,14 @@ class ClusterAllocator final : public kinds::Allocator {
   void set_pod_ranges(std::vector<ip::Range> added);
   Outcome claim(Pool* pool, uint64_t index);
   Outcome claim_any(Pool* pool, uint64_t* index);
+  Outcome claim_any_port(int32_t* port);
   void release(Pool* pool, uint64_t index);
   void take_service(const Object& service);
   void take_node(const Object& node);
 
   Ranges ranges_;
   Pool ports_;
+  uint64_t preferred_ports_ = 0;  // how many, from ports_.dynamic on
   std::map<ip::Family, AddressPool> addresses_;
   ip::ClusterRanges pod_ranges_;
   std::map<ip::Family, std::vector<AddressPool>> cidrs_;  // in the order in which they are used

@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/credentials/ended.h"
 #include "services/history/records/retention.h"
@@ -53,6 +54,7 @@ void declare_options(Options* options) {
   options->text("service-cidr", "CIDR", "The same for Services", usual.ranges.service_cidr);
   options->text("node-ports", "FIRST-LAST", "Ports for Services of type NodePort",
                 usual.ranges.node_ports);
+  options->list("own-port", "PORT", "Port of Kubus that no Service can get; can be repeated");
   options->text("ca-file", "FILE",
                 "CA certificate of the cluster, PEM; published in each namespace");
   options->text("ca-key-file", "FILE",
@@ -151,6 +153,8 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   store.ranges = {.service_cidr = given.text("service-cidr"),
                   .pod_cidr = given.text("pod-cidr"),
                   .node_ports = given.text("node-ports")};
+  for (const std::string& port : given.list("own-port"))
+    store.ranges.own_ports.insert(parse_integer<uint16_t>(port).value_or(0));
   store.api_port = static_cast<int>(given.number("api-port"));
   store.api_address = given.text("api-address");
   store.reserved_address = given.text("reserved-address");
