@@ -15,6 +15,7 @@ std::vector<Permit> gateway_permits() {
   return {{{"get"}, {"services", "nodes", "pods/proxy"}},
           {{"patch"}, {"apiservices/status"}, "", kRegistration},
           {{"create", "patch"}, {"logins"}, "", kKubus},
+          {{"list"}, {"secrets"}, "kube-system"},  // for the client secrets of logins
           {{"list"}, {"revocations"}, "", kKubus}};
 }
 
@@ -82,7 +83,7 @@ const std::vector<ActorInfo>& actors() {
                    {{"apply"}, {"lastoutputs"}, "", kKubus},
                    {{"create"}, {"tokenreviews", "subjectaccessreviews"}}}},
       {.name = "dns", .place = kNode, .role = Role::kReader,
-       .lanes = {kServices, kSlices, {.node = kDnsSelection}}},
+       .lanes = {kServices, kSlices, {.node = kDnsSelection}, {kKubus, "clustersettings"}}},
       // Reports which images the node has. The kind's rules limit what it can change.
       {.name = "images", .place = kNode, .role = Role::kReader, .lanes = {{kKubus, "images"}},
        .permits = {{{"patch"}, {"images/*"}, "", kKubus}, {{"list"}, {"revocations"}, "", kKubus}}},

@@ -1,10 +1,15 @@
 #include "agents/dns/dns.h"
 
 #include "agents/dns/zone/further_names.h"
+#include "agents/dns/zone/name.h"
 #include "bus/selections.h"
 #include "schemas/core/v1/service_generated.h"
+#include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/dns_slices.h"
+#include "services/common/kinds/settings/cluster_settings.h"
+#include "services/common/kinds/settings/values.h"
 
 namespace kubus::dns {
 namespace {
@@ -18,6 +23,8 @@ constexpr bus::Duration kKeepAfter = std::chrono::seconds(5);
 // How long and how many questions wait for the slices outside the selection.
 constexpr bus::Duration kWaitForSlices = std::chrono::seconds(1);
 constexpr size_t kMaxWaitingQuestions = 1024;
+// The settings' records are kept like a Service's, so that earlier releases can read the file.
+constexpr const char *kHosts = "settings/~hosts", *kZones = "settings/~zones";
 
 }  // namespace
 
@@ -26,9 +33,11 @@ Dns::Dns(bus::Ports ports, Zone& zone, DnsOptions options)
       zone_(zone),
       options_(std::move(options)),
       client_(ports, options_.client),
-      services_(ports, client_, bus::kDnsSelection) {
+      services_(ports, client_, bus::kDnsSelection),
+      settings_(ports, client_, {.kind = settings::key().kind}) {
   zone_.request_endpoints = std::bind_front(&Dns::request_endpoints, this);
-  for (const auto& [service, records] : options_.kept.services) zone_.set(service, *records);
+  for (const auto& [service, records] : options_.kept.services)
+    service == kZones ? set_zones(*records) : zone_.set(service, *records);
   wanted_ = options_.kept.address;
   options_.kept = {};
   if (!wanted_.empty()) serve();
@@ -38,11 +47,38 @@ Dns::Dns(bus::Ports ports, Zone& zone, DnsOptions options)
   });
   services_.on_synced([this] { on_synced(); });
   services_.start();
+  settings_.on_change([this](const kit::Informer::Change&) { on_settings(); });
+  settings_.on_synced([this] { on_settings(); });
+  settings_.start();
+}
+
+void Dns::on_settings() {
+  Object object = settings_.find("", settings::key().name);
+  const boost::json::object spec = object ? settings::spec_of(object) : boost::json::object();
+  std::set<Record> hosts, zones;
+  for (const boost::json::value& item : array_in(spec, "dnsHosts")) {
+    auto host = settings::parse_dns_host(item.as_string());
+    if (!host || zone_.holds(wire_name(host->name))) continue;
+    bool v4 = ip::family_of(host->address) == ip::Family::kV4;
+    hosts.insert({host->name, v4 ? RecordType::kA : RecordType::kAaaa, host->address});
+  }
+  for (const boost::json::value& item : array_in(spec, "dnsForwards")) {
+    if (auto zone = settings::parse_dns_forward(item.as_string()))
+      zones.insert({zone->name, RecordType::kNone, zone->address, zone->port});
+  }
+  zone_.set(kHosts, {hosts.begin(), hosts.end()});
+  set_zones({zones.begin(), zones.end()});
+  if (complete_) keep_soon();
+}
+
+void Dns::set_zones(std::vector<Record> zones) {
+  if (zones != zones_ && options_.forward) options_.forward(zones);
+  zones_ = std::move(zones);
 }
 
 void Dns::on_synced() {
   for (const auto& [service, records] : zone_.services()) {
-    if (!service.empty() && !services_.find(service)) dirty_.insert(service);
+    if (!service.empty() && service != kHosts && !services_.find(service)) dirty_.insert(service);
   }
   arm();
 }
@@ -127,6 +163,8 @@ void Dns::keep_soon() {
     for (const auto& [service, records] : zone_.services()) {
       if (!service.empty()) kept.services.emplace_back(service, records);
     }
+    if (!zones_.empty())
+      kept.services.emplace_back(kZones, std::make_shared<std::vector<Record>>(zones_));
     options_.keep(std::move(kept));
   });
 }

@@ -12,6 +12,7 @@
 #include "agents/dns/kept.h"
 #include "agents/dns/zone/zone.h"
 #include "bus/kit/client.h"
+#include "bus/kit/informer.h"
 #include "bus/ports/ports.h"
 #include "services/common/host/node/service_watch.h"
 
@@ -24,6 +25,8 @@ struct DnsOptions {
   std::function<Status(const std::string& address)> serve;
   // Called some seconds after a change. May be empty.
   std::function<void(Kept)> keep;
+  // Gets the argument of Forwarder::set_zones(). May be empty.
+  std::function<void(const std::vector<Record>&)> forward = {};
 };
 
 class Dns {
@@ -34,6 +37,8 @@ class Dns {
 
  private:
   void on_synced();
+  void on_settings();
+  void set_zones(std::vector<Record> zones);
   void arm();
   void on_turn();
   void request_endpoints(std::function<void()> done);
@@ -48,6 +53,8 @@ class Dns {
   DnsOptions options_;
   kit::Client client_;
   agents::ServiceWatch services_;
+  kit::Informer settings_;  // the Services' names never wait for it
+  std::vector<Record> zones_;
   std::set<std::string> dirty_;
   bool complete_ = false;                       // the zone has all Services
   std::string wanted_, address_;                // where it should answer, and where it does

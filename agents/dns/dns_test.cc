@@ -28,7 +28,8 @@ struct DnsTest : ::testing::Test {
                                                  served.push_back(address);
                                                  return status;
                                                },
-                                           .keep = [this](Kept now) { kept = std::move(now); }});
+                                           .keep = [this](Kept now) { kept = std::move(now); },
+                                           .forward = [this](const auto& now) { zones = now; }});
     c.world.settle();
   }
   void service(const std::string& ns, const std::string& name, const std::string& address) {
@@ -57,6 +58,7 @@ struct DnsTest : ::testing::Test {
   std::vector<std::string> served;
   Status status;
   Kept kept;
+  std::vector<Record> zones;
   std::unique_ptr<Dns> dns;
 };
 
@@ -115,6 +117,31 @@ TEST_F(DnsTest, WhatWasKnownIsAnsweredWithoutABus) {
   c.world.run_for(seconds(10));
   EXPECT_EQ(address_of("web.shop.svc.k"), "none") << "deleted meanwhile";
   EXPECT_EQ(served.size(), 1u);
+}
+
+TEST_F(DnsTest, TheSettingsAddNamesOutsideTheDomainAndOutlastARestart) {
+  auto set = [&](const std::string& spec) {
+    c.store.put(kit::testing::kind("clustersettings", "kubus.io"), "",
+                kit::testing::parse(R"({"metadata":{"name":"cluster"},"spec":)" + spec + "}"));
+    c.world.run_for(seconds(10));
+  };
+  start();
+  set(R"({"dnsHosts":["Git.Home.=192.0.2.7","db.shop.svc.k=192.0.2.8"],
+          "dnsForwards":["corp=192.0.2.53:54"]})");
+  EXPECT_EQ(address_of("db.shop.svc.k"), "none");
+  kept = from_text(to_text(kept)).value_or(Kept());
+  zones.clear();
+  c.host("dns").set_connected(false);
+  start();
+  for (bool connected : {false, true}) {
+    c.host("dns").set_connected(connected);
+    c.world.run_for(seconds(10));
+    EXPECT_EQ(address_of("git.home"), "192.0.2.7");
+    EXPECT_EQ(zones, (std::vector<Record>{{"corp", RecordType::kNone, "192.0.2.53", 54}}));
+  }
+  set("{}");
+  EXPECT_EQ(address_of("git.home"), "none");
+  EXPECT_TRUE(zones.empty());
 }
 
 TEST(Kept, MalformedTextIsRejected) {

@@ -94,7 +94,8 @@ int serve(const bus::HostProgram& program) {
              front.set_former_port(port);
              kit::run_aside(host.ports(), "keep",
                             [=] { return write_file(port_file, std::to_string(port)); });
-           }});
+           },
+       .forward = std::bind_front(&dns::Forwarder::set_zones, &forwarder)});
   return host.run();
 }
 

@@ -74,13 +74,27 @@ say "names outside of the cluster"
 expect 192.0.2.44 ask www.outside.example
 expect 192.0.2.44 ask outside.default.svc.cluster.local
 
+say "names and zones of the settings"
+set_names() { kubus apply -f - <<<"{apiVersion: kubus.io/v1, kind: ClusterSettings, metadata: {name: cluster}, spec: {$1}}"; }
+expect dnsHosts kubus apply -n kube-system -f - <<<'{apiVersion: v1, kind: ConfigMap, metadata: {name: coredns-custom}}'
+refuse spec.dnsHosts set_names 'dnsHosts: [web.default.svc.cluster.local=192.0.2.7]'
+refuse spec.dnsForwards set_names 'dnsForwards: [outside.example]'
+echo >"$work/resolv.conf"
+set_names "dnsHosts: [git.home.example=192.0.2.7], dnsForwards: ['outside.example=$node:5353', 'local=$node:5353']"
+eventually 10 192.0.2.7 ask git.home.example
+expect 192.0.2.44 ask www.outside.example
+expect "$pod_ip" ask db.default.svc.cluster.local
+
 say "without a bus, also after a restart"
+eventually 20 git.home grep -a git.home "$KUBUS_STATE/dns/names"
 eventually 20 web.default grep -a web.default "$KUBUS_STATE/dns/names"
 bus=$(pid_of nats-server)
 address=$(kubus get service kube-dns -n kube-system -o json | sed -n 's/.*"clusterIP": "\([^"]*\)".*/\1/p')
 kill -STOP "$bus"
 kill_component dns
 eventually 10 "$pod_ip" busybox nslookup -type=a db.default.svc.cluster.local "$address"
+expect 192.0.2.7 busybox nslookup -type=a git.home.example "$address"
+expect 192.0.2.44 busybox nslookup -type=a www.outside.example "$address"
 kill -CONT "$bus"
 
 say "endpoints of the Service kube-dns take over, and leave"

@@ -9,20 +9,36 @@ namespace {
 constexpr uint32_t kFailureLifetime = 1;
 constexpr std::chrono::seconds kProbeInterval{5};
 
-std::string key_of(const Question& question, bool dnssec) {
-  std::string out(question.name);
-  out += static_cast<char>(question.type >> 8);
-  out += static_cast<char>(question.type & 255);
-  out += static_cast<char>(dnssec);
-  return out;
-}
-
 // Another server may know better.
 bool is_failure(const Reply& reply) {
   return reply.code != ResponseCode::kOk && reply.code != ResponseCode::kNoSuchName;
 }
 
 }  // namespace
+
+std::string Forwarder::key_of(const Question& question, bool dnssec) const {
+  std::string out(question.name);
+  out += static_cast<char>(question.type >> 8);
+  out += static_cast<char>(question.type & 255);
+  out += static_cast<char>(dnssec);
+  out += std::to_string(generation_);
+  return out;
+}
+
+void Forwarder::set_zones(const std::vector<Record>& zones) {
+  ++generation_;
+  zones_.clear();
+  for (const Record& r : zones)
+    zones_[wire_name(r.name)].push_back(r.value +
+                                        (r.port == 0 ? "" : ":" + std::to_string(r.port)));
+}
+
+std::vector<std::string>* Forwarder::servers_of_zone(std::string_view name) {
+  for (; name.size() > 1; name = parent_of(name)) {
+    if (auto zone = zones_.find(name); zone != zones_.end()) return &zone->second;
+  }
+  return nullptr;
+}
 
 std::optional<Aged> Forwarder::find(const Question& question, bool dnssec) {
   return cache_.find(key_of(question, dnssec), ports_.clock.now());
@@ -35,12 +51,13 @@ void Forwarder::ask(const Question& question, bool dnssec, Done done) {
     same->second.waiting.push_back(std::move(done));
     return;
   }
-  std::vector<std::string> servers = upstream_.servers();
+  const std::vector<std::string>* of_zone = servers_of_zone(question.name);
+  std::vector<std::string> servers = of_zone ? *of_zone : upstream_.servers();
   if (servers.empty() || open_.size() >= options_.max_open)
     return done({failure(ResponseCode::kServerFailure)});
   // The machine's order counts, because only the first server may know private names. But while
   // that is silent, no question should wait for it.
-  if (auto good = std::ranges::find(servers, preferred_); good != servers.end())
+  if (auto good = std::ranges::find(servers, preferred_); !of_zone && good != servers.end())
     std::ranges::rotate(servers, good);
   Open& open = open_[key];
   open.name = question.name;
@@ -78,7 +95,10 @@ void Forwarder::on_answer(const std::string& key, bool by_tcp, const Result<std:
   }
   size_t server = static_cast<size_t>(open.tries) % open.servers.size();
   open.follows_silence |= !message;
-  if (!is_failure(*reply)) {
+  if (auto* zone = servers_of_zone(open.name); zone && !is_failure(*reply)) {
+    // A zone's servers are equal, so the one that answers stays the first.
+    std::ranges::rotate(*zone, std::ranges::find(*zone, open.servers[server]));
+  } else if (!is_failure(*reply)) {
     if (open.follows_silence) preferred_ = open.servers[server];
     if (open.follows_silence && !probe_) probe_silent_servers_later();
   } else if (++open.tries < options_.tries) {

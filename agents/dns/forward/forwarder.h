@@ -37,6 +37,10 @@ class Forwarder {
   // Calls `done` once, perhaps at once. If no server answers, the answer is a failure.
   void ask(const Question& question, bool dnssec, Done done);
 
+  // Each record has a zone and one of its servers. Only the servers of the longest zone get the
+  // questions about its names. Earlier answers no longer count.
+  void set_zones(const std::vector<Record>& zones);
+
   size_t open() const { return open_.size(); }
 
  private:
@@ -49,6 +53,8 @@ class Forwarder {
     bool follows_silence = false;  // an earlier server hasn't answered it
     std::vector<Done> waiting;
   };
+  std::string key_of(const Question& question, bool dnssec) const;
+  std::vector<std::string>* servers_of_zone(std::string_view name);
   void send(const std::string& key, bool by_tcp);
   void on_answer(const std::string& key, bool by_tcp, const Result<std::string>& message);
   void probe_silent_servers_later();
@@ -59,6 +65,8 @@ class Forwarder {
   Upstream& upstream_;
   ForwarderOptions options_;
   Cache cache_;
+  std::map<std::string, std::vector<std::string>, std::less<>> zones_;  // by names in wire format
+  uint32_t generation_ = 0;            // of zones_; part of each key
   std::map<std::string, Open> open_;   // by the same keys as in the cache
   std::string preferred_;              // the server that answered after those before it were silent
   std::unique_ptr<bus::Timer> probe_;  // of those, until the first one answers

@@ -47,6 +47,22 @@ TEST_F(ForwarderTest, EqualQuestionsAreSentOnce) {
   EXPECT_EQ(upstream.asked.size(), 1u) << "expired";
 }
 
+TEST_F(ForwarderTest, OnlyTheServersOfTheLongestZoneAreAsked) {
+  ask();
+  forwarder.set_zones({{.name = "org", .value = "192.0.2.9"},
+                       {.name = "example.org", .value = "192.0.2.10"},
+                       {.name = "example.org", .value = "192.0.2.11", .port = 54}});
+  upstream.answer(address());
+  ask();
+  ASSERT_EQ(upstream.asked.size(), 1u) << "the former server's answer doesn't count";
+  EXPECT_EQ(upstream.asked.at(0).exchange.server, "192.0.2.10");
+  upstream.answer(nullptr);
+  upstream.answer(address());
+  world.run_for(seconds(kTtl + 1));
+  ask();
+  EXPECT_EQ(upstream.asked.at(0).exchange.server, "192.0.2.11:54");
+}
+
 TEST_F(ForwarderTest, AbsenceIsKept) {
   Record authority{"example.org", RecordType::kSoa, "ns.example.org"};
   ask();

@@ -14,7 +14,7 @@ class Upstream {
   virtual ~Upstream() = default;
 
   struct Exchange {
-    std::string server;   // an IP address
+    std::string server;   // an IP address, or IPV4:PORT
     std::string message;  // begins with the id, which the answer repeats
     bool by_tcp = false;
     bus::Duration timeout{};

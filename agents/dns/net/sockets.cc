@@ -12,6 +12,8 @@
 #include <memory>
 
 #include "agents/dns/zone/message.h"
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/node/resolv_conf.h"
 #include "services/common/host/os/files.h"
 
@@ -48,9 +50,12 @@ class Asked : public std::enable_shared_from_this<Asked<Protocol>> {
       if (!e) self->finish(Error(Code::kTimeout, "no answer"));
     });
     error_code malformed;
-    auto address = asio::ip::make_address(exchange_.server, malformed);
+    std::string_view rest = exchange_.server;
+    bool has_port = std::ranges::count(rest, ':') == 1;
+    auto address = asio::ip::make_address(has_port ? take_until(&rest, ':') : rest, malformed);
+    uint16_t port = parse_integer<uint16_t>(rest).value_or(kPort);
     // The kernel chooses another port for each question: forged answers must guess it.
-    socket_.async_connect({address, kPort}, [self = this->shared_from_this()](error_code e) {
+    socket_.async_connect({address, port}, [self = this->shared_from_this()](error_code e) {
       self->step(e, [&] { self->send(); });
     });
   }

@@ -39,6 +39,16 @@ class ConfigMap final : public KindBehaviour {
     }
   }
 
+  void warn(const json::object*, const json::object& object,
+            std::vector<std::string>* warnings) const override {
+    const json::object& meta = object_in(object, "metadata");
+    if (text_in(meta, "name") != "coredns-custom" || text_in(meta, "namespace") != "kube-system")
+      return;
+    warnings->emplace_back(
+        "the DNS of Kubus doesn't read coredns-custom; set dnsHosts or dnsForwards with `kubus "
+        "edit clustersettings cluster`");
+  }
+
  private:
   static void publish_authority(const Context& ctx, const json::object& named,
                                 json::object* object) {
