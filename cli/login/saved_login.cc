@@ -55,6 +55,7 @@ Status write_login(const std::string& file, const SavedLogin& s) {
                           {"command", s.command},
                           {"issuer", s.provider.issuer},
                           {"clientID", s.provider.client_id},
+                          {"clientSecret", s.provider.client_secret},
                           {"certificateAuthority", s.provider.authority_pem},
                           {"tokenEndpoint", s.endpoints.token},
                           {"revocationEndpoint", s.endpoints.revocation},
@@ -161,7 +162,8 @@ Result<SavedLogin> read_login(const std::string& id) {
       {string_in(all, "issuer"),
        string_in(all, "clientID"),
        {},
-       string_in(all, "certificateAuthority")},
+       string_in(all, "certificateAuthority"),
+       string_in(all, "clientSecret")},
       {"", string_in(all, "tokenEndpoint"), "", string_in(all, "revocationEndpoint")},
       {string_in(all, "idToken"), string_in(all, "refreshToken"), number_in(all, "expires")},
       number_in(all, "renewAt")};

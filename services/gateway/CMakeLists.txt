@@ -1,6 +1,6 @@
 add_subdirectory(remote)
 component(gateway
-  DEPS kubus_os kubus_http kubus_bus_kit kubus_usage kubus_bytestream kubus_oidc kubus_reach kubus_bus_host kubus_codec kubus_credentials kubus_patch kubus_selectors kubus_object kubus_token kubus_versions kubus_writer
+  DEPS kubus_os kubus_http kubus_bus_kit kubus_usage kubus_bytestream kubus_oidc kubus_reach kubus_bus_host kubus_codec kubus_credentials kubus_patch kubus_selectors kubus_settings kubus_object kubus_token kubus_versions kubus_writer
        kubus_gateway_remote kubus_structural kubus_validation kubus_dashboard Boost::json
   TEST_DEPS kubus_bus_kit_testing kubus_bus_sim)
 add_subdirectory(history)

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::gateway {
@@ -89,6 +90,8 @@ IdTokenOptions read_id_token_options(const GatewayOptions& options, bus::Log& lo
     return out;
   }
   out.providers = *std::move(providers);
+  out.scopes = split(string_in(all, "scopes"), ',');
+  out.secret_name = string_in(all, "secretName");
   std::erase_if(out.algorithms, [&named = array_in(all, "algorithms")](const std::string& name) {
     return std::find(named.begin(), named.end(), boost::json::value(name)) == named.end();
   });

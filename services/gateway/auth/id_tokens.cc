@@ -8,8 +8,12 @@
 #include <utility>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/schema/registry.h"
 #include "schemas/lib/validation/validation.h"
+#include "services/common/kinds/settings/values.h"
 #include "services/common/net/oidc/claims.h"
 
 namespace kubus::gateway {
@@ -38,6 +42,21 @@ void IdTokens::start(reach::Https& https, IdTokenOptions options) {
     providers_.push_back(
         std::make_unique<Provider>(ports_, https, std::move(config), own, [this] { save(); }));
   }
+  if (options_.secret_name.empty()) return;
+  secret_.emplace(ports_, client_,
+                  kit::InformerOptions{.kind = &schema::builtin_kind("", "secrets"),
+                                       .ns = "kube-system",
+                                       .field_selector = "metadata.name=" + options_.secret_name});
+  secret_->start();
+}
+
+std::string IdTokens::client_secret(const Provider& provider) const {
+  Object secret = secret_ ? secret_->find("kube-system", options_.secret_name) : Object();
+  if (!secret) return "";
+  json::value all = codec::to_value(secret.kind(), secret.bytes());
+  std::string key = settings::client_secret_key(provider.config().audiences.front());
+  auto bytes = codec::from_base64(text_in(object_in(all, "data"), key));
+  return bytes ? std::string(trimmed(as_text(*bytes))) : "";
 }
 
 bool IdTokens::authenticate(const std::string& bearer, const Done& done) {

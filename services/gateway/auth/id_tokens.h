@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "bus/kit/client.h"
+#include "bus/kit/informer.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
 #include "services/gateway/auth/provider.h"
@@ -26,6 +27,8 @@ struct IdTokenOptions {
   // The providers' keys outlive the process: `saved` is the last text that `save` has got.
   std::string saved = {};
   std::function<void(const std::string&)> save = {};
+  std::vector<std::string> scopes = {};  // of logins; none: they depend on the provider
+  std::string secret_name = {};          // of the Secret in kube-system with the clients' secrets
 };
 
 class IdTokens {
@@ -45,6 +48,8 @@ class IdTokens {
   // Makes the next call for this token check everything again.
   void forget(const std::string& bearer);
 
+  // Returns the secret of the client for logins; "": it has none.
+  std::string client_secret(const Provider& provider) const;
   const std::vector<std::unique_ptr<Provider>>& providers() const { return providers_; }
   const IdTokenOptions& options() const { return options_; }  // without providers and `saved`
 
@@ -74,6 +79,7 @@ class IdTokens {
   bus::Ports ports_;
   kit::Client& client_;
   IdTokenOptions options_;
+  std::optional<kit::Informer> secret_;
   std::vector<std::unique_ptr<Provider>> providers_;
   std::unordered_map<std::string, std::shared_ptr<Verified>> verified_;  // by token
   size_t verified_bytes_ = 0;

@@ -58,7 +58,8 @@ json::object review_status(const json::array& audiences, Result<Peer> peer) {
 
 }  // namespace
 
-std::vector<std::string> login_scopes(const Provider& provider) {
+std::vector<std::string> login_scopes(const Provider& provider, const IdTokens& tokens) {
+  if (!tokens.options().scopes.empty()) return tokens.options().scopes;
   const json::array& offered = array_in(provider.discovery(), "scopes_supported");
   if (offered.empty()) return {"openid", "email", "profile"};
   const oidc::Mapping& groups = provider.config().groups;
@@ -79,8 +80,11 @@ bool answer_login_discovery(Exchange& exchange, const IdTokens& tokens) {
     const oidc::ProviderConfig& config = provider->config();
     json::object one{{"issuer", config.issuer},
                      {"clientID", config.audiences.front()},
-                     {"scopes", json::value_from(login_scopes(*provider))}};
+                     {"scopes", json::value_from(login_scopes(*provider, tokens))}};
     if (!config.ca.empty()) one["certificateAuthority"] = config.ca;
+    // The CLI needs it before the person has any credential.
+    if (std::string secret = tokens.client_secret(*provider); !secret.empty())
+      one["clientSecret"] = secret;
     providers.push_back(std::move(one));
   }
   answer_json(exchange, 200, json::serialize(json::object{{"providers", providers}}));

@@ -14,8 +14,9 @@ namespace kubus::gateway {
 
 inline constexpr const char* kProvidersPath = "/kubus/providers";
 
-// The scopes that a login requests: those that the provider offers and the mappings may need.
-std::vector<std::string> login_scopes(const Provider& provider);
+// The scopes that a login requests: the setting, or else those that the provider offers and the
+// mappings may need.
+std::vector<std::string> login_scopes(const Provider& provider, const IdTokens& tokens);
 // Answers /.well-known/kubus-login, which needs no credentials; returns false for other requests.
 bool answer_login_discovery(Exchange& exchange, const IdTokens& tokens);
 // Fetches the keys of all providers, and then answers with their state. The caller authorizes.

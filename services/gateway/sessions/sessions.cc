@@ -223,8 +223,8 @@ Sessions::Providers providers_for_sessions(const IdTokens& tokens) {
       if (one->config().issuer != issuer) continue;
       if (one->discovery().is_null())
         return Error(Code::kUnavailable, fmt::format("the cluster hasn't reached {} yet", issuer));
-      login::Provider provider{issuer, one->config().audiences.front(), login_scopes(*one),
-                               one->config().ca};
+      login::Provider provider{issuer, one->config().audiences.front(), login_scopes(*one, tokens),
+                               one->config().ca, tokens.client_secret(*one)};
       auto endpoints = login::read_endpoints(provider, one->discovery());
       if (!endpoints) return endpoints.error();
       return Sessions::Known{std::move(provider), *std::move(endpoints)};

@@ -154,7 +154,7 @@ Result<std::vector<Provider>> read_providers(std::string_view body) {
   std::vector<Provider> out;
   for (const json::value& entry : array_in(document, "providers")) {
     Provider p{string_in(entry, "issuer"), string_in(entry, "clientID"), words_in(entry, "scopes"),
-               string_in(entry, "certificateAuthority")};
+               string_in(entry, "certificateAuthority"), string_in(entry, "clientSecret")};
     if (!is_https(p.issuer) || p.issuer.find('?') != std::string::npos)
       return invalid(fmt::format("the issuer \"{}\", which isn't https://HOST…", shown(p.issuer)));
     if (!is_word(p.client_id, kMaxNameBytes)) return invalid("an invalid clientID");
@@ -244,6 +244,7 @@ Result<Call> code_call(const Provider& provider, const Endpoints& endpoints, con
   if (redirect.code.empty()) return Error(Code::kUnauthorized, "the provider has sent no code");
   return Call{endpoints.token, form_of({{"grant_type", "authorization_code"},
                                         {"client_id", provider.client_id},
+                                        {"client_secret", provider.client_secret},
                                         {"code", redirect.code},
                                         {"redirect_uri", attempt.redirect_uri},
                                         {"code_verifier", attempt.verifier}})};
@@ -252,6 +253,7 @@ Result<Call> code_call(const Provider& provider, const Endpoints& endpoints, con
 // Providers that require PKCE of a client do so in this flow too. The others ignore it.
 Call device_call(const Provider& provider, const Endpoints& endpoints, const Attempt& attempt) {
   return {endpoints.device, form_of({{"client_id", provider.client_id},
+                                     {"client_secret", provider.client_secret},
                                      {"scope", scope_of(provider)},
                                      {"code_challenge", challenge_of(attempt)},
                                      {"code_challenge_method", "S256"}})};
@@ -281,6 +283,7 @@ Call poll_call(const Provider& provider, const Endpoints& endpoints, const Attem
                const DeviceCode& code) {
   return {endpoints.token, form_of({{"grant_type", "urn:ietf:params:oauth:grant-type:device_code"},
                                     {"client_id", provider.client_id},
+                                    {"client_secret", provider.client_secret},
                                     {"device_code", code.secret},
                                     {"code_verifier", attempt.verifier}})};
 }
@@ -319,12 +322,14 @@ Result<Tokens> read_tokens(const Provider& provider, const http::ClientAnswer& a
 Call refresh_call(const Provider& provider, const Endpoints& endpoints, const std::string& token) {
   return {endpoints.token, form_of({{"grant_type", "refresh_token"},
                                     {"client_id", provider.client_id},
+                                    {"client_secret", provider.client_secret},
                                     {"refresh_token", token}})};
 }
 
 Call revocation_call(const Provider& provider, const Endpoints& endpoints,
                      const std::string& token) {
   return {endpoints.revocation, form_of({{"client_id", provider.client_id},
+                                         {"client_secret", provider.client_secret},
                                          {"token", token},
                                          {"token_type_hint", "refresh_token"}})};
 }

@@ -22,6 +22,7 @@ struct Provider {
   std::string issuer, client_id;
   std::vector<std::string> scopes = {};
   std::string authority_pem = {};  // "": the system's authorities
+  std::string client_secret = {};  // some providers require one of a public client too
 };
 // Reads a cluster's answer for kProvidersPath. kInvalid names the field at fault.
 Result<std::vector<Provider>> read_providers(std::string_view body);

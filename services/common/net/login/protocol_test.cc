@@ -29,6 +29,19 @@ Result<Tokens> tokens_with(const json::object& changes, int64_t now = 1000) {
   return read_tokens(kProvider, answer_with({{"id_token", "h." + token + ".s"}}), "n", now);
 }
 
+TEST(LoginProtocol, TheClientSecretIsInEachPostButNotInTheBrowsersAddress) {
+  Provider p = kProvider;
+  Attempt attempt = new_attempt("http://127.0.0.1/callback");
+  EXPECT_THAT(refresh_call(p, kEndpoints, "t").form, Not(HasSubstr("client_secret")));
+  p.client_secret = "a&b";
+  for (const Call& call :
+       {*code_call(p, kEndpoints, attempt, {attempt.state, "c"}),
+        device_call(p, kEndpoints, attempt), poll_call(p, kEndpoints, attempt, {}),
+        refresh_call(p, kEndpoints, "t"), revocation_call(p, kEndpoints, "t")})
+    EXPECT_THAT(call.form, HasSubstr("&client_secret=a%26b&"));
+  EXPECT_THAT(authorization_url(p, kEndpoints, attempt), Not(HasSubstr("client_secret")));
+}
+
 TEST(LoginProtocol, AClusterCanNameOnlyProvidersWithHttps) {
   auto read = [](const std::string& issuer, const char* client = "c") {
     json::array list(1, json::object{{"issuer", issuer}, {"clientID", client}});
