@@ -9,10 +9,12 @@
 
 #include "agents/machine/session/waiting.h"
 #include "agents/machine/settings/local_settings.h"
+#include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/json_fields.h"
+#include "services/common/host/os/files.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 
 namespace kubus::machine {
@@ -40,6 +42,7 @@ std::string await_shared_settings(const Layout& layout) {
   auto is_pending = [&] {
     auto config = read_config(layout);
     if (!config || config->joined() || lock_owner(layout.lock()) == 0) return false;
+    if (exists(pending_secret_file(layout))) return true;
     return config->follows_store ? !config->chosen_settings.empty() : !is_replicated(layout);
   };
   if (!is_pending()) return "";

@@ -5,9 +5,11 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <cstdio>
 
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/setup/components.h"
+#include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/settings.h"
 #include "schemas/lib/base/json_fields.h"
@@ -100,7 +102,7 @@ Status SettingsKeeper::reconcile() {
   local->config.follows_store = true;
   if (Status s = save(*local); !s) return s;
   if (!difference.chosen.empty()) return publish(difference.chosen);
-  return difference.outdated.empty() ? Status() : follow(difference);
+  return difference.outdated.empty() ? store_secret() : follow(difference);
 }
 
 Status SettingsKeeper::save(const LocalSettings& next) {
@@ -115,6 +117,26 @@ void SettingsKeeper::create() {
   json::object object{{"spec", spec_with(shared_values(local_.config), {kScheduleKey}, local_)}};
   make_object(object, "metadata")["name"] = settings::key().name;
   client_.create(*settings::key().kind, "", object, {}, awaited({}));
+}
+
+// Comes last, because a policy can refuse a Secret, and that must not hold up the settings.
+Status SettingsKeeper::store_secret() {
+  std::string path = pending_secret_file(layout_), text = read_or_empty(path);
+  if (text.empty()) return {};
+  auto root = edges_.as_root();
+  if (!root) return root.error();
+  boost::system::error_code ignored;
+  json::value secret = json::parse(text, ignored);
+  ObjectKey key{&schema::builtin_kind("", "secrets"), "kube-system",
+                string_in(object_in(secret, "metadata"), "name")};
+  auto done = awaited([path] { std::remove(path.c_str()); });
+  // With the Secret's revision, the next pass would wait for the settings to reach it.
+  const kit::WriteOptions options{.return_object = false};
+  (*root)->merge_patch(key, text, options, [=, client = *root](const Result<Object>& patched) {
+    if (patched || patched.error().code != Code::kNotFound) return done(patched);
+    client->create(*key.kind, key.ns, secret, options, done);
+  });
+  return {};
 }
 
 Status SettingsKeeper::publish(const SettingKeys& keys) {

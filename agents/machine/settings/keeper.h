@@ -31,6 +31,7 @@ class SettingsKeeper {
   Status reconcile();
   Status save(const LocalSettings& next);
   void create();
+  Status store_secret();
   Status publish(const SettingKeys& keys);
   void patch(kit::Client& client, const char* part, boost::json::object fields,
              std::function<void()> then = {});

@@ -100,6 +100,27 @@ ChildSpec elected(const std::string& name, const Layout& layout, std::vector<std
   return own(name, layout, name, std::move(more));
 }
 
+// A node port would take the connections of the program that listens there.
+void add_node_ports(const ClusterConfig& c, ChildSpec* store) {
+  if (c.node_port_range.empty()) return;
+  store->argv.insert(store->argv.end(), {"--node-ports", c.node_port_range});
+  // With the usual port named from the start, the first token doesn't restart the store.
+  constexpr uint16_t kUsualNodesPort = 4223;
+  uint16_t nodes = c.nodes_port != 0 ? c.nodes_port : kUsualNodesPort;
+  std::vector<uint16_t> own{c.api_port,
+                            c.bus_port,
+                            c.stream_port,
+                            c.queues_port,
+                            nodes,
+                            bus::ticket_port(nodes),
+                            kUsualProgramsPort,
+                            kUsualRoutePort,
+                            c.wireguard_port != 0 ? c.wireguard_port : kUsualWireguardPort};
+  if (c.ingress) own.insert(own.end(), {c.ingress_http_port, c.ingress_https_port});
+  for (uint16_t port : own)
+    store->argv.insert(store->argv.end(), {"--own-port", std::to_string(port)});
+}
+
 ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   std::optional<ControlPlane> plane = plane_of(layout);
   std::string shared = shared_api_address(layout);
@@ -143,6 +164,7 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   keep("--keep-changes-days", c.keep_changes_days);
   keep("--keep-changes-mib", c.keep_changes_mib);
   keep("--keep-audit-mib", c.keep_audit_mib);
+  add_node_ports(c, &spec);
   if (c.audit_access) spec.argv.emplace_back("--audit-access");
   spec.niceness = kFirst;
   for (const auto& [kind, time] : c.keep_kinds)

@@ -16,6 +16,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/yaml.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/settings/values.h"
 #include "services/common/net/oidc/config.h"
 #include "services/common/net/oidc/signatures.h"
 
@@ -179,6 +180,19 @@ Status accept_jwks_uri(ClusterConfig* c) {
   return url.empty() ? Status() : accept_https_url(url);
 }
 
+Status accept_client_secret(ClusterConfig* c) {
+  if (c->oidc_client_id.empty()) return bad_option("needs --oidc-client-id");
+  auto text = read_option_file(c->login_client_secret);
+  if (!text) return text.error();
+  c->login_client_secret = trimmed(*text);
+  // The value becomes public, so a file with a key or a provider's JSON must not pass.
+  auto is_visible = [](char one) { return one > ' ' && one <= '~' && one != '"'; };
+  if (c->login_client_secret.empty() || !std::ranges::all_of(c->login_client_secret, is_visible))
+    return bad_option("takes a file that has only the secret, as one word");
+  if (c->login_secret_name.empty()) c->login_secret_name = "kubus-login";
+  return {};
+}
+
 Status check_authentication(const ClusterConfig& c) {
   if (Status s = check_oidc_options(c); !s) return s;
   if (providers_text(c).empty()) return {};
@@ -225,8 +239,11 @@ std::string providers_text(const ClusterConfig& c) {
   std::vector<std::string> algorithms =
       c.oidc_issuer_url.empty() ? oidc::signing_algorithms() : c.oidc_signing_algs;
   if (algorithms.empty()) algorithms.emplace_back("RS256");
-  return json::serialize(json::object{{"configuration", configuration_of(c)},
-                                      {"algorithms", json::value_from(algorithms)}});
+  json::object out{{"configuration", configuration_of(c)},
+                   {"algorithms", json::value_from(algorithms)}};
+  if (!c.login_scopes.empty()) out["scopes"] = c.login_scopes;
+  if (!c.login_secret_name.empty()) out["secretName"] = c.login_secret_name;
+  return json::serialize(out);
 }
 
 std::string providers_file(const Layout& layout) {
@@ -237,7 +254,20 @@ std::string provider_keys_file(const Layout& layout) {
   return layout.pki("provider-keys.json");
 }
 
+std::string pending_secret_file(const Layout& layout) {
+  return layout.pki("pending-secret.json");
+}
+
 Status write_providers(const ClusterConfig& config, const Layout& layout) {
+  if (!config.login_client_secret.empty()) {
+    json::object secret;
+    make_object(secret, "metadata")["name"] = config.login_secret_name;
+    make_object(secret, "stringData")[settings::client_secret_key(config.oidc_client_id)] =
+        config.login_client_secret;
+    if (Status s = write_file(pending_secret_file(layout), json::serialize(secret), kSecretMode);
+        !s)
+      return s;
+  }
   std::string text = providers_text(config), path = providers_file(layout);
   if (!text.empty()) return text == read_or_empty(path) ? Status() : write_file(path, text);
   std::remove(path.c_str());

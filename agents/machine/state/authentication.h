@@ -16,6 +16,7 @@ Status accept_oidc_algorithms(ClusterConfig* config);
 Status accept_authentication_config(ClusterConfig* config);
 Status accept_account_issuers(ClusterConfig* config);
 Status accept_jwks_uri(ClusterConfig* config);
+Status accept_client_secret(ClusterConfig* config);
 // Reads the file of an option, which may be a pipe. An error continues "--OPTION".
 Result<std::string> read_option_file(const std::string& path);
 
@@ -31,12 +32,15 @@ void date_shared_settings(const ClusterConfig& before, uint64_t now_ms, ClusterC
 bool adopt_shared_settings(const std::string& theirs, ClusterConfig* config);
 
 // Returns the content of providers_file(): {"configuration": an AuthenticationConfiguration,
-// "algorithms": […]}. "": there is no single sign-on.
+// "algorithms": […]}, and "scopes" and "secretName" if they are set. "": there is no single
+// sign-on.
 std::string providers_text(const ClusterConfig& config);
 std::string providers_file(const Layout& layout);
 // Where the gateway keeps the providers' keys.
 std::string provider_keys_file(const Layout& layout);
-// Without single sign-on, removes both files.
+// Has a Secret as JSON, from `kubus up` until the store has accepted it.
+std::string pending_secret_file(const Layout& layout);
+// Also writes that file for a new client secret. Without single sign-on, removes the other two.
 Status write_providers(const ClusterConfig& config, const Layout& layout);
 
 }  // namespace kubus::machine

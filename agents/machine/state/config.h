@@ -88,6 +88,10 @@ struct ClusterConfig {
   // For which a provider's groups count after a person's last login, "12h"; "": the store's
   // default.
   std::string login_groups_time;
+  std::string login_scopes, login_secret_name;
+  std::string login_client_secret;  // only in the command that has read it, never in config.json
+  std::vector<std::string> dns_hosts, dns_forwards;  // agents read them from the ClusterSettings
+  std::string node_port_range;                       // "": the usual one
   std::vector<std::string> api_names;  // further names and addresses in the API's certificate
   // One provider of OpenID Connect, as Kubernetes' options describe it. `oidc_ca` is PEM.
   std::string oidc_issuer_url, oidc_client_id, oidc_ca;

@@ -11,6 +11,7 @@
 #include "agents/machine/state/settings.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/words.h"
@@ -20,6 +21,7 @@
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/nodes/node_settings.h"
+#include "services/common/kinds/settings/values.h"
 
 namespace kubus::machine {
 namespace settings_table {
@@ -205,6 +207,29 @@ Status accept_range(C* c) {
   if (text == "off") text.clear();
   return unless(!text.empty() && !ip::parse_range_list(text),
                 "takes FIRST-LAST or a CIDR, such as 10.0.0.200-10.0.0.220, not \"" + text + "\"");
+}
+
+template <auto kParse>
+Status check_form(const std::string& text) {
+  auto parsed = kParse(text);
+  if (parsed) return {};
+  return Error(Code::kBadRequest,
+               fmt::format("{}, not \"{}\"", parsed.error().message, printable(text)));
+}
+
+template <auto kMember, auto kParse>
+Status accept_text(C* c) {
+  std::string& text = c->*kMember;
+  if (text == "off") text.clear();
+  return text.empty() ? Status() : check_form<kParse>(text);
+}
+
+template <auto kMember, auto kParse>
+Status accept_items(C* c) {
+  for (const std::string& item : c->*kMember) {
+    if (Status s = check_form<kParse>(item); !s) return s;
+  }
+  return {};
 }
 
 Status accept_provider(C* c) {
@@ -478,6 +503,31 @@ std::vector<Setting> control_plane() { return {
    "can bring them back; 0: delete them at once", 0, 100'000},
 };}
 
+std::vector<Setting> names_and_ports() { return {
+  {"dns-host", "dnsHosts", field<&C::dns_hosts>(), kCluster, kWithRestart, "NAME=ADDRESS",
+   "Name that all Pods resolve to this address; can be repeated. off: none", 0, 0, {},
+   accept_items<&C::dns_hosts, settings::parse_dns_host>},
+  {"dns-forward", "dnsForwards", field<&C::dns_forwards>(), kCluster, kWithRestart, "ZONE=ADDRESS",
+   "DNS server that answers the Pods' questions about this zone; can be repeated. off: none", 0, 0,
+   {}, accept_items<&C::dns_forwards, settings::parse_dns_forward>},
+  {"service-node-port-range", "serviceNodePortRange", field<&C::node_port_range>(), kCluster,
+   kWithRestart, "FIRST-LAST", "Node ports that Services can get. off (default): 30000-32767", 0, 0,
+   {}, accept_text<&C::node_port_range, settings::parse_port_range>},
+};}
+
+// Machines of 0.2.0 don't know these, and would drop them from the settings that they pass on.
+std::vector<Setting> logins() { return {
+  {"login-scopes", "loginScopes", field<&C::login_scopes>(), kCluster, kWithRestart, "SCOPE,…",
+   "Scopes that a login requests. off (default): the usual ones that the provider offers", 0, 0, {},
+   accept_text<&C::login_scopes, settings::check_scopes>},
+  {"login-secret-name", "loginSecretName", field<&C::login_secret_name>(), kCluster, kWithRestart,
+   "NAME", "Secret in kube-system with the client secrets for logins, by client ID. off: none", 0, 0,
+   {}, accept_text<&C::login_secret_name, settings::check_secret_name>},
+  {"login-client-secret-file", "", field<&C::login_client_secret>(), kMachine, kWithRestart, "FILE",
+   "Secret of --oidc-client-id, for providers such as Google. It is stored in that Secret, and "
+   "everybody who reaches the API can read it", 0, 0, {}, accept_client_secret},
+};}
+
 // The first row resets the other --oidc-… settings.
 std::vector<Setting> authentication() { return {
   {"oidc-issuer-url", "oidcIssuerURL", field<&C::oidc_issuer_url>(), kCluster, kWithRestart, "URL",
@@ -526,9 +576,11 @@ std::vector<Setting> authentication() { return {
 
 std::vector<Setting> rows() {
   std::vector<Setting> out;
-  for (const auto& part : {identity_and_places(), node(), node_object(), control_plane()})
+  for (const auto& part :
+       {identity_and_places(), node(), node_object(), control_plane(), names_and_ports()})
     out.insert(out.end(), part.begin(), part.end());
   for (const Setting& row : authentication()) out.emplace_back(row).spreads = true;
+  for (const Setting& row : logins()) out.push_back(row);
   return out;
 }
 

@@ -86,12 +86,26 @@ TEST(Settings, DroppedAndChangedTaintsNeedAnAdministrator) {
                                       "kubus taint node n1 --overwrite b=2:NoSchedule"}));
 }
 
+TEST(Settings, NamesPortsAndScopesHaveAForm) {
+  for (const char* zone : {"local=10.0.0.1", "Consul.=10.0.0.1:8600", "a=fd00::53", "off"})
+    EXPECT_EQ(error_of({"--dns-forward", zone}), "") << zone;
+  for (const char* zone : {"a", "a=b", "=10.0.0.1", "a=10.0.0.1:0", "a b=10.0.0.1",
+                           "cluster.local=10.0.0.1", "svc.Cluster.local.=10.0.0.1"})
+    EXPECT_NE(error_of({"--dns-forward", zone}), "") << zone;
+  EXPECT_NE(error_of({"--dns-host", "a=10.0.0.1:53"}), "");
+  for (const char* range : {"80", "0-9", "9-8", "1-65536", "1-2-3"})
+    EXPECT_NE(error_of({"--service-node-port-range", range}), "") << range;
+  for (const char* scopes : {"openid email", "openid,,email"})
+    EXPECT_NE(error_of({"--login-scopes", scopes}), "") << scopes;
+}
+
 TEST(Settings, AWrongValueIsNamed) {
   EXPECT_EQ(error_of({"--ingress", "yes"}), "--ingress must be on or off, not \"yes\"");
   for (const char* option :
        {"--keep-kind", "--load-balancer-range", "--cloud-provider", "--proxy-mode",
         "--ingress-trusted-proxies", "--dashboard-url", "--system-reserved", "--kube-reserved",
-        "--node-label", "--node-taint"})
+        "--node-label", "--node-taint", "--dns-host", "--dns-forward", "--service-node-port-range",
+        "--login-secret-name", "--login-client-secret-file"})
     EXPECT_TRUE(error_of({option, "?"}).starts_with(option)) << option;
 }
 

@@ -240,3 +240,27 @@ uiTest('the dashboard logs in at the provider, and scripts see no token', async 
   await eventually(async () => assert.equal(await requestsTo('/token/revocation'), revoked + 1));
   tab.requests = tab.requests.filter((url) => !url.startsWith(process.env.ISSUER));
 });
+
+uiTest('a client with a secret and chosen scopes works for the CLI and the dashboard', async (ui) => {
+  const file = scratch('client-secret');
+  const up = (secret) => {
+    writeFileSync(file, `${secret}\n`);
+    const options = ['--login-client-secret-file', file, '--login-scopes', 'email,offline_access'];
+    return kubus('up', '--restart', '--oidc-client-id', 'with@secret', ...options);
+  };
+  const laptop = new Laptop(ui, 'with-secret');
+  await up('former-secret');
+  assert.match(await laptop.logIn('ann', SERVER, '--ca-hash', hash), /invalid_client/);
+  await up('open-secret');
+  assert.match(await laptop.logIn('ann', SERVER, '--ca-hash', hash), /logged in as ann@example.com/);
+  laptop.expire();
+  await laptop.says(/ann@example.com\nGroups +\[system:authenticated\]/, 'kubectl', 'auth', 'whoami');
+  assert.doesNotMatch(await kubus('get', 'clustersettings', '-o', 'json'), /open-secret/);
+  await laptop.says(/^exit 1/, 'grep', '-rl', 'open-secret', process.env.KUBUS_STATE);
+
+  const page = await ui.page();
+  await page.goto(`${SERVER}/ui/`);
+  await page.getByRole('button', { name: /Log in with/ }).click();
+  await enterAccount(page, 'ann');
+  await page.getByRole('banner').getByText('ann@example.com').waitFor();
+});

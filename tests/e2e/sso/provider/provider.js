@@ -74,7 +74,11 @@ function makeClient(id) {
 function makeProvider() {
   const day = 86400;
   const provider = new Provider(issuer, {
-    clients: [makeClient('kubus'), makeClient('other')],
+    clients: [
+      makeClient('kubus'),
+      makeClient('other'),
+      { ...makeClient('with@secret'), client_secret: 'open-secret', token_endpoint_auth_method: 'client_secret_post' },
+    ],
     jwks: { keys },
     cookies: { keys: ['only for tests'] },
     claims: {
