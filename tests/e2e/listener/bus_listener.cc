@@ -1,10 +1,9 @@
-// Verifies each message of a bus against the table of its subject, until the server ends. Prints
+// Verifies each message of a bus against the table of its subject, until SIGTERM. Prints
 // "seen TABLE" once for each table, and "WRONG SUBJECT: REASON".
 //
 // usage: bus-listener URL CHECKOUT
 #include <flatbuffers/idl.h>
 #include <flatbuffers/reflection.h>
-#include <nats/nats.h>
 
 #include <algorithm>
 #include <array>
@@ -15,7 +14,7 @@
 #include <map>
 #include <set>
 
-#include "bus/subjects.h"
+#include "bus/host/host.h"
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/strings.h"
@@ -92,12 +91,12 @@ class Listener {
       json_fields_.insert(line);
   }
 
-  void check(const std::string& subject, const char* reply, const Buffer& message) {
+  void check(const std::string& subject, const std::string& reply, const Buffer& message) {
     std::string_view rest = subject;
     take_until(&rest, '.');
     if (take_until(&rest, '.') == "replay") take_until(&rest, '.');
     Rule rule = rest.starts_with("reply.") ? rule_of_answer(subject, message) : rule_of(rest);
-    if (reply != nullptr) answers_[reply] = rule.answer;
+    if (!reply.empty()) answers_[reply] = rule.answer;
     std::string wrong = fault_in(rule.table, message);
     std::string line =
         wrong.empty() ? "seen " + std::string(rule.table) : "WRONG " + subject + ": " + wrong;
@@ -176,25 +175,15 @@ class Listener {
 }  // namespace kubus
 
 int main(int argc, char** argv) {
-  constexpr int64_t kDayMs = 86'400'000;
+  using namespace kubus;
   KUBUS_CHECK(argc == 3);
-  kubus::Listener listener(argv[2]);
-  natsOptions* options = nullptr;
-  natsConnection* connection = nullptr;
-  natsSubscription* all = nullptr;
-  KUBUS_CHECK(natsOptions_Create(&options) == NATS_OK);
-  natsOptions_SetURL(options, argv[1]);
-  natsOptions_SetAllowReconnect(options, false);
-  KUBUS_CHECK(natsConnection_Connect(&connection, options) == NATS_OK);
-  KUBUS_CHECK(natsConnection_SubscribeSync(&all, connection, ">") == NATS_OK);
-  natsSubscription_SetPendingLimits(all, -1, -1);
-  for (natsMsg* m = nullptr; natsSubscription_NextMsg(&m, all, kDayMs) == NATS_OK;
-       natsMsg_Destroy(m)) {
-    const char* data = natsMsg_GetData(m);
-    listener.check(natsMsg_GetSubject(m), natsMsg_GetReply(m),
-                   kubus::Buffer(data, data + natsMsg_GetDataLength(m)));
-  }
-  natsSubscription_Destroy(all);
-  natsConnection_Destroy(connection);
-  natsOptions_Destroy(options);
+  Listener listener(argv[2]);
+  bus::HostOptions options{.component = "bus-listener"};
+  options.credentials.servers = {argv[1]};
+  bus::Host host(options);
+  auto all = host.ports().bus.subscribe(bus::Pattern::given(">"), [&](const bus::Message& m) {
+    ByteView bytes = m.payload.view();
+    listener.check(m.subject, m.reply, Buffer(bytes.begin(), bytes.end()));
+  });
+  return host.run();
 }

@@ -14,7 +14,7 @@ start_listener() {
   nsenter --net="$lab/$1.net" "$(helper_path nats-server)" -c "$work/listener.conf" 2>"$work/listener.log" &
   listener_server=$!
   eventually 20 "Server is ready" cat "$work/listener.log"
-  nsenter --net="$lab/$1.net" "$bin/bus-listener" "127.0.0.1:$listener_port" "$listener_checkout" >"$work/heard" &
+  nsenter --net="$lab/$1.net" "$bin/bus-listener" "nats://127.0.0.1:$listener_port" "$listener_checkout" >"$work/heard" &
   listener=$!
   heard wire.Head
 }
@@ -26,8 +26,9 @@ heard() {
 }
 # stop_listener: fails if a message was wrong, or the listener has ended early.
 stop_listener() {
-  kill -0 "$listener"
-  kill "$listener_server"
+  kill "$listener"
   wait "$listener"
+  kill "$listener_server"
+  wait "$listener_server" || true
   lacks WRONG cat "$work/heard"
 }
