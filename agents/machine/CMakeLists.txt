@@ -4,3 +4,4 @@ component(machine EXCEPT backups/volumes_test.cc
   TEST_DEPS kubus_bus_kit_testing kubus_bus_sim)
 batch_by_folder(kubus_machine)
 component(machine_backups TESTS backups/volumes_test.cc DEPS kubus_machine)
+add_subdirectory(commands)

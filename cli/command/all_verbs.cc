@@ -12,9 +12,7 @@ namespace kubus::cli {
 
 const std::vector<const Verb*>& all_verbs() {
 #define KUBUS_VERB(file) &file::kVerb,
-  static const std::vector<const Verb*> kAll = {
-#include "cli/verbs.inc"
-  };
+  static const std::vector<const Verb*> kAll = {};
 #undef KUBUS_VERB
   return kAll;
 }

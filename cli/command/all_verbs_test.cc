@@ -22,5 +22,20 @@ TEST(Verbs, GracePeriodsCanBeLeftToEachPod) {
   }
 }
 
+TEST(Verbs, HelpOfUpStartsWithTenOptionsAndShowsEachOnce) {
+  std::string help = help_of_options(verb("up"));
+  size_t common = 0;
+  Options options = options_of(verb("up"));
+  for (const Option& o : options.all()) {
+    Options one;
+    one.flag(o.name, "") = o;
+    size_t at = help.find(one.help());
+    ASSERT_NE(at, std::string::npos) << o.name;
+    EXPECT_EQ(at, help.rfind(one.help())) << o.name;
+    if (at < help.find("\n\n")) ++common;
+  }
+  EXPECT_EQ(common, 10U);
+}
+
 }  // namespace
 }  // namespace kubus::cli

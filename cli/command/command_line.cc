@@ -9,6 +9,7 @@
 #include "cli/command/remote.h"
 #include "cli/output/safe_output.h"
 #include "schemas/lib/base/nearest.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/options/crash.h"
 #include "schemas/lib/options/program.h"
 
@@ -52,7 +53,7 @@ void print_help(const Verb& verb) {
   std::cout << verb.summary << "\n\nUsage:\n";
   for (const std::string& form : verb.usage) std::cout << "  kubus " << form << "\n";
   if (!verb.details.empty()) std::cout << "\n" << verb.details << "\n";
-  std::cout << "\nOptions:\n" << options_of(verb).help();
+  std::cout << help_of_options(verb);
   if (!verb.examples.empty()) print_examples(verb.examples);
 }
 
@@ -138,6 +139,28 @@ Options options_of(const Verb& verb) {
   if (verb.reads_history)
     out.text("file", "FILE", "Read this exported file instead of a running cluster");
   if (verb.declare) verb.declare(&out);
+  return out;
+}
+
+std::string help_of_options(const Verb& verb) {
+  std::vector<Option> left = options_of(verb).all();
+  std::vector<OptionGroup> groups = verb.option_groups;
+  groups.push_back({groups.empty() ? "Options" : "Other options", "*"});
+  std::string out;
+  for (const OptionGroup& group : groups) {
+    Options shown;
+    for (const std::string& name : split(group.names, ' ')) {
+      auto matches = [&](const Option& o) {
+        return name.ends_with('*') ? o.name.starts_with(name.substr(0, name.size() - 1))
+                                   : o.name == name;
+      };
+      for (const Option& o : left) {
+        if (matches(o)) shown.flag(o.name, "") = o;  // appends a copy, of any type
+      }
+      std::erase_if(left, matches);
+    }
+    out += fmt::format("\n{}:\n{}", group.title, shown.help());
+  }
   return out;
 }
 

@@ -2,11 +2,12 @@
 #pragma once
 
 namespace kubus::inquiry {}
-namespace kubus::machine {}
+namespace kubus::machine::commands {}
 
 namespace kubus::cli {
 
-using namespace inquiry;  // NOLINT(google-build-using-namespace)
-using namespace machine;  // NOLINT(google-build-using-namespace)
+using namespace inquiry;            // NOLINT(google-build-using-namespace)
+using namespace machine;            // NOLINT(google-build-using-namespace)
+using namespace machine::commands;  // NOLINT(google-build-using-namespace)
 
 }  // namespace kubus::cli

@@ -2,7 +2,7 @@
 
 #include <sstream>
 
-#include "agents/machine/state/settings.h"
+#include "agents/machine/interface/commands.h"
 #include "cli/command/command_line.h"
 #include "cli/command/verb.h"
 #include "schemas/lib/base/ascii.h"
@@ -132,7 +132,7 @@ Page markdown_reference() {
   });
   out << "## Settings\n\nThe options of `up` and `join` that a cluster "
          "[keeps](configuration.md).\n\n"
-      << settings_as_markdown();
+      << settings_reference();
   return {"cli.md", out.str()};
 }
 

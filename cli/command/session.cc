@@ -1,7 +1,6 @@
 #include "cli/command/session.h"
-#include "agents/machine/state/control_plane.h"
-#include "agents/machine/supervisor/supervisor.h"
-#include "cli/command/private_replay.h"
+#include "agents/machine/interface/commands.h"
+#include "agents/machine/interface/private_replay.h"
 #include "cli/command/remote.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/schema/late_kinds.h"
@@ -52,19 +51,7 @@ Result<std::unique_ptr<Session>> open_machine_session(const Invocation& call) {
     if (session) (*session)->set_time([replay] { return replay->time_ns(); });
     return session;
   }
-  Layout layout = layout_of(call.options.text("state"));
-  auto config = read_config(layout);
-  if (!config) return config.error();
-  if (config->joined()) {
-    return Error(Code::kBadRequest, "this machine is a node of the cluster at " + config->server +
-                                        "; run the command on a machine of its control plane");
-  }
-  if (Status s = check_not_removed(layout); !s) return s.error();
-  if (lock_owner(layout.lock()) == 0) {
-    return Error(Code::kUnavailable,
-                 "the cluster in " + layout.dir + " is not running; `kubus up` starts it");
-  }
-  return Session::open(layout);
+  return open_running(layout_of(call.options.text("state")));
 }
 
 void add_timeout_option(Options* options, const char* fallback) {
@@ -72,13 +59,7 @@ void add_timeout_option(Options* options, const char* fallback) {
 }
 
 Result<std::optional<bus::Duration>> timeout_of(const Invocation& call) {
-  std::string text = call.options.text("timeout");
-  if (text.empty()) return std::optional<bus::Duration>();
-  if (text.find_first_not_of("0123456789") == std::string::npos) text += "s";
-  auto time = parse_duration(text);
-  if (!time)
-    return Error(Code::kBadRequest, "--timeout takes a time such as 30s, not \"" + text + "\"");
-  return *time == bus::Duration::zero() ? std::nullopt : time;
+  return timeout_in(call.options);
 }
 
 }  // namespace kubus::cli

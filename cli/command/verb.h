@@ -34,6 +34,13 @@ struct Example {
   std::string command, comment = {};
 };
 
+// A heading in a verb's help.
+struct OptionGroup {
+  std::string title;
+  std::string
+      names;  // separated by spaces; "oidc-*": all with that prefix that no earlier name has
+};
+
 // The sections of help and manual, in their order.
 enum class VerbGroup : uint8_t {
   kCluster,
@@ -62,6 +69,7 @@ struct Verb {
   Status (*run)(const Invocation& call) = nullptr;
   bool reads_history = false;  // accepts --file: an exported file instead of a running cluster
   VerbScope scope = VerbScope::kOfGroup;
+  std::vector<OptionGroup> option_groups = {};  // the remaining options follow them
 };
 
 // Every verb, in alphabetical order.
@@ -69,5 +77,7 @@ const std::vector<const Verb*>& all_verbs();
 
 // The options of a verb, --help and --state first.
 Options options_of(const Verb& verb);
+// Returns their help, group by group.
+std::string help_of_options(const Verb& verb);
 
 }  // namespace kubus::cli

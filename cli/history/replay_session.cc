@@ -2,7 +2,7 @@
 
 #include <cstdio>
 
-#include "cli/command/private_replay.h"
+#include "agents/machine/interface/private_replay.h"
 #include "cli/history/replay_keys.h"
 #include "services/history/replay/control.h"
 

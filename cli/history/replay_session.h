@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cli/command/private_replay.h"
+#include "agents/machine/interface/private_replay.h"
 #include "cli/command/session.h"
 
 namespace kubus::cli {

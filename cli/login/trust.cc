@@ -4,10 +4,10 @@
 
 #include <utility>
 
-#include "agents/machine/join/api.h"
 #include "cli/login/calls.h"
 #include "schemas/lib/base/hex.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/pki/ca_hash.h"
 
 namespace kubus::cli {
 namespace {
@@ -38,7 +38,7 @@ Result<std::string> offered_authority(const login::Call& call) {
 
 Result<std::string> authority_in_file(const std::string& file) {
   auto text = read_file(file, Code::kBadRequest);
-  if (text && (machine::ca_hash(*text).empty() || text->find("PRIVATE KEY") != std::string::npos))
+  if (text && (pki::ca_hash(*text).empty() || text->find("PRIVATE KEY") != std::string::npos))
     return Error(Code::kBadRequest, "--ca-file takes certificates in PEM, without a key: " + file);
   return text;
 }
@@ -49,7 +49,7 @@ Result<std::string> authority_with_hash(const login::Call& call, const std::stri
   if (!hash.starts_with(kPrefix) || !is_hex(std::string_view(hash).substr(kPrefix.size()), kDigits))
     return Error(Code::kBadRequest, "--ca-hash takes sha256: and 64 digits, as in `kubus status`");
   auto offered = offered_authority(call);
-  if (!offered || machine::ca_hash(*offered) == hash) return offered;
+  if (!offered || pki::ca_hash(*offered) == hash) return offered;
   return Error(
       Code::kUnauthorized,
       offered->empty()

@@ -4,7 +4,7 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "agents/machine/containerd/containerd.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "agents/machine/session/waiting.h"
 #include "bus/kit/requests.h"
 #include "cli/objects/changes.h"
@@ -94,15 +94,6 @@ ObjectKey image_key(const std::string& full_name) {
   return {&schema::builtin_kind("kubus.io", "images"), "", agents::image_object_name(full_name)};
 }
 
-std::vector<std::string> nodes_with(const Object& image) {
-  std::vector<std::string> out;
-  const auto* spec = image.as<images::v1::Image>()->spec();
-  if (!spec || !spec->nodes()) return out;
-  for (const auto* entry : *spec->nodes()) out.push_back(string_of(entry->key()));
-  std::sort(out.begin(), out.end());
-  return out;
-}
-
 Status check_can_import(const Layout& layout) {
   auto config = read_config(layout);
   if (!config) return config.error();
@@ -114,8 +105,7 @@ Status check_can_import(const Layout& layout) {
 Status import_archive(Session& session, const std::string& file) {
   auto config = read_config(session.layout());
   if (!config) return config.error();
-  auto imported =
-      agents::import_image(agents::containerd_socket(session.layout().containerd()), file);
+  auto imported = import_on_node(session.layout(), file);
   if (!imported) return imported.error();
   for (const agents::NamedImage& image : *imported) {
     if (Status s = offer_here(session, image, config->node); !s) return s;

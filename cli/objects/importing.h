@@ -10,8 +10,6 @@ namespace kubus::cli {
 
 // Returns the key of the Image object for an image's full name.
 ObjectKey image_key(const std::string& full_name);
-// Returns the nodes that have an Image, sorted.
-std::vector<std::string> nodes_with(const Object& image);
 
 // kBadRequest: this machine has no containerd of the cluster.
 Status check_can_import(const Layout& layout);

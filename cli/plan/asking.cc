@@ -2,9 +2,9 @@
 
 #include <boost/json.hpp>
 
+#include "agents/machine/interface/private_replay.h"
 #include "bus/kit/reports.h"
 #include "bus/questions.h"
-#include "cli/command/private_replay.h"
 #include "cli/command/remote.h"
 #include "cli/ui/gateway_link.h"
 #include "schemas/lib/base/error_codes.h"

@@ -6,8 +6,7 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "agents/machine/setup/components.h"
-#include "agents/machine/state/control_plane.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "agents/machine/state/passwords.h"
 #include "bus/kit/requests.h"
 #include "cli/command/remote.h"
@@ -29,35 +28,13 @@ namespace {
 
 namespace json = boost::json;
 
-struct ApiEndpoint {
-  std::string cluster, server, authority_pem;
-  std::vector<std::string> other_servers;
-};
-
-// Returns an address that other machines can reach, if the cluster has one.
 Result<ApiEndpoint> endpoint_of(const Invocation& call, Session& session) {
   std::string cluster = session.client().options().cluster.value();
   if (call.remote) {
     const remote::Context& own = call.remote->context;
     return ApiEndpoint{cluster, own.server, own.authority_pem, own.other_servers};
   }
-  auto config = read_config(session.layout());
-  if (!config) return config.error();
-  auto plane = read_control_plane(session.layout());
-  if (!plane) return plane.error();
-  auto authority = read_file(session.layout().pki("ca.crt"));
-  if (!authority) return authority.error();
-  auto url = [&](const std::string& address) {
-    return fmt::format("https://{}:{}", address, config->api_port);
-  };
-  ApiEndpoint out{cluster, api_url_of(*config, session.layout()), *authority, {}};
-  if (*plane && !(*plane)->api_address.empty()) return out;
-  auto list = read_machine_list(session.layout());
-  if (!list) return list.error();
-  for (const auto& machine : list->machines) {
-    if (url(machine.address) != out.server) out.other_servers.push_back(url(machine.address));
-  }
-  return out;
+  return local_endpoint(session.layout(), cluster);
 }
 
 // Most clusters are called "default", so their CA tells them apart.

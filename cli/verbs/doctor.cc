@@ -1,7 +1,7 @@
 #include <cstdio>
 
+#include "agents/machine/interface/local_cluster.h"
 #include "cli/command/verb.h"
-#include "cli/doctor/report.h"
 
 namespace kubus::cli::verb_doctor {
 namespace {

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <set>
 
-#include "agents/machine/containerd/containerd.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "agents/machine/session/waiting.h"
 #include "bus/kit/requests.h"
 #include "cli/command/session.h"
@@ -48,8 +48,7 @@ const images::v1::ImageSpec* spec_of(const Object& image) {
 // On a machine that joined, whose agents may not register images.
 Status import_here(const Invocation& call, const Layout& layout) {
   for (size_t i = 1; i < call.words.size(); ++i) {
-    auto imported =
-        agents::import_image(agents::containerd_socket(layout.containerd()), call.words[i]);
+    auto imported = import_on_node(layout, call.words[i]);
     if (!imported) return imported.error();
     std::printf("imported %s for this node; import it on the cluster's first machine for all\n",
                 call.words[i].c_str());

@@ -9,7 +9,6 @@
 #include <filesystem>
 #include <iostream>
 
-#include "agents/machine/join/api.h"
 #include "agents/machine/state/layout.h"
 #include "cli/command/verb.h"
 #include "cli/login/calls.h"
@@ -25,6 +24,7 @@
 #include "services/common/host/os/environment.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/installation.h"
+#include "services/common/host/pki/ca_hash.h"
 #include "services/common/net/remote/kubeconfig.h"
 #include "services/common/net/url/url.h"
 
@@ -240,7 +240,7 @@ Status run(const Invocation& call) {
                                   earlier ? earlier->provider.issuer : "");
   if (!provider) return provider.error();
   SavedLogin saved{
-      entry->server, machine::ca_hash(entry->authority_pem), command_for(*entry), *provider, {}};
+      entry->server, pki::ca_hash(entry->authority_pem), command_for(*entry), *provider, {}};
   bool as_before = contact->trust == Trust::kKnown && earlier && earlier->server == saved.server &&
                    earlier->provider.issuer == provider->issuer &&
                    earlier->provider.client_id == provider->client_id;

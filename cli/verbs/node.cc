@@ -1,7 +1,6 @@
 #include <cstdio>
 
-#include "agents/machine/members/changes.h"
-#include "agents/machine/state/control_plane.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "bus/kit/requests.h"
 #include "cli/command/verb.h"
 #include "cli/objects/command_group.h"
@@ -31,13 +30,12 @@ Status drain_if_ready(Session& session, const std::string& name, const Invocatio
 }
 
 Status remove(Session& session, const std::string& name, const Invocation& call) {
-  bool replicated = is_replicated(session.layout());
-  if (Status s = replicated ? check_removable(session.layout(), name) : Status(); !s) return s;
+  if (Status s = check_can_leave(session.layout(), name); !s) return s;
   if (Status s = announce_data_losses(session, {{{&schema::builtin_kind("", "nodes"), "", name}}});
       !s)
     return s;
   if (Status s = drain_if_ready(session, name, call); !s) return s;
-  auto member = replicated ? remove_member(session, name) : Result<bool>(false);
+  auto member = leave_control_plane(session, name);
   if (!member) return member.error();
   auto access = remove_object(session, schema::builtin_kind("kubus.io", "nodecredentials"), name);
   if (!access) return access.error();

@@ -2,7 +2,7 @@
 
 #include <cstdio>
 
-#include "cli/command/private_replay.h"
+#include "agents/machine/interface/private_replay.h"
 #include "cli/command/session.h"
 #include "cli/history/export.h"
 #include "cli/history/replay_session.h"

@@ -7,8 +7,7 @@
 #include <functional>
 #include <utility>
 
-#include "agents/machine/state/control_plane.h"
-#include "agents/machine/state/revoked.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "bus/kit/requests.h"
 #include "cli/command/remote.h"
 #include "cli/command/session.h"
@@ -232,12 +231,7 @@ Status await_saved(Session& session) {
   auto stored = stored_revocations(session);
   if (!stored) return stored.error();
   const Layout& layout = session.layout();
-  auto has_all = [&] {
-    auto saved = machine::read_revocations(layout);
-    return saved && std::ranges::all_of(stored->items, [&](const Object& one) {
-             return saved->by_name().contains(std::string(one.name()));
-           });
-  };
+  auto has_all = [&] { return has_saved_revocations(layout, stored->items); };
   if (await_files(session, has_all)) return {};
   return Error(
       Code::kTimeout,
@@ -265,7 +259,7 @@ Status await_kubeconfig(Session& session, const token::Certificate& former) {
 
 void advise_on_administrator(const Session& session, const Revocation& one) {
   if (one.user != kAdministrator) return;
-  if (!session.is_remote() && !machine::is_replicated(session.layout())) return;
+  if (!session.is_remote() && !has_members(session.layout())) return;
   std::puts(
       one.fingerprint.empty()
           ? "each machine of the control plane writes a new kubeconfig"

@@ -1,16 +1,6 @@
-#include "cli/command/verb.h"
-#include "cli/history/store_program.h"
+#include "cli/command/on_machine.h"
 
 namespace kubus::cli::verb_store {
-namespace {
-
-Status run(const Invocation& call) {
-  if (call.words != std::vector<std::string>{"check"})
-    return Error(Code::kBadRequest, "usage: kubus store check");
-  return exec_store(layout_of(call.options.text("state")), {"--check"});
-}
-
-}  // namespace
 
 extern const Verb kVerb{
     .name = "store",
@@ -20,7 +10,7 @@ extern const Verb kVerb{
     .details =
         "Works while the cluster runs and while it is down. Reports the first inconsistency.",
     .examples = {{"kubus store check"}},
-    .run = run,
+    .run = on_machine<run_store>,
 };
 
 }  // namespace kubus::cli::verb_store

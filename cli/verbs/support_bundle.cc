@@ -4,11 +4,11 @@
 #include <cstdio>
 #include <filesystem>
 
-#include "cli/doctor/redacted_text.h"
-#include "cli/doctor/report.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "cli/history/arguments.h"
 #include "cli/history/export.h"
 #include "cli/history/redaction.h"
+#include "cli/output/redacted_text.h"
 #include "schemas/lib/options/program.h"
 #include "services/common/host/os/child_process.h"
 #include "services/common/host/os/files.h"

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <set>
 
-#include "cli/cluster/stats.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "cli/command/session.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"

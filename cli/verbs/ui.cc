@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "cli/command/private_replay.h"
+#include "agents/machine/interface/private_replay.h"
 #include "cli/command/remote.h"
 #include "cli/ui/serving.h"
 #include "schemas/lib/base/printable.h"

@@ -8,10 +8,10 @@
 #include <cstdio>
 #include <iterator>
 
-#include "agents/machine/bus_users/credentials.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "agents/machine/state/passwords.h"
+#include "bus/grants.h"
 #include "bus/kit/requests.h"
-#include "cli/cluster/other_machines.h"
 #include "cli/command/session.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
@@ -26,8 +26,6 @@ namespace kubus::cli::verb_user {
 namespace {
 
 namespace json = boost::json;
-
-constexpr auto kLoginTimeout = std::chrono::seconds(10);
 
 void declare(Options* options) {
   options->list("role", "ROLE", "A person's role: view, edit, admin, cluster-admin or any other");
@@ -84,61 +82,6 @@ Status send_user(Session& session, const std::string& name, const std::vector<st
   return answer ? Status() : Status(answer.error());
 }
 
-// Waits until the store answers the user. A login is not enough: the server for other machines
-// accepts clients up to a second before it has its link to the main one.
-bool await_login(const bus::Credentials& c) {
-  bus::Host host(
-      {.component = "kubus", .credentials = c, .log_level = bus::Level::kError, .workers = 1});
-  kit::Client client(host.ports(), {ClusterName(c.cluster), Actor(c.actor), kLoginTimeout});
-  // No such kind exists, so the store answers without recording a refusal, whatever the rights.
-  wire::RequestT request;
-  request.operations.push_back(std::make_unique<wire::OperationT>());
-  request.operations.back()->resource = "ping";
-  bool answered = false;
-  client.call(std::move(request), [&](const Result<kit::Answer>& answer) {
-    answered = answer || answer.error().code != Code::kTimeout;
-    host.stop();
-  });
-  host.run();
-  return answered;
-}
-
-// Waits for this machine's servers: the plain one, and the one with TLS if the file names any.
-bool await_logins(const Layout& layout, const ClusterConfig& config,
-                  const json::object& credentials) {
-  bus::Credentials c{.cluster = std::string(credentials.at("cluster").as_string()),
-                     .actor = std::string(credentials.at("actor").as_string()),
-                     .servers = {std::string(credentials.at("servers").at(0).as_string())},
-                     .user = std::string(credentials.at("user").as_string()),
-                     .password = std::string(credentials.at("password").as_string())};
-  bus::Credentials secure = c;
-  secure.servers = tls_servers(config, {});
-  secure.ca_file = layout.pki("ca.crt");
-  return (!credentials.contains("tlsServers") || await_login(secure)) && await_login(c);
-}
-
-// Returns the servers for programs on other machines, and starts this machine's if necessary. None
-// if no other machine can reach the cluster.
-Result<std::vector<std::string>> open_to_programs(Session& session, ClusterConfig* config) {
-  bool was_closed = config->nodes_port == 0;
-  if (Status s = accept_others(session, config); !s) {
-    if (s.error().code != Code::kBadRequest) return s.error();
-    fmt::print(stderr,
-               "Warning: these credentials work on this machine only: {}, then create the user "
-               "again\n",
-               s.error().message);
-    return std::vector<std::string>();
-  }
-  if (was_closed) {
-    if (Status s = write_file(programs_only_file(session.layout()), ""); !s) return s.error();
-    fmt::print(stderr, "the bus now accepts other machines at {}:{}, with TLS\n", config->address,
-               config->nodes_port);
-  }
-  auto plane = read_machine_list(session.layout());
-  if (!plane) return plane.error();
-  return tls_servers(*config, *plane);
-}
-
 Status create_program(const Invocation& call, const std::string& name) {
   std::string out = call.options.text("out");
   auto may = rights_of(call);
@@ -154,23 +97,15 @@ Status create_program(const Invocation& call, const std::string& name) {
                "to list or delete it, add --state {}\n",
                (*session)->layout().dir);
   }
-  auto ca = read_file((*session)->layout().pki("ca.crt"));
   std::string password = random_password();
   auto hash = bcrypt_hash(password);
   if (!hash) return hash.error();
-  json::object credentials = credentials_of(*config, name, password, *may, ca ? *ca : "");
-  if (call.options.flag("local") && credentials.contains("stream") &&
-      is_replicated((*session)->layout())) {
-    return Error(Code::kBadRequest,
-                 "--local: a control plane on several machines serves the stream only with TLS");
-  }
-  if (!call.options.flag("local")) {
-    auto servers = open_to_programs(**session, &*config);
-    if (!servers) return servers.error();
-    if (!servers->empty())
-      credentials["tlsServers"] = json::array(servers->begin(), servers->end());
-  }
-  std::string text = json::serialize(credentials) + "\n";
+  auto credentials = program_credentials(
+      **session,
+      {.name = name, .password = password, .may = *may, .local = call.options.flag("local")},
+      &*config);
+  if (!credentials) return credentials.error();
+  std::string text = json::serialize(*credentials) + "\n";
   // Writes the file first: the password exists nowhere else.
   if (!out.empty()) {
     if (Status s = write_file(out, text, 0600); !s) return s;
@@ -185,7 +120,7 @@ Status create_program(const Invocation& call, const std::string& name) {
     std::printf("user %s created; %s is the only copy of its credentials\n", name.c_str(),
                 out.c_str());
   }
-  if (!await_logins((*session)->layout(), *config, credentials))
+  if (!await_logins((*session)->layout(), *config, *credentials))
     std::fprintf(stderr, "the cluster doesn't answer the user yet; see %s/users.log\n",
                  (*session)->layout().logs().c_str());
   return {};

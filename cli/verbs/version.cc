@@ -7,15 +7,12 @@
 #include <iostream>
 #include <set>
 
-#include "agents/machine/join/membership.h"
-#include "agents/machine/members/roster.h"
-#include "agents/machine/supervisor/supervisor.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "cli/command/commit.h"
 #include "cli/command/remote.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/options/program.h"
-#include "schemas/lib/token/machine.h"
 #include "services/common/host/os/files.h"
 #include "services/common/net/remote/gateway_bus.h"
 
@@ -44,49 +41,15 @@ class MachineTable {
   std::set<std::string> names_;
 };
 
-// Only nodes report their programs. The credential of a member has the release that it joined with.
-Status add_nodes(Session& session, MachineTable* table) {
-  auto page = session.list_all(*credential_key("").kind, "", "", "");
-  if (!page) return page.error();
-  for (const Object& o : page->items) {
-    auto release = o.annotation(token::kReleaseAnnotation);
-    if (release && o.annotation(token::kProgramsAnnotation))
-      table->add(std::string(o.name()), kNode, *release);
-  }
-  return {};
-}
-
-void add_other_members(Session& session, MachineTable* table) {
-  Roster roster(session.host().ports(), session.client().subjects());
-  session.run_until([&] { return roster.complete(); });
-  for (const ListedMember& member : roster.listed()) {
-    const MachineStatus* status = roster.machine(member.name);
-    table->add(member.name, kPlane, status != nullptr ? status->release : "unknown");
-  }
+OnRelease rows_of(MachineTable* table) {
+  return [table](const std::string& name, bool is_node, std::string_view release) {
+    table->add(name, is_node ? kNode : kPlane, release);
+  };
 }
 
 Status show_local(const Invocation& call) {
-  Layout layout = layout_of(call.options.text("state"));
-  auto config = read_config(layout);
-  if (!config) return config.error().code == Code::kNotFound ? Status() : Status(config.error());
-  if (lock_owner(layout.lock()) == 0)
-    return Error(Code::kUnavailable, "the cluster in " + layout.dir + " is not running");
-  auto status = read_file(layout.status());
-  if (!status) return status.error();
-  boost::system::error_code malformed;
-  boost::json::value fields = boost::json::parse(*status, malformed);
-  if (malformed) return Error(Code::kInternal, layout.status() + " is malformed");
-  auto plane = read_control_plane(layout);
-  if (!plane) return plane.error();
-  std::string name = *plane ? (*plane)->member : config->node;
   MachineTable table;
-  table.add(name.empty() ? "this one" : name, config->joined() ? kNode : kPlane,
-            text_in(fields, "release"));
-  if (config->joined() || config->nodes_port == 0) return {};
-  auto session = open_machine_session(call);
-  if (!session) return session.error();
-  if (*plane) add_other_members(**session, &table);
-  return add_nodes(**session, &table);
+  return machine_releases(layout_of(call.options.text("state")), rows_of(&table));
 }
 
 Status show_remote(const Invocation& call) {
@@ -95,7 +58,7 @@ Status show_remote(const Invocation& call) {
   auto& gateway = dynamic_cast<remote::GatewayBus&>((*session)->host().ports().bus);
   MachineTable table;
   table.add(call.remote->context.server, kPlane, gateway.release());
-  Status nodes = add_nodes(**session, &table);
+  Status nodes = node_releases(**session, rows_of(&table));
   return nodes || nodes.error().code == Code::kForbidden ? Status() : nodes;
 }
 

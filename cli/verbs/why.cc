@@ -1,7 +1,7 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
-#include "cli/doctor/webhooks.h"
+#include "agents/machine/interface/local_cluster.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
@@ -50,9 +50,9 @@ bool print_webhooks(Session& session, const ReadPoint& at, const ObjectKey* conf
   auto failing =
       at.revision ? std::nullopt : failing_webhooks(session, options_at(at), configuration);
   if (!failing) return false;
-  for (const auto& [finding, service] : *failing) {
-    std::string rest = service ? to_text(*service, "") : "  way back  " + finding.remedy + "\n";
-    std::printf("The %s\n%s\n", finding.what.c_str(), rest.c_str());
+  for (const auto& [what, remedy, service] : *failing) {
+    std::string rest = service ? to_text(*service, "") : "  way back  " + remedy + "\n";
+    std::printf("The %s\n%s\n", what.c_str(), rest.c_str());
   }
   return !failing->empty();
 }

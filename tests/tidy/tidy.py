@@ -33,6 +33,10 @@ LAYERS = {
     "agents/machine": {"schemas", "bus", "services/common", "services/history"},
     "cli": {"schemas", "bus", "services/common", "services/history", "services/dashboard", "agents/machine"},
 }
+# All that the CLI may include of agents/machine, also through these headers. Don't add to it.
+MACHINE_INTERFACE = {f"agents/machine/{name}.h" for name in (
+    "interface/commands", "interface/local_cluster", "interface/private_replay", "daemons/daemons",
+    "session/session", "session/waiting", "state/config", "state/layout", "state/passwords", "backups/archive")}
 # Folders of a component, the lowest first. Each, with its subfolders, may include only those before it.
 STOREYS = {
     "services/common": ("host", "net", "kinds"),
@@ -46,17 +50,17 @@ VERSIONED = ("bus/clients/python/pyproject.toml", "bus/clients/typescript/packag
 # (what, pattern, folders or files where it may stand)
 BANS = [
     ("a clock", r"(system_clock|steady_clock|high_resolution_clock)::now|\bclock_gettime\(|\bgettimeofday\(|[^_\w.:>]time\(nullptr\)",
-     ["bus/host", "bus/nats", "agents/machine/supervisor", "cli/verbs/up.cc", "tests", "services/common/net/bytestream", "services/store/program/replicated.cc", "cli/doctor/answers.cc"]),
+     ["bus/host", "bus/nats", "agents/machine/supervisor", "agents/machine/commands/up.cc", "tests", "services/common/net/bytestream", "services/store/program/replicated.cc", "agents/machine/commands/doctor/answers.cc"]),
     ("a thread", r"std::(j?thread|async|mutex|condition_variable)\b|\bpthread_create",
      ["agents/machine/supervisor/systemd.cc",
-      "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/http/name_lookup.h", "agents/kubelet/cri", "agents/kubelet/web/volume_reader.cc", "services/gateway/history/pool.cc", "services/store/engine", "services/store/journal", "tests", "cli/doctor/answers.cc", "cli/doctor/network.cc", "cli/doctor/probes.cc"]),
+      "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/http/name_lookup.h", "agents/kubelet/cri", "agents/kubelet/web/volume_reader.cc", "services/gateway/history/pool.cc", "services/store/engine", "services/store/journal", "tests", "agents/machine/commands/doctor/answers.cc", "agents/machine/commands/doctor/network.cc", "agents/machine/commands/doctor/probes.cc"]),
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",
      ["agents/machine/supervisor/stop_pods.cc",
-      "tests", "bus/nats/test_server.cc", "bus/host/nats_bus_test.cc", "cli/doctor/answers.cc"]),
+      "tests", "bus/nats/test_server.cc", "bus/host/nats_bus_test.cc", "agents/machine/commands/doctor/answers.cc"]),
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
      ["agents/network/wireguard/interface.cc", "agents/network/wireguard/userspace.cc",
       "agents/machine/supervisor/systemd.cc", "agents/machine/daemons/keep_member.cc", "agents/machine/daemons/keep_pulls.cc", "services/common/host/system/kernel.cc",
-      "services/bridge/http", "services/common/net/http", "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/reach/dialer.cc", "agents/machine/state/claims.cc", "services/common/host/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/host/interface", "agents/ingress/haproxy", "tests", "cli/doctor/probes.cc"]),
+      "services/bridge/http", "services/common/net/http", "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/reach/dialer.cc", "agents/machine/state/claims.cc", "services/common/host/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/host/interface", "agents/ingress/haproxy", "tests", "agents/machine/commands/doctor/probes.cc"]),
     ("nats.h", r'#include [<"](nats/)?nats\.h[>"]', ["bus/nats"]),
     ("lmdb.h", r'#include [<"]lmdb\.h[>"]', ["services/store/engine"]),
     ("raft.h", r'#include [<"]raft\.h[>"]', ["services/store/replication"]),
@@ -109,6 +113,8 @@ def check_includes(name, text, findings):
         low, high = storey_of(name), storey_of(target)
         if mine == theirs and low is not None and high is not None and low < high:
             findings.append(f"{name}:{number}: {target} is in a higher layer")
+        if (mine == "cli" or name in MACHINE_INTERFACE) and theirs == "agents/machine" and target not in MACHINE_INTERFACE:
+            findings.append(f"{name}:{number}: {target} is internal to the machine agent; use agents/machine/interface")
         if mine == theirs or theirs in LAYERS.get(mine, LAYERS[area]):
             continue
         findings.append(f"{name}:{number}: {mine} must not include {target}")
@@ -285,6 +291,8 @@ def self_test():
         "services/a/b.cc": '#include "services/c/d.h"\n',
         "services/common/net/a.cc": '#include "services/history/undo/undo.h"\n',
         "services/common/host/a.cc": '#include "services/common/net/http/http.h"\n',
+        "cli/a.cc": '#include "agents/machine/interface/commands.h"\n#include "agents/machine/setup/places.h"\n',
+        "agents/machine/interface/commands.h": '#include "agents/machine/setup/places.h"\n',
         "services/a/clock.cc": "auto t = std::chrono::steady_clock::now();\n",
         "services/a/thread.cc": "std::thread t;\n",
         "services/a/socket.cc": "#include <sys/socket.h>\n",

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/pki/bundles.h"
+#include "services/common/host/pki/ca_hash.h"
 
 namespace kubus::machine {
 namespace {
@@ -33,10 +34,6 @@ Result<ClusterAddress> parse_cluster_address(const std::string& text) {
   return Error(Code::kBadRequest, "\"" + text + "\" isn't an address such as 10.0.0.1:6443");
 }
 
-std::string ca_hash(const std::string& certificate_pem) {
-  return pki::end_of(certificate_pem) == 0 ? "" : pki::key_hash(certificate_pem);
-}
-
 Result<FirstAnswer> request_first(const ClusterAddress& server, const std::string& hash,
                                   const std::string& token, const std::string& path,
                                   const json::object& body) {
@@ -44,16 +41,16 @@ Result<FirstAnswer> request_first(const ClusterAddress& server, const std::strin
   std::string ca;
   auto trusts = [&](const std::string& sent) {
     ca = sent;
-    return ca_hash(ca) == hash;
+    return pki::ca_hash(ca) == hash;
   };
   auto answer =
       request_https({.trusts = trusts}, server.str(), path,
                     {{"Content-Type", "application/json"}, {"Authorization", "Bearer " + token}},
                     body.empty() ? "" : json::serialize(body));
-  if (!ca.empty() && ca_hash(ca) != hash) {
+  if (!ca.empty() && pki::ca_hash(ca) != hash) {
     return Error(Code::kUnauthorized, "the server at " + server.str() +
-                                          " has another certificate authority, " + ca_hash(ca) +
-                                          "; check the address and --ca-hash");
+                                          " has another certificate authority, " +
+                                          pki::ca_hash(ca) + "; check the address and --ca-hash");
   }
   if (!answer) {
     return Error(Code::kUnavailable,

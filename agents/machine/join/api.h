@@ -17,9 +17,6 @@ struct ClusterAddress {
 // "10.0.0.1:6443" or "10.0.0.1"; kBadRequest: neither.
 Result<ClusterAddress> parse_cluster_address(const std::string& text);
 
-// "sha256:…" of a certificate's public key, as kubeadm writes it. "" : it is malformed.
-std::string ca_hash(const std::string& certificate_pem);
-
 struct FirstAnswer {
   boost::json::object object;
   std::string ca_pem;  // the authority that signed the server's certificate

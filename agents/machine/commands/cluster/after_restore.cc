@@ -1,0 +1,73 @@
+#include "agents/machine/commands/cluster/after_restore.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <cerrno>
+#include <cstdio>
+
+#include "agents/machine/backups/machine_facts.h"
+#include "agents/machine/backups/report.h"
+#include "agents/machine/commands/cluster/other_machines.h"
+#include "agents/machine/members/api_address.h"
+#include "agents/machine/members/changes.h"
+#include "agents/machine/setup/places.h"
+#include "agents/machine/state/control_plane.h"
+#include "schemas/lib/base/printable.h"
+#include "services/common/host/os/addresses.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/credentials/ended.h"
+#include "services/common/kinds/storage/kept.h"
+#include "services/history/inquiry/data_loss.h"
+
+namespace kubus::machine::commands {
+
+Status take_back_api_address(const Layout& layout, ClusterConfig* config, Claims* claims) {
+  MachineFacts saved = read_machine_facts(read_or_empty(layout.restored_settings()));
+  const std::string& address = saved.api_address;
+  if (address.empty() || is_replicated(layout)) return {};
+  Status s = check_api_address(address);
+  // A machine that refuses the connection has the address too.
+  if (s && (listens(address, saved.api_port) || errno != EHOSTUNREACH))
+    s = Error(Code::kConflict, "another machine answers there");
+  if (s && config->nodes_port == 0) s = accept_machines(kUsualNodesPort, config, claims);
+  if (s && !exists(layout.pki("secrets.keys"))) s = Error(Code::kNotFound, "the keys are missing");
+  if (s) s = prepare_first_member(layout, *config, address);
+  std::string line = s ? "this machine holds the backup's --api-address " + address
+                       : fmt::format(
+                             "the backup's API had the shared address {0}, which isn't taken: {1}. "
+                             "`kubus token create --control-plane --api-address {0}` sets it",
+                             address, s.error().message);
+  std::printf("  note       %s\n", printable(line).c_str());
+  return s || !is_replicated(layout) ? Status() : s;
+}
+
+Status print_restored_state(const Layout& layout) {
+  // A write is answered after the store's own, which delete the credentials that had ended.
+  if (Status s = annotate_system(layout, {}); !s) return s;
+  auto session = Session::open(layout);
+  if (!session) return session.error();
+  auto volumes = (*session)->list_all(schema::builtin_kind("", "persistentvolumes"), "", "", "");
+  if (!volumes) return volumes.error();
+  for (const Object& volume : volumes->items) {
+    if (!storage::is_kept(volume) && !volume.terminating()) continue;
+    inquiry::DataLoss loss = inquiry::loss_of_volume(volume, inquiry::fate_after_claim(volume));
+    if (loss.destroys()) std::fprintf(stderr, "Data: %s\n", printable(loss.text()).c_str());
+  }
+  std::vector<std::string> admitted;
+  for (const credentials::Holders& where : credentials::kHolders) {
+    auto holders = (*session)->list_all(where.kind(), where.ns, "", where.fields);
+    if (!holders) return holders.error();
+    for (const Object& holder : holders->items)
+      admitted.push_back(fmt::format("{} {}", where.word, printable(holder.name())));
+  }
+  if (!admitted.empty())
+    fmt::print("  access     the restored cluster admits {}; remove those that must stay out\n",
+               fmt::join(admitted, ", "));
+  std::printf(
+      "  access     service accounts and roles are those of the backup, also those that were "
+      "deleted since\n");
+  return {};
+}
+
+}  // namespace kubus::machine::commands

@@ -1,0 +1,214 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
+
+#include "agents/machine/backups/ledger.h"
+#include "agents/machine/backups/schedule.h"
+#include "agents/machine/commands/doctor/checks.h"
+#include "agents/machine/join/membership.h"
+#include "agents/machine/rotation/steps.h"
+#include "agents/machine/setup/certificates.h"
+#include "agents/machine/setup/signing_keys.h"
+#include "agents/machine/setup/system_checks.h"
+#include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/trial.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "agents/machine/upgrade/order.h"
+#include "bus/host/host.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
+#include "services/common/host/pki/pki.h"
+#include "services/common/host/system/distribution.h"
+
+namespace kubus::machine::commands {
+namespace {
+
+Finding finding_of_stopped(const std::string& name, pid_t pid) {
+  return {fmt::format("{} doesn't answer: its process is stopped", name),
+          fmt::format("`kill -CONT {}`", pid)};
+}
+
+void check_process(const ChildState& c, const Layout& layout, Check* check) {
+  constexpr int kManyRestarts = 5;
+  if (is_stopped(c.pid)) {
+    check->problems.push_back(finding_of_stopped(c.name, c.pid));
+    check->store_is_silent |=
+        c.name == "nats-server" || (c.name == "store" && !is_replicated(layout));
+    return;
+  }
+  if (!c.has_failed() && c.restarts < kManyRestarts) return;
+  std::string state =
+      c.has_failed() ? " is down" : " was restarted " + std::to_string(c.restarts) + " times";
+  check->problems.push_back(
+      {c.name + state + "; its last end: " + c.last_end,
+       "read " + layout.logs() + "/" + c.name + ".log; after the repair, `kubus up --restart`"});
+}
+
+Check check_processes(const Layout& layout, const ClusterConfig& config) {
+  Check out{"processes"};
+  pid_t supervisor = lock_owner(layout.lock());
+  if (supervisor == 0) {
+    out.problems = check_machine(config, layout);
+    Status member = check_not_removed(layout);
+    out.problems.push_back(
+        {"the cluster is not running", member ? "`kubus up`" : member.error().message});
+    return out;
+  }
+  if (is_stopped(supervisor)) out.problems.push_back(finding_of_stopped("supervisor", supervisor));
+  if (runs_replaced_program(supervisor))
+    out.problems.push_back(
+        {"Kubus was replaced after the cluster's start", "`kubus up --restart`"});
+  std::vector<ChildState> all = read_children(layout.status());
+  for (const ChildState& c : all) check_process(c, layout, &out);
+  out.summary = std::to_string(all.size()) + " running";
+  if (all.empty()) {
+    out.problems.push_back({layout.status() + " is missing or malformed",
+                            "read " + layout.logs() + "/supervisor.log"});
+  }
+  return out;
+}
+
+// The supervisor may have a mount namespace of its own.
+Check check_own_system(const Layout& layout, const ClusterConfig& config) {
+  std::string root = fmt::format("/proc/{}/root", lock_owner(layout.lock()));
+  SystemFindings found = check_system(config, exists(root + "/sys") ? root : "");
+  if (!config.node.empty() && config.runtime_endpoint.empty()) {
+    auto runc = output_of_program({find_program("runc"), "--version"});
+    if (auto old = check_runc_version(runc ? *runc : "")) found.warnings.push_back(*old);
+  }
+  return {.subject = "system",
+          .problems = std::move(found.obstacles),
+          .summary = os_release_value("PRETTY_NAME"),
+          .warnings = std::move(found.warnings)};
+}
+
+// The store refuses writes below 128 MiB, and nodes evict Pods below 10 %.
+Check check_disk(const Layout& layout, const ClusterConfig& config) {
+  constexpr uint64_t kStoreBytes = 1 << 30, kNodePercent = 15;
+  Check out{"disk"};
+  auto check = [&](const std::string& path, uint64_t percent, const char* remedy) {
+    std::error_code code;
+    auto space = std::filesystem::space(path, code);
+    if (code) return;  // created at the first start
+    out.summary = std::to_string(space.available >> 20) + " of " +
+                  std::to_string(space.capacity >> 20) + " MiB free";
+    if (space.available < std::max(kStoreBytes, space.capacity / 100 * percent))
+      out.problems.push_back({path + " has only " + out.summary, remedy});
+  };
+  if (!config.node.empty())
+    check(layout.kubelet(), kNodePercent, "free some, or the node will evict Pods");
+  if (!config.joined())
+    check(layout.store(), 0,
+          "free some, or the store will refuse writes; --keep-mib limits its history");
+  return out;
+}
+
+// All are renewed months earlier, if they can be.
+Check check_certificates(const Layout& layout, const ClusterConfig& config, int64_t now) {
+  constexpr int64_t kSoon = int64_t{90} * 24 * 3600;
+  std::string remedy = config.joined()
+                           ? "connect this machine to its cluster; after expiry, join again"
+                           : note_on_certificates(layout, now);
+  if (remedy.empty()) remedy = "`kubus up --restart` renews it, unless another CA has signed it";
+  Check out{"certificates"};
+  if (!config.joined()) {
+    out.warnings = open_rotations(layout);
+    if (Status s = check_signing_keys(layout); !s)
+      out.problems.push_back({"`kubus up` would refuse the keys in pki/", s.error().message});
+  }
+  int64_t first = INT64_MAX;
+  for (const char* name : {"ca.crt", "gateway.crt", "admin.crt", "node.crt"}) {
+    auto certificate = read_file(layout.pki(name));
+    if (!certificate) continue;
+    int64_t end = pki::end_of(*certificate);
+    first = std::min(first, end);
+    out.summary = "valid until " + codec::format_time(first);
+    if (int64_t start = pki::start_of(*certificate); start > now) {
+      out.problems.push_back({layout.pki(name) + " isn't valid before " + codec::format_time(start),
+                              std::string("check this machine's clock; if it is right, ") +
+                                  (config.joined() ? "join again" : "run `kubus up --restart`")});
+    }
+    if (end >= now + kSoon) continue;
+    std::string when = (end < now ? " expired at " : " expires at ") + codec::format_time(end);
+    out.problems.push_back({layout.pki(name) + (end == 0 ? " is malformed" : when), remedy});
+  }
+  return out;
+}
+
+Check check_schedule(const Layout& layout, int64_t now) {
+  const std::string command = "`kubus backup --to DESTINATION --every 6h`";
+  auto schedule = read_backup_schedule(layout);
+  if (!schedule && schedule.error().code == Code::kNotFound)
+    return {"backups", {}, "none are scheduled; " + command + " does that"};
+  if (!schedule) return {"backups", {{schedule.error().message, command}}};
+  LastBackup last = read_last_backup(layout);
+  std::string state = last.saved_at == 0 ? "none is on record"
+                                         : "last saved at " + codec::format_time(last.saved_at);
+  if (last.error.empty() && now <= overdue_at(*schedule, last)) return {"backups", {}, state};
+  return {
+      "backups",
+      {{state + "; the next one " + (last.error.empty() ? "is overdue" : "failed: " + last.error),
+        "check " + schedule->destination + ", and read " + layout.logs() + "/backups.log"}}};
+}
+
+Check check_backups(const Layout& layout, int64_t now) {
+  if (is_trial(layout)) return {"backups", {}, "this is a trial, which saves none"};
+  Check out = check_schedule(layout, now);
+  for (const auto& [destination, ledger] : read_ledgers(layout)) {
+    if (!ledger.problem.empty())
+      out.problems.push_back(
+          {printable(ledger.problem),
+           "check the destination, take a backup, and run `kubus backup --verify " + destination +
+               "`"});
+  }
+  return out;
+}
+
+Check check_connection(const Layout& layout, const ClusterConfig& config, int64_t now) {
+  if (Status s = check_membership(layout, config, now); !s)
+    return {"connection", {{"this machine can't be a node any more", s.error().message}}};
+  if (Status s = check_authority(layout, config); !s)
+    return {"connection", {{"this machine doesn't trust the control plane", s.error().message}}};
+  auto session = open_as_node(layout, config);
+  auto node = session ? (*session)->get(node_key(config.node)) : session.error();
+  if (node) return {"connection", {}, "to " + config.server};
+  const Error& error = node.error();
+  if (session && error.code == Code::kNotFound) {
+    return {"connection",
+            {{fmt::format("the cluster at {} has no node {}", config.server, config.node),
+              "read " + layout.logs() + "/kubelet.log; join again if the node was removed"}}};
+  }
+  // Nodes connect to the bus, whose port isn't that of the API in `config.server`.
+  auto credentials = bus::read_credentials(layout.credentials("kubelet:" + config.node));
+  if (error.code == Code::kTimeout && credentials) {
+    return {"connection",
+            {{fmt::format("the control plane doesn't answer at {}",
+                          fmt::join(credentials->servers, ", ")),
+              "check this machine's network, that the control plane runs, and that no firewall "
+              "blocks that port; join again if the node was removed"}}};
+  }
+  return {"connection",
+          {{fmt::format("can't read the node {}: {}", config.node, error.message),
+            "read " + layout.logs() + "/kubelet.log; join again if the node was removed"}}};
+}
+
+}  // namespace
+
+bool is_stopped(pid_t pid) {
+  auto status = read_file(fmt::format("/proc/{}/status", pid));
+  return status && (status->find("\nState:\tT") != std::string::npos ||
+                    status->find("(tracing stop)") != std::string::npos);
+}
+
+std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config, int64_t now) {
+  std::vector<Check> out{check_processes(layout, config), check_own_system(layout, config),
+                         check_disk(layout, config), check_certificates(layout, config, now)};
+  out.push_back(config.joined() ? check_connection(layout, config, now)
+                                : check_backups(layout, now));
+  return out;
+}
+
+}  // namespace kubus::machine::commands

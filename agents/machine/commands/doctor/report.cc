@@ -1,0 +1,183 @@
+#include "agents/machine/interface/local_cluster.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <time.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "agents/machine/backups/ledger.h"
+#include "agents/machine/backups/saved_keys.h"
+#include "agents/machine/commands/doctor/checks.h"
+#include "agents/machine/commands/doctor/providers.h"
+#include "agents/machine/commands/doctor/webhooks.h"
+#include "agents/machine/commands/doctor/wireguard.h"
+#include "agents/machine/join/membership.h"
+#include "agents/machine/members/health.h"
+#include "agents/machine/rotation/procedure.h"
+#include "agents/machine/settings/choices.h"
+#include "agents/machine/setup/private_network.h"
+#include "agents/machine/state/trial.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/schema/registry.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/storage.h"
+
+namespace kubus::machine::commands {
+namespace {
+
+void add_to_report(const Check& check, DoctorReport* report) {
+  constexpr size_t kMaxShown = 10;
+  auto line = [&](std::string_view verdict, std::string_view subject, std::string text) {
+    // Messages of objects must not control the terminal.
+    std::replace_if(
+        text.begin(), text.end(), [](unsigned char c) { return c < ' '; }, ' ');
+    report->text += fmt::format("{:<8} {:<14} {}\n", verdict, subject, text);
+  };
+  size_t count = check.problems.size();
+  if (count == 0 && check.warnings.empty()) line("ok", check.subject, check.summary);
+  for (const Finding& warning : check.warnings) {
+    line("warning", check.subject, warning.what);
+    line("", "", "remedy: " + warning.remedy);
+  }
+  for (size_t i = 0; i < std::min(count, kMaxShown); ++i) {
+    line("PROBLEM", check.subject, check.problems[i].what);
+    line("", "", "remedy: " + check.problems[i].remedy);
+  }
+  if (count > kMaxShown)
+    line("PROBLEM", check.subject, fmt::format("and {} more", count - kMaxShown));
+  report->problems += count;
+}
+
+Check check_members(Session& session) {
+  Roster roster(session.host().ports(), session.client().subjects());
+  session.run_until([&] { return roster.complete(); });
+  Check out{"members", member_problems(roster), std::to_string(roster.listed().size()) + " vote"};
+  for (Finding& risk : member_risks(roster)) out.problems.push_back(std::move(risk));
+  for (Finding& other : find_other_keys(session)) out.problems.push_back(std::move(other));
+  return out;
+}
+
+Finding finding_of_brake(const boost::json::object& brake) {
+  auto text = [&](std::string_view name) { return std::string(brake.at(name).as_string()); };
+  std::string writers;
+  for (const boost::json::value& writer : brake.at("writers").as_array())
+    writers += (writers.empty() ? "" : ", ") + std::string(writer.as_string());
+  std::string target = text("target"), ns = text("namespace");
+  std::string command = (target.empty() ? "events --since 10m" : "history " + target) +
+                        (ns.empty() ? "" : " -n " + ns);
+  return {fmt::format("{}: {}; slowed down, {:.0f} writes refused", writers, text("what"),
+                      usage::number_in(brake, "refused")),
+          "`kubus " + command +
+              "` shows what changes; correct or delete the object, or report the "
+              "fault with `kubus support-bundle`"};
+}
+
+// Reports the writers that the store slows down. A store that doesn't answer is reported elsewhere.
+std::optional<Check> check_writes(Session& session) {
+  constexpr std::chrono::seconds kTimeout{2};
+  auto stats = request_stats(session, "store", {"0"}, kTimeout);
+  if (!stats || stats->empty()) return std::nullopt;
+  Check out{"writes", {}, "nothing writes without end"};
+  for (const boost::json::value& brake : array_in(stats->begin()->second, "braked"))
+    out.problems.push_back(finding_of_brake(brake.as_object()));
+  return out;
+}
+
+// Compares this machine's directories of volumes with the PersistentVolumes.
+void report_volumes(Session& session, const ClusterConfig& config, DoctorReport* report) {
+  if (config.node.empty()) return;
+  // A node may list only its own.
+  std::string labels = config.joined() ? fmt::format("{}={}", storage::kHostname, config.node) : "";
+  auto volumes = session.list_all(schema::builtin_kind("", "persistentvolumes"), "", labels, "");
+  if (!volumes) return;  // reported by other checks
+  std::string dir = session.layout().kubelet() + "/volumes/";
+  std::set<std::string> names;
+  std::error_code code, ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(dir, code)) {
+    if (entry.is_directory(ignored) && entry.path().filename() != "lost+found")
+      names.insert(entry.path().filename());
+  }
+  if (code && code != std::errc::no_such_file_or_directory) return;
+  storage::DirectorySurvey found = storage::survey_directories(names, volumes->items, config.node);
+  Check out{"volumes", {}, fmt::format("{} on this machine", names.size())};
+  for (const std::string& name : found.lost) {
+    out.problems.push_back(
+        {fmt::format("{} has lost its directory", name),
+         fmt::format("move a copy to {0}{1}; to start empty, `mkdir -m 777 {0}{1}`", dir, name)});
+  }
+  // No problem: the policy Retain leaves them on purpose.
+  if (!found.unowned.empty()) {
+    out.summary += fmt::format("; retained, or newer than a restored backup, in {}: {}", dir,
+                               fmt::join(found.unowned, ", "));
+  }
+  add_to_report(out, report);
+}
+
+// Only a machine that takes backups has a ledger.
+void report_saved_keys(Session& session, DoctorReport* report) {
+  if (read_ledgers(session.layout()).empty() && !exists(session.layout().backup_schedule())) return;
+  auto saved = are_keys_saved(session);
+  if (!saved) return;
+  Check out{"keys", {}, "saved"};
+  if (!*saved)
+    out.warnings.push_back(
+        {std::string(kKeysNotSaved) + ", and the backups need them", kHowToSaveKeys});
+  add_to_report(out, report);
+}
+
+}  // namespace
+
+DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
+  DoctorReport out;
+  bool silent = false;
+  for (const Check& check : check_directory(layout, config, ::time(nullptr))) {
+    add_to_report(check, &out);
+    silent |= check.store_is_silent || (check.subject == "connection" && !check.problems.empty());
+  }
+  bool runs = lock_owner(layout.lock()) != 0;
+  if (silent && runs) add_to_report(check_answers(layout, config, nullptr), &out);
+  if (silent || (!runs && !config.joined())) return out;
+  auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
+  if (!session) {
+    add_to_report(
+        {"credentials", {{session.error().message, "`kubus up --restart` creates missing ones"}}},
+        &out);
+    return out;
+  }
+  if (runs) {
+    Check answers = check_answers(layout, config, session->get());
+    add_to_report(answers, &out);
+    if (answers.store_is_silent && !is_replicated(layout)) return out;
+  }
+  auto check_node = [&] {
+    report_volumes(**session, config, &out);
+    if (runs && uses_wireguard(config)) add_to_report(check_wireguard(**session, config), &out);
+    if (runs && !config.node.empty()) add_to_report(check_pod_network(**session, config), &out);
+  };
+  if (config.joined()) {
+    check_node();
+    return out;
+  }
+  (*session)->ask_for_kinds();  // custom objects are checked too
+  if (is_replicated(layout)) add_to_report(check_members(**session), &out);
+  std::vector<Check> checks = check_objects(**session);
+  for (const Check& check : checks) add_to_report(check, &out);
+  if (checks.back().subject != "store") check_node();
+  report_saved_keys(**session, &out);
+  Check shared{.subject = "settings"};
+  if (checks.back().subject != "store" && !is_trial(layout))
+    shared.warnings = settings_not_in_force(**session);
+  if (!shared.warnings.empty()) add_to_report(shared, &out);
+  if (auto providers = check_providers(layout, config)) add_to_report(*providers, &out);
+  auto writes = check_writes(**session);
+  if (writes) add_to_report(*writes, &out);
+  if (auto webhooks = writes ? check_webhooks(**session) : std::nullopt)
+    add_to_report(*webhooks, &out);
+  return out;
+}
+
+}  // namespace kubus::machine::commands

@@ -1,0 +1,54 @@
+#include <cstdio>
+
+#include "agents/machine/interface/commands.h"
+#include "agents/machine/setup/leftovers.h"
+#include "agents/machine/state/config.h"
+#include "agents/machine/state/trial.h"
+#include "agents/machine/supervisor/stop_pods.h"
+#include "agents/machine/supervisor/supervisor.h"
+#include "agents/machine/supervisor/systemd.h"
+
+namespace kubus::machine::commands {
+namespace verb_down {
+namespace {
+
+Status run(const Command& call) {
+  prepare_own_process();
+  Layout layout = layout_of(call.options.text("state"));
+  auto config = read_config(layout);
+  if (!config) return config.error();
+  std::optional<StopRequest> request(layout.kubelet());
+  if (!call.options.flag("force") && !is_trial(layout)) {
+    if (Status s = stop_pods(layout, call.options.number("grace-period"), &*request); !s)
+      std::fprintf(stderr, "warning: %s; the Pods are killed\n", s.error().message.c_str());
+  }
+  pid_t pid = lock_owner(layout.lock());
+  if (pid != 0) {
+    if (Status s = stop_supervisor(pid); !s) return s;
+  }
+  Status services = stop_services(layout);
+  Status node = stop_node(*config, layout);
+  request.reset();  // at a shutdown, the protection runs a `down` that waits for it
+  end_protection(layout);
+  if (!node) return node;
+  if (!services) return services;
+  if (is_trial(layout)) {
+    std::printf("the trial has ended; delete %s, which has a copy of the data and of the keys\n",
+                layout.dir.c_str());
+    return {};
+  }
+  std::printf(pid ? "stopped; `kubus up` starts it again with all its data\n"
+                  : "was not running\n");
+  if (!config->node.empty() && !config->runtime_endpoint.empty())
+    std::printf("containers in the runtime at %s keep running\n", config->runtime_endpoint.c_str());
+  return {};
+}
+
+}  // namespace
+}  // namespace verb_down
+
+Status run_down(const Command& call) {
+  return verb_down::run(call);
+}
+
+}  // namespace kubus::machine::commands
