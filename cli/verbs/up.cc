@@ -36,7 +36,7 @@ extern const Verb kVerb{
           "registry-mirror foreground"},
          {"Network",
           "listen bus-port nodes-port pod-cidr service-cidr network wireguard-port proxy-mode "
-          "firewalld-policies low-ports free-dns-port"},
+          "firewalld-policies low-ports free-dns-port dns-* service-node-port-range"},
          {"Ingress and load balancers", "ingress-* load-balancer-* cloud-provider"},
          {"Nodes",
           "node no-node schedulable node-* pod-* max-pods system-reserved kube-reserved disk-* "
