@@ -19,6 +19,13 @@ std::vector<Permit> gateway_permits() {
           {{"list"}, {"revocations"}, "", kKubus}};
 }
 
+std::vector<Permit> supervisor_permits() {
+  return {{{"read"}, {"users", "nodecredentials"}, "", kKubus},
+          {{"read"}, {"secrets"}, "kube-system"},
+          {{"create"}, {"revocations"}, "", kKubus},
+          {{"create", "patch"}, {"clustersettings/*"}, "", kKubus}};
+}
+
 std::vector<Permit> cloud_permits(const Permit& events, const Permit& elections) {
   return {events,
           elections,
@@ -66,10 +73,8 @@ const std::vector<ActorInfo>& actors() {
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
        .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
                  {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
-                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}, {kKubus, "revocations"}, {"", "secrets", "kube-system"},
-                 {kKubus, "clustersettings"}},
-       .permits = {{{"read"}, {"users", "nodecredentials"}, "", kKubus}, {{"read"}, {"secrets"}, "kube-system"}, {{"create"}, {"revocations"}, "", kKubus},
-                   {{"create", "patch"}, {"clustersettings/*"}, "", kKubus}}, .single = true},
+                 {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}, {kKubus, "revocations"}, {"", "secrets", "kube-system"}, {kKubus, "clustersettings"}},
+       .permits = supervisor_permits(), .single = true},
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,
        .permits = cloud_permits(kEvents, kElections)},

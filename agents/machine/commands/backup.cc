@@ -110,7 +110,7 @@ Status save_at_destination(Session& session, const OptionValues& options) {
   if (!options.given("every")) {
     warn_about_report(catch_up(layout, schedule, last));
     if (!options.given("define")) return {};
-    return define_backup_destination(layout, options.text("define"), schedule.destination);
+    return define_backup_destination(session, options.text("define"), schedule.destination);
   }
   if (Status s = write_last_backup(layout, last); !s) return s;
   if (Status s = choose_backup_schedule(layout, schedule, options.text("define")); !s) return s;

@@ -62,7 +62,7 @@ Status take_received(const Layout& received, const Layout& layout, ClusterConfig
   auto theirs = read_config(received);
   if (!theirs) return theirs.error();
   if (Status s = take_settings(settings_as_json(*theirs, true), config); !s) return s;
-  agree_on_copied_settings(config);
+  if (theirs->follows_store) agree_on_copied_settings(config);
   auto plane = read_control_plane(received);
   if (!plane) return plane.error();
   (*plane)->member = config->node;

@@ -64,13 +64,17 @@ Status choose_backup_schedule(const Layout& layout, const std::optional<BackupSc
   });
 }
 
-Status define_backup_destination(const Layout& layout, const std::string& name,
+Status define_backup_destination(Session& session, const std::string& name,
                                  const std::string& destination) {
-  return change_local_settings(layout, [&](LocalSettings* local) {
+  auto object = session.get(settings::key());
+  if (!object) return object.error();
+  bool scheduled = !settings::schedule_in(settings::spec_of(*object), name).empty();
+  return change_local_settings(session.layout(), [&](LocalSettings* local) {
     local->config.backup_destination = destination;
     if (local->schedule) local->schedule->destination = destination;
     local->config.backup_destination_name = name;
-    if (local->config.follows_store) local->agree({kScheduleKey}, local->values());
+    if (local->config.follows_store)
+      local->agree({kScheduleKey}, scheduled ? local->values() : SettingValues());
   });
 }
 

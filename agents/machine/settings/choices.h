@@ -19,8 +19,9 @@ std::string await_shared_settings(const Layout& layout);
 // keeps its name.
 Status choose_backup_schedule(const Layout& layout, const std::optional<BackupSchedule>& schedule,
                               const std::string& name);
-// The machine then follows the cluster's schedule with that name.
-Status define_backup_destination(const Layout& layout, const std::string& name,
+// The machine then follows the cluster's schedule with that name. If there is none, its own
+// schedule gets the name.
+Status define_backup_destination(Session& session, const std::string& name,
                                  const std::string& destination);
 
 // Returns the settings that aren't in force on all machines. A refusal is a Problem instead.

@@ -24,6 +24,8 @@ namespace {
 namespace json = boost::json;
 using settings::MachineEntry;
 
+constexpr std::chrono::minutes kMaxTrialTime{5};
+
 // Returns the merge patch from one object to the other.
 json::object patch_between(const json::object& before, const json::object& after) {
   json::object out;
@@ -46,8 +48,7 @@ SettingsKeeper::SettingsKeeper(bus::Ports ports, kit::Client& client, Layout lay
       client_(client),
       layout_(std::move(layout)),
       edges_(std::move(edges)),
-      informer_(ports, client, {.kind = settings::key().kind}),
-      other_seen_(ports.clock.now()) {
+      informer_(ports, client, {.kind = settings::key().kind}) {
   if (is_replicated(layout_)) roster_.emplace(ports, client.subjects());
   informer_.on_progress([this] { tick(); });
   informer_.on_synced([this] { tick(); });
@@ -222,18 +223,22 @@ bool SettingsKeeper::is_present(const std::string& machine) const {
 
 // ---- following ----
 
-// A machine that dies in its turn loses it.
+// A machine loses its turn if it dies, or can't even return to its former settings.
 bool SettingsKeeper::has_turn() {
   constexpr std::chrono::seconds kSilence{10};
-  bool taken = false, responds = false;
+  std::string holders;
+  bool responds = false;
   for (const MachineEntry& one : settings::machines_of(object_)) {
     if (one.state != settings::kApplying || !roster_) continue;
     if (one.name == name_) return true;
-    taken = true;
+    holders += fmt::format("{}@{} ", one.name, one.generation);
     responds |= !roster_->is_silent(one.name);
   }
-  if (!taken || responds) other_seen_ = ports_.clock.now();
-  return !taken || ports_.clock.now() - other_seen_ > kSilence;
+  bus::Instant now = ports_.clock.now();
+  if (std::exchange(holders_, holders) != holders) holders_since_ = holder_seen_ = now;
+  if (responds) holder_seen_ = now;
+  return holders.empty() || now - holder_seen_ > kSilence ||
+         now - holders_since_ > 2 * kMaxTrialTime;
 }
 
 Status SettingsKeeper::follow(const SettingsDifference& difference) {
@@ -285,6 +290,8 @@ Status SettingsKeeper::judge_trial() {
   }
   RestartWatch::Outcome outcome =
       trial_->check(read_children(layout_.status()), ports_.clock.now());
+  if (outcome.failed.empty() && ports_.clock.now() - trial_->began() > kMaxTrialTime)
+    outcome.failed = "store";
   if (!outcome.failed.empty()) {
     std::vector<std::string> log = read_lines(layout_.logs() + "/" + outcome.failed + ".log");
     failed_ = local_.values();

@@ -66,7 +66,9 @@ class SettingsKeeper {
   // The values that have failed their trial. The next process tries them again.
   std::optional<SettingValues> failed_;
   std::string failure_;
-  bus::Instant other_seen_;  // when a machine last responded that has the turn, or none had it
+  // The other machines that have the turn, since when, and when one of them last responded.
+  std::string holders_;
+  bus::Instant holders_since_, holder_seen_;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

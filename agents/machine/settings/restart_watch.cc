@@ -14,7 +14,8 @@ ChildState child_named(const std::vector<ChildState>& children, const std::strin
 
 RestartWatch::RestartWatch(const std::vector<ChildSpec>& before,
                            const std::vector<ChildSpec>& after,
-                           const std::vector<ChildState>& running, bus::Instant now) {
+                           const std::vector<ChildState>& running, bus::Instant now)
+    : began_(now) {
   for (const ChildSpec& spec : after) {
     auto was = std::ranges::find(before, spec.name, &ChildSpec::name);
     if (was != before.end() && was->starts_like(spec)) continue;

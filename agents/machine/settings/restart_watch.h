@@ -23,6 +23,7 @@ class RestartWatch {
   };
   // Call it several times a second.
   Outcome check(const std::vector<ChildState>& children, bus::Instant now);
+  bus::Instant began() const { return began_; }
 
  private:
   struct Component {
@@ -31,6 +32,7 @@ class RestartWatch {
     bus::Instant since = {};  // of `pid`
   };
   std::map<std::string, Component> components_;
+  bus::Instant began_;
 };
 
 }  // namespace kubus::machine

@@ -101,7 +101,7 @@ ChildSpec elected(const std::string& name, const Layout& layout, std::vector<std
 }
 
 // A node port would take the connections of the program that listens there.
-void add_node_ports(const ClusterConfig& c, ChildSpec* store) {
+void add_node_ports(const ClusterConfig& c, uint16_t route_port, ChildSpec* store) {
   if (c.node_port_range.empty()) return;
   store->argv.insert(store->argv.end(), {"--node-ports", c.node_port_range});
   // With the usual port named from the start, the first token doesn't restart the store.
@@ -114,7 +114,7 @@ void add_node_ports(const ClusterConfig& c, ChildSpec* store) {
                             nodes,
                             bus::ticket_port(nodes),
                             kUsualProgramsPort,
-                            kUsualRoutePort,
+                            route_port,
                             c.wireguard_port != 0 ? c.wireguard_port : kUsualWireguardPort};
   if (c.ingress) own.insert(own.end(), {c.ingress_http_port, c.ingress_https_port});
   for (uint16_t port : own)
@@ -164,7 +164,7 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
   keep("--keep-changes-days", c.keep_changes_days);
   keep("--keep-changes-mib", c.keep_changes_mib);
   keep("--keep-audit-mib", c.keep_audit_mib);
-  add_node_ports(c, &spec);
+  add_node_ports(c, plane ? plane->route_port : kUsualRoutePort, &spec);
   if (c.audit_access) spec.argv.emplace_back("--audit-access");
   spec.niceness = kFirst;
   for (const auto& [kind, time] : c.keep_kinds)

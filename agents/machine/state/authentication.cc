@@ -114,7 +114,10 @@ Result<std::string> read_option_file(const std::string& path) {
 Status accept_oidc_issuer(ClusterConfig* c) {
   if (c->oidc_issuer_url != "off" && !c->oidc_issuer_url.empty())
     return accept_https_url(c->oidc_issuer_url);
-  for (const Setting* s : oidc_settings()) s->field.set(s->field.get({}), c);
+  for (const Setting* s : oidc_settings()) {
+    s->field.set(s->field.get({}), c);
+    if (c->follows_store) choose_setting(s->key, c);
+  }
   return {};
 }
 

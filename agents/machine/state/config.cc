@@ -82,6 +82,8 @@ Result<ClusterConfig> read_config(const Layout& layout) {
                  "there is no cluster in " + layout.dir + "; `kubus up` creates one");
   }
   ClusterConfig config;
+  // After a crash, the former files could have a value whose trial config.json doesn't record.
+  if (take_file(layout.config(), "", &config) && config.follows_store) return config;
   for (const char* file : kFormerFiles) {
     std::string path = layout.dir + "/" + file;
     if (Status s = exists(path) ? take_file(path, file, &config) : Status(); !s) return s.error();

@@ -5,6 +5,7 @@
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/settings/values.h"
 #include "services/history/records/retention.h"
@@ -22,8 +23,14 @@ class SettingsRules final : public KindBehaviour {
 
   // It must start with the values that are in force.
   Status admit(Context& ctx, json::object& object) const override {
-    if (is_machine(ctx)) return {};
-    return forbidden(ctx.kind, object, "only the machines of the control plane create it");
+    if (!is_machine(ctx))
+      return forbidden(ctx.kind, object, "only the machines of the control plane create it");
+    // A member whose upgrade fails returns to programs that couldn't read this kind.
+    for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
+      if (node.label(control_plane::kRole) && node.annotation("kubus.io/upgrade"))
+        return forbidden(ctx.kind, object, "a machine of the control plane is being upgraded");
+    }
+    return {};
   }
 
   // check_escalation() refuses the users of the API who aren't administrators.

@@ -26,8 +26,8 @@ mv "$work/b.kubus/bin/kubus-store"{,.real}
 # shellcheck disable=SC2016 # the script expands them
 printf '%s\n' '#!/bin/sh' 'case "$*" in *"--keep-audit-mib 256"*) echo "no memory for the audit"; exit 1 ;; esac' 'exec "$0.real" "$@"' >"$work/b.kubus/bin/kubus-store"
 chmod +x "$work/b.kubus/bin/kubus-store"
-on a kubus up --address 10.77.0.1 --keep-hours 48 >/dev/null
-equal 48 field_of .spec.keepHours
+on a kubus up --address 10.77.0.1 --pod-eviction-seconds 0 >/dev/null
+equal 0 field_of .spec.podEvictionSeconds
 read -ra join < <(on a kubus token create --control-plane --api-address $api)
 for host in b c; do on $host "${join[@]}" >/dev/null; done
 on a kubus user create ann --role cluster-admin --kubeconfig "$work/ann.yaml" >/dev/null

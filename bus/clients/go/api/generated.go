@@ -4107,10 +4107,10 @@ func (o *PriorityClass) Meta() *ObjectMeta { return &o.Metadata }
 
 type BackupSchedule struct {
 	Destination         string `json:"destination,omitempty" fb:"0"`
-	EverySeconds        int64  `json:"everySeconds,omitempty" fb:"1"`
+	EverySeconds        *int64 `json:"everySeconds,omitempty" fb:"1"`
 	Keep                int64  `json:"keep,omitempty" fb:"2"`
 	Volumes             bool   `json:"volumes,omitempty" fb:"3"`
-	ClaimTimeoutSeconds int64  `json:"claimTimeoutSeconds,omitempty" fb:"4"`
+	ClaimTimeoutSeconds *int64 `json:"claimTimeoutSeconds,omitempty" fb:"4"`
 }
 
 type ClusterSettings struct {
@@ -4134,19 +4134,19 @@ type ClusterSettingsSpec struct {
 	SubscriptionProxy          bool              `json:"subscriptionProxy,omitempty" fb:"8"`
 	SubscriptionSource         string            `json:"subscriptionSource,omitempty" fb:"9"`
 	DashboardURL               string            `json:"dashboardURL,omitempty" fb:"10"`
-	PodEvictionSeconds         int64             `json:"podEvictionSeconds,omitempty" fb:"11"`
+	PodEvictionSeconds         *int64            `json:"podEvictionSeconds,omitempty" fb:"11"`
 	StreamEvents               bool              `json:"streamEvents,omitempty" fb:"12"`
 	StreamMaxBytes             int64             `json:"streamMaxBytes,omitempty" fb:"13"`
 	StreamDeleted              int64             `json:"streamDeleted,omitempty" fb:"14"`
-	KeepHours                  int64             `json:"keepHours,omitempty" fb:"15"`
-	KeepRevisions              int64             `json:"keepRevisions,omitempty" fb:"16"`
-	KeepMiB                    int64             `json:"keepMiB,omitempty" fb:"17"`
-	KeepChangesDays            int64             `json:"keepChangesDays,omitempty" fb:"18"`
-	KeepChangesMiB             int64             `json:"keepChangesMiB,omitempty" fb:"19"`
+	KeepHours                  *int64            `json:"keepHours,omitempty" fb:"15"`
+	KeepRevisions              *int64            `json:"keepRevisions,omitempty" fb:"16"`
+	KeepMiB                    *int64            `json:"keepMiB,omitempty" fb:"17"`
+	KeepChangesDays            *int64            `json:"keepChangesDays,omitempty" fb:"18"`
+	KeepChangesMiB             *int64            `json:"keepChangesMiB,omitempty" fb:"19"`
 	AuditAccess                bool              `json:"auditAccess,omitempty" fb:"20"`
-	KeepAuditMiB               int64             `json:"keepAuditMiB,omitempty" fb:"21"`
+	KeepAuditMiB               *int64            `json:"keepAuditMiB,omitempty" fb:"21"`
 	KeepKinds                  map[string]string `json:"keepKinds,omitempty" fb:"22"`
-	KeepVolumeHours            int64             `json:"keepVolumeHours,omitempty" fb:"23"`
+	KeepVolumeHours            *int64            `json:"keepVolumeHours,omitempty" fb:"23"`
 	OidcIssuerURL              string            `json:"oidcIssuerURL,omitempty" fb:"24"`
 	OidcClientID               string            `json:"oidcClientID,omitempty" fb:"25"`
 	OidcCA                     string            `json:"oidcCA,omitempty" fb:"26"`

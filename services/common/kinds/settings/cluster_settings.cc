@@ -90,6 +90,15 @@ std::vector<std::string> lowered_limits(const json::object& before, const json::
     out.emplace_back("streamMaxBytes");
   if (number_in(after, "streamDeleted") > number_in(before, "streamDeleted"))
     out.emplace_back("streamDeleted");
+  // Some machine may have kept more than the spec says.
+  for (const json::value& item : array_in(before, "undecided")) {
+    std::string field(item.as_string());
+    bool decided = std::ranges::count(array_in(after, "undecided"), item) == 0 ||
+                   value_in(before, field) != value_in(after, field);
+    if (decided && (field.starts_with("keep") || field == "streamMaxBytes") &&
+        std::ranges::count(out, field) == 0)
+      out.push_back(field);
+  }
   return out;
 }
 
