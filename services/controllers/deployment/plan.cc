@@ -8,6 +8,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/controllers/deployment/rollout.h"
 #include "services/controllers/deployment/status.h"
 #include "services/controllers/deployment/template.h"
@@ -114,6 +115,8 @@ class Planner {
   // ---- decisions ----
 
   void roll_out() {
+    auto rejected = o_.deployment.annotation(guards::kRejectedAnnotation);
+    for (Set& s : old_) s.rejected = rejected && s.object.label("pod-template-hash") == rejected;
     if (!fresh_) {
       if (!create_fresh()) return;
     } else {

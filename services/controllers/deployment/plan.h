@@ -20,6 +20,7 @@ struct Set {
   int64_t replicas = 0, ready = 0, available = 0, terminating = 0;
   int64_t revision = 0;
   int64_t created = 0;
+  bool rejected = false;  // a Guard has reverted its template
 
   // The status may be older than a smaller spec.replicas.
   int64_t confirmed_available() const { return available < spec ? available : spec; }

@@ -38,7 +38,10 @@ void shrink_old(const Limits& limits, const Set* fresh, std::vector<Set>& old,
     removable -= broken;
   }
   int64_t spare = std::min(available - limits.min_available(), removable);
-  for (size_t i = 0; i < old.size(); ++i) {
+  std::vector<size_t> order(old.size());
+  std::iota(order.begin(), order.end(), 0);
+  std::ranges::stable_partition(order, [&](size_t i) { return old[i].rejected; });
+  for (size_t i : order) {
     int64_t removed = std::clamp<int64_t>(next[i], 0, std::max<int64_t>(spare, 0));
     spare -= removed;
     set_target(out, &old[i], next[i] - removed);

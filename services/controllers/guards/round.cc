@@ -108,7 +108,7 @@ class Round {
     if (found_.uid != guard->uid()) found_ = {.uid = std::string(guard->uid())};
     revision_ = guard->revision();
     json::value whole = codec::to_value(guard->kind(), guard->bytes());
-    status_ = object_in(whole, "status");
+    stored_ = status_ = object_in(whole, "status");
     if (guards::has_ended(state())) return 0;
     if (guard->terminating()) return end(guards::kKept, "Deleted", "the Guard was deleted");
     if (!status_.contains("firstRevision")) {
@@ -182,7 +182,7 @@ class Round {
     if (state() == guards::kReverting) return revert();
     if (overdue) {
       status_["reason"] = "NotConfirmed";
-      found_.why_it_reverts.clear();
+      forget_fault();
       found_.only.clear();
       return revert();
     }
@@ -200,7 +200,8 @@ class Round {
     RecentGauges gauges(ports_.cluster, ports_.figures);
     std::set<ObjectKey> held = held_deployments();
     auto verdict =
-        found_.trial->look(ports_.cluster, {now >= until, &gauges, held, ports_.leading_since});
+        found_.trial->look(ports_.cluster, {now >= until, &gauges, held, ports_.leading_since,
+                                            follows_bad_release(ports_.guards, key_)});
     if (!verdict) return verdict.error();
     std::string name = verdict->subject ? string_in(entry(*verdict->subject, {}), "name") : "";
     std::string text = to_text(*verdict, name.empty() ? "a watched object" : name);
@@ -214,16 +215,18 @@ class Round {
       if (!alone) found_.only = verdict->workloads;
       return revert();
     }
-    if (bad && std::ranges::any_of(verdict->workloads, is_taken)) found_.why_it_reverts = text;
-    if (alone) found_.why_it_reverts.clear();
+    if (bad && std::ranges::any_of(verdict->workloads, is_taken)) {
+      found_.why_it_reverts = text;
+      // The later Guard learns it from the status.
+      if (Status s = status_.contains("problem") ? Status() : record_fault(*verdict); !s)
+        return s.error();
+    }
+    if (alone) forget_fault();
     std::erase_if(held, [&](const ObjectKey& key) {
       if (is_taken(key) && !alone) return later.stays || later.running->empty();
       return canary_has_passed(found_.trial->facts(), key);
     });
-    if (later.running) {
-      name = later.running->empty() ? "a later Guard" : "guard/" + *later.running;
-      return go_on(name + " has taken over, and it waits for the result", held, now + kLookSeconds);
-    }
+    if (later.running) return go_on(takeover_message(*later.running), held, now + kLookSeconds);
     if (verdict->outcome == Outcome::kWaiting) {
       return go_on(now >= until ? "it waits, because " + text : std::string(guards::kWatches), held,
                    now < until ? std::min(until, now + kLookSeconds) : now + kLookSeconds);
@@ -280,10 +283,9 @@ class Round {
 
   // Writes the status only if it has news.
   Result<int64_t> go_on(std::string_view message, const std::set<ObjectKey>& held, int64_t next) {
-    json::object was = status_;
     if (status_.contains("held")) list_held(held);
     status_["message"] = message;
-    if (Status s = was == status_ ? Status() : send(ports_.cluster, status_request()); !s)
+    if (Status s = stored_ == status_ ? Status() : send(ports_.cluster, status_request()); !s)
       return s.error();
     return next;
   }
@@ -321,6 +323,11 @@ class Round {
   }
 
   // ---- the end ----
+
+  void forget_fault() {
+    found_.why_it_reverts.clear();
+    if (status_.contains("problem")) status_["problem"] = nullptr;
+  }
 
   Status record_fault(const verdict::Verdict& verdict) {
     auto found = inquiry::read_object(ports_.cluster, diagnosis::problem_key(*verdict.subject));
@@ -417,6 +424,7 @@ class Round {
     auto answer = source.call(std::move(request));
     if (!answer) return answer.error();
     revision_ = Revision(answer->outcome(last).revision());
+    stored_ = status_;
     return {};
   }
 
@@ -691,6 +699,10 @@ class Round {
       step.action = UndoStep::Action::kPatch;
       step.key = key;
       step.body = restart_patch(writer_.now_ns());
+      const std::string& rejected = found_.trial->facts().subjects.at(key).version;
+      if (key.kind->builtin_resource() == "deployments" && !rejected.empty())
+        make_object(make_object(step.body.as_object(), "metadata"),
+                    "annotations")[guards::kRejectedAnnotation] = rejected;
     }
     return {};
   }
@@ -735,6 +747,7 @@ class Round {
   Findings& found_;
   WriterSource writer_;
   json::object status_;  // as it is written next
+  json::object stored_;  // the status as the store has it
   Revision revision_;    // of the Guard
   bool leaves_ = false;  // the revert has a lost step
   bool canary_ = false;

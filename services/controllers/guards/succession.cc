@@ -73,6 +73,18 @@ Result<inquiry::Events> command_of(inquiry::Source& source, const json::object& 
   return out;
 }
 
+std::string takeover_message(const std::string& later) {
+  return (later.empty() ? "a later Guard" : "guard/" + later) +
+         " has taken over, and it waits for the result";
+}
+
+bool follows_bad_release(const std::vector<Object>& guards, const ObjectKey& own) {
+  return std::ranges::any_of(guards, [&](const Object& guard) {
+    return guard.ns() == own.ns && guard.field("status.message") == takeover_message(own.name) &&
+           status_in(guard).contains("problem");
+  });
+}
+
 Result<Succession> Successors::find(inquiry::Source& cluster, const std::vector<Object>& guards,
                                     const ObjectKey& own, const json::object& status,
                                     const inquiry::Events& command,

@@ -24,6 +24,11 @@ struct Succession {
   std::map<ObjectKey, std::pair<uint64_t, uint64_t>> reverted;
 };
 
+// The message of a Guard that waits for the later one with that name; "": in another namespace.
+std::string takeover_message(const std::string& later);
+// Whether a Guard waits for `own` that has found its own release bad.
+bool follows_bad_release(const std::vector<Object>& guards, const ObjectKey& own);
+
 class Successors {
  public:
   // `guards`: all of the cluster. `status`, `command` and `watched` are those of the Guard `own`.

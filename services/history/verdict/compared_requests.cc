@@ -126,12 +126,14 @@ struct Symptom {
   double least = 0;  // a smaller share is normal for some releases
   // Scanners and logins get such answers too, so they count only if they replace those with 2xx.
   bool must_displace = false;
+  bool may_be_meant = false;  // so it withholds the approval, but causes no revert
 };
 
 std::vector<Symptom> symptoms_of(const Facts& facts, const Tally& past,
                                  const requests::Limits& limits) {
   using enum requests::Signal;
-  constexpr double kThird = 1.0 / 3, kSlowShare = 0.1, kNearlyAll = 0.8, kUsualQuantile = 0.9;
+  constexpr double kThird = 1.0 / 3, kSlowShare = 0.1, kLastingShare = 0.05, kNearlyAll = 0.8,
+                   kUsualQuantile = 0.9;
   constexpr uint64_t kSlowMs = 1000;
   auto beside_good = [](uint64_t bad, const Tally& t) { return Count{bad, bad + t.successes()}; };
   // New Pods drop some pages, such as scripts with a hash in their name.
@@ -150,6 +152,12 @@ std::vector<Symptom> symptoms_of(const Facts& facts, const Tally& past,
        kNearlyAll, true}};
   // New Pods are often slow for a while.
   if (!facts.time_is_over) return out;
+  // By now, clients have stopped asking for the pages that only the old ones named.
+  out.push_back({.signal = kMissingPages,
+                 .verb = "still lacks the page for",
+                 .count = out[1].count,
+                 .least = kLastingShare,
+                 .may_be_meant = true});
   size_t usual = requests::bucket_of(static_cast<uint64_t>(past.quantile_ms(kUsualQuantile)));
   size_t bucket = limits.of(kLatency).share ? limits.of(kLatency).bucket
                                             : std::max(usual + 1, requests::bucket_of(kSlowMs));
@@ -212,15 +220,16 @@ class Comparison {
           fmt::format("{} {} of {} requests, {}", symptom_.verb, worst.bad, worst.all, remark)};
     };
     if (usual.all == 0) return with(Outcome::kUnproven, "and had none before");
-    if (old_fail_too && changes_only_its_pods())
+    if (old_fail_too && changes_only_its_pods() && !facts_.follows_bad)
       return with(Outcome::kUnproven, "but the old Pods failed too");
     if (symptom_.signal == requests::Signal::kErrors && !beside && has_scanner())
       return with(Outcome::kUnproven, "but a client came that asks for what doesn't exist");
-    if (!beside && began_before_)
+    if (!beside && began_before_ && !facts_.follows_bad)
       return with(Outcome::kUnproven, "but that began before the change");
     if (!beside && !is_bad_at_edge(rule_.sample, whole_.share(), usual.share()))
       return with(Outcome::kUnproven, "but answered well at first");
     if (!has_lasted()) return with(Outcome::kWaiting, "which may pass");
+    if (symptom_.may_be_meant) return with(Outcome::kUnproven, "which used to be answered");
     return with(Outcome::kBad, fmt::format("against {} without the change",
                                            requests::percent_text(usual.share())));
   }
@@ -342,6 +351,45 @@ class Comparison {
   Count past_, old_, whole_, recent_;
 };
 
+using RuleName = std::pair<requests::RouteName, std::string>;
+
+// Returns a verdict for each symptom that the rule has.
+std::vector<Verdict> judge_rule(const Facts& facts, Sorter& sorted, const RuleName& name) {
+  const RuleSteps& rule = sorted.rules.at(name);
+  std::vector<Verdict> out;
+  // A rule that is new has only the past of its route.
+  const Steps& past = !rule.past.empty()               ? rule.past
+                      : !rule.past_without_pod.empty() ? rule.past_without_pod
+                                                       : sorted.past_of_route[name.first];
+  requests::Limits limits =
+      facts.limits.contains(name.first) ? facts.limits.at(name.first) : requests::Limits();
+  for (const Symptom& symptom : symptoms_of(facts, sum_of(past), limits)) {
+    const requests::Limit& limit = limits.of(symptom.signal);
+    Verdict one = limit.off ? Verdict()
+                            : Comparison(facts, rule, past, symptom, limit.share.value_or(0)).run();
+    // Slowness that the change hasn't caused is no failure.
+    bool slow = symptom.signal == requests::Signal::kLatency;
+    if (one.outcome == Outcome::kGood || (slow && one.outcome != Outcome::kBad)) continue;
+    one.subject = explanation::route_key(name.first);
+    one.workloads = rule.renewed;
+    out.push_back(std::move(one));
+  }
+  return out;
+}
+
+// Whether the rule was in use, and no other route answers for it now.
+bool is_abandoned(const Facts& facts, const Sorter& sorted, const RuleName& name) {
+  constexpr int64_t kLastSeconds = 60;
+  constexpr uint64_t kInUse = 10;
+  auto replaces = [&](const auto& other) {
+    return (other.first.second == name.second || other.second.past.empty()) &&
+           sum_of(other.second.sample).successes() > 0;
+  };
+  return sum_of(sorted.rules.at(name).past, facts.changed_at - kLastSeconds).successes() >=
+             kInUse &&
+         std::ranges::none_of(sorted.rules, replaces);
+}
+
 }  // namespace
 
 std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
@@ -350,23 +398,23 @@ std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
   for (const auto& [name, rule] : sorted.rules) {
     if (!rule.watched) continue;
     *judged += sum_of(rule.sample).total();
-    // A rule that is new has only the past of its route.
-    const Steps& past = !rule.past.empty()               ? rule.past
-                        : !rule.past_without_pod.empty() ? rule.past_without_pod
-                                                         : sorted.past_of_route[name.first];
-    requests::Limits limits =
-        facts.limits.contains(name.first) ? facts.limits.at(name.first) : requests::Limits();
-    for (const Symptom& symptom : symptoms_of(facts, sum_of(past), limits)) {
-      const requests::Limit& limit = limits.of(symptom.signal);
-      Verdict one = limit.off
-                        ? Verdict()
-                        : Comparison(facts, rule, past, symptom, limit.share.value_or(0)).run();
-      // Slowness that the change hasn't caused is no failure.
-      bool slow = symptom.signal == requests::Signal::kLatency;
-      if (one.outcome == Outcome::kGood || (slow && one.outcome != Outcome::kBad)) continue;
-      one.subject = explanation::route_key(name.first);
-      one.workloads = rule.renewed;
-      out.push_back(std::move(one));
+    ObjectKey route = explanation::route_key(name.first);
+    if (!facts.deleted.contains(route)) {
+      std::ranges::move(judge_rule(facts, sorted, name), std::back_inserter(out));
+    } else if (is_abandoned(facts, sorted, name)) {
+      out.push_back({Outcome::kUnproven, route, "NotServed", "was deleted while it had requests"});
+    }
+  }
+  // No object shows who depends on a Job's work, or on a backend that only the code names. So the
+  // other routes of the namespace can withhold the approval.
+  auto is_job = [](const ObjectKey& key) { return key.kind->builtin_resource() == "jobs"; };
+  if (!facts.time_is_over || (*judged > 0 && std::ranges::none_of(facts.written, is_job)))
+    return out;
+  for (const auto& [name, rule] : sorted.rules) {
+    if (rule.watched || facts.excused.contains(explanation::route_key(name.first))) continue;
+    for (Verdict& one : judge_rule(facts, sorted, name)) {
+      if (std::exchange(one.outcome, Outcome::kUnproven) == Outcome::kBad)
+        out.push_back(std::move(one));
     }
   }
   return out;

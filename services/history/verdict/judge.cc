@@ -104,7 +104,8 @@ class ObjectJudge {
     const char* ground = ground_of_failure();
     if (ground == nullptr) return waiting();
     // A revert brings back neither room nor a Pod that never served.
-    if (is_as_before(it_, *finding_) && (it_.before.serving == 0 || lacks_room(finding_->reason)))
+    if (!facts_.follows_bad && is_as_before(it_, *finding_) &&
+        (it_.before.serving == 0 || lacks_room(finding_->reason)))
       return {Outcome::kUnproven, key_, reason,
               fmt::format("has the Problem {} as before", reason)};
     return {Outcome::kBad, key_, reason, fmt::format("got the Problem {}, and {}", reason, ground)};

@@ -37,7 +37,11 @@ struct Facts {
   int64_t over_at = 0;  // when it was first seen to be over
   // Up to this time, another release was in force. Its Pods and requests prove nothing.
   int64_t resumed_at = 0;
+  // It replaces a release that is proven bad, and whose Guard would revert that too. So failing
+  // like that one is no excuse.
+  bool follows_bad = false;
   std::set<ObjectKey> written;  // by the change, in more than their labels
+  std::set<ObjectKey> deleted;  // by the change
   std::map<ObjectKey, Subject> subjects;
   std::vector<requests::Figures> figures;  // with a row for each rule and Pod; oldest first
   std::map<requests::RouteName, requests::Limits> limits;

@@ -64,6 +64,8 @@ Trial::Trial(inquiry::Events change, const WatchList& watched) : change_(std::mo
     if (event->type() != wire::EventType::Modified ||
         !std::ranges::all_of(strings_of(event->changed()), is_label))
       facts_.written.insert(key_of_change(event));
+    facts_.deleted.erase(key_of_change(event));
+    if (event->type() == wire::EventType::Deleted) facts_.deleted.insert(key_of_change(event));
   }
   for (const auto& [key, one] : watched) facts_.subjects[key].watched = one;
 }
@@ -82,6 +84,7 @@ Result<Verdict> Trial::look(inquiry::Source& source, const Look& look) {
   constexpr int64_t kExplainSeconds = 10;
   facts_.now = source.now_ns() / std::nano::den;
   facts_.time_is_over = look.time_is_over;
+  facts_.follows_bad = look.follows_bad;
   if (!look.time_is_over || facts_.over_at == 0)
     facts_.over_at = look.time_is_over ? facts_.now : 0;
   unchecked_.clear();

@@ -20,7 +20,8 @@ struct Look {
   // Must not answer from an earlier look's cache. Null: there are no figures.
   kept::Gauges* gauges = nullptr;
   std::set<ObjectKey> held = {};  // Deployments whose rollout waits on purpose
-  int64_t awake_since = 0;  // when the caller started, if the cluster may have been off before
+  int64_t awake_since = 0;   // when the caller started, if the cluster may have been off before
+  bool follows_bad = false;  // as in Facts
 };
 
 class Trial {

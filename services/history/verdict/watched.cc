@@ -218,8 +218,10 @@ class WatchFinder {
 
   void watch_changed(const CommandChange& change) {
     const ObjectKey& key = change.key;
-    if (inquiry::deletes(change.event)) return;
-    if (is_kind(key, {"secrets"})) {
+    if (inquiry::deletes(change.event)) {
+      if (is_kind(key, {"ingresses", "httproutes"}) && !change.versions.empty())
+        watch(key, change.versions.front());
+    } else if (is_kind(key, {"secrets"})) {
       out_[key] = {.revision = change.event.revision(), .reasons = {Reason::kCertificateExpired}};
     } else if (!change.versions.empty() &&
                (candidates_.contains(key) || diagnosis::is_custom(*key.kind) ||

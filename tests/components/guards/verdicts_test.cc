@@ -244,6 +244,44 @@ TEST_F(GuardVerdicts, TwoBadReleasesReturnToTheStateBeforeBoth) {
   EXPECT_EQ(mode() + image(), "goodweb:1") << message();
 }
 
+TEST_F(GuardVerdicts, ALaterReleaseThatFailsTheSameRequestsKeepsNeither) {
+  serve_five();
+  behaviour = {{"web:2", "500"}, {"web:3", "500"}};
+  put(guarded({app("web", "web:2", kFive)}), "bob");
+  run(5);
+  ASSERT_EQ(state(), "Watching ");
+  put_later({app("web", "web:3", kFive)}, "bob");
+  run(60);
+  EXPECT_EQ(later_state(), "Reverted");
+  EXPECT_EQ(image(), "web:1") << message();
+}
+
+TEST_F(GuardVerdicts, TheRestartOfARevertReplacesTheCanaryFirst) {
+  serve_five();
+  behaviour["web:2"] = "500";
+  put(guarded({config("web", "two"), app("web", "web:2", kFive)}, kCanary), "bob");
+  behaviour["web:1"] = "20";
+  run(16);
+  EXPECT_EQ(state(), "Reverted Problem");
+  EXPECT_EQ(count_pods("web:2"), 0);
+}
+
+TEST_F(GuardVerdicts, AFailingRouteWithholdsTheApprovalOfAChangeWithoutRequests) {
+  serve_five();
+  put(guarded({app("other", "other:2")}, R"({"watchSeconds":30})"), "bob");
+  behaviour["web:1"] = "500";
+  run(45);
+  EXPECT_EQ(state(), "Failed Unproven") << message();
+}
+
+TEST_F(GuardVerdicts, TheDeletionOfARouteInUseIsNotApproved) {
+  serve_five();
+  put(guarded({{"ingresses", "front", ""}}, kShort), "bob");
+  requests_per_second = 0;
+  run(15);
+  EXPECT_THAT(message(), HasSubstr("was deleted while it had requests"));
+}
+
 TEST_F(GuardVerdicts, AnotherWritersReleaseIsNotMixedWithTheRevert) {
   put(guarded({config("web", "two"), app("web", "web:2")}), "bob");
   run(5);

@@ -15,6 +15,9 @@ inline constexpr std::string_view kConfirmedAnnotation = "kubus.io/confirmed";
 // into the objects that are to be deleted once the Guard keeps the command.
 inline constexpr std::string_view kPrunedAnnotation = "kubus.io/pruned-by",
                                   kPruneManager = "kubus-prune";
+// A revert that restarts a Deployment gives it this annotation, with the pod-template-hash of the
+// reverted release. The rollout replaces those Pods first.
+inline constexpr std::string_view kRejectedAnnotation = "kubus.io/rejected-template";
 inline constexpr int64_t kMaxSeconds = 3600;
 
 // The values of status.state.
