@@ -245,7 +245,12 @@ class WatchFinder {
       };
       if (!near || !any_version(is_backend)) return;
       watch(key, object);
-      if (!change.is_creation()) services_.insert(key);
+      // A new workload can also join a Service that has callers.
+      auto creates_service = [&](const CommandChange& one) {
+        return one.key == key && one.is_creation();
+      };
+      if (!change.is_creation() || std::ranges::none_of(changes_, creates_service))
+        services_.insert(key);
     }
     if (!runs_pods(key, object)) return;
     const json::object& labels = pod_labels(key, object);
