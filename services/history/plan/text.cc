@@ -48,6 +48,15 @@ std::string short_field_name(std::string_view path) {
   return name;
 }
 
+// Long values are shown from the word before their first difference, if that would be cut off.
+size_t start_of_excerpt(const std::string& before, const std::string& after) {
+  constexpr size_t kContext = 20;
+  auto same = static_cast<size_t>(std::ranges::mismatch(before, after).in1 - before.begin());
+  bool fits = std::max(before.size(), after.size()) <= kMaxShownValueBytes ||
+              same + kContext < kMaxShownValueBytes;
+  return fits ? 0 : before.rfind(' ', same - kContext) + 1;
+}
+
 std::string field_text(const inquiry::FieldChange& field) {
   std::string name = short_field_name(field.path), key;
   if (!field.before && !field.after) return fmt::format("{} changes", name);
@@ -55,9 +64,13 @@ std::string field_text(const inquiry::FieldChange& field) {
     name = "selector";
     key = fmt::format("{}=", inquiry::last_name_of(field.path));
   }
+  size_t from = field.before && field.after
+                    ? start_of_excerpt(bare_text(*field.before), bare_text(*field.after))
+                    : 0;
   auto shown = [&](const std::optional<boost::json::value>& value) -> std::string {
     if (!value) return "(none)";
-    std::string text = clipped_to_bytes(bare_text(*value), kMaxShownValueBytes);
+    std::string text = (from == 0 ? "" : "…") +
+                       clipped_to_bytes(bare_text(*value).substr(from), kMaxShownValueBytes);
     return key + (text.empty() ? "\"\"" : text);
   };
   return fmt::format("{} {} → {}", name, shown(field.before), shown(field.after));
