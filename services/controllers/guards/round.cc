@@ -253,6 +253,15 @@ class Round {
     if (verdict.outcome != Outcome::kGood)
       return fail(verdict.outcome == Outcome::kOtherCause ? "OtherCause" : "Unproven",
                   text + ". Nothing shows that a revert would repair it");
+    auto never_served = [&](const auto& one) {
+      return found_.succession.reach.contains(one.first) && !one.second.version.empty() &&
+             !one.second.served;
+    };
+    if (found_.succession.stays &&
+        std::ranges::any_of(found_.trial->facts().subjects, never_served))
+      return end(guards::kFailed, "Superseded",
+                 "a later guarded command has replaced its Pods before one was ready, so nothing "
+                 "is proven");
     if (!array_in(status_, "left").empty())
       return keep("NoProblem",
                   "the changes stay, but it couldn't restart, hold or watch all workloads");

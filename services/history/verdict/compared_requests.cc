@@ -24,6 +24,8 @@ namespace {
 using requests::Tally;
 using Steps = std::map<int64_t, Tally>;  // by their start
 
+constexpr uint64_t kMinBad = 5;  // fewer bad requests prove nothing
+
 struct Count {
   uint64_t bad = 0, all = 0;
   double share() const { return requests::share_of(bad, all); }
@@ -270,7 +272,6 @@ class Comparison {
   }
 
   static bool is_clearly_worse(const Count& is, const Count& was, double evidence) {
-    constexpr uint64_t kMinBad = 5;
     constexpr double kMargin = 0.01;
     return is.bad >= kMinBad &&
            is.share() >= std::min(2 * was.share(), (1 + was.share()) / 2) + kMargin &&
@@ -395,16 +396,25 @@ bool is_abandoned(const Facts& facts, const Sorter& sorted, const RuleName& name
 std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
   std::vector<Verdict> out;
   Sorter sorted(facts);
+  Tally all;
+  std::optional<ObjectKey> failing;
   for (const auto& [name, rule] : sorted.rules) {
     if (!rule.watched) continue;
-    *judged += sum_of(rule.sample).total();
     ObjectKey route = explanation::route_key(name.first);
+    Tally sample = sum_of(rule.sample);
+    all += sample;
+    bool is_off = facts.limits.contains(name.first) &&
+                  facts.limits.at(name.first).of(requests::Signal::kErrors).off;
+    if (sample.errors() >= kMinBad && !is_off) failing = route;
     if (!facts.deleted.contains(route)) {
       std::ranges::move(judge_rule(facts, sorted, name), std::back_inserter(out));
     } else if (is_abandoned(facts, sorted, name)) {
       out.push_back({Outcome::kUnproven, route, "NotServed", "was deleted while it had requests"});
     }
   }
+  *judged += all.total();
+  if (failing && all.successes() == 0 && out.empty())
+    out.push_back({Outcome::kUnproven, failing, "RequestsFailing", "has answered no request well"});
   // No object shows who depends on a Job's work, or on a backend that only the code names. So the
   // other routes of the namespace can withhold the approval.
   auto is_job = [](const ObjectKey& key) { return key.kind->builtin_resource() == "jobs"; };

@@ -100,6 +100,11 @@ TEST(ComparedRequests, ErrorsThatAScannerProvokesAreNotBad) {
   EXPECT_EQ(follow(step).first, Outcome::kUnproven);
 }
 
+TEST(ComparedRequests, AnOutageThatGoesOnIsNotApproved) {
+  auto share = [](int64_t) { return 1; };
+  EXPECT_EQ(follow(10, share, 1).first, Outcome::kUnproven);
+}
+
 TEST(ComparedRequests, ABurstThatEndsIsGood) {
   EXPECT_EQ(follow(
                 10, [](int64_t time) { return time >= 0 && time < 10 ? 1 : 0; }, 1)

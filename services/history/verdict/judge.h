@@ -22,6 +22,7 @@ struct Subject {
   bool rolls = false;       // the change has started a rollout of it
   bool undone = false;      // somebody has set its template back
   std::string version;      // of the Pods that the change has brought
+  bool served = false;      // one of these Pods has been ready
   bool resumed = false;     // another release has changed it up to Facts::resumed_at
   int64_t finished_at = 0;  // when that rollout, or its Job, first finished; 0: not yet
   int64_t moved_at = 0;     // when a Pod of the rollout last was starting or ending

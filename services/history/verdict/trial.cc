@@ -192,8 +192,9 @@ void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subje
     };
     if (subject->version.empty() && std::ranges::none_of(before.pods, same_template))
       subject->version = pod.version;
-    if (pod.version == subject->version && !pod.version.empty())
-      subject->new_pods.try_emplace(pod.name, pod.created);
+    if (pod.version != subject->version || pod.version.empty()) continue;
+    subject->new_pods.try_emplace(pod.name, pod.created);
+    subject->served |= pod.phase == Phase::kWorking;
   }
   if (last_ready != 0)
     subject->moved_at =

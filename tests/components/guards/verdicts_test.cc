@@ -282,6 +282,16 @@ TEST_F(GuardVerdicts, TheDeletionOfARouteInUseIsNotApproved) {
   EXPECT_THAT(message(), HasSubstr("was deleted while it had requests"));
 }
 
+TEST_F(GuardVerdicts, AReleaseThatIsReplacedBeforeItServesIsNotApproved) {
+  behaviour["web:2"] = "crash";
+  put(guarded({app("web", "web:2")}), "bob");
+  run(5);
+  put_later({app("web", "web:3")}, "bob");
+  run(120);
+  EXPECT_EQ(later_state(), "Kept");
+  EXPECT_EQ(state(), "Failed Superseded") << message();
+}
+
 TEST_F(GuardVerdicts, AnotherWritersReleaseIsNotMixedWithTheRevert) {
   put(guarded({config("web", "two"), app("web", "web:2")}), "bob");
   run(5);
