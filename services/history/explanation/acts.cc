@@ -68,12 +68,15 @@ std::vector<Change> jobs_between(Reader& reader, const std::string& ns, int64_t 
     });
     if (created == changes.end() || created->by_cluster) continue;
     std::vector<std::string> command;
+    bool only_kubus = true;
     for (const auto& container : containers_of(job)) {
+      only_kubus &= text_in(container, "image").starts_with("kubus.local/cli:");
       for (const char* field : {"command", "args"}) {
         for (const auto& word : array_in(container, field)) command.push_back(bare_text(word));
       }
     }
-    out.push_back(as_act(*created, command));
+    // The history has all that Kubus' own CLI does, as in the hook of `kubus check`.
+    if (!only_kubus) out.push_back(as_act(*created, command));
   }
   return out;
 }

@@ -141,14 +141,18 @@ class Timing {
     for (const Change& change : changes_of_input(key)) add_at_once(change);
   }
 
-  // Returns the first change since the bad requests began that sets the same fields again.
+  // Returns the first change that sets all of its fields again or, since the bad requests began,
+  // one
+  // of them.
   std::optional<Change> repair_of(const Change& change) {
     std::optional<Change> out;
     for (const Change& later : changes_after(reader_, {change.object}, change.revision)) {
       auto is_set_again = [&](const inquiry::FieldChange& field) {
         return std::ranges::count(later.fields, field.path, &inquiry::FieldChange::path) > 0;
       };
-      if (later.revision > change.revision && later.time_ns / kSecond >= rise_.latest &&
+      if (later.revision > change.revision &&
+          (later.time_ns / kSecond >= rise_.latest ||
+           std::ranges::all_of(change.fields, is_set_again)) &&
           std::ranges::any_of(change.fields, is_set_again) &&
           (!out || later.revision < out->revision))
         out = later;
@@ -168,7 +172,7 @@ class Timing {
       return pod.created >= one.revision || (read_at_start && pod.started > one.time_ns / kSecond);
     };
     for (const SeenPod& pod : tier.pods) {
-      // The Pods of a repair came after the fault, so they prove nothing about its start.
+      // The Pods of a repair no longer have the change, so they prove nothing about it.
       if (repair && has(pod, *repair)) continue;
       if (!has(pod, change)) {
         fails_without |= pod.fails;
