@@ -1,10 +1,11 @@
 # Add this to the manifests of an application, and replace "shop" by its name. A sync then fails unless `kubus check` finds it good
-# (docs/pipelines.md). Argo CD creates the account again before each sync, which shows the check where the sync starts and who makes it.
+# (docs/pipelines.md). The creation of the account shows the check where the sync starts and who makes it. The account stays
+# after a failure, so a retry judges the same changes again.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: shop-check
-  annotations: {argocd.argoproj.io/hook: PreSync, argocd.argoproj.io/sync-wave: "-100"}
+  annotations: {argocd.argoproj.io/hook: PreSync, argocd.argoproj.io/sync-wave: "-100", argocd.argoproj.io/hook-delete-policy: HookSucceeded}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
