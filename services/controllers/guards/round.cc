@@ -197,11 +197,8 @@ class Round {
     const Succession& later = found_.succession;
     if (!later.running) found_.trial->resume(later.ended_at, later.reach);
     until = std::max(until, later.ended_at + kResumedSeconds);
-    RecentGauges gauges(ports_.cluster, ports_.figures);
     std::set<ObjectKey> held = held_deployments();
-    auto verdict =
-        found_.trial->look(ports_.cluster, {now >= until, &gauges, held, ports_.leading_since,
-                                            follows_bad_release(ports_.guards, key_)});
+    auto verdict = look(now >= until, held);
     if (!verdict) return verdict.error();
     std::string name = verdict->subject ? string_in(entry(*verdict->subject, {}), "name") : "";
     std::string text = to_text(*verdict, name.empty() ? "a watched object" : name);
@@ -234,6 +231,21 @@ class Round {
     if (confirm_by != 0)
       return go_on(kAwaitsConfirmation, {}, std::min(confirm_by, now + kLookSeconds));
     return conclude(*verdict, text);
+  }
+
+  Result<verdict::Verdict> look(bool time_is_over, const std::set<ObjectKey>& held) {
+    RecentGauges gauges(ports_.cluster, ports_.figures);
+    verdict::Look look{time_is_over, &gauges, held, ports_.leading_since,
+                       follows_bad_release(ports_.guards, key_)};
+    for (const json::value& rule : array_in(status_, "soundRules"))
+      look.sound_rules.emplace(rule.as_string());
+    auto out = found_.trial->look(ports_.cluster, look);
+    if (!look.sound_rules.empty()) return out;
+    for (const std::string& rule : sound_rules(found_.trial->facts(), key_.ns)) {
+      if (array_in(status_, "soundRules").size() < kMaxListed)
+        make_array(status_, "soundRules").emplace_back(rule);
+    }
+    return out;
   }
 
   // Ends the Guard without a revert.

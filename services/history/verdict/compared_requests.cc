@@ -45,9 +45,17 @@ Tally sum_of(const Steps& steps, int64_t since = 0) {
   return out;
 }
 
+using RuleName = std::pair<requests::RouteName, std::string>;
+constexpr uint64_t kSoundAnswers = 20;
+
+std::string text_of_rule(const RuleName& name) {
+  return explanation::route_key(name.first).str() + " " + name.second;
+}
+
 struct RuleSteps {
   Steps past, past_without_pod, old, sample;
   bool watched = false;
+  bool recalled = false;        // its past is lost, but for the fact that it was sound
   std::set<ObjectKey> renewed;  // the workloads whose new Pods are in the sample
 };
 
@@ -73,9 +81,13 @@ class Sorter {
     for (const requests::Figures& one : facts.figures) {
       for (const auto& [place, tally] : one.rows) add(one, place, tally);
     }
+    for (auto& [name, rule] : rules) {
+      rule.recalled = rule.past.empty() && facts.sound_rules.contains(text_of_rule(name));
+      if (rule.recalled) rule.past[facts.changed_at - 1].statuses[1] = kSoundAnswers;
+    }
   }
 
-  std::map<std::pair<requests::RouteName, std::string>, RuleSteps> rules;
+  std::map<RuleName, RuleSteps> rules;
   std::map<requests::RouteName, Steps> past_of_route;
 
  private:
@@ -221,6 +233,9 @@ class Comparison {
           std::string(name_of(diagnosis::kRequestReasons.at(static_cast<size_t>(symptom_.signal)))),
           fmt::format("{} {} of {} requests, {}", symptom_.verb, worst.bad, worst.all, remark)};
     };
+    // Of a recalled past, only the lack of errors is known.
+    bool unknown = rule_.recalled && !beside && symptom_.signal != requests::Signal::kErrors;
+    if (unknown) return with(Outcome::kUnproven, "but the figures from before are lost");
     if (usual.all == 0) return with(Outcome::kUnproven, "and had none before");
     if (old_fail_too && changes_only_its_pods() && !facts_.follows_bad)
       return with(Outcome::kUnproven, "but the old Pods failed too");
@@ -230,7 +245,8 @@ class Comparison {
       return with(Outcome::kUnproven, "but that began before the change");
     if (!beside && !is_bad_at_edge(rule_.sample, whole_.share(), usual.share()))
       return with(Outcome::kUnproven, "but answered well at first");
-    if (!has_lasted()) return with(Outcome::kWaiting, "which may pass");
+    bool boots = rule_.recalled && !beside && facts_.now < facts_.awake_since + kRebootSeconds;
+    if (boots || !has_lasted()) return with(Outcome::kWaiting, "which may pass");
     if (symptom_.may_be_meant) return with(Outcome::kUnproven, "which used to be answered");
     return with(Outcome::kBad, fmt::format("against {} without the change",
                                            requests::percent_text(usual.share())));
@@ -265,7 +281,7 @@ class Comparison {
     };
     // The figures of the last interval are still on their way.
     int64_t end = facts_.now - requests::kIntervalSeconds, from = end - kLastSeconds;
-    if (past_steps_.empty() || settled_at(facts_) > from) return false;
+    if (past_steps_.empty() || rule_.recalled || settled_at(facts_) > from) return false;
     int64_t earlier = std::max(past_steps_.begin()->first, facts_.changed_at - kRecentSeconds);
     return rate(rule_.sample, from, end) <
            (1 - share / 2) * rate(past_steps_, earlier, facts_.changed_at);
@@ -352,8 +368,6 @@ class Comparison {
   Count past_, old_, whole_, recent_;
 };
 
-using RuleName = std::pair<requests::RouteName, std::string>;
-
 // Returns a verdict for each symptom that the rule has.
 std::vector<Verdict> judge_rule(const Facts& facts, Sorter& sorted, const RuleName& name) {
   const RuleSteps& rule = sorted.rules.at(name);
@@ -430,6 +444,23 @@ std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
   return out;
 }
 
+std::set<std::string> sound_rules(const Facts& facts, const std::string& ns) {
+  constexpr uint64_t kAnswersPerError = 20;
+  std::set<std::string> out;
+  Sorter sorted(facts);
+  for (const auto& [name, rule] : sorted.rules) {
+    // The newest requests count, because an earlier release may have failed.
+    Tally last;
+    for (auto at = rule.past.rbegin(); at != rule.past.rend() && last.total() < 3 * kSoundAnswers;
+         ++at)
+      last += at->second;
+    if (rule.watched && name.first.ns == ns &&
+        last.successes() >= std::max(kSoundAnswers, kAnswersPerError * last.errors()))
+      out.insert(text_of_rule(name));
+  }
+  return out;
+}
+
 bool canary_has_passed(const Facts& facts, const ObjectKey& deployment) {
   // So many good requests in a row are unlikely if a tenth fail.
   constexpr uint64_t kEnoughRequests = 50;
@@ -455,7 +486,10 @@ bool canary_has_passed(const Facts& facts, const ObjectKey& deployment) {
     return requests::share_of(tally.total() - tally.successes(), tally.total());
   };
   int64_t served = facts.now - canary->ready_at;
-  if (own.total() + others.total() == 0) return facts.time_is_over || served >= kIdleSeconds;
+  // After a restart of the control plane, the clients may need a while to return.
+  bool awaits_clients = facts.awake_since > facts.changed_at && !facts.sound_rules.empty();
+  if (own.total() + others.total() == 0)
+    return facts.time_is_over || (served >= kIdleSeconds && !awaits_clients);
   bool as_well = share(own) <= 2 * share(others) + kTolerance;
   if (as_well && own.errors() + own.successes() >= kEnoughRequests && served >= kLeastSeconds)
     return true;

@@ -16,8 +16,6 @@ using diagnosis::Reason;
 // How long a finding must last in which nothing moves. A kubelet tries a pull again after 10 s, and
 // in a minute it has started a crashing container four times.
 constexpr int64_t kFlickerSeconds = 10, kPullSeconds = 12, kLastingSeconds = 60;
-// After a machine has started, its programs crash until they reach each other.
-constexpr int64_t kRebootSeconds = 120;
 
 bool restarts(Reason reason) {
   return diagnosis::is_restart_reason(diagnosis::name_of(reason));

@@ -32,6 +32,9 @@ struct Subject {
   std::map<std::string, int64_t> new_pods;  // by name, with the time of their creation
 };
 
+// After a machine has started, its programs fail until they reach each other.
+inline constexpr int64_t kRebootSeconds = 120;
+
 struct Facts {
   int64_t changed_at = 0, now = 0;
   bool time_is_over = false;
@@ -41,6 +44,9 @@ struct Facts {
   // It replaces a release that is proven bad, and whose Guard would revert that too. So failing
   // like that one is no excuse.
   bool follows_bad = false;
+  // What sound_rules() has returned to an earlier process, and when the present one started.
+  std::set<std::string> sound_rules;
+  int64_t awake_since = 0;
   std::set<ObjectKey> written;  // by the change, in more than their labels
   std::set<ObjectKey> deleted;  // by the change
   std::map<ObjectKey, Subject> subjects;
@@ -75,6 +81,10 @@ Verdict judge(const Facts& facts);
 // Whether the object has a finding that the change may have brought about. A plan has no times, so
 // it asks only this.
 bool is_worse(const Subject& subject);
+
+// Names the watched rules in that namespace which had requests before the change, and hardly
+// errors.
+std::set<std::string> sound_rules(const Facts& facts, const std::string& ns);
 
 // Whether the first new Pod of a Deployment has shown enough for its rollout to go on.
 bool canary_has_passed(const Facts& facts, const ObjectKey& deployment);

@@ -84,6 +84,8 @@ Result<Verdict> Trial::look(inquiry::Source& source, const Look& look) {
   constexpr int64_t kExplainSeconds = 10;
   facts_.now = source.now_ns() / std::nano::den;
   facts_.time_is_over = look.time_is_over;
+  facts_.sound_rules = look.sound_rules;
+  facts_.awake_since = look.awake_since;
   facts_.follows_bad = look.follows_bad;
   if (!look.time_is_over || facts_.over_at == 0)
     facts_.over_at = look.time_is_over ? facts_.now : 0;
@@ -253,6 +255,14 @@ Result<bool> Trial::has_other_cause(inquiry::Source& source, const Verdict& verd
   if (std::ranges::any_of(change_, is_cause) || why->cause->by_cluster) return false;
   if (facts_.resumed_at != 0 && why->cause->time_ns / std::nano::den <= facts_.resumed_at)
     return false;
+  // Too few requests show a fault that began just before the change, but its explanation does.
+  constexpr int64_t kJustBeforeSeconds = 10;
+  if (why->since_ns != 0 &&
+      why->since_ns / std::nano::den + requests::kIntervalSeconds <= facts_.changed_at &&
+      requests::is_route(verdict.subject->kind->builtin_resource()) &&
+      why->since_ns / std::nano::den + kJustBeforeSeconds > facts_.changed_at &&
+      !facts_.written.contains(why->cause->object) && !facts_.follows_bad)
+    return true;
   // A proof counts as likely once it is passed on from a backend to its callers.
   bool proven = why->certainty == Certainty::kRecorded || why->root;
   return proven && revision > change_.front().revision().value();

@@ -21,7 +21,8 @@ struct Look {
   kept::Gauges* gauges = nullptr;
   std::set<ObjectKey> held = {};  // Deployments whose rollout waits on purpose
   int64_t awake_since = 0;   // when the caller started, if the cluster may have been off before
-  bool follows_bad = false;  // as in Facts
+  bool follows_bad = false;  // this and the next: as in Facts
+  std::set<std::string> sound_rules = {};
 };
 
 class Trial {

@@ -292,6 +292,19 @@ TEST_F(GuardVerdicts, AReleaseThatIsReplacedBeforeItServesIsNotApproved) {
   EXPECT_EQ(state(), "Failed Superseded") << message();
 }
 
+TEST_F(GuardVerdicts, ANewLeaderKnowsThatTheRouteHasWorked) {
+  serve_five();
+  behaviour["web:2"] = "500";
+  put(guarded({app("web", "web:2", kFive)}), "bob");
+  run(5);
+  kill_controllers();
+  start_controllers();
+  run(100);
+  EXPECT_EQ(state(), "Watching ") << message();
+  run(50);
+  EXPECT_EQ(state(), "Reverted Problem") << message();
+}
+
 TEST_F(GuardVerdicts, AnotherWritersReleaseIsNotMixedWithTheRevert) {
   put(guarded({config("web", "two"), app("web", "web:2")}), "bob");
   run(5);

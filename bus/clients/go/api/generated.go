@@ -3382,6 +3382,7 @@ type GuardStatus struct {
 	Problem       *GuardedObject      `json:"problem,omitempty" fb:"12"`
 	Left          []GuardedObject     `json:"left,omitempty" fb:"13"`
 	Held          []GuardedObject     `json:"held,omitempty" fb:"14"`
+	SoundRules    []string            `json:"soundRules,omitempty" fb:"15"`
 }
 
 type GuardedObject struct {

@@ -442,7 +442,7 @@ SecretObjectReference = TypedDict("SecretObjectReference", {"group": "str", "kin
 SupportedFeature = TypedDict("SupportedFeature", {"name": "str"}, total=False)
 Guard = TypedDict("Guard", {"apiVersion": "str", "kind": "str", "metadata": "ObjectMeta", "spec": "GuardSpec", "status": "GuardStatus"}, total=False)
 GuardSpec = TypedDict("GuardSpec", {"watchSeconds": "int", "confirmSeconds": "int", "canary": "bool"}, total=False)
-GuardStatus = TypedDict("GuardStatus", {"writer": "SubscriptionWriter", "firstRevision": "int", "lastRevision": "int", "state": "str", "reason": "str", "message": "str", "watchUntil": "str", "confirmBy": "str", "confirmTime": "str", "endTime": "str", "watched": "list[GuardedObject]", "restarted": "list[GuardedObject]", "problem": "GuardedObject", "left": "list[GuardedObject]", "held": "list[GuardedObject]"}, total=False)
+GuardStatus = TypedDict("GuardStatus", {"writer": "SubscriptionWriter", "firstRevision": "int", "lastRevision": "int", "state": "str", "reason": "str", "message": "str", "watchUntil": "str", "confirmBy": "str", "confirmTime": "str", "endTime": "str", "watched": "list[GuardedObject]", "restarted": "list[GuardedObject]", "problem": "GuardedObject", "left": "list[GuardedObject]", "held": "list[GuardedObject]", "soundRules": "list[str]"}, total=False)
 GuardedObject = TypedDict("GuardedObject", {"name": "str", "revision": "int", "note": "str"}, total=False)
 Image = TypedDict("Image", {"apiVersion": "str", "kind": "str", "metadata": "ObjectMeta", "spec": "ImageSpec"}, total=False)
 ImageSpec = TypedDict("ImageSpec", {"image": "str", "digest": "str", "size": "int", "nodes": "dict[str, str]"}, total=False)

@@ -441,7 +441,7 @@ export interface SecretObjectReference { group?: string; kind?: string; name: st
 export interface SupportedFeature { name: string }
 export interface Guard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GuardSpec; status: GuardStatus }
 export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; canary?: boolean }
-export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject> }
+export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string> }
 export interface GuardedObject { name?: string; revision?: number; note?: string }
 export interface Image { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ImageSpec }
 export interface ImageSpec { image?: string; digest?: string; size?: number; nodes?: Record<string, string> }
@@ -1018,7 +1018,7 @@ export const layouts = {
   SupportedFeature: '0:name:string:0',
   Guard: '0:metadata:ObjectMeta:0 1:spec:GuardSpec:0 2:status:GuardStatus:0',
   GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32 2:canary:bool',
-  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject',
+  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string',
   GuardedObject: '0:name:string 1:revision:i64 2:note:string',
   Image: '0:metadata:ObjectMeta:0 1:spec:ImageSpec:0',
   ImageSpec: '0:image:string 1:digest:string 2:size:i64 3:nodes:%string',
