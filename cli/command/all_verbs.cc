@@ -12,7 +12,9 @@ namespace kubus::cli {
 
 const std::vector<const Verb*>& all_verbs() {
 #define KUBUS_VERB(file) &file::kVerb,
-  static const std::vector<const Verb*> kAll = {};
+  static const std::vector<const Verb*> kAll = {
+#include "cli/verbs.inc"
+  };
 #undef KUBUS_VERB
   return kAll;
 }
