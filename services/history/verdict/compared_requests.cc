@@ -435,9 +435,11 @@ std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
   if (!facts.time_is_over || (*judged > 0 && std::ranges::none_of(facts.written, is_job)))
     return out;
   for (const auto& [name, rule] : sorted.rules) {
-    if (rule.watched || facts.excused.contains(explanation::route_key(name.first))) continue;
+    if (rule.watched || rule.past.empty() ||
+        facts.excused.contains(explanation::route_key(name.first)))
+      continue;
     for (Verdict& one : judge_rule(facts, sorted, name)) {
-      if (std::exchange(one.outcome, Outcome::kUnproven) == Outcome::kBad)
+      if (std::exchange(one.outcome, Outcome::kUnproven) != Outcome::kWaiting)
         out.push_back(std::move(one));
     }
   }
