@@ -8,7 +8,7 @@ source "$here/../listener/listener.sh"
 a() { on a kubus "$@"; }
 
 make_lan a b c
-a up --address 10.77.0.1 --subscription-addresses 127.0.0.1/32 >/dev/null
+a up --address 10.77.0.1 --allow-subscription-addresses 127.0.0.1/32 >/dev/null
 read -ra join < <(a token create --control-plane)
 start_listener a
 
@@ -29,6 +29,9 @@ a apply -f - >/dev/null <<'YAML'
 {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 8080}]}}
 ---
 {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: web}, spec: {defaultBackend: {service: {name: web, port: {number: 8080}}}}}
+---
+{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: v1beta1.external.metrics.k8s.io}, spec: {version: v1beta1,
+  group: external.metrics.k8s.io, service: {namespace: default, name: absent}, groupPriorityMinimum: 1, versionPriority: 1}}
 ---
 {apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, spec: {maxReplicas: 2,
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web},
@@ -62,6 +65,9 @@ eventually 10 position a replay control slow state
 kill $!
 heard wire.{StreamCommand,RequestFigures,AdmissionRequest,WebhookCall,WebhookResult,RehearsalQuestion,RehearsalAnswer,Scrape,Metrics}
 heard reports.{BalancerHeartbeat,GatewayName,PlanQuestion,PlanAnswer,DiagnosisQuestion,Diagnosis,Usage,StoreStatistics,ReplayState,MetricsAnswer}
+
+# The bridge dials only after the list of machines has arrived.
+eventually 20 "onnection refused" a get subscriptions -A -o yaml
 
 say "keys are replaced"
 a secrets rotate >/dev/null
