@@ -42,8 +42,8 @@ class Gauges {
 
 inline constexpr const char* kNoNodeServes =
     "no node serves routes now, so none is asked for the requests that it keeps";
-// Returns all nodes, or none if none serves routes. `place`: pods with a namespace, or nodes; see
-// kAccessLog.
+// Returns the real nodes, or none if none serves routes. `place`: pods with a namespace, or nodes;
+// see kAccessLog.
 Result<std::set<std::string>> serving_nodes(inquiry::Source& source, const ObjectKey& place,
                                             const char* subresource);
 

@@ -1,5 +1,6 @@
 // connect: creates a ticket for a byte stream to a container or a kubelet. It writes nothing; the
 // kubelet gets its message when the reply is sent.
+#include <set>
 #include "bus/kit/feed.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
@@ -206,23 +207,27 @@ Status check_access_log_is_on(Scope& s) {
 Status list_serving_nodes(Scope& s) {
   const schema::KindInfo& leases = schema::builtin_kind("coordination.k8s.io", "leases");
   ListQuery query{.kind = &leases, .ns = "kube-system", .limit = 0};
-  bool any_serves = false;
+  std::set<std::string, std::less<>> serving;
   query.sink = [&](const Stored& stored) {
     Object lease = stored.object(leases);
     const auto* spec = lease.as<coordination::v1::Lease>()->spec();
     // Other Ingress controllers elect their leaders with similar names.
-    any_serves |= spec && lease.name().starts_with(requests::kServingLeasePrefix) &&
-                  s.find(schema::builtin_kind("", "nodes"), "",
-                         text_of(spec->holder_identity()).substr(0, kMaxName));
-    return !any_serves;
+    if (spec && lease.name().starts_with(requests::kServingLeasePrefix) &&
+        s.find(schema::builtin_kind("", "nodes"), "",
+               text_of(spec->holder_identity()).substr(0, kMaxName)))
+      serving.emplace(text_of(spec->holder_identity()));
+    return true;
   };
   ListPage page;
   s.out->revision = s.view().revision();
-  if (Status st = s.view().list(query, &page); !st || !any_serves) return st;
+  if (Status st = s.view().list(query, &page); !st || serving.empty()) return st;
   // A node that is lost, or whose haproxy has failed, has no Lease any more, but has served before.
+  // A simulated one keeps nothing.
   ListQuery of_nodes{.kind = &schema::builtin_kind("", "nodes"), .limit = 0};
   of_nodes.sink = [&](const Stored& stored) {
-    s.out->continue_token.append(stored.object(*of_nodes.kind).name()).append(",");
+    Object node = stored.object(*of_nodes.kind);
+    if (serving.contains(node.name()) || node.annotation(kept::kHoursAnnotation))
+      s.out->continue_token.append(node.name()).append(",");
     return true;
   };
   page = {};
