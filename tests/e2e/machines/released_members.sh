@@ -46,6 +46,9 @@ on a kubus export "$work/export.kubus" >/dev/null
 on a kubus replay --file "$work/export.kubus" -A --speed max >"$work/replayed"
 expect deployments.apps/default/shop cat "$work/replayed"
 
+on b kubus up --restart --keep-hours 72 >/dev/null
+eventually 30 2 followers a
+
 follower=$(other a "$(leader a)")
 step "the upgrade, from the follower $follower"
 containers >"$work/containers"
@@ -55,7 +58,8 @@ if [[ -n ${KUBUS_INSTALLATION:-} ]]; then
 else
   install_on "$follower"
 fi
-equal "a 0.1.0 b 0.1.0 c 0.1.0 n 0.1.0" versions "$follower"
+was=$("$old/bin/kubus" --version | cut -d ' ' -f 2)
+equal "a $was b $was c $was n $was" versions "$follower"
 if [[ ! -e $old/../docs/guards.md ]]; then
   refuse "upgrade all machines" on "$follower" kubus apply -f "$old/../compose/examples/shop.yaml" --guard 1s
 fi
@@ -85,13 +89,14 @@ step "the export"
 diff "$work/objects" <(objects --file "$work/export.kubus")
 on a kubus replay --file "$work/export.kubus" -A --speed max | diff "$work/replayed" -
 
-step "without the opt-in, the release reads a new export and a new backup"
-on a kubus export "$work/new-export.kubus" >/dev/null
-on a kubus backup "$work/new-backup.kubus" >/dev/null
-if [[ -e $old/../docs/custom-resources.md ]]; then # earlier releases know no custom kinds
-  expect deployments.apps/default/shop on a "$old/bin/kubus" replay --file "$work/new-export.kubus" -A --speed max
-  expect "up to revision" on user "$old/bin/kubus" restore "$work/new-backup.kubus" --state "$work/restored"
-fi
+step "members that differ keep their settings, until an administrator chooses"
+shared() { on a kubus get clustersettings cluster -o json | jq -c '[.spec.undecided, .status.machines[].state]'; }
+eventually 60 '[["keepHours"],"Current","Current","Current"]' shared
+equal "[null,72,null]" jq -cs 'map(.keepHours)' "$work"/{a,b,c}/config.json
+expect "72 on b" cat <(on a kubus doctor)
+on a kubus patch clustersettings cluster --type merge -p '{"spec": {"keepHours": 96}}'
+eventually 60 "[96,96,96]" jq -cs 'map(.keepHours)' "$work"/{a,b,c}/config.json
+eventually 60 '[null,"Current","Current","Current"]' shared
 
 step "the opt-in to old changes"
 for host in a b c; do on $host kubus up --restart --keep-changes-days 90 --keep-hours 0 --keep-revisions 5 >/dev/null; done
@@ -99,7 +104,9 @@ eventually 60 "old changes from revision" on a kubus status
 diff <(echo "$before") <(web_servers a b c n)
 on a kubus export "$work/old-changes.kubus" >/dev/null
 expect created on a kubus history deployment/shop --file "$work/old-changes.kubus"
-refuse "format" on a "$old/bin/kubus" replay --file "$work/old-changes.kubus" -A --speed max
+lack=format
+[[ $was == 0.1.0 ]] || lack="unknown kind"
+refuse "$lack" on a "$old/bin/kubus" get deployments --file "$work/old-changes.kubus"
 
 step "the backup"
 for host in a b c n; do on $host kubus down --force >/dev/null; done
