@@ -64,7 +64,7 @@ Status stop_schedule(const Layout& layout) {
   await_schedule(layout);
   if (lock_owner(layout.lock()) != 0 && exists(layout.credentials("admin")))
     warn_about_report(withdraw_reports(layout));
-  std::printf("no backups are scheduled\n");
+  std::printf("no backups are scheduled on this machine\n");
   return {};
 }
 

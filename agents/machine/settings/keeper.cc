@@ -124,7 +124,9 @@ void SettingsKeeper::create() {
 Status SettingsKeeper::store_secret() {
   std::string path = pending_secret_file(layout_), text = read_or_empty(path);
   if (text.empty()) return {};
-  auto root = edges_.as_root();
+  // The schedule of an earlier release is nobody's change, which `undo last` could take back.
+  bool migrates = keys == SettingKeys{kScheduleKey} && local_.config.chosen_settings.empty();
+  auto root = migrates ? &client_ : edges_.as_root();
   if (!root) return root.error();
   boost::system::error_code ignored;
   json::value secret = json::parse(text, ignored);

@@ -114,6 +114,7 @@ void add_node_ports(const ClusterConfig& c, uint16_t route_port, ChildSpec* stor
                             nodes,
                             bus::ticket_port(nodes),
                             kUsualProgramsPort,
+                            kUsualImagesPort,
                             route_port,
                             c.wireguard_port != 0 ? c.wireguard_port : kUsualWireguardPort};
   if (c.ingress) own.insert(own.end(), {c.ingress_http_port, c.ingress_https_port});

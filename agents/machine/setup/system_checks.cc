@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "agents/machine/setup/private_network.h"
+#include "agents/machine/state/usual_ports.h"
 #include "bus/nats/tickets.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
@@ -24,7 +25,6 @@ constexpr uint16_t kFirstBusPort = 4223, kLastBusPort = 4226;
 
 // The ports of the bus, upgrades, members and images are the usual ones unless those were taken.
 std::vector<std::string> ports_for_machines(const ClusterConfig& config) {
-  constexpr uint16_t kImagesPort = 10270;
   std::vector<std::string> out;
   auto add = [&](uint16_t port) {
     if (port != 0) out.push_back(fmt::format("{}/tcp", port));
@@ -37,7 +37,7 @@ std::vector<std::string> ports_for_machines(const ClusterConfig& config) {
   }
   if (config.node.empty()) return out;
   add(config.stream_port);
-  add(kImagesPort);
+  add(kUsualImagesPort);
   return out;
 }
 

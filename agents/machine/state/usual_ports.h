@@ -8,5 +8,6 @@ namespace kubus::machine {
 inline constexpr uint16_t kUsualProgramsPort = 4225;   // during `kubus upgrade`
 inline constexpr uint16_t kUsualRoutePort = 4226;      // of a replicated control plane
 inline constexpr uint16_t kUsualWireguardPort = 4228;  // UDP
+inline constexpr uint16_t kUsualImagesPort = 10270;
 
 }  // namespace kubus::machine

@@ -8,6 +8,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/data_loss.h"
@@ -213,6 +214,9 @@ void note_deletions(Trial& trial) {
 }
 
 void note_unknowns(Trial& trial) {
+  if (trial.written.contains(settings::key()))
+    trial.not_rehearsed.push_back(
+        {"Settings", {}, "whether the machines accept the settings, and what follows from them."});
   auto is_new = [](const Span* span) { return !span->first; };
   if (std::ranges::any_of(trial.record.of(schema::builtin_kind("", "pods")), is_new)) {
     trial.not_rehearsed.push_back(

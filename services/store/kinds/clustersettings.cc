@@ -1,5 +1,6 @@
 // ClusterSettings: who writes them, and the form of their values. Each machine checks the rest.
 #include <algorithm>
+#include <set>
 
 #include "bus/actors.h"
 #include "schemas/lib/base/duration.h"
@@ -70,6 +71,15 @@ class SettingsRules final : public KindBehaviour {
     for (const char* field : {"loadBalancerRange", "allowSubscriptionAddresses"})
       check(field, ip::parse_range_list, "must be FIRST-LAST or a CIDR");
     check("loginGroupsTime", parse_duration, "must be a time such as 12h");
+    for (const char* field : {"oidcIssuerURL", "serviceAccountJWKSURI"})
+      check(
+          field, [](const std::string& url) { return url.starts_with("https://"); },
+          "must start with https://");
+    std::set<std::string_view> destinations;
+    for (const json::value& schedule : array_in(spec, "backupSchedules")) {
+      if (!destinations.insert(text_in(schedule, "destination")).second)
+        errors->duplicate("spec.backupSchedules", value_in(schedule, "destination"));
+    }
     check_form(spec, "dnsHosts", settings::parse_dns_host, errors);
     check_form(spec, "dnsForwards", settings::parse_dns_forward, errors);
     check_form(spec, "serviceNodePortRange", settings::parse_port_range, errors);
@@ -89,6 +99,15 @@ class SettingsRules final : public KindBehaviour {
     if (before == nullptr) return;
     auto lowered = settings::lowered_limits(object_in(*before, "spec"), object_in(object, "spec"));
     if (!lowered.empty()) warnings->push_back(settings::loss_text(lowered));
+    for (const json::value& schedule : array_in(object_in(object, "spec"), "backupSchedules")) {
+      std::string name = string_in(schedule, "destination");
+      auto has_it = [&](const json::value& machine) {
+        return text_in(machine, "backupDestination") == name;
+      };
+      if (std::ranges::none_of(array_in(object_in(*before, "status"), "machines"), has_it))
+        warnings->push_back("no machine has the destination " + name +
+                            ", so its schedule saves nothing");
+    }
   }
 
  private:

@@ -142,7 +142,7 @@ Check check_schedule(const Layout& layout, int64_t now) {
   const std::string command = "`kubus backup --to DESTINATION --every 6h`";
   auto schedule = read_backup_schedule(layout);
   if (!schedule && schedule.error().code == Code::kNotFound)
-    return {"backups", {}, "none are scheduled; " + command + " does that"};
+    return {"backups", {}, "none are scheduled on this machine; " + command + " does that"};
   if (!schedule) return {"backups", {{schedule.error().message, command}}};
   LastBackup last = read_last_backup(layout);
   std::string state = last.saved_at == 0 ? "none is on record"
