@@ -31,7 +31,7 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
       "follow loadbalanceraddresses"}},
-    {"dns", {"follow services", "follow endpointslices"}},
+    {"dns", {"follow services", "follow endpointslices", "follow clustersettings"}},
     {"network", {"follow nodes"}},
     {"images", {"follow images", "patch images", "apply images", "list revocations"}},
     {"ingress",
