@@ -124,9 +124,7 @@ void SettingsKeeper::create() {
 Status SettingsKeeper::store_secret() {
   std::string path = pending_secret_file(layout_), text = read_or_empty(path);
   if (text.empty()) return {};
-  // The schedule of an earlier release is nobody's change, which `undo last` could take back.
-  bool migrates = keys == SettingKeys{kScheduleKey} && local_.config.chosen_settings.empty();
-  auto root = migrates ? &client_ : edges_.as_root();
+  auto root = edges_.as_root();
   if (!root) return root.error();
   boost::system::error_code ignored;
   json::value secret = json::parse(text, ignored);
@@ -143,7 +141,9 @@ Status SettingsKeeper::store_secret() {
 }
 
 Status SettingsKeeper::publish(const SettingKeys& keys) {
-  auto root = edges_.as_root();
+  // The schedule of an earlier release is nobody's change, which `undo last` could take back.
+  bool migrates = keys == SettingKeys{kScheduleKey} && local_.config.chosen_settings.empty();
+  auto root = migrates ? &client_ : edges_.as_root();
   if (!root) return root.error();
   json::object spec = settings::spec_of(object_);
   // The store may write a value in another form. The machine then takes that, in the next pass.
