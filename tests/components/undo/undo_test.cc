@@ -158,6 +158,7 @@ const std::map<std::string, const char*> kExcluded = {
     {"guards", "they belong to their command"},
     {"revocations", "they are permanent"},
     {"logins", "gateways write them"},
+    {"clustersettings", "machines create it; tests/e2e/machines/shared_settings.sh has its undo"},
     {"lastoutputs", "kubelets write them"},
     {"customkinds", "the store derives them"},
     {"customresourcedefinitions", "tests/components/controllers/custom_objects_test.cc has them"},
