@@ -212,7 +212,7 @@ class Round {
       if (!alone) found_.only = verdict->workloads;
       return revert();
     }
-    if (bad && std::ranges::any_of(verdict->workloads, is_taken)) {
+    if (bad && !verdict->of_other_pods && std::ranges::any_of(verdict->workloads, is_taken)) {
       found_.why_it_reverts = text;
       // The later Guard learns it from the status.
       if (Status s = status_.contains("problem") ? Status() : record_fault(*verdict); !s)

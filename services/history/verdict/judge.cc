@@ -214,6 +214,9 @@ Verdict judge(const Facts& facts) {
   for (const auto& [key, subject] : facts.subjects) {
     all.push_back(ObjectJudge(facts, key).run());
     if (can_restart(*key.kind)) all.back().workloads = {key};
+    const Finding* finding = finding_of(subject);
+    all.back().of_other_pods = finding != nullptr && finding->pod &&
+                               !subject.new_pods.contains(std::string(finding->pod.name()));
   }
   for (Verdict& one : all) {
     // The failures of Pods whose template is gone are no reason for another rollback.

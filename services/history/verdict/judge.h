@@ -71,8 +71,9 @@ struct Verdict {
   // Problem Crashing, and fewer Pods serve than its strategy allows".
   std::string predicate = {};
   std::set<ObjectKey> workloads = {};  // those whose Pods fail, if that is known
-  bool untried = false;   // a new template has no Pods yet, because somebody must start them
-  uint64_t requests = 0;  // how many were judged; 0: the Pods have decided alone
+  bool untried = false;        // a new template has no Pods yet, because somebody must start them
+  bool of_other_pods = false;  // the failing Pod isn't one that the change has brought
+  uint64_t requests = 0;       // how many were judged; 0: the Pods have decided alone
 };
 
 // Only kWaiting and kBad are returned before the time is over.
