@@ -343,6 +343,22 @@ class RequestInquiry {
     choose_repair(first);
   }
 
+  // Returns the newest change of the cause's fields, if that sets one of its values again.
+  std::optional<Change> repetition_of(const Change& cause) {
+    for (const Change& later : changes_of(reader_, cause.object)) {
+      bool touches = false;
+      for (const inquiry::FieldChange& field : later.fields) {
+        auto own = std::ranges::find(cause.fields, field.path, &inquiry::FieldChange::path);
+        if (own == cause.fields.end()) continue;
+        if (later.revision > cause.revision && field.after && field.after == own->after)
+          return later;
+        touches = true;
+      }
+      if (touches) break;
+    }
+    return std::nullopt;
+  }
+
   void choose_repair(const Weighed& cause) {
     if (cause.restart && cause.restart->kind->group == "apps")
       repair_.then = "kubus rollout restart " + name_in(*cause.restart, "");
@@ -350,6 +366,16 @@ class RequestInquiry {
         suspects_, [&](const Weighed& later) { return takes_back(later.change, cause.change); });
     if (!rise_.lasts) {
       repair_.by_hand = "none is needed; the Problem ends if requests stay good";
+    } else if (auto again =
+                   reversal != suspects_.end() ? repetition_of(cause.change) : std::nullopt) {
+      out_.cause = *again;
+      out_.certainty = Certainty::kInferred;
+      out_.evidence =
+          "It brings back a value with which the bad requests began, and which was reverted.";
+      repair_.undo = Repair::Undo::kHeals;
+      std::erase_if(suspects_,
+                    [&](const Weighed& one) { return one.change.revision == again->revision; });
+      return;
     } else if (reversal != suspects_.end()) {
       repair_.by_hand =
           fmt::format("{} has reverted it; {}", reversal->change.author,

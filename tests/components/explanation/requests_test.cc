@@ -115,6 +115,18 @@ TEST_F(WhyRequests, ARepairDoesNotClearTheCause) {
   EXPECT_EQ(ask().cause.value_or(Change()).revision, release) << text_;
 }
 
+TEST_F(WhyRequests, AReleaseThatReturnsAfterItsRevertIsTheCause) {
+  set_container("ann", "image", "api:2");
+  run_pod("api-new");
+  serve(20, {{"api-new", 500}});
+  set_container("bob", "image", "api:1");
+  serve(2, {{"api-new", 500}});
+  uint64_t again = set_container("ann", "image", "api:2");
+  run_pod("api-again");
+  serve(40, {{"api-again", 500}});
+  EXPECT_EQ(ask().cause.value_or(Change()).revision, again) << text_;
+}
+
 TEST_F(WhyRequests, AReleaseIsNotBlamedIfOldPodsFailToo) {
   set_container("bob", "image", "api:2");
   run_pod("api-new");
