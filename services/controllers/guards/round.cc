@@ -15,6 +15,7 @@
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/controllers/guards/postponed.h"
 #include "services/controllers/guards/sparing.h"
 #include "services/controllers/values.h"
@@ -225,8 +226,11 @@ class Round {
     });
     if (later.running) return go_on(takeover_message(*later.running), held, now + kLookSeconds);
     if (verdict->outcome == Outcome::kWaiting) {
-      return go_on(now >= until ? "it waits, because " + text : std::string(guards::kWatches), held,
-                   now < until ? std::min(until, now + kLookSeconds) : now + kLookSeconds);
+      bool harms =
+          verdict->subject && requests::is_route(verdict->subject->kind->builtin_resource());
+      return go_on(
+          now >= until || harms ? "it waits, because " + text : std::string(guards::kWatches), held,
+          now < until ? std::min(until, now + kLookSeconds) : now + kLookSeconds);
     }
     if (confirm_by != 0)
       return go_on(kAwaitsConfirmation, {}, std::min(confirm_by, now + kLookSeconds));

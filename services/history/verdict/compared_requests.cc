@@ -246,7 +246,12 @@ class Comparison {
     if (!beside && !is_bad_at_edge(rule_.sample, whole_.share(), usual.share()))
       return with(Outcome::kUnproven, "but answered well at first");
     bool boots = rule_.recalled && !beside && facts_.now < facts_.awake_since + kRebootSeconds;
-    if (boots || !has_lasted()) return with(Outcome::kWaiting, "which may pass");
+    if (boots || !has_lasted()) {
+      // Without numbers, a Guard needn't write its status at each look.
+      Verdict out = with(Outcome::kWaiting, "");
+      out.predicate = fmt::format("{} requests, which may pass", symptom_.verb);
+      return out;
+    }
     if (symptom_.may_be_meant) return with(Outcome::kUnproven, "which used to be answered");
     return with(Outcome::kBad, fmt::format("against {} without the change",
                                            requests::percent_text(usual.share())));
@@ -410,13 +415,14 @@ bool is_abandoned(const Facts& facts, const Sorter& sorted, const RuleName& name
 std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
   std::vector<Verdict> out;
   Sorter sorted(facts);
-  Tally all;
+  Tally all, before;
   std::optional<ObjectKey> failing;
   for (const auto& [name, rule] : sorted.rules) {
     if (!rule.watched) continue;
     ObjectKey route = explanation::route_key(name.first);
     Tally sample = sum_of(rule.sample);
     all += sample;
+    if (!rule.recalled) before += sum_of(rule.past);
     bool is_off = facts.limits.contains(name.first) &&
                   facts.limits.at(name.first).of(requests::Signal::kErrors).off;
     if (sample.errors() >= kMinBad && !is_off) failing = route;
@@ -429,6 +435,14 @@ std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged) {
   *judged += all.total();
   if (failing && all.successes() == 0 && out.empty())
     out.push_back({Outcome::kUnproven, failing, "RequestsFailing", "has answered no request well"});
+  constexpr double kNotableShare = 0.05;
+  Count refused{all.client_errors(), all.total()}, usual{before.client_errors(), before.total()};
+  if (usual.all > 0 && refused.bad >= kMinBad &&
+      refused.share() > 2 * usual.share() + kNotableShare)
+    out.push_back(
+        {.predicate = fmt::format(". Answers with 4xx have risen from {} to {}, which may be meant",
+                                  requests::percent_text(usual.share()),
+                                  requests::percent_text(refused.share()))});
   // No object shows who depends on a Job's work, or on a backend that only the code names. So the
   // other routes of the namespace can withhold the approval.
   auto is_job = [](const ObjectKey& key) { return key.kind->builtin_resource() == "jobs"; };

@@ -251,8 +251,9 @@ std::string to_text(const Verdict& verdict, std::string_view name) {
   if (verdict.requests == 0)
     return fmt::format(
         "{}, and nothing is worse. No request passed a route, so the Pods have decided", rollouts);
-  return fmt::format("{}, nothing is worse, and {} request{} no clear rise of failures", rollouts,
-                     verdict.requests, verdict.requests == 1 ? " shows" : "s show");
+  return fmt::format("{}, nothing is worse, and {} request{} no clear rise of failures{}", rollouts,
+                     verdict.requests, verdict.requests == 1 ? " shows" : "s show",
+                     verdict.predicate);
 }
 
 }  // namespace kubus::verdict

@@ -68,7 +68,7 @@ struct Verdict {
   std::optional<ObjectKey> subject = {};  // unset if it is good, or only waits for the time
   std::string reason = {};                // as in a Problem; may be empty while it waits
   // Continues a sentence that starts with the subject's name, and names nothing itself: "got the
-  // Problem Crashing, and fewer Pods serve than its strategy allows".
+  // Problem Crashing, and fewer Pods serve than its strategy allows". Of a good verdict: a remark.
   std::string predicate = {};
   std::set<ObjectKey> workloads = {};  // those whose Pods fail, if that is known
   bool untried = false;        // a new template has no Pods yet, because somebody must start them
