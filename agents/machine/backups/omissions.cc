@@ -8,6 +8,7 @@
 #include "agents/machine/backups/saved_keys.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
 

@@ -12,6 +12,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/rollback.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/credentials/logins.h"
 #include "services/common/kinds/guards/guards.h"
