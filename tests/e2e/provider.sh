@@ -27,6 +27,8 @@ eventually 5 198.51.100.7 node_json
 lacks uninitialized node_json
 
 say "a Service gets a load balancer"
+reloads() { grep -c "Reloaded server" "$KUBUS_STATE/logs/nats-server.log"; }
+reloaded=$(reloads)
 address=$(node_json | python3 -c "import json,sys; print([a['address'] for a in json.load(sys.stdin)['status']['addresses'] if a['type']=='InternalIP'][0])")
 port=$(python3 -c 'import socket; s=socket.socket(); s.bind(("",0)); print(s.getsockname()[1])')
 python3 -m http.server "$port" --bind "$address" --directory "$examples" >/dev/null 2>&1 &
@@ -57,6 +59,7 @@ serve >>"$work/provider.log" 2>&1 &
 provider=$!
 kubus annotate service web example.org/changed=yes >/dev/null
 eventually 40 clients/python get
+equal "$reloaded" reloads # one would drop the reply that the provider is about to send
 
 say "the load balancer is deleted with the Service"
 kubus delete service web >/dev/null

@@ -436,6 +436,8 @@ std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout,
                  .reload_signal = SIGHUP,
                  .niceness = kFirst,
                  .batched = true});
+  // A reload ends outside programs' rights to the replies that they owe, so it needs a reason.
+  out.back().reload_key = to_hex(secrets::sha256(as_bytes(read_or_empty(layout.bus_config()))));
   if (replicated) {
     out.back().reload_key = routed_bus_key(layout);
     // Without a key a file is unreadable, and the server couldn't start again.
