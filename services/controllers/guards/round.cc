@@ -437,11 +437,15 @@ class Round {
 
   // The precondition makes each decision depend on the state that the round has read.
   wire::RequestT status_request() const {
-    return kit::merge_patch_request(key_, json::serialize(json::object{{"status", status_}}),
-                                    {.subresource = "status",
-                                     .uid = found_.uid,
-                                     .revision = revision_,
-                                     .return_object = false});
+    wire::RequestT request =
+        kit::merge_patch_request(key_, json::serialize(json::object{{"status", status_}}),
+                                 {.subresource = "status",
+                                  .uid = found_.uid,
+                                  .revision = revision_,
+                                  .return_object = false});
+    // During an upgrade the store may lack a field, which must not prevent a revert.
+    request.operations[0]->field_validation = wire::FieldValidation::Ignore;
+    return request;
   }
 
   // Sends a request whose last operation writes the status.
