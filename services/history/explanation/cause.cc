@@ -11,9 +11,11 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/acts.h"
 #include "services/history/explanation/alibis.h"
+#include "services/history/explanation/changed_settings.h"
 #include "services/history/explanation/changes.h"
 #include "services/history/explanation/dependencies.h"
 #include "services/history/explanation/images.h"
@@ -105,6 +107,7 @@ class Investigation {
     }
     for (Suspect& one : around.suspects) add(std::move(one));
     out_.checked.insert(out_.checked.end(), around.checked.begin(), around.checked.end());
+    if ((problem_.aspect & (kCrash | kProbe)) != 0) add_dns_setting(around);
     clear_later_changes(pods);
     repeat_decision();
     for (Suspect& one : around.acts) suspects_.push_back(std::move(one));
@@ -218,6 +221,13 @@ class Investigation {
                                    [](const Suspect& s) { return s.change.revision; });
     if (known == suspects_.end()) return suspects_.push_back(std::move(one));
     if (one.strength > known->strength) *known = std::move(one);
+  }
+
+  void add_dns_setting(const Dependencies& around) {
+    // This read records a missing right, because here the settings are a likely cause.
+    if (clues_.unresolved && !around.outside.empty()) reader_.get(settings::key());
+    auto one = suspect_dns_setting(reader_, problem_, clues_);
+    if (one && one->change.revision > baseline()) add(*std::move(one));
   }
 
   void sort_suspects() {

@@ -13,6 +13,7 @@
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/explanation/cause.h"
+#include "services/history/explanation/changed_settings.h"
 #include "services/history/explanation/changes.h"
 #include "services/history/explanation/clues.h"
 #include "services/history/explanation/gitops.h"
@@ -215,6 +216,7 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
     return find_scaling_cause(reader, problem, out);
   if (auto waiting = find_waiting_cause(reader, problem, out)) return *waiting;
   Repair repair = find_cause(reader, problem, out);
+  blame_schedulable(reader, out, &repair);
   blame_preemptor(reader, problem, out, &repair);
   refine_waiting_cause(reader, problem, out, &repair);
   if (!out->cause && out->fault == Fault::kNone && (problem.aspect & kRunning) != 0) {

@@ -3,6 +3,7 @@
 #include "services/common/kinds/balancing/node_addresses.h"
 #include "services/common/kinds/policy/policy.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/explanation/changed_settings.h"
 #include "services/history/explanation/operators.h"
 #include "services/history/explanation/proofs.h"
 #include "services/history/explanation/stuck.h"
@@ -180,6 +181,7 @@ std::optional<Repair> describe_balancer(Reader& reader, const Object& service, E
         repair = convict(change, Certainty::kInferred, "This change set what it waits for.", out);
     }
   }
+  blame_balancer_range(reader, service, out, &repair);
   repair.by_hand = on_nodes != conditions.end()
                        ? "remove that obstacle, or give the cluster a --load-balancer-range"
                        : "check that a provider serves its class, and has a free address";
@@ -217,6 +219,7 @@ void describe_hold(Reader& reader, const Object& object, Explanation* out) {
       {"statefulsets", describe_strategy},
       {"cronjobs", describe_skipped_runs},
       {"services", describe_balancer},
+      {"subscriptions", describe_subscription},
       {"ingresses", describe_class},
       {"poddisruptionbudgets", describe_budget}};
   std::string_view own = object.kind().builtin_resource();
