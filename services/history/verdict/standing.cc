@@ -6,6 +6,7 @@
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/verdict/watched.h"
@@ -126,6 +127,16 @@ bool operator_has_finished(const Object& object, const json::value& status) {
          !diagnosis::may_have_finding(object);
 }
 
+// A machine whose node is lost follows when it returns.
+bool machines_have_followed(diagnosis::View& view, const Object& object) {
+  return std::ranges::all_of(settings::machines_of(object), [&](const settings::MachineEntry& one) {
+    if (one.state == settings::kCurrent && one.generation >= object.generation()) return true;
+    Object node = view.find({&schema::builtin_kind("", "nodes"), "", one.name}).value_or(Object());
+    auto finding = node ? diagnosis::diagnose(view, node) : std::nullopt;
+    return finding && finding->reason == Reason::kNodeLost;
+  });
+}
+
 }  // namespace
 
 PodNumbers pod_numbers(const schema::KindInfo& kind, const json::object& workload) {
@@ -160,6 +171,8 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
   } else if (diagnosis::is_custom(kind)) {
     out.finished =
         operator_has_finished(object, codec::part_to_value(kind, object.bytes(), "status"));
+  } else if (kind.builtin_resource() == "clustersettings") {
+    out.finished = machines_have_followed(view, object);
   } else if (kind.builtin_resource() == "jobs") {
     out.finished =
         true_since(codec::part_to_value(kind, object.bytes(), "status"), "Complete") != 0;

@@ -54,6 +54,11 @@ std::set<std::string> namespaces_of(const Facts& facts) {
   return out;
 }
 
+// Whether operators or machines report in the object's status how far they have followed it.
+bool reports_progress(const schema::KindInfo& kind) {
+  return diagnosis::is_custom(kind) || kind.builtin_resource() == "clustersettings";
+}
+
 }  // namespace
 
 Trial::Trial(inquiry::Events change, const WatchList& watched) : change_(std::move(change)) {
@@ -113,8 +118,8 @@ Status Trial::read_subjects(inquiry::Source& source, const Look& look) {
   diagnosis::SourceView view(source, Revision(), {.now = facts_.now});
   for (auto& [key, subject] : facts_.subjects) {
     bool own = subject.watched.changed || !subject.watched.configuration.empty();
-    bool at_rest = !own || (subject.finished_at != 0 && !look.time_is_over &&
-                            !diagnosis::is_custom(*key.kind));
+    bool at_rest =
+        !own || (subject.finished_at != 0 && !look.time_is_over && !reports_progress(*key.kind));
     if (at_rest && !subject.now.finding && *problems &&
         !(*problems)->contains(diagnosis::problem_key(key)))
       continue;
@@ -129,7 +134,7 @@ Status Trial::read_subjects(inquiry::Source& source, const Look& look) {
     if (!view.status()) return view.status();
     if (*object && own)
       subject.rolls |=
-          (can_restart(*key.kind) || diagnosis::is_custom(*key.kind)) &&
+          (can_restart(*key.kind) || reports_progress(*key.kind)) &&
           (!subject.before.object || subject.before.object.generation() != object->generation());
     subject.undone = subject.watched.gets_new_pods && can_restart(*key.kind) && *object &&
                      subject.before.object &&
@@ -203,7 +208,7 @@ void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subje
         std::max(subject->moved_at, last_ready + now.min_ready_seconds + kAftermathSeconds);
   // A Pod that fitted nowhere before needn't fit now.
   bool as_far_as_before = now.replaced && now.finding && now.serving > 0 && !is_worse(*subject);
-  if (!now.finished && diagnosis::is_custom(*key.kind)) subject->finished_at = 0;
+  if (!now.finished && reports_progress(*key.kind)) subject->finished_at = 0;
   if (subject->finished_at == 0 && (now.finished || as_far_as_before))
     subject->finished_at = last_ready != 0 ? last_ready : facts_.now;
 }

@@ -37,6 +37,46 @@ TEST_F(GuardVerdicts, WaitsForASlowStartBeyondItsTime) {
   EXPECT_THAT(message(), HasSubstr("the Pods have decided"));
 }
 
+// The Guard's time is over, and only the first of two machines has followed.
+struct GuardedSettings : GuardVerdicts {
+  GuardedSettings() {
+    EXPECT_TRUE(create_node("b"));
+    EXPECT_TRUE(create("clustersettings", "", R"({"metadata":{"name":"cluster"}})", "supervisor"));
+    put(guarded({{"clustersettings", "cluster", R"({"spec":{"auditAccess":true}})"}}, kShort));
+    EXPECT_TRUE(patch("clustersettings", "", "cluster", R"({"status":{"machines":[
+        {"name":"a","state":"Current","observedGeneration":2}]}})",
+                      "status", "supervisor"));
+    second_reports("Current", 1);
+    EXPECT_THAT(message(), HasSubstr("is still rolling out"));
+  }
+  void second_reports(const char* state, int generation) {
+    std::string status = fmt::format(R"({{"status":{{"machines":[
+        {{"name":"b","state":"{}","observedGeneration":{}}},{{"name":"a"}}]}}}})",
+                                     state, generation);
+    EXPECT_TRUE(patch("clustersettings", "", "cluster", status, "status", "supervisor"));
+    run(20);
+  }
+};
+
+TEST_F(GuardedSettings, StayWhenAllMachinesHaveFollowed) {
+  second_reports("Current", 2);
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+}
+
+TEST_F(GuardedSettings, AreRevertedAfterALateRefusal) {
+  second_reports("Applying", 2);
+  second_reports("Refused", 2);
+  EXPECT_EQ(state(), "Reverted Problem") << message();
+}
+
+TEST_F(GuardedSettings, DoNotWaitForALostMachine) {
+  EXPECT_TRUE(patch("nodes", "", "b",
+                    R"({"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}})",
+                    "status"));
+  run(5);
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+}
+
 TEST_F(GuardVerdicts, ARolloutThatFinishesLateIsStillWatched) {
   behaviour["web:2"] = "40";
   put(guarded({app("web", "web:2")}, kShort), "bob");
