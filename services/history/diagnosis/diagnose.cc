@@ -161,8 +161,13 @@ Object owner_of(View& view, const Object& object) {
 }
 
 Object workload_of(View& view, const Object& object) {
-  Object owner = owner_of(view, object);
-  return owner ? workload_of(view, owner) : object;
+  Object whole = object;
+  workload_key(object, [&](const ObjectKey&) {
+    Object owner = owner_of(view, whole);
+    if (owner) whole = owner;
+    return owner;
+  });
+  return whole;
 }
 
 Verdict diagnose(View& view, const Object& subject) {

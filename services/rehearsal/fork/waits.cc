@@ -8,6 +8,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
+#include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/pod_state.h"
 
 namespace kubus::rehearsal {
@@ -74,28 +75,25 @@ Waits::Waits(const Snapshot& snapshot) : active_(snapshot.time_ns() / std::nano:
   }
 }
 
-// Returns the uid of the Deployment of a ReplicaSet or Pod, of the controller of another Pod, or
-// else the object's own.
-std::string Waits::workload_of(const Object& object) {
+// Also records a ReplicaSet for its Pods. Each Job of a CronJob comes to rest by itself.
+ObjectKey Waits::workload_of(const Object& object) {
   std::string_view resource = object.kind().builtin_resource();
-  const auto* owner = controller_reference(object);
-  if (owner == nullptr || (resource != "pods" && resource != "replicasets"))
-    return std::string(object.uid());
-  std::string uid = string_of(owner->uid());
-  if (resource == "replicasets") return deployments_[std::string(object.uid())] = uid;
-  auto found = deployments_.find(uid);
-  return found == deployments_.end() ? uid : found->second;
+  if (resource == "jobs") return object.key();
+  if (resource == "replicasets") replica_sets_[object.key()] = object;
+  return diagnosis::workload_key(object, [this](const ObjectKey& key) {
+    return replica_sets_.contains(key) ? replica_sets_.at(key) : Object();
+  });
 }
 
 // A workload whose Pods keep failing replaces them without end. That counts as rest, until its spec
 // changes.
 bool Waits::is_background(const Object& before, const Object& object) {
-  std::string workload = workload_of(object ? object : before);
+  ObjectKey workload = workload_of(object ? object : before);
   auto failed = [](const Object& pod) { return pod && pod.field("status.phase") == "Failed"; };
   if (object && object.kind().builtin_resource() == "pods" && failed(object) && !failed(before) &&
       !object.terminating() && ++failed_pods_[workload] >= kFailuresOfLoop)
     background_.insert(workload);
-  if (before && before.uid() == workload &&
+  if (before && before.key() == workload &&
       (!object || before.generation() != object.generation())) {
     background_.erase(workload);
     failed_pods_.erase(workload);

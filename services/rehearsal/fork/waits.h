@@ -4,7 +4,6 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <string>
 
 #include "services/rehearsal/fork/snapshot.h"
 
@@ -29,10 +28,10 @@ class Waits {
  private:
   struct Wait {
     int64_t end = 0;
-    std::string workload;
+    ObjectKey workload;
   };
 
-  std::string workload_of(const Object& object);
+  ObjectKey workload_of(const Object& object);
   bool is_background(const Object& before, const Object& object);
   int64_t end_of_wait(const Object& object, int64_t now);
   int64_t end_of_pod_wait(const Object& pod, int64_t now);
@@ -41,10 +40,9 @@ class Waits {
   std::optional<ObjectKey> last_written_;
   int64_t max_toleration_ = 0;      // of all Pods, in seconds
   std::map<ObjectKey, Wait> ends_;  // of the objects with a long wait
-  // These hold uids.
-  std::map<std::string, std::string> deployments_;  // by ReplicaSet
-  std::map<std::string, int> failed_pods_;          // by workload
-  std::set<std::string> background_;                // workloads whose changes count as rest
+  std::map<ObjectKey, Object> replica_sets_;
+  std::map<ObjectKey, int> failed_pods_;  // by workload
+  std::set<ObjectKey> background_;        // workloads whose changes count as rest
   bool leaves_ongoing_ = false;
 };
 
