@@ -204,14 +204,13 @@ bool SettingsKeeper::report(const SettingsDifference& difference, const char* st
       own.in_force[key] = clipped_to_bytes(json::serialize(value_in(values, key)), kMaxValueBytes);
   }
   const std::vector<MachineEntry> before = settings::machines_of(object_);
-  std::vector<MachineEntry> after = before;
-  std::erase_if(
-      after, [&](const MachineEntry& one) { return one.name == name_ || !is_present(one.name); });
-  after.push_back(std::move(own));
-  std::ranges::sort(after, {}, &MachineEntry::name);
-  if (after == before) return true;
+  // The store takes the first entry, and keeps the stored ones of the other names.
   json::array machines;
-  for (const MachineEntry& one : after) machines.push_back(one.to_json());
+  machines.push_back(own.to_json());
+  for (const MachineEntry& one : before) {
+    if (one.name != name_ && is_present(one.name)) machines.push_back(one.to_json());
+  }
+  if (machines.size() == before.size() && std::ranges::count(before, own) > 0) return true;
   patch(client_, "status", {{"machines", std::move(machines)}});
   return false;
 }

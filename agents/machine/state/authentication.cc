@@ -16,6 +16,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/yaml.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/settings/contradictions.h"
 #include "services/common/kinds/settings/values.h"
 #include "services/common/net/oidc/config.h"
 #include "services/common/net/oidc/signatures.h"
@@ -37,68 +38,6 @@ Status accept_https_url(const std::string& url) {
   return why.empty() ? Status() : bad_option(fmt::format("{}, not \"{}\"", why, printable(url)));
 }
 
-// Returns null for malformed text.
-json::value parsed_json(const std::string& text) {
-  boost::system::error_code ignored;
-  return json::parse(text, ignored);
-}
-
-Settings oidc_settings() {
-  Settings out;
-  for (const Setting& s : all_settings()) {
-    if (s.option.starts_with("oidc-")) out.push_back(&s);
-  }
-  return out;
-}
-
-std::string username_prefix_of(const ClusterConfig& c) {
-  if (c.oidc_username_prefix == "-") return "";
-  bool by_issuer = c.oidc_username_prefix.empty() && c.oidc_username_claim != "email";
-  return by_issuer ? c.oidc_issuer_url + "#" : c.oidc_username_prefix;
-}
-
-json::value configuration_of(const ClusterConfig& c) {
-  if (c.oidc_issuer_url.empty()) return parsed_json(c.authentication_config);
-  json::object issuer{{"url", c.oidc_issuer_url}, {"certificateAuthority", c.oidc_ca}}, mappings;
-  make_array(issuer, "audiences").emplace_back(c.oidc_client_id);
-  mappings["username"] =
-      json::object{{"claim", c.oidc_username_claim}, {"prefix", username_prefix_of(c)}};
-  if (!c.oidc_groups_claim.empty())
-    mappings["groups"] =
-        json::object{{"claim", c.oidc_groups_claim}, {"prefix", c.oidc_groups_prefix}};
-  json::array rules;
-  for (std::string_view value : c.oidc_required_claims) {
-    std::string_view claim = take_until(&value, '=');
-    rules.push_back(json::object{{"claim", claim}, {"requiredValue", value}});
-  }
-  json::object out{{"apiVersion", "apiserver.config.k8s.io/v1"},
-                   {"kind", "AuthenticationConfiguration"}};
-  make_array(out, "jwt")
-      .push_back(json::object{
-          {"issuer", issuer}, {"claimValidationRules", rules}, {"claimMappings", mappings}});
-  return out;
-}
-
-Status check_oidc_options(const ClusterConfig& c) {
-  if (c.oidc_issuer_url.empty()) {
-    Settings set = oidc_settings();
-    std::erase_if(set, [&](const Setting* s) { return s->field.get(c) == s->field.get({}); });
-    return set.empty() ? Status()
-                       : bad_option("--oidc-issuer-url is needed for " + option_names(set));
-  }
-  if (!c.authentication_config.empty())
-    return bad_option(
-        "--authentication-config and the --oidc-… options exclude each other; add "
-        "--oidc-issuer-url off or --authentication-config off");
-  if (c.oidc_client_id.empty()) return bad_option("--oidc-issuer-url needs --oidc-client-id");
-  if (c.oidc_username_claim.empty()) return bad_option("--oidc-username-claim can't be empty");
-  if (std::string why = oidc::check_name_prefix(username_prefix_of(c)); !why.empty())
-    return bad_option("--oidc-username-prefix " + why);
-  if (std::string why = oidc::check_group_prefix(c.oidc_groups_prefix); !why.empty())
-    return bad_option("--oidc-groups-prefix " + why);
-  return {};
-}
-
 }  // namespace
 
 Result<std::string> read_option_file(const std::string& path) {
@@ -114,9 +53,10 @@ Result<std::string> read_option_file(const std::string& path) {
 Status accept_oidc_issuer(ClusterConfig* c) {
   if (c->oidc_issuer_url != "off" && !c->oidc_issuer_url.empty())
     return accept_https_url(c->oidc_issuer_url);
-  for (const Setting* s : oidc_settings()) {
-    s->field.set(s->field.get({}), c);
-    if (c->follows_store) choose_setting(s->key, c);
+  for (const Setting& s : all_settings()) {
+    if (!s.option.starts_with("oidc-")) continue;
+    s.field.set(s.field.get({}), c);
+    if (c->follows_store) choose_setting(s.key, c);
   }
   return {};
 }
@@ -197,15 +137,10 @@ Status accept_client_secret(ClusterConfig* c) {
 }
 
 Status check_authentication(const ClusterConfig& c) {
-  if (Status s = check_oidc_options(c); !s) return s;
-  if (providers_text(c).empty()) return {};
-  auto providers = oidc::read_providers(configuration_of(c));
-  if (!providers) return bad_option("the settings of single sign-on: " + providers.error().message);
-  for (const oidc::ProviderConfig& provider : *providers) {
-    if (std::ranges::count(c.service_account_issuers, provider.issuer) > 0)
-      return bad_option(provider.issuer + " can't be both a provider and --service-account-issuer");
-  }
-  return {};
+  std::string why = settings::check_single_sign_on(shared_values(c), [](std::string_view key) {
+    return "--" + std::ranges::find(all_settings(), key, &Setting::key)->option;
+  });
+  return why.empty() ? Status() : bad_option(why);
 }
 
 std::string shared_settings(const ClusterConfig& c) {
@@ -224,7 +159,8 @@ void date_shared_settings(const ClusterConfig& before, uint64_t now_ms, ClusterC
 bool adopt_shared_settings(const std::string& theirs, ClusterConfig* config) {
   std::string own = shared_settings(*config);
   if (theirs == own) return false;
-  json::value given = parsed_json(theirs);
+  boost::system::error_code ignored;
+  json::value given = json::parse(theirs, ignored);
   ClusterConfig other, next = *config;
   if (!given.is_object() || !take_settings(given.get_object(), &other)) return false;
   for (const Setting& s : all_settings()) {
@@ -242,7 +178,7 @@ std::string providers_text(const ClusterConfig& c) {
   std::vector<std::string> algorithms =
       c.oidc_issuer_url.empty() ? oidc::signing_algorithms() : c.oidc_signing_algs;
   if (algorithms.empty()) algorithms.emplace_back("RS256");
-  json::object out{{"configuration", configuration_of(c)},
+  json::object out{{"configuration", settings::authentication_of(shared_values(c))},
                    {"algorithms", json::value_from(algorithms)}};
   if (!c.login_scopes.empty()) out["scopes"] = c.login_scopes;
   if (!c.login_secret_name.empty()) out["secretName"] = c.login_secret_name;

@@ -21,6 +21,7 @@
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/nodes/node_settings.h"
+#include "services/common/kinds/settings/contradictions.h"
 #include "services/common/kinds/settings/values.h"
 
 namespace kubus::machine {
@@ -72,15 +73,6 @@ Status accept_node(C* c) {
 
 Status accept_no_node(C* c) {
   c->node.clear();
-  return {};
-}
-
-Status accept_api_names(C* c) {
-  for (std::string& name : c->api_names) {
-    name = to_lower(name);
-    if (!ip::parse_address(name) && !validation::check_dns1123_subdomain(name).empty())
-      return Error(Code::kBadRequest, "takes one DNS name or IP address, not \"" + name + "\"");
-  }
   return {};
 }
 
@@ -230,6 +222,11 @@ Status accept_items(C* c) {
     if (Status s = check_form<kParse>(item); !s) return s;
   }
   return {};
+}
+
+Status accept_api_names(C* c) {
+  for (std::string& name : c->api_names) name = to_lower(name);
+  return accept_items<&C::api_names, settings::check_api_name>(c);
 }
 
 Status accept_provider(C* c) {
@@ -646,16 +643,9 @@ Status check_settings(const ClusterConfig& c) {
   if (is_dual_stack(c.pod_cidr) && c.proxy_mode != "nftables")
     return Error(Code::kBadRequest,
                  "--proxy-mode " + c.proxy_mode + " doesn't support dual stack; use nftables");
-  auto ranges = ip::parse_range_list(c.load_balancer_range);
-  if (!ranges || ranges->empty()) return {};
-  for (const std::string& other : {c.pod_cidr, c.service_cidr}) {
-    if (overlap(c.load_balancer_range, other))
-      return Error(Code::kBadRequest, "--load-balancer-range " + c.load_balancer_range +
-                                          " overlaps " + other +
-                                          ", which this cluster uses for Pods or Services");
-  }
-  return unless(ranges->back().family() == ip::Family::kV6 && !is_dual_stack(c.service_cidr),
-                "--load-balancer-range has IPv6 addresses, which need a dual-stack cluster");
+  std::string why =
+      settings::check_load_balancer_range(c.load_balancer_range, c.pod_cidr + "," + c.service_cidr);
+  return unless(!why.empty(), "--load-balancer-range " + why);
 }
 
 }  // namespace kubus::machine

@@ -157,9 +157,10 @@ class LossFinder {
     const boost::json::object before = settings::spec_of(present);
     boost::json::object after = before;
     for (const auto& [field, value] : patch) after[field] = value;
+    const auto status = codec::part_to_value(present.kind(), present.bytes(), "status");
     DataLoss loss{.holder = present.key(),
                   .fate = DataFate::kDeleted,
-                  .limits = settings::lowered_limits(before, after)};
+                  .limits = settings::lowered_limits(before, after, status)};
     if (!loss.limits.empty()) add(std::move(loss), present.key());
   }
 

@@ -91,7 +91,12 @@ Granted granted_by(const Object& before, const Object& now, const Roles& roles, 
 
 Error refused(const Subject& user, const Object& object, const Rules& missing) {
   std::string text = object.kind().qualified_resource() + " " + in_quotes(object.name()) +
-                     " is forbidden: user " + in_quotes(user.user) + " (groups=[";
+                     " is forbidden: user " + in_quotes(user.user);
+  if (object.kind().builtin_resource() == "clustersettings")
+    return Error(
+        Code::kForbidden,
+        text + " needs all rights, such as the role cluster-admin, to change the settings");
+  text += " (groups=[";
   for (size_t i = 0; i < user.groups.size(); ++i)
     text += (i == 0 ? "" : " ") + in_quotes(user.groups[i]);
   text += "]) is attempting to grant RBAC permissions not currently held:";

@@ -1,5 +1,6 @@
-// ClusterSettings: who writes them, and the form of their values. Each machine checks the rest.
+// ClusterSettings: who writes them, and which values are valid. Each machine checks the rest.
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "bus/actors.h"
@@ -8,6 +9,7 @@
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/settings/cluster_settings.h"
+#include "services/common/kinds/settings/contradictions.h"
 #include "services/common/kinds/settings/values.h"
 #include "services/history/records/retention.h"
 #include "services/store/kinds/kinds.h"
@@ -56,12 +58,25 @@ class SettingsRules final : public KindBehaviour {
     if (!undecided.empty()) spec["undecided"] = std::move(undecided);
   }
 
+  // The first entry is the writer's. It can leave out machines that are gone, but can't add or
+  // change another entry.
   void prepare_status(Context& ctx, const json::object& before,
                       json::object& after) const override {
-    if (!is_machine(ctx)) carry(before, after, "status");
+    if (!is_machine(ctx)) return carry(before, after, "status");
+    json::array& machines = make_array(make_object(after, "status"), "machines");
+    if (machines.empty()) return carry(before, after, "status");
+    auto name_in = [](const json::value& one) { return string_in(one, "name"); };
+    std::map<std::string, json::value> entries;
+    entries.emplace(name_in(machines[0]), machines[0]);
+    for (const json::value& one : array_in(object_in(before, "status"), "machines")) {
+      if (std::ranges::count(machines, name_in(one), name_in) > 0)
+        entries.emplace(name_in(one), one);
+    }
+    machines.clear();
+    for (const auto& [name, entry] : entries) machines.push_back(entry);
   }
 
-  void validate(const json::object*, const json::object& object,
+  void validate(const json::object* before, const json::object& object,
                 FieldErrors* errors) const override {
     const json::object& spec = object_in(object, "spec");
     auto check = [&](const std::string& field, auto parse, std::string_view form) {
@@ -92,12 +107,20 @@ class SettingsRules final : public KindBehaviour {
     }
     if (text_in(spec, "oidcCA").find("PRIVATE KEY") != std::string_view::npos)
       errors->forbidden("spec.oidcCA", "must have only certificates, and no key");
+    // The values that machines had at their upgrade must not block other changes.
+    if (before == nullptr || !errors->empty()) return;
+    const json::object& old = object_in(*before, "spec");
+    if (!same(old, spec, "apiNames"))
+      check_form(spec, "apiNames", settings::check_api_name, errors);
+    if (std::string why = contradiction_in(spec); !why.empty() && why != contradiction_in(old))
+      errors->forbidden("spec", why);
   }
 
   void warn(const json::object* before, const json::object& object,
             std::vector<std::string>* warnings) const override {
     if (before == nullptr) return;
-    auto lowered = settings::lowered_limits(object_in(*before, "spec"), object_in(object, "spec"));
+    auto lowered = settings::lowered_limits(object_in(*before, "spec"), object_in(object, "spec"),
+                                            value_in(*before, "status"));
     if (!lowered.empty()) warnings->push_back(settings::loss_text(lowered));
     for (const json::value& schedule : array_in(object_in(object, "spec"), "backupSchedules")) {
       std::string name = string_in(schedule, "destination");
@@ -111,6 +134,15 @@ class SettingsRules final : public KindBehaviour {
   }
 
  private:
+  static std::string contradiction_in(const json::object& spec) {
+    for (const json::value& field : array_in(spec, "undecided")) {
+      // Only each machine has the values that count.
+      if (text_of(field).starts_with("oidc") || field == "authenticationConfig") return "";
+    }
+    return settings::check_single_sign_on(spec,
+                                          [](std::string_view key) { return std::string(key); });
+  }
+
   // The field is a text or a list of texts.
   static void check_form(const json::object& spec, const std::string& field, auto parse,
                          FieldErrors* errors) {

@@ -197,7 +197,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   state.keep_revisions = number("keep-revisions");
   state.keep_revisions_max = number("keep-revisions-max");
   state.keep_time = std::chrono::hours(std::min(given.number("keep-hours"), kMaxHours));
-  state.keep_bytes = std::min(number("keep-mib"), UINT64_MAX >> kMibBits) << kMibBits;
+  state.keep_bytes = std::min(number("keep-mib"), uint64_t{INT64_MAX} >> kMibBits) << kMibBits;
   state.keep_least_bytes = std::min(state.keep_least_bytes, state.keep_bytes / 2);
   if (given.given("keep-changes-days"))
     state.keep_changes = std::chrono::days(given.number("keep-changes-days"));

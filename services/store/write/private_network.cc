@@ -16,9 +16,9 @@
 #include "services/common/host/node/wireguard.h"
 #include "services/store/allocator/each_object.h"
 #include "services/store/auth/node_restriction.h"
-#include "services/store/auth/roles.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/kinds.h"
+#include "services/store/write/stages.h"
 
 namespace kubus::store {
 namespace private_network {
@@ -133,17 +133,6 @@ std::string obstacle_to_plain(const Scope& s) {
   if (names.empty()) return "";
   return "these machines are behind NAT, and need WireGuard: " + first_of(std::move(names)) +
          ". Remove them with `kubus node remove` first";
-}
-
-bool has_all_rights(const Scope& s) {
-  if (s.caller.identity == nullptr) {
-    const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
-    return actor != nullptr && actor->role == bus::Role::kAdmin;
-  }
-  Subject user = subject_of(*s.caller.identity);
-  Attributes all{"*"};
-  all.group = all.resource = "*";
-  return user.in_group("system:masters") || s.env.roles.allows(user, all, s.view());
 }
 
 std::string wrong_with_switch(const Scope& s, const Draft& draft) {

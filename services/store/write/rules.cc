@@ -1,12 +1,17 @@
 // The stages that judge and complete a proposed object, by the rules of its kind.
 #include <algorithm>
 
+#include "bus/actors.h"
+#include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/settings/contradictions.h"
 #include "services/store/admission/without_phase.h"
 #include "services/store/allocator/added_ranges.h"
+#include "services/store/auth/roles.h"
 #include "services/store/errors/errors.h"
 #include "services/store/guards/rights.h"
 #include "services/store/kinds/indexed.h"
@@ -162,6 +167,51 @@ Step record_owners(Scope& s, Draft* draft) {
   return {};
 }
 
+bool has_all_rights(const Scope& s) {
+  if (s.caller.identity == nullptr) {
+    const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
+    return actor != nullptr && actor->role == bus::Role::kAdmin;
+  }
+  Subject user = subject_of(*s.caller.identity);
+  Attributes all{"*"};
+  all.group = all.resource = "*";
+  return user.in_group("system:masters") || s.env.roles.allows(user, all, s.view());
+}
+
+Step check_upgrade_order(Scope& s, Draft* draft) {
+  constexpr std::string_view kOrder = "kubus.io/upgrade";
+  if (draft->kind->builtin_resource() != "nodes") return {};
+  const json::object &old = object_in(object_in(draft->old, "metadata"), "annotations"),
+                     &now = object_in(object_in(draft->now, "metadata"), "annotations");
+  if (kinds::same(old, now, kOrder)) return {};
+  if (now.contains(kOrder) && text_of(s.op.field_manager()) == patch::kUndoManager) {
+    json::object& metadata = make_object(draft->now.get_object(), "metadata");
+    kinds::carry(old, make_object(metadata, "annotations"), kOrder);
+    return {};
+  }
+  bool finishes = !now.contains(kOrder) && s.caller.identity == nullptr &&
+                  bus::node_of_agent(s.caller.actor) == draft->name;
+  if (finishes || has_all_rights(s)) return {};
+  return kinds::forbidden(
+      *draft->kind, draft->name,
+      "only somebody with all rights can change the annotation kubus.io/upgrade");
+}
+
+Step check_settings_range(Scope& s, Draft* draft) {
+  if (draft->kind->builtin_resource() != "clustersettings") return {};
+  std::string used, range = string_in(object_in(draft->now, "spec"), "loadBalancerRange");
+  if (range == text_in(object_in(draft->old, "spec"), "loadBalancerRange")) return {};
+  for (ip::Family family : {ip::Family::kV4, ip::Family::kV6}) {
+    used += ip::cidrs_of(s.env.allocator.pod_ranges().of(family)) + ",";
+    used += s.env.allocator.cluster_ip_range(family) + ",";
+  }
+  std::string wrong = settings::check_load_balancer_range(range, used);
+  if (wrong.empty()) return {};
+  validation::FieldErrors errors;
+  errors.forbidden("spec.loadBalancerRange", wrong);
+  return errors.error(draft->kind->kind, draft->name);
+}
+
 Step check_pod_ranges(Scope& s, Draft* draft) {
   if (draft->name != "kube-system" || draft->kind->builtin_resource() != "namespaces") return {};
   auto list_in = [](const json::value& ns) {
@@ -170,6 +220,9 @@ Step check_pod_ranges(Scope& s, Draft* draft) {
   };
   std::string_view before = list_in(draft->old), now = list_in(draft->now);
   if (before == now) return {};
+  if (!has_all_rights(s))
+    return kinds::forbidden(*draft->kind, draft->name,
+                            "only somebody with all rights can change the Pod ranges");
   std::string wrong = check_added_ranges(before, now, s.env.allocator, s.view());
   // Selections came with the same release.
   if (wrong.empty() && !members_write_selections(s.env))

@@ -18,6 +18,11 @@ Step take_subscribers_patches(Scope& s, Draft* draft);
 Step claim_name(Scope& s, Draft* draft);
 // Makes the writer the owner of what it changed. Afterwards `now` is whole.
 Step record_owners(Scope& s, Draft* draft);
+bool has_all_rights(const Scope& s);
+// kForbidden: the writer can't give or end a Node's order to upgrade. Drops the order of an undo.
+Step check_upgrade_order(Scope& s, Draft* draft);
+// kInvalid: the new loadBalancerRange of the settings doesn't fit the cluster's ranges.
+Step check_settings_range(Scope& s, Draft* draft);
 // kInvalid: the list of added Pod ranges can't change in this way.
 Step check_pod_ranges(Scope& s, Draft* draft);
 Step check_subscription(Scope& s, Draft* draft);

@@ -92,6 +92,8 @@ Step write_object(Scope& s, Draft* draft) {
       {fill_token_secret, kIfUpdated},
       {check_policy_write, kIfProposed},
       {check_private_network, kIfProposed},
+      {check_upgrade_order, kIfProposed},
+      {check_settings_range, kIfUpdated},
       {record_owners, kIfProposed},
       {check_pod_ranges, kIfUpdated},
       {check_subscription, kIfProposed},

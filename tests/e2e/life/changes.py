@@ -59,9 +59,12 @@ def change_settings(c: Cluster) -> None:
 
     size = f"keepMiB: {c.random.randint(5000, 9000)}"
     change(size, "Current")
-    change(f"{size}, oidcClientID: without-issuer", "Refused")
+    key = c.first.state / "pki/ca.key"  # a new name needs it
+    away = key.rename(c.first.disk / "ca.key")
+    change(f"{size}, apiNames: [api.example.com]", "Refused")
     c.kubus("undo clustersettings/cluster --yes")
     wait_for("the refusal outlasts its undo", lambda: has_state("Current"))
+    away.rename(key)
 
 
 def deleted(c: Cluster, target: str, result: Result) -> None:

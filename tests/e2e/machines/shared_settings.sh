@@ -26,7 +26,8 @@ mv "$work/b.kubus/bin/kubus-store"{,.real}
 # shellcheck disable=SC2016 # the script expands them
 printf '%s\n' '#!/bin/sh' 'case "$*" in *"--keep-audit-mib 256"*) echo "no memory for the audit"; exit 1 ;; esac' 'exec "$0.real" "$@"' >"$work/b.kubus/bin/kubus-store"
 chmod +x "$work/b.kubus/bin/kubus-store"
-on a kubus up --address 10.77.0.1 --pod-eviction-seconds 0 >/dev/null
+on a kubus up --address 10.77.0.1 --pod-eviction-seconds 0 --keep-mib 9223372036854775807 >/dev/null
+expect "keep-mib 879609302220" on a kubus status
 equal 0 field_of .spec.podEvictionSeconds
 read -ra join < <(on a kubus token create --control-plane --api-address $api)
 for host in b c; do on $host "${join[@]}" >/dev/null; done
@@ -36,8 +37,9 @@ on a kubus user create eve --role tuner --kubeconfig "$work/eve.yaml" >/dev/null
 followed
 
 step "a change restarts only what it concerns, on one machine at a time"
-refuse forbidden change eve '"keepVolumeHours": 50'
+refuse "needs all rights" change eve '"keepVolumeHours": 50'
 refuse spec.loadBalancerRange change ann '"loadBalancerRange": "many"'
+refuse "oidcIssuerURL is needed" ann plan -f <(manifest "oidcClientID: kubus")
 expect "beyond the new keepHours" ann plan --force-conflicts -f <(manifest "keepHours: 1")
 stores=$(pids store) first=$(field_of .metadata.resourceVersion)
 change ann '"keepVolumeHours": 50'

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/json/parse.hpp>
 
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
@@ -69,7 +70,8 @@ const json::object& schedule_in(const json::object& spec, std::string_view desti
   return kNone;
 }
 
-std::vector<std::string> lowered_limits(const json::object& before, const json::object& after) {
+std::vector<std::string> lowered_limits(const json::object& before, const json::object& after,
+                                        const json::value& status) {
   std::vector<std::string> out;
   for (const auto& [field, usual] : kRetentions) {
     if (number_in(after, field, usual) < number_in(before, field, usual)) out.emplace_back(field);
@@ -95,8 +97,15 @@ std::vector<std::string> lowered_limits(const json::object& before, const json::
     std::string field(item.as_string());
     bool decided = std::ranges::count(array_in(after, "undecided"), item) == 0 ||
                    value_in(before, field) != value_in(after, field);
-    if (decided && (field.starts_with("keep") || field == "streamMaxBytes") &&
-        std::ranges::count(out, field) == 0)
+    auto loses = [&](const json::value& machine) {
+      std::string_view kept = text_in(object_in(machine, "inForce"), field);
+      boost::system::error_code clipped;  // such a value counts as the default
+      json::object own;
+      own[field] = json::parse(kept, clipped);
+      return !kept.empty() && std::ranges::count(lowered_limits(own, after), field) > 0;
+    };
+    if (decided && std::ranges::count(out, field) == 0 &&
+        std::ranges::any_of(array_in(status, "machines"), loses))
       out.push_back(field);
   }
   return out;

@@ -33,9 +33,11 @@ std::vector<MachineEntry> machines_of(const Object& object);
 const boost::json::object& schedule_in(const boost::json::object& spec,
                                        std::string_view destination);
 
-// Returns the fields by which the spec `after` keeps less data than `before`.
+// Returns the fields by which the spec `after` keeps less data than `before`. `status` has
+// the values that machines keep for undecided fields.
 std::vector<std::string> lowered_limits(const boost::json::object& before,
-                                        const boost::json::object& after);
+                                        const boost::json::object& after,
+                                        const boost::json::value& status = {});
 // Returns the sentence that announces the loss by these fields.
 std::string loss_text(const std::vector<std::string>& limits);
 

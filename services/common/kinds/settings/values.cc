@@ -52,6 +52,12 @@ bool is_known_port(int64_t port) {
   return std::ranges::any_of(kKnown, [&](PortRange range) { return range.contains(port); });
 }
 
+Status check_api_name(std::string_view text) {
+  bool valid =
+      ip::parse_address(text) || validation::check_dns1123_subdomain(to_lower(text)).empty();
+  return valid ? Status() : must_be("one DNS name or IP address");
+}
+
 // The limits are those of login::read_providers().
 Status check_scopes(std::string_view text) {
   constexpr size_t kMaxScopes = 32, kMaxBytes = 256;

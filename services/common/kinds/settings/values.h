@@ -28,6 +28,7 @@ Result<PortRange> parse_port_range(std::string_view text);
 // Whether the port is below 1024, or one that Kubus usually takes on some machine.
 bool is_known_port(int64_t port);
 
+Status check_api_name(std::string_view text);
 // "openid,email"
 Status check_scopes(std::string_view text);
 Status check_secret_name(std::string_view text);
