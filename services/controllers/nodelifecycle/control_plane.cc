@@ -26,7 +26,7 @@ std::string control_plane_patch(const Object& node, bool others, bool schedulabl
   if (others && !schedulable && !node.annotation(kTainted)) {
     if (!tainted) set_effect(is_in_use() ? "PreferNoSchedule" : "NoSchedule");
     make_object(meta, "annotations")[kTainted] = tainted ? "before" : "true";
-  } else if (!others && tainted && node.annotation(kTainted) == "true") {
+  } else if ((!others || schedulable) && tainted && node.annotation(kTainted) == "true") {
     set_effect("");
     make_object(meta, "annotations")[kTainted] = nullptr;
   }

@@ -44,6 +44,8 @@ TEST(ControlPlane, LosesItsTaintWithTheLastOtherNode) {
   EXPECT_EQ(
       control_plane_patch(node, false, false),
       R"({"spec":{"taints":[]},"metadata":{"annotations":{"kubus.io/control-plane-tainted":null}}})");
+  EXPECT_EQ(control_plane_patch(node, true, true), control_plane_patch(node, false, false))
+      << "the setting schedulable was turned on";
 }
 
 TEST(ControlPlane, DoesNotGetItsTaintTwice) {

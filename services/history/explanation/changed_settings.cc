@@ -70,12 +70,10 @@ void blame_schedulable(Reader& reader, Explanation* out, Repair* repair) {
   auto change = breach_of_settings(reader, {"spec.schedulable"},
                                    [](auto& then, auto&) { return flag_in(then, "schedulable"); });
   if (!change || change->revision > taint.revision) return;
-  convict(*change, out->certainty,
-          fmt::format("It made the cluster taint node/{}, which keeps the Pods off.",
-                      taint.object.name),
-          out);
-  *repair = {.by_hand = fmt::format("an undo leaves the taint: kubectl taint node {} {}-",
-                                    taint.object.name, control_plane::kRole)};
+  *repair = convict(*change, out->certainty,
+                    fmt::format("It made the cluster taint node/{}, which keeps the Pods off.",
+                                taint.object.name),
+                    out);
 }
 
 void blame_balancer_range(Reader& reader, const Object& service, Explanation* out, Repair* repair) {
