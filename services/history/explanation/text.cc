@@ -197,7 +197,8 @@ Row cause_row(const Explanation& e) {
                                        : "likely a fault outside the cluster"};
   if (e.certainty == Certainty::kNoChange)
     return {1, "cause",
-            e.others.empty() ? "nobody changed anything" : "none of the changes that were checked"};
+            e.others.empty() ? "nobody changed anything that was checked"
+                             : "none of the changes that were checked"};
   if (e.state == Explanation::State::kHealthy) return {};
   if (!e.missing_rights.empty() && e.others.empty())
     return {1, "cause", "unknown: nothing that you may read has changed"};
@@ -255,7 +256,8 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   rows.push_back({kGrounds, "where", e.where});
   if (e.root)
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
-  bool uncut = e.fault != Fault::kNone;
+  bool uncut =
+      e.fault != Fault::kNone || e.reason == name_of(diagnosis::Reason::kCertificateFailed);
   if (diagnosis::is_custom(*e.root.value_or(e.subject).kind) ||
       e.state == Explanation::State::kGone ||
       e.reason == name_of(diagnosis::Reason::kDeletionStuck)) {
