@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "schemas/lib/base/numbers.h"
 #include "services/common/net/http/connection.h"
 #include "services/common/net/http/tunnel.h"
 #include "services/common/net/http/websocket.h"
@@ -45,6 +46,12 @@ class ServerExchange final : public Exchange {
   void start_stream(int status, std::string_view content_type, Headers headers) override {
     if (!is_open() || answer_->started) return;
     answer_->may_pause = !limited_;
+    auto length =
+        std::ranges::find(headers, std::string("Content-Length"), &Headers::value_type::first);
+    if (limited_ && length != headers.end()) {
+      answer_->length = parse_integer<size_t>(length->second);
+      headers.erase(length);
+    }
     start(status, content_type, std::move(headers));
   }
 
@@ -170,6 +177,12 @@ void start_exchange(Connection& connection, std::shared_ptr<Answer> answer, Http
       std::make_shared<ServerExchange>(connection, std::move(answer), std::move(request));
   if (valid_target) return connection.server().handler(std::move(exchange));
   exchange->respond(kBadRequest, "text/plain", "malformed percent-encoding in the URL\n", {});
+}
+
+void report_more(Connection& connection, std::shared_ptr<StreamedBody> body) {
+  connection.post([body = std::move(body)] {
+    if (auto more = body->on_more) more();
+  });
 }
 
 void refuse_large(Connection& connection, std::shared_ptr<Answer> answer, int status) {

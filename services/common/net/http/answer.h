@@ -16,6 +16,8 @@ using SteadyTime = std::chrono::steady_clock::time_point;
 
 // A connection encrypts and sends about this much at once.
 constexpr size_t kBatchBytes = 128 << 10;
+// A client can send so much of a body that its handler hasn't taken.
+constexpr uint32_t kStreamWindowBytes = 1 << 20;
 // Of a request. Each costs far more than its bytes.
 constexpr size_t kMaxHeaders = 1000;
 constexpr int kBodyTooLarge = 413, kUrlTooLong = 414, kHeadersTooLarge = 431;
@@ -84,6 +86,8 @@ std::string head_text(int status, const Headers& headers);
 // `valid_target`.
 void start_exchange(Connection& connection, std::shared_ptr<Answer> answer, HttpRequest request,
                     bool valid_target);
+// Calls the handler's on_more in a later turn of the loop.
+void report_more(Connection& connection, std::shared_ptr<StreamedBody> body);
 // Answers a request that exceeds a limit: `status` is one of the three above.
 void refuse_large(Connection& connection, std::shared_ptr<Answer> answer, int status);
 void refuse_request(Connection& connection, std::shared_ptr<Answer> answer, int status,

@@ -36,6 +36,22 @@ struct Peer {
   int64_t expires = 0;  // the certificate's end, in unix seconds; 0 without one
 };
 
+// A body that arrives after its request has reached the handler. The client is held back while
+// about 1 MiB waits. The handler limits its size and time; an answer discards the rest.
+struct StreamedBody {
+  // Removes the bytes so far, and lets the client send more.
+  std::string take() {
+    std::string out = std::exchange(bytes, {});
+    if (on_taken) on_taken(out.size());
+    return out;
+  }
+
+  std::string bytes;
+  bool complete = false;                      // no further bytes follow
+  std::function<void()> on_more = {};         // the handler's: one of the above may have changed
+  std::function<void(size_t)> on_taken = {};  // the server's
+};
+
 struct HttpRequest {
   std::string method;
   std::string target;                 // path and query as they were sent
@@ -46,7 +62,8 @@ struct HttpRequest {
   std::string body;
   bool chunks = true;  // the client can recognize the end of a stream: not HTTP/1.0
   Peer peer;
-  std::string address;  // the client's, without its port
+  std::string address;                               // the client's, without its port
+  std::shared_ptr<StreamedBody> streamed_body = {};  // if set, instead of `body`
 
   std::string query_value(std::string_view name) const;  // the first; "" if absent
   std::string header(std::string_view name) const;
@@ -98,7 +115,7 @@ class Exchange {
   // A chunked answer: start, write…, finish. Its client may pause for any time.
   virtual void start_stream(int status, std::string_view content_type, Headers headers = {}) = 0;
   // Before start_stream(): the stream is like a complete answer. Its client may pause only for a
-  // while, and can use the connection again.
+  // while, and can use the connection again. With the header "Content-Length", it has no chunks.
   virtual void limit_pauses() = 0;
   virtual void write(Payload chunk) = 0;    // not copied
   virtual size_t queued_bytes() const = 0;  // written, but not sent yet
@@ -127,6 +144,8 @@ struct HttpOptions {
   // Exchange::limit_pauses().
   std::chrono::milliseconds max_write_pause = std::chrono::minutes(2);
   bool tls = true;  // false: plain HTTP/1.1 for a loopback address; handlers must not upgrade
+  // Selects the requests whose bodies can be streamed, and then exceed max_body_bytes.
+  bool (*streams_body)(std::string_view method, std::string_view target) = nullptr;
 };
 
 class HttpServer {

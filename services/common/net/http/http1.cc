@@ -76,7 +76,7 @@ class Http1 final : public Protocol {
     if (auto answer = std::exchange(answer_, nullptr)) answer->end(false);
   }
 
-  bool is_idle() const override { return parser_.has_value(); }
+  bool is_idle() const override { return parser_ && !answer_; }
   bool is_busy() const override {
     return !gone_ && (!answer_ || answer_->queued > 0 || !answer_->may_pause);
   }
@@ -93,7 +93,8 @@ class Http1 final : public Protocol {
   void read_request() {
     const Connections& server = connection_.server();
     if (server.closing) return connection_.drop();
-    parser_.emplace(server.options.max_header_bytes, server.options.max_body_bytes);
+    parser_.emplace(server.options.max_header_bytes, server.options.max_body_bytes,
+                    server.options.streams_body);
     parser_->eager(true);  // headers and body in one step
     connection_.expire_after(connection_.is_authenticated() ? kIdleTime : kAnonymousTime);
     if (!unparsed_.empty()) parse(unparsed_);
@@ -106,12 +107,33 @@ class Http1 final : public Protocol {
     ErrorCode code;
     size_t used = parser_->put(boost::asio::const_buffer(bytes.data(), bytes.size()), code);
     unparsed_.empty() ? unparsed_.assign(bytes.substr(used)) : unparsed_.erase(0, used);
-    if (code && code != ParseError::need_more) return refuse(code);
+    bool failed = code && code != ParseError::need_more;
+    if (failed) return answer_ ? connection_.drop() : refuse(code);
+    if (parser_->streamed_body() && parser_->is_header_done()) return stream_body();
     if (parser_->is_done()) return handle();
     if (had_header || !parser_->is_header_done()) return;
     if (!connection_.is_authenticated()) connection_.expire_after(kAnonymousBodyTime);
     invites_ = unparsed_.empty() && parser_->expects_continue();
     if (invites_) connection_.flush_soon();
+  }
+
+  // The exchange starts with the headers, and the parser stays until the body ends.
+  void stream_body() {
+    std::shared_ptr<StreamedBody> body = parser_->streamed_body();
+    body->complete = parser_->is_done();
+    // The line before a chunk has no limit in the parser.
+    if (unparsed_.size() > connection_.server().options.max_header_bytes) return connection_.drop();
+    if (!answer_) {
+      invites_ = !body->complete && parser_->expects_continue();
+      if (invites_) connection_.flush_soon();
+      body->on_taken = [this, weak = connection_.weak_from_this()](size_t) {
+        if (auto alive = weak.lock(); alive && parser_) alive->set_reading(true);
+      };
+      return handle();
+    }
+    if (body->complete) end_request();
+    if (body->bytes.size() >= kStreamWindowBytes) connection_.set_reading(false);
+    report_more(connection_, std::move(body));
   }
 
   // Answers a request that was not read to its end.
@@ -120,6 +142,7 @@ class Http1 final : public Protocol {
     bool headers = parser_->has_request_line() || unparsed_.find('\n') != std::string::npos;
     keep_alive_ = false;
     unparsed_.clear();
+    end_request();
     begin_answer();
     if (code == ParseError::body_limit) return refuse_large(connection_, answer_, kBodyTooLarge);
     if (code == ParseError::header_limit)
@@ -133,23 +156,31 @@ class Http1 final : public Protocol {
     HttpRequest request;
     bool valid = parser_->take(&request);
     knows_chunks_ = request.chunks;
+    if (parser_->is_done()) end_request();
     begin_answer();
     start_exchange(connection_, answer_, std::move(request), valid);
   }
 
-  void begin_answer() {
+  void end_request() {
     parser_.reset();
     unparsed_.shrink_to_fit();  // an idle connection holds little
     request_bytes_ = 0;
     connection_.hold(0);
-    connection_.never_expire();
     connection_.set_reading(false);
+  }
+
+  void begin_answer() {
+    connection_.never_expire();
     answer_ = std::make_shared<Answer>();
     head_sent_ = produced_ = false;
   }
 
   void produce_head(std::string* out) {
     Answer& answer = *answer_;
+    if (parser_) {  // the rest of a streamed body is discarded
+      keep_alive_ = false;
+      end_request();
+    }
     bool stream = !answer.length && !answer.only_head;
     chunked_ = stream && knows_chunks_;
     keep_alive_ = keep_alive_ && !answer.may_pause && chunked_ == stream;

@@ -15,7 +15,7 @@
 namespace kubus::http {
 namespace {
 
-constexpr uint32_t kStreamWindowBytes = 1 << 20, kConnectionWindowBytes = 8 << 20;
+constexpr uint32_t kConnectionWindowBytes = 8 << 20;
 constexpr size_t kFrameHeadBytes = 9;
 // Enough for the largest headers in frames of 16 KiB.
 constexpr size_t kMaxContinuations = 128;
@@ -48,6 +48,7 @@ struct Http2Stream : Answer {
   size_t held = 0;
   SteadyTime since;                        // its start, or the last check that saw no waiting
   std::unique_ptr<Http2Request> incoming;  // until the request is complete or refused
+  std::shared_ptr<StreamedBody> streamed;  // until it is complete, or the answer starts
 };
 
 nghttp2_nv field_of(std::string_view name, std::string_view value) {
@@ -110,6 +111,8 @@ class Http2 final : public Protocol {
   void on_data(int32_t id, std::string_view bytes);
   void on_frame(const nghttp2_frame_hd& frame);
   void on_headers(Http2Stream& stream);
+  void stream_body(Http2Stream& stream);
+  void pass_request(Http2Stream& stream);
   void on_close(int32_t id);
   bool hold(Http2Stream& stream, size_t bytes);
   void release(Http2Stream& stream);
@@ -189,6 +192,7 @@ void Http2::start() {
   nghttp2_option* option = nullptr;
   if (nghttp2_option_new(&option) != 0) return connection_.drop();
   nghttp2_option_set_no_closed_streams(option, 1);
+  nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_max_continuations(option, kMaxContinuations);
   nghttp2_option_set_stream_reset_rate_limit(option, kResetBurst, kResetsPerSecond);
   nghttp2_option_set_max_send_header_block_length(option, kMaxSentHeaderBytes);
@@ -262,6 +266,14 @@ int Http2::on_field(int32_t id, std::string_view name, std::string_view value) {
 
 void Http2::on_data(int32_t id, std::string_view bytes) {
   Http2Stream* stream = find(id);
+  // Only the window of a streamed body waits for its handler.
+  nghttp2_session_consume_connection(session_, bytes.size());
+  if (stream != nullptr && stream->streamed && !stream->over) {
+    if (!hold(*stream, bytes.size())) return;
+    stream->streamed->bytes.append(bytes);
+    return report_more(connection_, stream->streamed);
+  }
+  nghttp2_session_consume_stream(session_, id, bytes.size());
   if (stream == nullptr || !stream->incoming) return;
   std::string& body = stream->incoming->request.body;
   if (body.size() + bytes.size() > options_.max_body_bytes) return refuse(*stream, kBodyTooLarge);
@@ -272,16 +284,36 @@ void Http2::on_data(int32_t id, std::string_view bytes) {
 void Http2::on_frame(const nghttp2_frame_hd& frame) {
   if (frame.type != NGHTTP2_HEADERS && frame.type != NGHTTP2_DATA) return;
   Http2Stream* stream = find(frame.stream_id);
-  if (stream == nullptr || !stream->incoming || stream->over) return;
-  bool first = !std::exchange(stream->has_headers, true);
-  if ((frame.flags & NGHTTP2_FLAG_END_STREAM) == 0) {
-    if (first) on_headers(*stream);
-    return;
+  if (stream == nullptr || stream->over) return;
+  bool ends = (frame.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+  if (stream->streamed && ends) {
+    stream->streamed->complete = true;
+    return report_more(connection_, std::exchange(stream->streamed, nullptr));
   }
-  auto incoming = std::move(stream->incoming);
-  if (connection_.is_authenticated()) release(*stream);
+  if (!stream->incoming) return;
+  bool first = !std::exchange(stream->has_headers, true);
+  if (ends) return pass_request(*stream);
+  if (first) on_headers(*stream);
+}
+
+void Http2::pass_request(Http2Stream& stream) {
+  auto incoming = std::move(stream.incoming);
+  if (connection_.is_authenticated()) release(stream);
   bool valid = parse_target(incoming->target, &incoming->request);
-  start_exchange(connection_, streams_.at(stream->id), std::move(incoming->request), valid);
+  start_exchange(connection_, streams_.at(stream.id), std::move(incoming->request), valid);
+}
+
+void Http2::stream_body(Http2Stream& stream) {
+  stream.incoming->request.streamed_body = stream.streamed = std::make_shared<StreamedBody>();
+  stream.streamed->on_taken = [this, weak = connection_.weak_from_this(),
+                               id = stream.id](size_t bytes) {
+    Http2Stream* open = weak.expired() ? nullptr : find(id);
+    if (open == nullptr || open->over) return;
+    release(*open);
+    nghttp2_session_consume_stream(session_, id, bytes);
+    connection_.flush_soon();
+  };
+  pass_request(stream);
 }
 
 // Checks the headers of a request whose body follows.
@@ -290,10 +322,15 @@ void Http2::on_headers(Http2Stream& stream) {
   std::string text = request.header("content-length");
   uint64_t length = 0;
   std::from_chars(text.data(), text.data() + text.size(), length);
-  if (length > options_.max_body_bytes) return refuse(stream, kBodyTooLarge);
-  if (to_lower(request.header("expect")) != "100-continue") return;
-  nghttp2_nv invitation = field_of(":status", "100");
-  nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, stream.id, nullptr, &invitation, 1, nullptr);
+  bool streams =
+      options_.streams_body && options_.streams_body(request.method, stream.incoming->target);
+  if (!streams && length > options_.max_body_bytes) return refuse(stream, kBodyTooLarge);
+  if (to_lower(request.header("expect")) == "100-continue") {
+    nghttp2_nv invitation = field_of(":status", "100");
+    nghttp2_submit_headers(session_, NGHTTP2_FLAG_NONE, stream.id, nullptr, &invitation, 1,
+                           nullptr);
+  }
+  if (streams) stream_body(stream);
 }
 
 void Http2::on_close(int32_t id) {
@@ -361,6 +398,7 @@ void Http2::submit(Http2Stream& stream) {
     if (std::exchange(stream.deferred, false)) nghttp2_session_resume_data(session_, stream.id);
     return;
   }
+  if (auto unwanted = std::exchange(stream.streamed, nullptr)) unwanted->take();
   Headers headers = std::exchange(stream.headers, {});
   std::string status = std::to_string(stream.status);
   std::string length = stream.length ? std::to_string(*stream.length) : "";

@@ -7,7 +7,9 @@
 
 namespace kubus::http {
 
-RequestParser::RequestParser(size_t max_header_bytes, size_t max_body_bytes) {
+RequestParser::RequestParser(size_t max_header_bytes, size_t max_body_bytes,
+                             decltype(HttpOptions::streams_body) streams_body)
+    : streams_body_(streams_body) {
   header_limit(static_cast<uint32_t>(max_header_bytes));
   body_limit(max_body_bytes);
 }
@@ -27,6 +29,9 @@ void RequestParser::on_request_impl(boost::beast::http::verb, Text method, Text 
   request_.chunks = version >= kHttp11;
   request_.method = std::string(method);
   target_ = std::string(target);
+  if (streams_body_ == nullptr || !streams_body_(request_.method, target_)) return;
+  request_.streamed_body = streamed_body_ = std::make_shared<StreamedBody>();
+  body_limit(UINT64_MAX);
 }
 
 void RequestParser::on_field_impl(boost::beast::http::field, Text name, Text value,
@@ -39,11 +44,11 @@ void RequestParser::on_field_impl(boost::beast::http::field, Text name, Text val
 }
 
 void RequestParser::on_body_init_impl(const boost::optional<uint64_t>& length, ErrorCode&) {
-  if (length) request_.body.reserve(*length);  // its limit has been checked
+  if (length && !streamed_body_) request_.body.reserve(*length);  // its limit has been checked
 }
 
 size_t RequestParser::on_body_impl(Text bytes, ErrorCode&) {
-  request_.body.append(bytes.data(), bytes.size());
+  (streamed_body_ ? streamed_body_->bytes : request_.body).append(bytes.data(), bytes.size());
   return bytes.size();
 }
 

@@ -11,9 +11,12 @@ namespace kubus::http {
 class RequestParser final : public boost::beast::http::basic_parser<true> {
  public:
   // The request line and the headers together may have up to `max_header_bytes`.
-  RequestParser(size_t max_header_bytes, size_t max_body_bytes);
+  RequestParser(size_t max_header_bytes, size_t max_body_bytes,
+                decltype(HttpOptions::streams_body) streams_body = nullptr);
 
   bool has_request_line() const { return !target_.empty(); }
+  // Null unless the body is streamed. Then take() can precede its end.
+  const std::shared_ptr<StreamedBody>& streamed_body() const { return streamed_body_; }
   // The client sends the body only after "100 Continue".
   bool expects_continue() const;
   // Moves the request out. Returns false if the target has malformed percent-encoding.
@@ -34,6 +37,8 @@ class RequestParser final : public boost::beast::http::basic_parser<true> {
   size_t on_chunk_body_impl(uint64_t, Text bytes, ErrorCode&) override;
   void on_finish_impl(ErrorCode&) override {}
 
+  decltype(HttpOptions::streams_body) streams_body_;
+  std::shared_ptr<StreamedBody> streamed_body_;
   HttpRequest request_;
   std::string target_;  // parsed late: its parts take many times its size
 };
