@@ -16,7 +16,8 @@ std::vector<Permit> gateway_permits() {
           {{"patch"}, {"apiservices/status"}, "", kRegistration},
           {{"create", "patch"}, {"logins"}, "", kKubus},
           {{"list"}, {"secrets"}, "kube-system"},  // for the client secrets of logins
-          {{"list"}, {"revocations"}, "", kKubus}};
+          {{"list"}, {"nodes"}},                   // for their image servers
+          {{"list"}, {"revocations", "pushedimages"}, "", kKubus}};
 }
 
 std::vector<Permit> supervisor_permits() {
@@ -36,6 +37,20 @@ std::vector<Permit> cloud_permits(const Permit& events, const Permit& elections)
           {{"create"}, {"persistentvolumes"}},
           {{"create", "patch"}, {"services", "endpointslices"}, "kube-system"},
           {{"create", "events-after", "heads"}, {"secrets"}}};
+}
+
+// Orders certificates. The authorizer adds the changes of its own Secrets.
+ActorInfo acme_client(const Permit& events, const Permit& elections) {
+  return {.name = "acme-client",
+          .place = Place::kOnDemand,
+          .role = Role::kComponent,
+          .permits = {events,
+                      elections,
+                      {{"read", "create"}, {"secrets"}},
+                      {{"read", "patch"}, {"ingresses"}},
+                      {{"read", "patch"}, {"gateways"}, "", kGateways},
+                      {{"read"}, {"httproutes"}, "", kGateways}},
+          .single = true};
 }
 
 }  // namespace
@@ -78,6 +93,7 @@ const std::vector<ActorInfo>& actors() {
       // Reports load balancers and machines, creates volumes, and gives Queues a Service.
       {.name = "cloud", .place = kOnDemand, .role = Role::kCloud,
        .permits = cloud_permits(kEvents, kElections)},
+      acme_client(kEvents, kElections),
       // Copies the cluster's lane, and writes as "stream-writer" in the stream's account.
       {.name = "stream", .place = kOnDemand, .role = Role::kReader, .lanes = {LaneId()},
        .single = true},
@@ -85,13 +101,13 @@ const std::vector<ActorInfo>& actors() {
        .lanes = {{.node = ActorInfo::kOwnNode}},
        .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
                    {{"get"}, {"namespaces/*", "runtimeclasses"}},
-                   {{"apply"}, {"lastoutputs"}, "", kKubus},
+                   {{"apply"}, {"lastoutputs"}, "", kKubus}, {{"list"}, {"pushedimages"}, "", kKubus},
                    {{"create"}, {"tokenreviews", "subjectaccessreviews"}}}},
       {.name = "dns", .place = kNode, .role = Role::kReader,
        .lanes = {kServices, kSlices, {.node = kDnsSelection}, {kKubus, "clustersettings"}}},
       // Reports which images the node has. The kind's rules limit what it can change.
-      {.name = "images", .place = kNode, .role = Role::kReader, .lanes = {{kKubus, "images"}},
-       .permits = {{{"patch"}, {"images/*"}, "", kKubus}, {{"list"}, {"revocations"}, "", kKubus}}},
+      {.name = "images", .place = kNode, .role = Role::kReader, .lanes = {{kKubus, "images"}, {kKubus, "pushedimages"}},
+       .permits = {{{"patch"}, {"images/*", "pushedimages/status"}, "", kKubus}, {{"list"}, {"revocations"}, "", kKubus}}},
       // Also enforces NetworkPolicies.
       {.name = "proxy", .place = kNode, .role = Role::kReader,
        .lanes = {kServices, kSlices, {kNetworking, "networkpolicies"}, {kKubus, "addresssets"},

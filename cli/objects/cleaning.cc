@@ -45,7 +45,8 @@ bool describes_cluster(const schema::KindInfo& kind) {
   return inquiry::is_record(resource) || kind.group == "metrics.k8s.io" ||
          among(resource, {"nodes", "csinodes", "componentstatuses", "certificatesigningrequests",
                           "ipaddresses", "servicecidrs", "volumeattachments", "resourceslices",
-                          "csistoragecapacities", "nodecredentials", "clustersettings"});
+                          "csistoragecapacities", "nodecredentials", "clustersettings",
+                          "pushedimages"});
 }
 
 bool is_created_by_cluster(const Object& object, const json::value& value) {

@@ -8,6 +8,7 @@
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/settings/contradictions.h"
 #include "services/store/admission/without_phase.h"
 #include "services/store/allocator/added_ranges.h"
@@ -210,6 +211,17 @@ Step check_settings_range(Scope& s, Draft* draft) {
   validation::FieldErrors errors;
   errors.forbidden("spec.loadBalancerRange", wrong);
   return errors.error(draft->kind->kind, draft->name);
+}
+
+Step check_image_folder(Scope& s, Draft* draft) {
+  if (*draft->kind != pushed::kind() || !s.subresource.empty()) return {};
+  std::string_view folder = text_in(object_in(draft->now, "spec"), "folder");
+  if (folder == text_in(object_in(draft->old, "spec"), "folder")) return {};
+  const schema::KindInfo& namespaces = schema::builtin_kind("", "namespaces");
+  Stored ns = s.find(namespaces, "", draft->ns);
+  if ((ns && folder == pushed::folder_of(ns.object(namespaces))) || has_all_rights(s)) return {};
+  return kinds::forbidden(*draft->kind, draft->name,
+                          "spec.folder belongs to an earlier namespace, which needs all rights");
 }
 
 Step check_pod_ranges(Scope& s, Draft* draft) {

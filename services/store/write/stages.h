@@ -23,6 +23,8 @@ bool has_all_rights(const Scope& s);
 Step check_upgrade_order(Scope& s, Draft* draft);
 // kInvalid: the new loadBalancerRange of the settings doesn't fit the cluster's ranges.
 Step check_settings_range(Scope& s, Draft* draft);
+// Keeps a PushedImage from the blobs of an earlier namespace with the same name.
+Step check_image_folder(Scope& s, Draft* draft);
 // kInvalid: the list of added Pod ranges can't change in this way.
 Step check_pod_ranges(Scope& s, Draft* draft);
 Step check_subscription(Scope& s, Draft* draft);

@@ -10,6 +10,7 @@
 #include "services/store/admission/without_phase.h"
 #include "services/store/operation/access.h"
 #include "services/store/operation/audit.h"
+#include "services/store/write/image_use.h"
 #include "services/store/write/kind_table.h"
 #include "services/store/write/new_kinds.h"
 #include "services/store/write/private_network.h"
@@ -92,7 +93,9 @@ Step write_object(Scope& s, Draft* draft) {
       {fill_token_secret, kIfUpdated},
       {check_policy_write, kIfProposed},
       {check_private_network, kIfProposed},
+      {check_image_use, kIfProposed},
       {check_upgrade_order, kIfProposed},
+      {check_image_folder, kIfProposed},
       {check_settings_range, kIfUpdated},
       {record_owners, kIfProposed},
       {check_pod_ranges, kIfUpdated},

@@ -25,7 +25,7 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
     {"kubelet",
      {"follow services", "get images", "get namespaces", "get runtimeclasses", "create events",
       "patch events", "update events", "create tokenreviews", "create subjectaccessreviews",
-      "apply lastoutputs", "get csidrivers",
+      "apply lastoutputs", "get csidrivers", "list pushedimages",
       // It may learn that one doesn't exist, and this cluster has none.
       "get volumeattachments"}},
     {"proxy",
@@ -33,7 +33,8 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
       "follow loadbalanceraddresses"}},
     {"dns", {"follow services", "follow endpointslices", "follow clustersettings"}},
     {"network", {"follow nodes"}},
-    {"images", {"follow images", "patch images", "apply images", "list revocations"}},
+    {"images",
+     {"follow images", "follow pushedimages", "patch images", "apply images", "list revocations"}},
     {"ingress",
      {"follow services", "follow endpointslices", "follow ingresses", "follow ingressclasses",
       "follow gatewayclasses", "follow gateways", "follow httproutes", "follow referencegrants",

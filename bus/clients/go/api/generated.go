@@ -67,6 +67,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "logins", "Login", false, "login", (*Login)(nil)},
 	{"kubus.io", "v1", "nodecredentials", "NodeCredential", false, "nodecredential", (*NodeCredential)(nil)},
 	{"kubus.io", "v1", "problems", "Problem", true, "problem", (*Problem)(nil)},
+	{"kubus.io", "v1", "pushedimages", "PushedImage", true, "pushedimage", (*PushedImage)(nil)},
 	{"kubus.io", "v1", "queues", "Queue", true, "queue", (*Queue)(nil)},
 	{"kubus.io", "v1", "revocations", "Revocation", false, "revocation", (*Revocation)(nil)},
 	{"kubus.io", "v1", "subscriptions", "Subscription", true, "subscription", (*Subscription)(nil)},
@@ -3399,11 +3400,41 @@ type Image struct {
 
 func (o *Image) Meta() *ObjectMeta { return &o.Metadata }
 
+type ImageHolder struct {
+	Node    string `json:"node,omitempty" fb:"0"`
+	Address string `json:"address,omitempty" fb:"1"`
+}
+
 type ImageSpec struct {
 	Image  string            `json:"image,omitempty" fb:"0"`
 	Digest string            `json:"digest,omitempty" fb:"1"`
 	Size   int64             `json:"size,omitempty" fb:"2"`
 	Nodes  map[string]string `json:"nodes,omitempty" fb:"3"`
+}
+
+type PushedImage struct {
+	TypeMeta
+	Metadata ObjectMeta        `json:"metadata" fb:"0"`
+	Spec     PushedImageSpec   `json:"spec" fb:"1"`
+	Status   PushedImageStatus `json:"status" fb:"2"`
+}
+
+func (o *PushedImage) Meta() *ObjectMeta { return &o.Metadata }
+
+type PushedImageSpec struct {
+	Repository string   `json:"repository,omitempty" fb:"0"`
+	Digest     string   `json:"digest,omitempty" fb:"1"`
+	Tags       []string `json:"tags,omitempty" fb:"2"`
+	Blobs      []string `json:"blobs,omitempty" fb:"3"`
+	Size       int64    `json:"size,omitempty" fb:"4"`
+	Platforms  []string `json:"platforms,omitempty" fb:"5"`
+	PushedAt   int64    `json:"pushedAt,omitempty" fb:"6"`
+	Folder     string   `json:"folder,omitempty" fb:"7"`
+}
+
+type PushedImageStatus struct {
+	Keepers []string      `json:"keepers,omitempty" fb:"0"`
+	Holders []ImageHolder `json:"holders,omitempty" fb:"1"`
 }
 
 type Condition struct {
@@ -4166,6 +4197,13 @@ type ClusterSettingsSpec struct {
 	ServiceNodePortRange       string            `json:"serviceNodePortRange,omitempty" fb:"39"`
 	LoginScopes                string            `json:"loginScopes,omitempty" fb:"40"`
 	LoginSecretName            string            `json:"loginSecretName,omitempty" fb:"41"`
+	AcmeEmail                  string            `json:"acmeEmail,omitempty" fb:"42"`
+	AcmeAgree                  bool              `json:"acmeAgree,omitempty" fb:"43"`
+	AcmeDomains                []string          `json:"acmeDomains,omitempty" fb:"44"`
+	AcmeDirectory              string            `json:"acmeDirectory,omitempty" fb:"45"`
+	AcmeCA                     string            `json:"acmeCA,omitempty" fb:"46"`
+	AcmeCheck                  *bool             `json:"acmeCheck,omitempty" fb:"47"`
+	AcmeWeeklyLimit            *int64            `json:"acmeWeeklyLimit,omitempty" fb:"48"`
 }
 
 type ClusterSettingsStatus struct {

@@ -444,7 +444,11 @@ export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; can
 export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string> }
 export interface GuardedObject { name?: string; revision?: number; note?: string }
 export interface Image { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ImageSpec }
+export interface ImageHolder { node?: string; address?: string }
 export interface ImageSpec { image?: string; digest?: string; size?: number; nodes?: Record<string, string> }
+export interface PushedImage { apiVersion: string; kind: string; metadata: ObjectMeta; spec: PushedImageSpec; status: PushedImageStatus }
+export interface PushedImageSpec { repository?: string; digest?: string; tags?: Array<string>; blobs?: Array<string>; size?: number; platforms?: Array<string>; pushedAt?: number; folder?: string }
+export interface PushedImageStatus { keepers?: Array<string>; holders?: Array<ImageHolder> }
 export interface Condition { type: string; status: string; observedGeneration?: number; lastTransitionTime?: string; reason: string; message: string }
 export interface FieldSelectorRequirement { key: string; operator: string; values?: Array<string> }
 export interface LabelSelector { matchLabels?: Record<string, string>; matchExpressions?: Array<LabelSelectorRequirement> }
@@ -548,7 +552,7 @@ export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeNam
 export interface PriorityClass { apiVersion: string; kind: string; metadata: ObjectMeta; value: number; globalDefault?: boolean; description?: string; preemptionPolicy?: string }
 export interface BackupSchedule { destination?: string; everySeconds?: number; keep?: number; volumes?: boolean; claimTimeoutSeconds?: number }
 export interface ClusterSettings { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ClusterSettingsSpec; status: ClusterSettingsStatus }
-export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string }
+export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string; acmeEmail?: string; acmeAgree?: boolean; acmeDomains?: Array<string>; acmeDirectory?: string; acmeCA?: string; acmeCheck?: boolean; acmeWeeklyLimit?: number }
 export interface ClusterSettingsStatus { machines?: Array<MachineSettings> }
 export interface MachineSettings { name?: string; state?: string; observedGeneration?: number; message?: string; inForce?: Record<string, string>; backupDestination?: string }
 export interface CSIDriver { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSIDriverSpec }
@@ -1021,7 +1025,11 @@ export const layouts = {
   GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string',
   GuardedObject: '0:name:string 1:revision:i64 2:note:string',
   Image: '0:metadata:ObjectMeta:0 1:spec:ImageSpec:0',
+  ImageHolder: '0:node:string 1:address:string',
   ImageSpec: '0:image:string 1:digest:string 2:size:i64 3:nodes:%string',
+  PushedImage: '0:metadata:ObjectMeta:0 1:spec:PushedImageSpec:0 2:status:PushedImageStatus:0',
+  PushedImageSpec: '0:repository:string 1:digest:string 2:tags:*string 3:blobs:*string 4:size:i64 5:platforms:*string 6:pushedAt:i64 7:folder:string',
+  PushedImageStatus: '0:keepers:*string 1:holders:*ImageHolder',
   Condition: '0:type:string:0 1:status:string:0 2:observedGeneration:i64 3:lastTransitionTime:time 4:reason:string:0 5:message:string:0',
   FieldSelectorRequirement: '0:key:string:0 1:operator:string:0 2:values:*string',
   LabelSelector: '0:matchLabels:%string 1:matchExpressions:*LabelSelectorRequirement',
@@ -1125,7 +1133,7 @@ export const layouts = {
   PriorityClass: '0:metadata:ObjectMeta:0 1:value:i32:0 2:globalDefault:bool 3:description:string 4:preemptionPolicy:string',
   BackupSchedule: '0:destination:string 1:everySeconds:i64 2:keep:i64 3:volumes:bool 4:claimTimeoutSeconds:i64',
   ClusterSettings: '0:metadata:ObjectMeta:0 1:spec:ClusterSettingsSpec:0 2:status:ClusterSettingsStatus:0',
-  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string',
+  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string 42:acmeEmail:string 43:acmeAgree:bool 44:acmeDomains:*string 45:acmeDirectory:string 46:acmeCA:string 47:acmeCheck:bool 48:acmeWeeklyLimit:i64',
   ClusterSettingsStatus: '0:machines:*MachineSettings',
   MachineSettings: '0:name:string 1:state:string 2:observedGeneration:i64 3:message:string 4:inForce:%string 5:backupDestination:string',
   CSIDriver: '0:metadata:ObjectMeta:0 1:spec:CSIDriverSpec:0',
@@ -1256,6 +1264,8 @@ export interface Resources {
   'nodecredentials.kubus.io': NodeCredential;
   'problems': Problem;
   'problems.kubus.io': Problem;
+  'pushedimages': PushedImage;
+  'pushedimages.kubus.io': PushedImage;
   'queues': Queue;
   'queues.kubus.io': Queue;
   'revocations': Revocation;
@@ -1373,6 +1383,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "logins", "Login", "kubus.io/v1", false, "Login", ["login"]],
   ["kubus.io", "nodecredentials", "NodeCredential", "kubus.io/v1", false, "NodeCredential", ["nodecredential"]],
   ["kubus.io", "problems", "Problem", "kubus.io/v1", true, "Problem", ["problem"]],
+  ["kubus.io", "pushedimages", "PushedImage", "kubus.io/v1", true, "PushedImage", ["pushedimage"]],
   ["kubus.io", "queues", "Queue", "kubus.io/v1", true, "Queue", ["queue"]],
   ["kubus.io", "revocations", "Revocation", "kubus.io/v1", false, "Revocation", ["revocation"]],
   ["kubus.io", "subscriptions", "Subscription", "kubus.io/v1", true, "Subscription", ["subscription"]],
