@@ -6,6 +6,8 @@
 
 #include <algorithm>
 
+#include "services/common/net/registry/relay.h"
+
 namespace kubus::images {
 namespace {
 
@@ -43,7 +45,7 @@ class FileAnswer : public std::enable_shared_from_this<FileAnswer> {
 }  // namespace
 
 void answer_with_file(std::shared_ptr<http::Exchange> exchange, const std::string& path,
-                      const Range& range, http::Headers headers) {
+                      Range range, http::Headers headers) {
   int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   struct stat info {};
   if (file < 0 || ::fstat(file, &info) != 0) {
@@ -51,10 +53,11 @@ void answer_with_file(std::shared_ptr<http::Exchange> exchange, const std::strin
     return exchange->respond(404, "text/plain", "no such file\n");
   }
   auto size = static_cast<uint64_t>(info.st_size);
-  uint64_t end = range.last ? std::min(*range.last + 1, size) : size;
+  if (range.tail > 0) range.first = size - std::min(range.tail, size);
+  uint64_t end = range.last && *range.last < size ? *range.last + 1 : size;
   auto answer = std::make_shared<FileAnswer>(exchange, file, range.first, end);
   std::string total = std::to_string(size);
-  if (range.first > 0 && range.first >= size)
+  if (!range.whole() && range.first >= size)
     return exchange->respond(416, "text/plain", "", {{"Content-Range", "bytes */" + total}});
   if (exchange->request().method == "HEAD") {
     headers.emplace_back("Content-Length", total);
@@ -63,6 +66,7 @@ void answer_with_file(std::shared_ptr<http::Exchange> exchange, const std::strin
   if (!range.whole())
     headers.emplace_back("Content-Range", "bytes " + std::to_string(range.first) + "-" +
                                               std::to_string(end - 1) + "/" + total);
+  headers.emplace_back("Content-Length", std::to_string(end - range.first));
   exchange->limit_pauses();
   exchange->start_stream(range.whole() ? 200 : 206, kType, std::move(headers));
   answer->send();

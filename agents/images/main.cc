@@ -3,6 +3,7 @@
 
 #include "agents/images/catalog.h"
 #include "agents/images/containerd_images.h"
+#include "agents/images/pushed_server.h"
 #include "agents/images/registry.h"
 #include "agents/images/revoked.h"
 #include "bus/host/program.h"
@@ -55,7 +56,8 @@ int serve(const bus::HostProgram& program) {
   const std::string &node = given.text("node"), &address = given.text("address");
   http::DownloadOptions certificates{.ca_file = given.text("ca-file"),
                                      .certificate_file = given.text("cert"),
-                                     .key_file = given.text("key")};
+                                     .key_file = given.text("key"),
+                                     .keeps_connection = true};
   bus::Host host(program.host_options());
   bus::Ports ports = host.ports();
   auto downloader = http::Downloader::create(host.loop(), certificates);
@@ -63,17 +65,29 @@ int serve(const bus::HostProgram& program) {
   agents::ContentStore content(given.text("containerd-root"));
   images::ContainerdImages local(ports.workers, content, given.text("containerd-socket"));
   std::unique_ptr<images::Registry> registry;
+  std::optional<images::PushedServer> pushed_server;
   images::RevocationGate gate(ports, {ClusterName(credentials.cluster), Actor(credentials.actor)},
-                              [&](const auto& exchange) { registry->handle(exchange); });
+                              [&](const auto& exchange) {
+                                if (!pushed_server || !pushed_server->handle(exchange))
+                                  registry->handle(exchange);
+                              });
   auto server =
       listen(host, address, certificates, [&](const auto& exchange) { gate.handle(exchange); });
   if (!server) return program.fail(server.error());
   std::string own = address + ":" + std::to_string((*server)->port());
-  images::Catalog catalog(
-      ports, local,
-      {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
-       .node = node,
-       .address = own});
+  images::CatalogOptions options{
+      .client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
+      .node = node,
+      .address = own};
+  images::Catalog catalog(ports, local, options);
+  if (given.has("pushed-dir"))
+    pushed_server.emplace(ports, **downloader, given.text("pushed-dir"), options);
+  if (given.has("registries-dir")) {
+    std::string dir = given.text("registries-dir") + "/" + pushed::kHost;
+    Status s = make_directories(dir);
+    if (s) s = write_file(dir + "/hosts.toml", images::only_host_text(own, certificates));
+    if (!s) return program.fail(s.error());
+  }
   registry = std::make_unique<images::Registry>(ports.log, catalog, content, **downloader, node);
   Status written = write_hosts(given.text("hosts-file"), images::hosts_text(own, certificates));
   return written ? host.run() : program.fail(written.error());
@@ -82,7 +96,7 @@ int serve(const bus::HostProgram& program) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  bus::HostProgram program("kubus-images", "Gives other nodes the images that were imported here");
+  bus::HostProgram program("kubus-images", "Keeps pushed images, and passes images between nodes");
   Options& options = program.options;
   options.text("node", "NAME", "Name of this machine's Node").require();
   options.text("address", "ADDRESS", "Address to listen on, which other nodes can reach").require();
@@ -92,6 +106,8 @@ int main(int argc, char** argv) {
   options.text("cert", "FILE", "This node's certificate").require();
   options.text("key", "FILE", "Its key").require();
   options.text("hosts-file", "FILE", "hosts.toml to write for containerd").require();
+  options.text("pushed-dir", "DIR", "Directory in which this node keeps pushed images");
+  options.text("registries-dir", "DIR", "containerd's hosts.toml files, which get one for them");
   if (auto end = program.parse(argc, argv)) return *end;
   return serve(program);
 }

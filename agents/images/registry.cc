@@ -3,20 +3,15 @@
 #include <algorithm>
 
 #include "agents/images/file_answer.h"
-#include "agents/images/relay.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
+#include "services/common/net/registry/protocol.h"
+#include "services/common/net/registry/relay.h"
 
 namespace kubus::images {
 namespace {
 
 constexpr const char* kNodes = "system:nodes";
-
-void refuse(http::Exchange& exchange, int status, const char* code, const std::string& why) {
-  std::string text = R"({"errors":[{"code":")" + std::string(code) + R"(","message":")";
-  append_json_escaped(why, &text);
-  exchange.respond(status, "application/json", text + "\"}]}");
-}
 
 http::Headers headers_of(const std::string& digest) {
   return {{"Docker-Content-Digest", digest}};
@@ -26,6 +21,12 @@ std::string quoted(const std::string& text) {
   std::string out = "\"";
   append_json_escaped(text, &out);
   return out + "\"";
+}
+
+std::string access_text(const http::DownloadOptions& certificates) {
+  return "  capabilities = [\"pull\", \"resolve\"]\n  ca = " + quoted(certificates.ca_file) +
+         "\n  client = [[" + quoted(certificates.certificate_file) + ", " +
+         quoted(certificates.key_file) + "]]\n";
 }
 
 }  // namespace
@@ -45,20 +46,21 @@ void Registry::handle(const std::shared_ptr<http::Exchange>& exchange) {
   const http::HttpRequest& request = exchange->request();
   const auto& groups = request.peer.groups;
   if (std::find(groups.begin(), groups.end(), kNodes) == groups.end())
-    return refuse(*exchange, 403, "DENIED", "only nodes of this cluster can read its images");
+    return refuse(*exchange,
+                  Error(Code::kForbidden, "only nodes of this cluster can read its images"));
   if (request.method != "GET" && request.method != "HEAD")
-    return refuse(*exchange, 405, "UNSUPPORTED", "this registry is read-only");
+    return refuse(*exchange, Error(Code::kMethodNotAllowed, "this registry is read-only"));
   if (request.path == "/v2") return exchange->respond(200, "application/json", "{}");
   auto wanted = read_wanted(request);
-  if (!wanted) return refuse(*exchange, 404, "NAME_UNKNOWN", "there is no " + request.path);
+  if (!wanted) return refuse(*exchange, Error(Code::kNotFound, "there is no " + request.path));
   bool tag = wanted->reference.find(':') == std::string::npos;
   if (tag && wanted->manifest)
     wanted->reference = catalog_.digest_of(wanted->repository + ":" + wanted->reference);
   if (std::string path = file_of(*wanted); !path.empty()) return send_file(exchange, *wanted, path);
   // Only for this node: otherwise two nodes could send each other a request for ever.
   if (request.peer.user == user_ && !wanted->reference.empty()) return fetch(exchange, *wanted);
-  refuse(*exchange, 404, wanted->manifest ? "MANIFEST_UNKNOWN" : "BLOB_UNKNOWN",
-         "no such part of an imported image of " + wanted->repository);
+  refuse(*exchange, refusal(Code::kNotFound, wanted->manifest ? "MANIFEST_UNKNOWN" : "BLOB_UNKNOWN",
+                            "no such part of an imported image of " + wanted->repository));
 }
 
 // Nodes can read the images that were imported, but no others that this node has.
@@ -96,9 +98,12 @@ void Registry::fetch(const std::shared_ptr<http::Exchange>& exchange, const Want
 }
 
 std::string hosts_text(const std::string& address, const http::DownloadOptions& certificates) {
-  return "[host." + quoted("https://" + address) + "]\n  capabilities = [\"pull\", \"resolve\"]\n" +
-         "  ca = " + quoted(certificates.ca_file) + "\n  client = [[" +
-         quoted(certificates.certificate_file) + ", " + quoted(certificates.key_file) + "]]\n";
+  return "[host." + quoted("https://" + address) + "]\n" + access_text(certificates);
+}
+
+// containerd 1.6 rejects a file without the table "host".
+std::string only_host_text(const std::string& address, const http::DownloadOptions& certificates) {
+  return "server = " + quoted("https://" + address) + "\n" + access_text(certificates) + "[host]\n";
 }
 
 }  // namespace kubus::images

@@ -52,5 +52,7 @@ class Registry {
 // Returns the configuration that makes containerd try the registry at `address` first, for the
 // images of all registries.
 std::string hosts_text(const std::string& address, const http::DownloadOptions& certificates);
+// Returns a hosts.toml by which containerd asks no other server, and never looks the host up.
+std::string only_host_text(const std::string& address, const http::DownloadOptions& certificates);
 
 }  // namespace kubus::images

@@ -9,11 +9,11 @@
 #include <filesystem>
 #include <fstream>
 
-#include "agents/images/relay.h"
 #include "bus/kit/testing/cluster.h"
 #include "services/common/host/image/name.h"
 #include "services/common/host/image/sha256.h"
 #include "services/common/host/pki/pki.h"
+#include "services/common/net/registry/relay.h"
 
 namespace kubus::images {
 namespace {
@@ -269,7 +269,7 @@ TEST_F(RelayTest, AnAnswerThatNobodyCanCompleteBreaksOff) {
 
 TEST(Range, ReadsWhatContainerdSends) {
   EXPECT_TRUE(read_range("").whole());
-  EXPECT_TRUE(read_range("bytes=-5").whole());
+  EXPECT_EQ(range_text(read_range("bytes=-5")), "bytes=-5");
   EXPECT_TRUE(read_range("bytes=5-3").whole());
   EXPECT_EQ(read_range("bytes=7-").first, 7u);
   EXPECT_EQ(read_range("bytes=7-9").last, 9u);

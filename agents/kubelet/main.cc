@@ -8,7 +8,9 @@
 #include "agents/kubelet/probes/edge/socket_network.h"
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
+#include "services/common/host/image/hosts_file.h"
 #include "services/common/host/node/stop_request.h"
+#include "services/common/host/os/files.h"
 #include "services/common/net/bytestream/program.h"
 #include "services/common/net/bytestream/server.h"
 
@@ -100,6 +102,9 @@ int main(int argc, char** argv) {
   settings.client = {.cluster = ClusterName(program.credentials().cluster),
                      .actor = Actor(program.credentials().actor)};
   settings.node.stream_endpoint = (*streams)->endpoint();
+  settings.node.images_port = [file = settings.images.imported_host_file] {
+    return agents::port_of_imported_host(read_or_empty(file));
+  };
   settings.node.stream_key = (*streams)->public_key();
   settings.device_plugins =
       kubelet::make_device_plugins(host.loop(), settings.state_dir + "/device-plugins", post);

@@ -20,7 +20,9 @@
   X(gc)                      \
   X(nodelifecycle)           \
   X(podgc)                   \
+  X(imagecopies)             \
   X(lastoutputs)             \
+  X(oldimages)               \
   X(volumes)                 \
   X(volumeattachments)       \
   X(autoscaler)              \

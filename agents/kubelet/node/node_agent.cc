@@ -51,6 +51,7 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
   report_.taints = options.taints;
   report_.runtime.name = "containerd";
   if (!options.state_dir.empty()) report_.volumes_dir = options.state_dir + "/volumes";
+  images_port_ = options.images_port;
   renew_every_ = options.renew_every;
   cni_conf_dir_ = options.cni_conf_dir;
   nodes_.on_change([this](const kit::Informer::Change& c) {
@@ -153,6 +154,9 @@ bool NodeAgent::waits_for_plugin() const {
 }
 
 void NodeAgent::judge() {
+  if (std::string port = images_port_ ? images_port_() : "";
+      std::exchange(report_.images_port, port) != port)
+    reconciler_.add(report_.name);
   bool was = report_.ready;
   std::string why = report_.why_not;
   report_.ready = prepared_ && state_.runtime_ready && state_.network_ready;

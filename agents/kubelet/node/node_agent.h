@@ -30,6 +30,8 @@ struct NodeOptions {
   std::string allowed_sysctls = {};  // separated by commas
   nodes::Labels labels = {};
   std::vector<nodes::Taint> taints = {};
+  // Returns the port of the node's image server; "" until that has started. Null: it has none.
+  std::function<std::string()> images_port = {};
 };
 
 class NodeAgent {
@@ -87,7 +89,7 @@ class NodeAgent {
   bus::Duration renew_every_;
   std::optional<bus::Instant> renewed_;
   std::function<bool()> pods_checked_;  // null once they are
-  std::function<std::string()> list_failure_;
+  std::function<std::string()> list_failure_, images_port_;
   bus::Instant started_;
   bool images_known_ = false;
   bool waits_for_range_ = false;  // the runtime lacks a network, and the Node a Pod range

@@ -13,6 +13,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/os.h"
@@ -118,6 +119,7 @@ json::object annotations_of(const NodeReport& r) {
   if (!r.allowed_sysctls.empty()) out[nodes::kAllowedSysctls] = r.allowed_sysctls;
   if (r.stream_endpoint.empty()) return out;
   out[stream::kEndpointAnnotation] = r.stream_endpoint;
+  if (!r.images_port.empty()) out[pushed::kPortAnnotation] = r.images_port;
   out[stream::kKeyAnnotation] = r.stream_key;
   out[kept::kHoursAnnotation] = std::to_string(r.keep_hours);
   return out;
@@ -332,6 +334,9 @@ std::string node_metadata_patch(const Object& node, const NodeReport& r) {
   }
   if (r.allowed_sysctls.empty() && node.annotation(nodes::kAllowedSysctls))
     wanted[nodes::kAllowedSysctls] = nullptr;
+  else if (!r.stream_endpoint.empty() && r.images_port.empty() &&
+           node.annotation(pushed::kPortAnnotation))
+    wanted[pushed::kPortAnnotation] = nullptr;
   else if (same)
     return options_patch(node, r);
   return json::serialize(json::object{{"metadata", {{"annotations", std::move(wanted)}}}});

@@ -31,6 +31,7 @@ struct NodeReport {
   std::vector<nodes::Taint> taints = {};
   std::optional<std::vector<RuntimeHandler>> handlers = {};  // not set: not known yet
   std::string allowed_sysctls = {};                          // separated by commas
+  std::string images_port = {};                              // of the image server; "": none
 };
 
 // The object to register with: labels, taints and status. The store assigns the Pod network.

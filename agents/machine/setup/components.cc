@@ -30,6 +30,8 @@
 #include "services/common/host/os/programs.h"
 #include "services/common/host/pki/bundles.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/acme/names.h"
+#include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/requests/names.h"
 
 namespace kubus::machine {
@@ -98,6 +100,20 @@ ChildSpec keeper_with_proxies(const std::string& name, const Layout& layout) {
 ChildSpec elected(const std::string& name, const Layout& layout, std::vector<std::string> more) {
   if (auto plane = plane_of(layout)) more.insert(more.end(), {"--member", plane->member});
   return own(name, layout, name, std::move(more));
+}
+
+ChildSpec acme_of(const ClusterConfig& c, const Layout& layout) {
+  constexpr const char* kLetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory";
+  ChildSpec spec = own("acme", layout, acme::kActor,
+                       {"--state", layout.run(), "--email=" + c.acme_email, "--directory",
+                        c.acme_directory.empty() ? kLetsEncrypt : c.acme_directory, "--domains",
+                        fmt::to_string(fmt::join(c.acme_domains, ",")), "--weekly-limit",
+                        std::to_string(c.acme_weekly_limit)});
+  if (auto plane = plane_of(layout)) spec.argv.insert(spec.argv.end(), {"--member", plane->member});
+  if (!c.acme_check) spec.argv.emplace_back("--no-check");
+  if (!c.acme_ca.empty()) spec.argv.push_back("--ca=" + c.acme_ca);
+  spec.uses_proxies = true;
+  return spec;
 }
 
 // A node port would take the connections of the program that listens there.
@@ -204,10 +220,26 @@ std::string imported_host_file(const Layout& layout) {
 ChildSpec images_of(const ClusterConfig& c, const Layout& layout) {
   std::string dir = layout.containerd();
   return own("images", layout, "images:" + c.node,
-             {"--node", c.node, "--address", c.address, "--containerd-root", dir + "/root",
-              "--containerd-socket", agents::containerd_socket(dir), "--hosts-file",
-              imported_host_file(layout), "--ca-file", layout.pki("ca.crt"), "--cert",
-              layout.pki("node.crt"), "--key", layout.pki("node.key")});
+             {"--node",
+              c.node,
+              "--address",
+              c.address,
+              "--containerd-root",
+              dir + "/root",
+              "--containerd-socket",
+              agents::containerd_socket(dir),
+              "--hosts-file",
+              imported_host_file(layout),
+              "--ca-file",
+              layout.pki("ca.crt"),
+              "--cert",
+              layout.pki("node.crt"),
+              "--key",
+              layout.pki("node.key"),
+              "--registries-dir",
+              dir + "/registries",
+              "--pushed-dir",
+              layout.dir + "/" + pushed::kDirectory});
 }
 
 // The ports of this machine that its Pods also use without a Service, for example to read metrics.
@@ -540,6 +572,8 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
                                 layout.pki("front-proxy.crt"),
                                 "--front-proxy-key",
                                 layout.pki("front-proxy.key")};
+  more.insert(more.end(),
+              {"--node-cert", layout.pki("node.crt"), "--node-key", layout.pki("node.key")});
   if (c.address != c.listen) more.insert(more.end(), {"--listen", c.address + port});
   if (std::string shared = shared_api_address(layout); !shared.empty())
     more.insert(more.end(), {"--listen", shared + port});
@@ -583,6 +617,7 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
     out.push_back(elected("scheduler", layout, {}));
   out.push_back(controllers_of(c, layout));
   add_cloud(c, layout, &out);
+  if (!c.acme_email.empty() && !is_trial(layout)) out.push_back(acme_of(c, layout));
   if (read_needs(layout).subscriptions && !is_trial(layout)) {
     out.push_back(elected("subscriptions", layout,
                           {"--allow-addresses", c.subscription_addresses, "--dashboard",

@@ -68,10 +68,17 @@ ContentStore::Contents ContentStore::contents_of(const std::string& digest) cons
   return out;
 }
 
+bool is_manifest_type(std::string_view media_type) {
+  return media_type == "application/vnd.oci.image.manifest.v1+json" ||
+         media_type == "application/vnd.oci.image.index.v1+json" ||
+         media_type == "application/vnd.docker.distribution.manifest.v2+json" ||
+         media_type == "application/vnd.docker.distribution.manifest.list.v2+json";
+}
+
 std::string manifest_type(const std::string& text) {
   json::object manifest = parsed(text);
   std::string type = string_in(manifest, "mediaType");
-  if (!type.empty()) return type;
+  if (is_manifest_type(type)) return type;
   return manifest.if_contains("manifests") ? "application/vnd.oci.image.index.v1+json"
                                            : "application/vnd.oci.image.manifest.v1+json";
 }

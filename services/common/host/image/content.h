@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <string_view>
 
 namespace kubus::agents {
 
@@ -27,7 +28,8 @@ class ContentStore {
   std::string dir_;
 };
 
-// Returns the media type of a manifest or index.
+bool is_manifest_type(std::string_view media_type);
+// Returns the media type of a manifest or index. It is one of these, whatever the text states.
 std::string manifest_type(const std::string& text);
 
 }  // namespace kubus::agents

@@ -32,4 +32,10 @@ inline std::string imported_host_in(const std::string& file) {
   return file.substr(begin, end - begin);
 }
 
+// Returns the port in the content of that section; "" if it has none.
+inline std::string port_of_imported_host(const std::string& host) {
+  size_t end = host.find("\"]"), colon = host.rfind(':', end);
+  return end == std::string::npos ? "" : host.substr(colon + 1, end - colon - 1);
+}
+
 }  // namespace kubus::agents

@@ -3,7 +3,9 @@
 
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/placement/model/snapshot.h"
+#include "services/common/net/bytestream/keys.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -58,6 +60,9 @@ Facts facts_of(const Object& node, Names& names) {
   out.present = true;
   add_labels(node, names, &out);
   out.os = out.label(names.intern(kOs)).value_or(kNoName);
+  // Simulated nodes have no byte streams, and run any image.
+  out.lacks_pushed_images =
+      node.annotation(stream::kEndpointAnnotation) && !node.annotation(pushed::kPortAnnotation);
   out.zone = node.label("topology.kubernetes.io/zone").value_or("");
   if (const auto* spec = node.as<core::v1::Node>()->spec()) {
     out.unschedulable = spec->unschedulable().value_or(false);

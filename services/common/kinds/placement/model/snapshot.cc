@@ -23,6 +23,7 @@ ChangeSet difference(const Facts& before, const Facts& now) {
   ChangeSet out = kNoChange;
   if (before.labels != now.labels) out |= kLabels;
   if (before.taints != now.taints) out |= kTaints;
+  if (before.lacks_pushed_images && !now.lacks_pushed_images) out |= kSchedulable;
   if (before.unschedulable && !now.unschedulable) out |= kSchedulable;
   if (allocatable_changed(before, now)) out |= kAllocatable;
   return out;

@@ -1,14 +1,14 @@
-#include "agents/images/relay.h"
+#include "services/common/net/registry/relay.h"
 
 #include <optional>
 
-#include "agents/images/file_answer.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/image/content.h"
+#include "services/common/net/registry/protocol.h"
 
 namespace kubus::images {
 namespace {
 
-constexpr size_t kMaxManifest = 4 << 20;
 // Without a byte in between, so often for each server.
 constexpr size_t kTries = 2;
 
@@ -47,7 +47,7 @@ class Relay : public std::enable_shared_from_this<Relay> {
 
 void Relay::next() {
   if (failures_ >= kTries * job_.servers.size()) return give_up();  // or no server is left
-  Range rest{job_.range.first + received_, job_.range.last};
+  Range rest{job_.range.first + received_, job_.range.last, job_.range.tail};
   http::Headers headers;
   if (!rest.whole()) headers.emplace_back("Range", range_text(rest));
   auto self = shared_from_this();
@@ -60,18 +60,31 @@ void Relay::next() {
 
 // Without an end, the client knows that a started answer is incomplete.
 void Relay::give_up() {
-  if (!started_) exchange_->respond(404, "text/plain", "no node has " + job_.target + "\n");
+  Error why = job_.reports_outage && failures_ > 0
+                  ? Error(Code::kUnavailable, "the nodes that may have this content don't answer")
+                  : refusal(Code::kNotFound, job_.manifest ? "MANIFEST_UNKNOWN" : "BLOB_UNKNOWN",
+                            "no node has this content");
+  if (!started_) refuse(*exchange_, why);
   end();
 }
 
 void Relay::on_begin(int status, const http::Headers& headers) {
   if (status == 404) return leave_out();
-  bool partial = job_.range.first + received_ > 0 || job_.range.last;
+  std::string range = http::first_header(headers, "content-range");
+  if (status == 416 && !started_) {
+    refuse(*exchange_, refusal(Code::kBadRequest, kRangeInvalid, "the blob ends before the range"),
+           {{"Content-Range", range}});
+    return end();
+  }
+  bool partial = received_ > 0 || !job_.range.whole();
   if (status != (partial ? 206 : 200)) return fail("status " + std::to_string(status));
   if (started_ || job_.manifest) return;
   started_ = true;
-  if (partial)
-    job_.headers.emplace_back("Content-Range", http::first_header(headers, "content-range"));
+  if (partial) job_.headers.emplace_back("Content-Range", range);
+  if (job_.range.tail > 0)
+    job_.range = {leading_integer<uint64_t>(range.substr(range.find(' ') + 1))};
+  if (std::string length = http::first_header(headers, "content-length"); !length.empty())
+    job_.headers.emplace_back("Content-Length", length);
   exchange_->limit_pauses();
   exchange_->start_stream(status, "application/octet-stream", job_.headers);
 }
@@ -81,7 +94,7 @@ void Relay::on_data(std::string_view part) {
   received_ += part.size();
   if (job_.manifest) {
     manifest_.append(part);
-    if (manifest_.size() > kMaxManifest) give_up();
+    if (manifest_.size() > kMaxManifestBytes) give_up();
     return;
   }
   exchange_->write(http::text_chunk(std::string(part)));
@@ -135,8 +148,6 @@ void Relay::end() {
 
 void relay(http::Downloader& downloader, bus::Log& log, std::shared_ptr<http::Exchange> exchange,
            RelayJob job) {
-  if (job.servers.empty())
-    return exchange->respond(404, "text/plain", "no node has " + job.target + "\n");
   std::make_shared<Relay>(downloader, log, std::move(exchange), std::move(job))->start();
 }
 

@@ -1,0 +1,21 @@
+// What a pushed manifest or index consists of. Blocks while it reads files.
+#pragma once
+
+#include <string>
+
+#include "schemas/lib/base/result.h"
+#include "services/common/kinds/images/pushed.h"
+
+namespace kubus::images {
+
+// Returns the file of a blob. The digest must be valid.
+inline std::string blob_file(const std::string& dir, const std::string& digest) {
+  return dir + "/" + digest.substr(digest.find(':') + 1);
+}
+
+// Returns the digest, blobs, size and platforms of an image. Refuses a malformed manifest, and one
+// that names a blob which isn't in `dir`: containerd would take that from another namespace's
+// image.
+Result<pushed::Image> describe(const std::string& dir, const std::string& digest);
+
+}  // namespace kubus::images
