@@ -4,5 +4,6 @@ component(gateway
        kubus_gateway_remote kubus_structural kubus_validation kubus_dashboard Boost::json
   TEST_DEPS kubus_bus_kit_testing kubus_bus_sim)
 add_subdirectory(history)
+add_subdirectory(registry)
 add_subdirectory(sessions)
-target_link_libraries(main_of_kubus_gateway PUBLIC kubus_gateway_history kubus_gateway_sessions)
+target_link_libraries(main_of_kubus_gateway PUBLIC kubus_gateway_history kubus_gateway_registry kubus_gateway_sessions)

@@ -204,6 +204,8 @@ void Gateway::handle_authenticated(std::shared_ptr<Exchange> exchange) {
   if (aggregator_ &&
       aggregator_->answer(exchange, [this](auto e) { handle_authenticated(std::move(e)); }))
     return;
+  if (registry_ && !r.segments.empty() && r.segments.front() == "v2")
+    return registry_(std::move(exchange));
   if (history_ && !r.segments.empty() && r.segments.front() == "history")
     return history_(std::move(exchange));
   auto path = parse_resource_path(r.segments, ports_.kinds);

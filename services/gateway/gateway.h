@@ -46,6 +46,8 @@ class Gateway {
   reach::Https& https() { return *https_; }  // after reach_servers()
   // Passes authenticated requests below /history to `handler`.
   void serve_history(HttpServer::Handler handler) { history_ = std::move(handler); }
+  // The same for /v2.
+  void serve_registry(HttpServer::Handler handler) { registry_ = std::move(handler); }
   // Lets the gateway call conversion webhooks and aggregated APIs.
   void reach_servers(std::unique_ptr<reach::Dialer> dialer,
                      std::function<FrontProxy()> front_proxy);
@@ -81,7 +83,7 @@ class Gateway {
   CustomObjects custom_{ports_, client_};
   std::unique_ptr<Aggregator> aggregator_;
   Hub hub_;
-  HttpServer::Handler history_;
+  HttpServer::Handler history_, registry_;
   Lists lists_;
   Metrics metrics_;
   Monitoring monitoring_;

@@ -6,11 +6,35 @@
 #include "services/gateway/history/bus_questions.h"
 #include "services/gateway/history/history_api.h"
 #include "services/gateway/options.h"
+#include "services/gateway/registry/entrance.h"
+#include "services/gateway/registry/registry.h"
 #include "services/gateway/sessions/sessions.h"
 #include "services/gateway/webhooks/caller.h"
 
+namespace {
+
+using namespace kubus;
+
+// Returns null without a certificate for the nodes.
+std::unique_ptr<gateway::registry::Registry> serve_images(const OptionValues& given,
+                                                          bus::Host& host,
+                                                          gateway::Gateway& gateway,
+                                                          http::HttpOptions* server) {
+  if (!given.has("node-cert")) return nullptr;
+  auto registry = std::make_unique<gateway::registry::Registry>(
+      host.loop(), host.ports(), gateway.client(),
+      http::DownloadOptions{.ca_file = server->client_ca_file,
+                            .certificate_file = given.text("node-cert"),
+                            .key_file = given.text("node-key"),
+                            .keeps_connection = true});
+  gateway.serve_registry(std::bind_front(&gateway::registry::Registry::handle, registry.get()));
+  server->streams_body = gateway::registry::is_upload;
+  return registry;
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
-  using namespace kubus;
   bus::HostProgram program("kubus-gateway", "Serves the Kubernetes API");
   gateway::declare_options(&program.options);
   if (auto end = program.parse(argc, argv)) return *end;
@@ -59,13 +83,14 @@ int main(int argc, char** argv) {
     questions.emplace(host.ports(), gateway.client().subjects(), history);
   gateway.serve_history(
       [&](std::shared_ptr<gateway::Exchange> e) { history.answer(std::move(e)); });
+  auto images = is_live ? serve_images(program.values(), host, gateway, &options->http) : nullptr;
   dashboard::PageSession page{"gateway", credentials.cluster, ""};
   gateway::Sessions sessions(host.ports().clock, host.ports().random, gateway.https(),
                              gateway::providers_for_sessions(gateway.id_tokens()),
                              [&](std::shared_ptr<gateway::Exchange> e) {
                                if (dashboard::is_for_page(e->request()))
                                  return dashboard::answer_page(*e, page);
-                               gateway.handle(std::move(e));
+                               gateway.handle(gateway::registry::enter(std::move(e)));
                              });
   gateway::HttpServer server(host.loop(), host.ports().log, options->http,
                              std::bind_front(&gateway::Sessions::handle, &sessions));

@@ -43,6 +43,8 @@ void declare_options(Options* options) {
   options->text("provider-keys", "FILE", "File in which their keys are kept across restarts");
   options->text("front-proxy-cert", "FILE", "Certificate that is shown to aggregated servers, PEM");
   options->text("front-proxy-key", "FILE", "Private key of that certificate, PEM");
+  options->text("node-cert", "FILE", "Certificate that is shown to the nodes' image servers, PEM");
+  options->text("node-key", "FILE", "Private key of that certificate, PEM");
   options->number("exported-at", "NANOSECONDS", "Unix time of the export that a replay serves", 0);
 }
 
