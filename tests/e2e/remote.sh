@@ -117,7 +117,6 @@ refuse revoked ann get pods --kubeconfig bob.yaml
 say "verbs about the machine say that they need it"
 refuse "run it on a machine of the cluster" ann status
 refuse "run it on a machine of the cluster" ann down --kubeconfig admin.yaml
-refuse "run it on a machine of the cluster" ann image import web.tar --kubeconfig admin.yaml
 
 say "scripts on the machine aren't redirected"
 mkdir -p "$work/root/.kubus" "$work/root/.kube"

@@ -1,0 +1,49 @@
+#include "cli/images/workspace.h"
+
+#include <atomic>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/post.hpp>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <thread>
+
+#include "services/common/host/os/environment.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
+
+namespace kubus::cli {
+
+Result<std::unique_ptr<Workspace>> Workspace::create(Session& session) {
+  std::string parent = environment_value("TMPDIR");
+  if (parent.empty()) parent = exists("/var/tmp") ? "/var/tmp" : "/tmp";
+  std::string folder = parent + "/kubus-image-XXXXXX";
+  if (::mkdtemp(folder.data()) == nullptr)
+    return errno_error("can't create a folder in " + parent + " (TMPDIR chooses another place)");
+  return std::unique_ptr<Workspace>(new Workspace(session, std::move(folder)));
+}
+
+Workspace::~Workspace() {
+  std::error_code ignored;
+  std::filesystem::remove_all(folder_, ignored);
+}
+
+Status Workspace::run(const std::vector<std::string>& command,
+                      const std::map<std::string, std::string>& variables) {
+  Result<Ended> ended = Ended{};
+  std::atomic<bool> has_ended = false;
+  std::thread runner([&] {
+    ended = run_program(command, Capture::kBoth, {}, variables);
+    has_ended = true;
+    boost::asio::post(session_.host().loop(), [] {});
+  });
+  bool finished = session_.run_until([&] { return has_ended.load(); });
+  runner.join();
+  if (!finished) return Error(Code::kTimeout, "interrupted");
+  if (!ended) return ended.error();
+  if (ended->succeeded()) return {};
+  std::fprintf(stderr, "%s\n", ended->output.c_str());
+  return Error(Code::kBadRequest, command[0] + " " + command[1] + " failed");
+}
+
+}  // namespace kubus::cli
