@@ -4,6 +4,7 @@
 #include "cli/compose/merge.h"
 #include "cli/compose/service.h"
 #include "cli/compose/values.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -48,11 +49,24 @@ void add_build_option(Service& s, const std::string& name, const Node& value,
   }
 }
 
+// "linux/arm64/v8" → "arm64"
+std::string architecture_of_platform(std::string_view platform) {
+  std::string_view name = take_until(&platform, '/');
+  if (name == "linux") name = take_until(&platform, '/');
+  return std::string(name == "x86_64" ? "amd64" : name == "aarch64" ? "arm64" : name);
+}
+
 }  // namespace
+
+void set_platform(Service& s, const Node& v) {
+  if (!s.build) return s.report.note(v, "platform has no effect: the image decides");
+  s.build->architecture = architecture_of_platform(v.text);
+}
 
 void set_build(Service& s, const Node& v) {
   Build out;
   out.place = v.place();
+  out.service = s.name;
   out.image = s.node.text_of("image");
   out.may_be_pulled = !out.image.empty();
   out.always = s.node.text_of("pull_policy") == "build";

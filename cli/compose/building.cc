@@ -1,99 +1,350 @@
 #include "cli/compose/building.h"
 
-#include <cstdio>
-#include <cstdlib>
-#include <filesystem>
+#include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdio>
+
+#include "cli/compose/builder.h"
+#include "cli/compose/selecting.h"
 #include "cli/objects/importing.h"
 #include "schemas/images/v1/images_generated.h"
+#include "schemas/lib/base/architecture.h"
+#include "schemas/lib/base/error_codes.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
+#include "services/common/host/image/content.h"
 #include "services/common/host/image/name.h"
-#include "services/common/host/os/files.h"
-#include "services/common/host/os/programs.h"
+#include "services/common/kinds/images/uses.h"
 
 namespace kubus::cli::compose {
 namespace {
 
-// A docker client without an engine is installed, but doesn't work.
-std::string find_builder() {
-  for (const char* program : {"docker", "podman", "buildah"}) {
-    auto ended = run_program({program, "info"});
-    if (ended && ended->succeeded()) return program;
+namespace json = boost::json;
+using Purpose = BuildOptions::Purpose;
+
+constexpr size_t kContentTagDigits = 12;
+constexpr const char* kArchitectureLabel = "kubernetes.io/arch";
+
+struct ChosenImage {
+  std::string name = {};          // "": the name in the file
+  std::string architecture = {};  // of the nodes that its Pods are limited to; "": no limit
+};
+
+json::object& pod_spec_in(json::object& workload) {
+  return make_object(make_object(make_object(workload, "spec"), "template"), "spec");
+}
+
+// Returns the containers of a Pod, also those that run first.
+std::vector<json::object*> containers_in(json::object& pod) {
+  std::vector<json::object*> out;
+  for (const char* list : {"containers", "initContainers"}) {
+    if (!pod.contains(list)) continue;
+    for (json::value& container : make_array(pod, list)) out.push_back(&container.as_object());
   }
-  return "";
+  return out;
 }
 
-Status run_builder(const std::vector<std::string>& command, const Build& build) {
-  auto ended = run_program(command);
-  if (!ended) return ended.error();
-  if (ended->succeeded()) return {};
-  std::fputs(ended->output.c_str(), stderr);
-  return Error(Code::kBadRequest, build.place + ": " + command[0] + " " + command[1] + " failed");
+// The next import overwrites such an image, and no registry has it.
+bool is_overwritten_by_imports(const std::string& full_name) {
+  return full_name.starts_with("kubus.local/") && full_name.ends_with(":latest");
 }
 
-Status build_in(const std::string& folder, Session& session, const std::string& builder,
-                const Build& build) {
-  // With the registry in the name, podman and buildah don't put "localhost/" before it.
-  std::string image = agents::full_name(build.image), archive = folder + "/image.tar";
-  std::vector<std::string> command{builder, "build", "--tag=" + image};
-  if (!build.dockerfile_text.empty()) {
-    if (Status s = write_file(folder + "/Dockerfile", build.dockerfile_text); !s) return s;
-    command.push_back("--file=" + folder + "/Dockerfile");
+// A container that names an image.
+struct ImageUser {
+  json::object *workload, *container;
+};
+
+class ImageChooser {
+ public:
+  ImageChooser(const Invocation& call, Session& session, const BuildOptions& options)
+      : call_(call), session_(session), options_(options), program_(options.builder) {}
+
+  // Chooses the image for the containers that have `name`. `build` may be null.
+  Status choose(const std::string& name, const Build* build, const std::vector<ImageUser>& users) {
+    auto deployed = deployed_image(users);
+    if (!deployed) return deployed.error();
+    auto page = session_.list_all(pushed::kind(), options_.ns, "", "");
+    pushed_ = page ? std::move(page->items) : std::vector<Object>();
+    if (!page && outcome_unknown(page.error().code)) return page.error();
+    knows_pushed_images_ = page.ok();
+    constraints_ = value_in(pod_spec_in(*users[0].workload), "nodeSelector");
+    auto chosen = build != nullptr ? built_image(*build, *deployed) : copy_import(name, *deployed);
+    if (!chosen) return chosen.error();
+    if (chosen->name.empty()) return {};
+    for (const auto& [workload, container] : users) {
+      (*container)["image"] = chosen->name;
+      (*container)["imagePullPolicy"] = "IfNotPresent";
+      if (!chosen->architecture.empty())
+        make_object(pod_spec_in(*workload), "nodeSelector")[kArchitectureLabel] =
+            chosen->architecture;
+    }
+    return {};
   }
-  command.insert(command.end(), build.arguments.begin(), build.arguments.end());
-  if (Status s = run_builder(command, build); !s) return s;
-  command = {builder, "save", "--output=" + archive, image};
-  if (builder == "buildah")
-    command = {builder, "push", image, "docker-archive:" + archive + ":" + image};
-  if (Status s = run_builder(command, build); !s) return s;
-  return import_archive(session, archive);
-}
 
-Status build_image(Session& session, const std::string& builder, const Build& build) {
-  std::printf("building %s with %s\n", build.image.c_str(), builder.c_str());
-  std::fflush(stdout);
-  // The archive may be too large for /tmp.
-  std::string folder = session.layout().containerd() + "/build-XXXXXX";
-  if (::mkdtemp(folder.data()) == nullptr) return Error(Code::kInternal, "can't create " + folder);
-  Status built = build_in(folder, session, builder, build);
-  std::error_code ignored;
-  std::filesystem::remove_all(folder, ignored);
-  return built;
-}
+ private:
+  bool changes_cluster() const {
+    return options_.purpose == Purpose::kUp || options_.purpose == Purpose::kBuild;
+  }
+  bool can_import() { return !session_.is_remote() && check_can_import(session_.layout()); }
+  agents::ContentStore imported_content() {
+    return agents::ContentStore(session_.layout().containerd() + "/root");
+  }
+  Result<RegistryClient>& registry() {
+    if (!registry_) registry_.emplace(RegistryClient::connect(call_, session_));
+    return *registry_;
+  }
+  void print(const std::string& line) const {
+    std::fprintf(changes_cluster() ? stdout : stderr, "%s\n", line.c_str());
+    std::fflush(stdout);
+  }
+
+  // Returns the image that the first of these containers has in the cluster.
+  Result<ChosenImage> deployed_image(const std::vector<ImageUser>& users) {
+    for (const auto& [workload, container] : users) {
+      const schema::KindInfo* kind =
+          call_.kinds.by_api_version(text_in(*workload, "apiVersion"), text_in(*workload, "kind"));
+      auto found = session_.get({kind, options_.ns, string_in(workload->at("metadata"), "name")});
+      if (!found && found.error().code != Code::kNotFound) return found.error();
+      if (!found) continue;
+      json::value whole = codec::to_value(*kind, found->bytes());
+      json::object& pod = pod_spec_in(whole.as_object());
+      for (const json::object* now : containers_in(pod)) {
+        if (text_in(*now, "name") != text_in(*container, "name")) continue;
+        return ChosenImage{agents::full_name(string_in(*now, "image")),
+                           string_in(value_in(pod, "nodeSelector"), kArchitectureLabel)};
+      }
+    }
+    return ChosenImage{};
+  }
+
+  // Returns the name of the service's build that was pushed last; "": there is none.
+  std::string latest_build(const Build& build) const {
+    std::pair<int64_t, std::string> latest;
+    for (const Object& object : pushed_) {
+      pushed::Image image = pushed::Image::of(object);
+      for (const std::string& tag : std::vector(image.tags)) {
+        image.tags = {tag};
+        if (image.repository != build.service || pushed::has_chosen_tag(image)) continue;
+        std::string name = pushed::Reference{image.ns, image.repository, tag}.text();
+        latest = std::max(latest, {image.pushed_at_ms, name});
+      }
+    }
+    return latest.second;
+  }
+
+  // Gives Pods a copy of an imported image, to which an undo can return.
+  Result<ChosenImage> copy_import(const std::string& name, const ChosenImage& deployed) {
+    auto parts = agents::parse_image(name);
+    if (!parts || deployed.name == name || !knows_pushed_images_) return ChosenImage{};
+    pushed::Reference copy{options_.ns, "imported/" + parts->repository};
+    auto digest = imported_digest(session_, name);
+    if (!digest || digest->empty()) {
+      auto running = pushed::parse_reference(deployed.name);
+      return ChosenImage{running && running->repository == copy.repository ? deployed.name : ""};
+    }
+    copy.tag = digest->substr(digest->find(':') + 1, kContentTagDigits);
+    if (pushed::find(pushed_, copy)) return ChosenImage{copy.text()};
+    bool can_copy = options_.purpose != Purpose::kConfig && can_import() &&
+                    node_without_pushes().empty() &&
+                    imported_content().contents_of(*digest).complete;
+    if (!changes_cluster()) return ChosenImage{can_copy ? copy.text() : ""};
+    auto path_of = [this](const std::string& blob) { return imported_content().find(blob); };
+    Result<SentLayers> sent =
+        Error(Code::kUnavailable,
+              "that needs `up` on the machine of the import, and nodes that run pushed images");
+    if (can_copy && !registry()) sent = registry().error();
+    if (can_copy && registry())
+      sent = registry()->push({read_image_document(path_of(*digest)), path_of}, copy);
+    if (sent) return ChosenImage{copy.text()};
+    std::fprintf(stderr, "Warning: can't keep a copy of %s for an undo: %s\n", name.c_str(),
+                 sent.error().message.c_str());
+    return ChosenImage{};
+  }
+
+  // Returns a node that can't run pushed images, such as one of 0.2.0; "": there is none.
+  std::string node_without_pushes() {
+    auto nodes = session_.list_all(schema::builtin_kind("", "nodes"), "", "", "");
+    if (!nodes) return "";
+    for (const Object& node : nodes->items) {
+      if (!node.annotation(pushed::kPortAnnotation)) return std::string(node.name());
+    }
+    return "";
+  }
+
+  // A service that runs an import may have its volume on a node that can't run pushed images.
+  bool must_import(const Build& build, bool runs_import) {
+    if (!can_import()) return false;
+    if (!knows_pushed_images_) return true;
+    std::string node = runs_import ? node_without_pushes() : "";
+    if (node.empty()) return false;
+    fmt::print(stderr,
+               "Warning: the node {} can't run pushed images, so this build overwrites {}\n", node,
+               build.image);
+    return true;
+  }
+
+  Result<ChosenImage> built_image(Build build, const ChosenImage& deployed) {
+    bool was_pushed = pushed::has_host(deployed.name);
+    ChosenImage earlier = was_pushed ? deployed : ChosenImage{latest_build(build)};
+    if (options_.purpose == Purpose::kConfig) return earlier;
+    auto digest = imported_digest(session_, build.image);
+    std::string import = digest && earlier.name.empty() ? *digest : "";
+    bool is_named = deployed.name == agents::full_name(build.image);
+    bool may_exist = (!digest && is_named) || !import.empty() || build.may_be_pulled;
+    bool runs_named_image = may_exist && is_named;
+    bool always = options_.always || build.always;
+    if (!always && earlier.name.empty() && (runs_named_image || !import.empty())) {
+      std::fprintf(stderr, "%s keeps the image %s; `up --build` builds it\n", build.service.c_str(),
+                   build.image.c_str());
+      return earlier;
+    }
+    if (!registry() && knows_pushed_images_) return registry().error();
+    bool imports = earlier.name.empty() && must_import(build, is_named);
+    Status possible = imports || registry() ? Status() : Status(registry().error());
+    if (possible && program_.empty()) program_ = find_builder();
+    if (possible && program_.empty())
+      possible = Error(Code::kUnavailable, "install docker, podman or buildah");
+    if (!possible) {
+      std::string why = fmt::format("can't build {}: {}", build.service, possible.error().message);
+      if (options_.always || (earlier.name.empty() && !may_exist))
+        return Error(Code::kUnavailable, why + ", or name an imported image with `image`");
+      std::fprintf(stderr, "%s: %s; it runs %s\n", build.place.c_str(), why.c_str(),
+                   (earlier.name.empty() ? build.image : earlier.name).c_str());
+      return earlier;
+    }
+    // Without the cache, each `up` would restart the service.
+    if (!always && !earlier.name.empty()) std::erase(build.arguments, "--no-cache");
+    if (imports && !changes_cluster()) return earlier;
+    auto workspace = Workspace::create(session_);
+    if (!workspace) return workspace.error();
+    Builder builder(program_, **workspace);
+    if (!imports) return build_and_push(builder, build, deployed, runs_named_image ? import : "");
+    print(fmt::format("building {} with {}", build.image, program_));
+    if (Status s = builder.build(build, kArchitecture); !s) return s.error();
+    if (Status s = import_build(builder); !s) return s.error();
+    return earlier;
+  }
+
+  Status import_build(Builder& builder) {
+    auto archive = builder.save_with_name();
+    return archive ? import_archive(session_, *archive) : Status(archive.error());
+  }
+
+  // A service keeps its architecture while those nodes are down, because they have its volumes.
+  Result<std::string> architecture_for(const Build& build, const ChosenImage& deployed) {
+    const std::set<std::string>& of_nodes = registry()->architectures();
+    for (const std::string& given :
+         {build.architecture, string_in(constraints_, kArchitectureLabel), deployed.architecture}) {
+      if (given.empty()) continue;
+      Status runs = registry()->check_architecture(given);
+      if (runs) return given;
+      return Error(runs.error().code, runs.error().message + " with the service's `platform`");
+    }
+    if (of_nodes.size() > 1 && !constraints_.is_null())
+      return Error(Code::kBadRequest,
+                   "the nodes have several architectures, and the service has constraints; name "
+                   "the architecture of its nodes, as in `platform: linux/arm64`");
+    return of_nodes.empty() || of_nodes.contains(kArchitecture) ? kArchitecture : *of_nodes.begin();
+  }
+
+  // `import`: the digest of the imported image that the service runs, if it does.
+  Result<ChosenImage> build_and_push(Builder& builder, const Build& build,
+                                     const ChosenImage& deployed, const std::string& import) {
+    auto wanted = architecture_for(build, deployed);
+    if (!wanted) return wanted.error();
+    const std::string& architecture = *wanted;
+    std::fprintf(stderr, "building %s with %s\n", build.service.c_str(), program_.c_str());
+    bus::Clock& clock = session_.host().ports().clock;
+    bus::Instant start = clock.now();
+    if (Status s = builder.build(build, architecture); !s) return s.error();
+    auto time = std::chrono::ceil<std::chrono::seconds>(clock.now() - start);
+    std::string line = fmt::format("built {} in {} s", build.service, time.count());
+    if (Status s = builder.check_architecture(architecture); !s) return s.error();
+    pushed::Reference name{options_.ns, build.service, builder.id().substr(0, kContentTagDigits)};
+    bool limits = registry()->architectures().size() > 1 || deployed.architecture == architecture;
+    bool is_imported = can_import() && imported_content().contents_of(import).digests.contains(
+                                           "sha256:" + builder.id());
+    // An image that the cluster has lost is pushed again.
+    if (is_imported || (name.text() == deployed.name && registry()->layers_of(name))) {
+      line += "; it is unchanged";
+    } else if (changes_cluster()) {
+      auto sent = builder.push(*registry(), name, present_blobs());
+      if (!sent) return sent.error();
+      line += ", and " + sent->text();
+    }
+    print(line);
+    if (is_imported) return ChosenImage{};
+    // Other projects and manifests may name it.
+    if (options_.purpose == Purpose::kBuild && build.may_be_pulled && can_import() &&
+        !pushed::has_host(build.image) && architecture == kArchitecture) {
+      if (Status s = import_build(builder); !s) return s.error();
+    }
+    return ChosenImage{name.text(), limits ? architecture : ""};
+  }
+
+  std::set<std::string> present_blobs() const {
+    std::set<std::string> out;
+    for (const Object& object : pushed_) {
+      pushed::Image image = pushed::Image::of(object);
+      if (!image.holders.empty()) out.insert(image.blobs.begin(), image.blobs.end());
+    }
+    return out;
+  }
+
+  const Invocation& call_;
+  Session& session_;
+  const BuildOptions& options_;
+  std::string program_;
+  std::optional<Result<RegistryClient>> registry_;
+  std::vector<Object> pushed_;  // the namespace's images before the present build
+  bool knows_pushed_images_ = false;
+  json::value constraints_;  // the nodeSelector of the present build's service
+};
 
 }  // namespace
 
-std::string imported_digest(Session& session, const std::string& image) {
+Result<std::string> imported_digest(Session& session, const std::string& image) {
+  if (pushed::has_host(image)) return std::string();
   auto found = session.get(image_key(agents::full_name(image)));
+  if (!found && found.error().code == Code::kForbidden) return found.error();
   const auto* spec =
       found && !found->terminating() ? found->as<images::v1::Image>()->spec() : nullptr;
   return spec == nullptr ? "" : string_of(spec->digest());
 }
 
-Status build_images(Session& session, const std::vector<Build>& builds,
-                    const BuildOptions& options) {
-  std::string builder = options.builder;
-  std::set<std::string> built;
-  for (const Build& build : builds) {
-    bool always = options.always || build.always;
-    if (built.count(build.image) != 0) continue;
-    if (!always && !imported_digest(session, build.image).empty()) continue;
-    Status possible = session.is_remote()
-                          ? Error(Code::kBadRequest, "images are built on a machine of the cluster")
-                          : check_can_import(session.layout());
-    if (possible && builder.empty()) builder = find_builder();
-    if (possible && builder.empty())
-      possible = Error(Code::kUnavailable,
-                       "install docker, podman or buildah, or load it with `kubus image import`");
-    if (possible) {
-      if (Status s = build_image(session, builder, build); !s) return s;
-      built.insert(build.image);
-      continue;
+bool may_push_images(const Translation& translation) {
+  for (const Workload& workload : translation.workloads) {
+    for (const json::value& container : all_containers(pod_spec_of(workload.object))) {
+      if (is_overwritten_by_imports(agents::full_name(string_in(container, "image")))) return true;
     }
-    std::string why =
-        build.place + ": can't build " + build.image + ": " + possible.error().message;
-    if (options.always || !build.may_be_pulled) return Error(Code::kUnavailable, why);
-    std::fprintf(stderr, "%s\n", why.c_str());
+  }
+  return !translation.builds.empty();
+}
+
+Status build_images(const Invocation& call, Session& session, const BuildOptions& options,
+                    Translation* translation) {
+  const std::string& builder = options.builder;
+  if (!builder.empty() && builder != "docker" && builder != "podman" && builder != "buildah")
+    return Error(Code::kBadRequest, "--builder takes docker, podman or buildah");
+  std::map<std::string, std::vector<ImageUser>> users;  // by the image's full name
+  for (Workload& workload : translation->workloads) {
+    for (json::object* container : containers_in(pod_spec_in(workload.object)))
+      users[agents::full_name(string_in(*container, "image"))].push_back(
+          {&workload.object, container});
+  }
+  ImageChooser chooser(call, session, options);
+  for (const Build& build : translation->builds) {
+    auto image = users.extract(agents::full_name(build.image));
+    if (image.empty()) continue;  // an earlier service has built it
+    if (Status s = chooser.choose(image.key(), &build, image.mapped()); !s)
+      return Error(s.error().code, build.place + ": " + s.error().message);
+  }
+  if (options.purpose == Purpose::kBuild) return {};
+  for (const auto& [name, containers] : users) {
+    if (!is_overwritten_by_imports(name)) continue;
+    if (Status s = chooser.choose(name, nullptr, containers); !s) return s;
   }
   return {};
 }

@@ -136,22 +136,9 @@ eventually 30 "its healthcheck failed: no answer" failure sick
 expect "namespace/some deleted" kubus compose down --volumes
 cd "$work/shop"
 
-say "build uses the first builder that works"
-mkdir builders
-printf '#!/bin/sh\nexit 1\n' >builders/docker
-cat >builders/podman <<SH
-#!/bin/sh
-[ "\$1" != save ] || exec "$bin/kubus-image" --name "\$3" --add "$(command -v busybox)=/busybox" --add "$PWD/version=/version" -o "\${2#*=}"
-SH
-chmod +x builders/*
-PATH=$PWD/builders:$PATH
-echo 'services: {own: {build: ., command: [/busybox, cat, /version], volumes: [/empty]}}' >compose.yaml
-echo first >version
-expect "building kubus.local/shop-own:latest with podman" up --remove-orphans
-echo second >version
-expect "deployment.apps/own" up
-eventually 20 first kubus compose logs own
-expect "building" up --build
-eventually 20 second kubus compose logs own
+say "an anonymous volume works where the image has no folder"
+echo 'services: {own: {image: "kubus.local/web:1", entrypoint: [ls, -d, /empty], volumes: [/empty]}}' >compose.yaml
+expect "deployment.apps/own" up --remove-orphans
+eventually 20 /empty kubus compose logs own
 expect "namespace/shop deleted" kubus compose down --volumes
 say "passed"
