@@ -17,6 +17,7 @@
 #include "schemas/node/v1/node_generated.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
+#include "services/common/kinds/images/pushed.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -25,6 +26,11 @@ namespace fs = std::filesystem;
 
 constexpr bus::Duration kRefreshVolumesEvery = std::chrono::seconds(10);
 constexpr const char *kDnsNamespace = "kube-system", *kDnsName = "kube-dns";
+
+bool is_only_pushed(const Image& image) {
+  return !image.digests.empty() && std::ranges::all_of(image.digests, pushed::has_host) &&
+         std::ranges::all_of(image.tags, pushed::has_host);
+}
 
 std::set<RefKey> pull_secrets(const Object& pod) {
   std::set<RefKey> out;
@@ -87,6 +93,7 @@ PodSupply::PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, La
                      NeedsImage needs_image)
     : ports_(ports),
       runtime_(runtime),
+      client_(client),
       known_(known),
       files_(files),
       csi_(csi),
@@ -234,6 +241,7 @@ void PodSupply::read_now(const RefKey& key, std::function<void(Result<Object>)> 
 }
 
 void PodSupply::find_import(const std::string& image, std::function<void(bool)> done) {
+  if (pushed::has_host(image)) return done(true);
   read_now({"images", agents::image_object_name(full_name(image))},
            [done = std::move(done)](const Result<Object>& found) { done(found && *found); });
 }
@@ -280,6 +288,9 @@ void PodSupply::find_present(const Object& pod, const std::string& image, const 
   auto on_status = [this, pod, image, name = *name, policy,
                     done](const Result<std::optional<Image>>& found) {
     if (!found) return done(found.error());
+    if (*found && pushed::has_host(image)) return check_pushed(image, **found, done);
+    // A runtime also finds an image by its id, in which the store sees no namespace.
+    if (*found && is_only_pushed(**found)) return done(Present{});
     if (!*found || (policy == "Always" && !is_imported(**found))) return done(Present{});
     if (identity_.images.share_private || pull_records_.allows(image, **found, {}))
       return done(Present{*found});
@@ -310,6 +321,7 @@ void PodSupply::pull(const Object& pod, const std::string& container, const std:
   auto needed = [this, uid = std::string(pod.uid()), container, image] {
     return needs_image_(uid, container, image);
   };
+  if (pushed::has_host(image)) return pull_pushed(image, needed, done);
   read_pull_secrets(pod, [this, image, name = *name, needed, done](const PullSecrets& secrets) {
     ImagePuller::Request request{image, credentials_of(name, secrets), needed, {}};
     auto tried =

@@ -69,7 +69,7 @@ class PodSupply {
   void pull(const Object& pod, const std::string& container, const std::string& image,
             std::function<void(Result<Image>)> done);
 
-  // Calls back with whether the image was imported on any node: then it can be pulled from there.
+  // Calls back with whether the image is an imported or pushed one, which other nodes deliver.
   void find_import(const std::string& image, std::function<void(bool)> done);
 
   // Reports a new version of a Pod of this node; `before` or `now` is empty if it is added or
@@ -115,6 +115,15 @@ class PodSupply {
                   std::function<void(Result<Image>)> done);
   void unpack(const Image& image, const std::string& dir, std::function<void(Status)> done);
 
+  // ---- pushed images: pushed_images.cc ----
+  // Calls back with the PushedImage that the name stands for now; empty: there is none.
+  void read_pushed(const std::string& image, std::function<void(Result<Object>)> done);
+  // Accepts the node's copy unless the image was removed, or its tag has moved.
+  void check_pushed(const std::string& image, const Image& present,
+                    std::function<void(Result<Present>)> done);
+  void pull_pushed(const std::string& image, std::function<bool()> needed,
+                   std::function<void(Result<Image>)> done);
+
   void fetch(const Object& pod, const std::string& container, std::function<void(Status)> done);
   Result<std::map<std::string, std::string>> prepare(const Object& pod) const;
   Result<std::string> token_of(const Object& pod, const TokenKey& key) const;
@@ -136,6 +145,7 @@ class PodSupply {
 
   bus::Ports ports_;
   Runtime& runtime_;
+  kit::Client& client_;
   LastKnown& known_;
   ForeignFiles& files_;
   CsiVolumes* csi_;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/hex.h"
+#include "services/common/kinds/images/pushed.h"
 #include "services/store/kinds/checked.h"
 #include "services/store/kinds/kinds.h"
 
@@ -38,11 +39,15 @@ class Image final : public KindBehaviour {
     return forbidden(ctx.kind, ctx.name, "a node can change its own entry in spec.nodes only");
   }
 
-  void validate(const json::object*, const json::object& object,
+  void validate(const json::object* before, const json::object& object,
                 FieldErrors* errors) const override {
     const Checked c(object, "", errors);
     const Checked spec = c.at("spec");
     if (spec.text("image").empty()) spec.required("image");
+    bool is_new =
+        before == nullptr || text_in(object_in(*before, "spec"), "image") != spec.text("image");
+    if (is_new && pushed::has_host(spec.text("image")))
+      spec.invalid("image", "its host is reserved for pushed images");
     spec.match("digest", check_digest);
   }
 };

@@ -17,6 +17,7 @@
 #include "schemas/lib/base/json_reading.h"
 #include "schemas/lib/token/machine.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/images/pushed.h"
 
 namespace kubus::machine::commands {
 namespace {
@@ -146,7 +147,19 @@ bool has_saved_revocations(const Layout& layout, const std::vector<Object>& stor
 
 Result<std::vector<agents::NamedImage>> import_on_node(const Layout& layout,
                                                        const std::string& file) {
-  return agents::import_image(agents::containerd_socket(layout.containerd()), file);
+  std::string socket = agents::containerd_socket(layout.containerd()), reserved;
+  auto imported = agents::import_image(socket, file);
+  if (!imported) return imported;
+  // Only containerd reads the names in an archive.
+  for (const agents::NamedImage& image : *imported) {
+    if (!pushed::has_host(image.name)) continue;
+    reserved = image.name;
+    if (Status s = agents::remove_image(socket, reserved); !s) return s.error();
+  }
+  if (reserved.empty()) return imported;
+  return Error(Code::kBadRequest,
+               "the host of " + reserved +
+                   " is reserved for pushed images; push it, or give it another name");
 }
 
 bool has_members(const Layout& layout) {
