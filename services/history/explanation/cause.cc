@@ -111,7 +111,7 @@ class Investigation {
     clear_later_changes(pods);
     repeat_decision();
     for (Suspect& one : around.acts) suspects_.push_back(std::move(one));
-    conclude(around);
+    if (!report_pushed_image()) conclude(around);
     list_others();
     if (out_.cause)
       out_.since_ns = std::max(out_.since_ns, (out_.trigger ? out_.trigger : out_.cause)->time_ns);
@@ -358,11 +358,29 @@ class Investigation {
       out_.evidence = "The start is slow, but nothing has reported a failure.";
     } else if (problem_.aspect == kImage && clues_.unresolved && blame_creation()) {
       out_.certainty = Certainty::kInferred;
-    } else if (!report_fault(around) && !blame_old_deletion() && !blame_creation() &&
-               !blame_rollout() && !(lacks_room_ && creation_ && was_obstructed())) {
+    } else if (!report_fault(around) && !blame_deletion(problem_.finding.missing) &&
+               !blame_creation() && !blame_rollout() &&
+               !(lacks_room_ && creation_ && was_obstructed())) {
       blame_nobody();
       point_beyond_record(around);
     }
+  }
+
+  // Returns false if the usual verdict is still needed: a change may have set a wrong name.
+  bool report_pushed_image() {
+    auto fault = problem_.aspect == kImage ? pushed_fault_of(reader_, problem_.finding, baseline())
+                                           : std::nullopt;
+    if (!fault) return false;
+    repair_.by_hand = fault->advice;
+    if (fault->of_nodes) {
+      out_.fault = Fault::kMachine;
+      out_.evidence = fault->evidence;
+      if (all_cleared()) out_.certainty = Certainty::kNoChange;
+      return true;
+    }
+    if (blame_deletion(fault->removed)) return true;
+    note("{}", fault->evidence);
+    return false;
   }
 
   // It is weighed as a change of the image would be.
@@ -499,8 +517,8 @@ class Investigation {
   }
 
   // The missing object may have been deleted before the workload needed it.
-  bool blame_old_deletion() {
-    if (problem_.finding.missing) out_.cause = deletion_of(reader_, *problem_.finding.missing);
+  bool blame_deletion(const std::optional<ObjectKey>& missing) {
+    if (missing) out_.cause = deletion_of(reader_, *missing);
     if (!out_.cause) return false;
     out_.evidence = "It removed what is missing.";
     out_.certainty = Certainty::kRecorded;

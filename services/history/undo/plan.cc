@@ -16,6 +16,7 @@
 #include "services/history/references/references.h"
 #include "services/history/undo/content.h"
 #include "services/history/undo/data.h"
+#include "services/history/undo/images.h"
 #include "services/history/undo/later_work.h"
 #include "services/history/undo/owners.h"
 #include "services/history/undo/past.h"
@@ -66,6 +67,7 @@ class Planner {
     if (Status s = spare_namespaces(source_, &plan_.steps); !s) return s;
     if (Status s = spare_definitions(source_, &plan_.steps); !s) return s;
     if (Status s = plan_volumes(source_, &plan_.steps); !s) return s;
+    if (Status s = note_lost_images(source_, &plan_.steps); !s) return s;
     plan_.steps = ordered(std::move(plan_.steps));
     return review ? Status() : add_data_losses();  // a review spares the data
   }

@@ -25,6 +25,7 @@ namespace {
 
 constexpr uint64_t kFirstWindow = 16, kMaxWindow = 1000;  // revisions of one read
 constexpr int64_t kMaxPauseNs = 10'000'000'000;           // between two requests of a command
+constexpr int64_t kMaxSlowPauseNs = 900'000'000'000;      // the same for kit::kSlowGroupPrefix
 // Revisions between two changes that the reader may see.
 constexpr uint64_t kMaxGapInRequest = 512, kMaxGapInCommand = 200'000, kMaxGapNearby = 1000;
 constexpr uint64_t kMaxSearched = 500'000;  // revisions, for the last change by a person
@@ -114,9 +115,10 @@ class Siblings {
     uint64_t end = forward ? std::min(at + gap, range_.newest.value())
                            : std::max(at - std::min(at, gap), range_.oldest.value() + 1);
     if (group_.empty()) return end;
+    bool slow = group_.find(kit::kSlowGroupPrefix) != std::string::npos;
+    int64_t pause = slow ? kMaxSlowPauseNs : kMaxPauseNs;
     // Fails if the time is outside of the history, which then is the limit.
-    auto paused =
-        revision_of(source_, {.time_ns = e->time() + (forward ? kMaxPauseNs : -kMaxPauseNs)});
+    auto paused = revision_of(source_, {.time_ns = e->time() + (forward ? pause : -pause)});
     // A clock that was set back shows a time again, at a later revision.
     if (!paused || (!forward && paused->value() > at)) return end;
     return forward ? std::min(end, paused->value()) : std::max(end, paused->value());
@@ -160,7 +162,7 @@ class DefaultAuthors {
     return program_.empty() ? by_person(e) : is_authored(e) && has_author(e, program_);
   }
   bool made_undoable(const kit::EventView& e) const {
-    return made(e) && !is_record(e.builtin_resource()) &&
+    return made(e) && !is_push(e) && !is_record(e.builtin_resource()) &&
            !kept::is_purges_object(e.builtin_resource(), text_of(e->namespace_()),
                                    text_of(e->name()));
   }

@@ -14,6 +14,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/member.h"
 #include "schemas/lib/patch/ownership.h"
+#include "schemas/lib/patch/rollback.h"
 #include "schemas/lib/token/account.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/history/inquiry/events.h"
@@ -183,6 +184,13 @@ UndoStep undo_edit(const ChangedObject& t, UndoStep step) {
   if (t.now.is_null()) return as_lost(std::move(step), "it was deleted later; undo that first");
   if (step.uid != metadata_text(t.after, "uid") && !t.restored)
     return as_lost(std::move(step), "another object has its name now");
+  // No patch can turn a Job into the one that it has replaced.
+  if (t.key.kind->builtin_resource() == "jobs" &&
+      metadata_text(t.before, "uid") != metadata_text(t.after, "uid")) {
+    return has_finished(*t.key.kind, t.before)
+               ? nothing(std::move(step), "it ran again, and no undo reverts its work")
+               : as_lost(std::move(step), "it replaced a running Job; create that one again");
+  }
   Reverted reverted = revert(*t.key.kind->type, t.before, t.after, t.now);
   step.conflicts = std::move(reverted.conflicts);
   if (reverted.value == t.now && step.conflicts.empty())
@@ -298,6 +306,7 @@ void set_patch(const json::value& now, const json::value& target, UndoStep* step
 std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   std::string_view resource = e.builtin_resource(), subresource = text_of(e->subresource());
   bool derived = is_record(resource) || resource == "endpoints" || resource == "endpointslices";
+  if (is_push(e)) return "a pushed image stays; `kubus image remove` removes it";
   if (resource == "revocations") return "a revocation is permanent";
   // People can write Leases and Events, too.
   if (direct ? is_record(resource) && resource != "leases" && resource != "events" : derived)
@@ -354,6 +363,11 @@ bool is_record(std::string_view resource) {
          resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
          resource == "loadbalanceraddresses" || resource == "customkinds" || resource == "guards" ||
          resource == "revocations" || resource == "logins";
+}
+
+bool is_push(const kit::EventView& e) {
+  return e.builtin_resource() == "pushedimages" && e->type() != wire::EventType::Deleted &&
+         text_of(e->manager()) != patch::kUndoManager;
 }
 
 bool has_finished(const schema::KindInfo& kind, const json::value& object) {

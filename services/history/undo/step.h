@@ -64,6 +64,8 @@ bool comes_with_namespace(const ObjectKey& key);
 bool is_definition(const ObjectKey& key);
 // Returns whether components write objects of the resource to report the current state.
 bool is_record(std::string_view resource);
+// Returns whether the event adds a pushed image or moves a tag. No undo reverts that.
+bool is_push(const kit::EventView& e);
 // Returns whether the object is a Job or Pod that has run to its end.
 bool has_finished(const schema::KindInfo& kind, const boost::json::value& object);
 // Returns whether the object's controller creates it again.

@@ -29,7 +29,8 @@ constexpr bus::Duration kLeaseTime = std::chrono::days(30);
 // The others act on time alone, or on measurements that a fork lacks.
 std::vector<std::string_view> rehearsed_controllers() {
   std::vector<std::string_view> out = controllers::controller_names();
-  for (const char* name : {"cronjob", "autoscaler", "lastoutputs", "guard"}) std::erase(out, name);
+  for (const char* name : {"cronjob", "autoscaler", "lastoutputs", "oldimages", "guard"})
+    std::erase(out, name);
   return out;
 }
 

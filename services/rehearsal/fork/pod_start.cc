@@ -19,6 +19,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/kinds/images/uses.h"
 #include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/storage.h"
@@ -61,8 +62,12 @@ class StartCheck {
     };
     if (auto name = kubelet::parse_image(string_of(c.image())); !name)
       return obstacle("InvalidImageName", name.error());
-    if (std::string image = string_of(c.image());
-        text_of(c.image_pull_policy()) == "Never" && is_absent(image))
+    std::string image = string_of(c.image());
+    auto reference = pushed::parse_reference(image);
+    // A plan of a Compose file names its builds before they are pushed.
+    if (reference && !pushed::has_form_of_build(reference->tag) && !is_pushed(image, present_))
+      return obstacle("ErrImagePull", {Code::kNotFound, pushed::not_pushed_message(image)});
+    if (!reference && text_of(c.image_pull_policy()) == "Never" && is_absent(image))
       return obstacle("ErrImageNeverPull", kubelet::PodSupply::never_pulled(image, {}));
     if (!claims_) return obstacle("ContainerCreating", claims_.error());
     if (!sources_) return obstacle(kConfigError, sources_.error());
@@ -237,6 +242,11 @@ boost::json::object status_of(const Object& pod, const Object& node, const PodRu
     run_containers(desired, run, now_ns, &observed, &memory);
   }
   return kubelet::status_of(pod, desired, observed, memory, facts_of_node(node), now_ns);
+}
+
+bool is_pushed(std::string_view image, const Present& present) {
+  auto reference = pushed::parse_reference(image);
+  return reference && pushed::find(present.objects(pushed::kind(), reference->ns), *reference);
 }
 
 }  // namespace kubus::rehearsal

@@ -23,7 +23,7 @@ using Obstacles = std::vector<Obstacle>;
 // Returns why the node's kubelet would reject the Pod. `others` are the Pods that run there.
 std::optional<kubelet::Eviction> rejection_of(const Object& pod, const Object& node,
                                               const std::vector<const Object*>& others);
-// Assumes that every image can be pulled, and has a user other than root.
+// Assumes that registries have every image, and that each has a user other than root.
 Obstacles obstacles_of(const Object& pod, const Present& present);
 
 // The state of a Pod on its node.
@@ -35,5 +35,8 @@ struct PodRun {
 };
 boost::json::object status_of(const Object& pod, const Object& node, const PodRun& run,
                               int64_t now_ns);
+
+// Whether a PushedImage has this name.
+bool is_pushed(std::string_view image, const Present& present);
 
 }  // namespace kubus::rehearsal

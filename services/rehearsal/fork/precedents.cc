@@ -6,7 +6,9 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/images/uses.h"
 #include "services/common/kinds/pods/last_output.h"
 
 namespace kubus::rehearsal {
@@ -55,6 +57,10 @@ json::object reported_status(const Object& pod) {
 // Whether a container or its image is the cause, and not the node or another object.
 bool is_own_failure(const diagnosis::PodState& state, const Present& present) {
   if (!state.reason || state.container.empty()) return false;
+  // The image may have been pushed since the last try.
+  if (const auto* c = kubelet::container_of(state.pod, state.container);
+      c != nullptr && has_phrase(state.message, pushed::kNotPushed))
+    return !is_pushed(text_of(c->image()), present);
   bool waits = state.reason == Reason::kConfigMissing || state.reason == Reason::kCannotStart;
   return !waits || obstacles_of(state.pod, present).empty();
 }

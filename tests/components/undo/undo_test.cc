@@ -15,6 +15,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/images/pushed.h"
 #include "services/history/undo/exports.h"
 #include "services/history/undo/revert.h"
 #include "services/history/undo/step.h"
@@ -157,6 +158,7 @@ const std::map<std::string, const char*> kExcluded = {
     {"loadbalanceraddresses", "a controller assigns them"},
     {"guards", "they belong to their command"},
     {"revocations", "they are permanent"},
+    {"pushedimages", "no undo reverts a push"},
     {"logins", "gateways write them"},
     {"clustersettings", "machines create it; tests/e2e/machines/shared_settings.sh has its undo"},
     {"lastoutputs", "kubelets write them"},
@@ -504,6 +506,21 @@ TEST_F(UndoWithStore, NamesTheMessagesOfAQueueAndTheFilesOfAnImage) {
   finish_deletion("images", "", "one");
   EXPECT_THAT(undo(admin, revision), HasSubstr("import it again"));
   EXPECT_FALSE(w.get("images", "", "one"));
+}
+
+TEST_F(UndoWithStore, SkipsAPushAndNamesAPushedImageThatIsGone) {
+  uint64_t created = revision_of(w.create("pods", kNs, R"({"metadata":{"name":"p"},"spec":
+      {"containers":[{"name":"c","image":"cluster.kubus.local/golden/web:1"}]}})"));
+  const std::string digest = "sha256:" + std::string(64, 'a'),
+                    name = pushed::object_name("web", digest);
+  const pushed::Image image{kNs, "web", digest, {"1"}, {digest}};
+  uint64_t push = revision_of(w.create("pushedimages", kNs, json::serialize(image.to_json())));
+  EXPECT_EQ(*last_change_by_person_in(admin, kNs), created);
+  undo(admin, push);
+  EXPECT_EQ(undo(admin, revision_of(w.remove("pushedimages", kNs, name))), "");
+  EXPECT_EQ(undo(admin, revision_of(w.remove("pods", kNs, "p"))), "");
+  ASSERT_TRUE(w.remove("pushedimages", kNs, name));
+  EXPECT_THAT(undo(admin, revision_of(w.remove("pods", kNs, "p"))), HasSubstr("web:1 is gone"));
 }
 
 // ---- dependents and namespaces ----
