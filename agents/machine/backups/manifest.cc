@@ -18,11 +18,20 @@ constexpr int64_t kManifestVersion = 1;
 
 bool is_valid_claim(const SavedClaim& claim) {
   bool has_repository = is_repository_path(claim.repository);
-  if (claim.ns.empty() || claim.name.empty() || (!claim.repository.empty() && !has_repository))
-    return false;
+  if (claim.ns.empty() || (!claim.repository.empty() && !has_repository)) return false;
   if (claim.snapshot.empty()) return claim.error.empty() != claim.left_out.empty();
   return has_repository && backups::is_snapshot_id(claim.snapshot) && claim.error.empty() &&
          claim.left_out.empty();
+}
+
+// Returns the titles of what the backup should have had. It may have other images of a namespace.
+std::set<std::string> lacking_in(const BackupManifest& manifest) {
+  std::set<std::string> out;
+  for (const SavedClaim& claim : manifest.claims) {
+    if (claim.of_images() ? claim.snapshot.empty() : !claim.error.empty())
+      out.insert(claim.title());
+  }
+  return out;
 }
 
 }  // namespace
@@ -44,20 +53,22 @@ std::string BackupManifest::failures() const {
 }
 
 std::string text_of_manifest(const BackupManifest& manifest) {
-  boost::json::array claims;
+  boost::json::array claims, images;  // earlier releases refuse a claim without a name
   for (const SavedClaim& claim : manifest.claims) {
-    boost::json::object entry{{"namespace", claim.ns}, {"name", claim.name}};
-    for (auto [key, value] : {std::pair("node", &claim.node),
+    boost::json::object entry{{"namespace", claim.ns}};
+    for (auto [key, value] : {std::pair("name", &claim.name),
+                              {"node", &claim.node},
                               {"repository", &claim.repository},
                               {"snapshot", &claim.snapshot},
                               {"error", &claim.error},
                               {"leftOut", &claim.left_out}}) {
       if (!value->empty()) entry[key] = repaired_utf8(*value);
     }
-    claims.push_back(std::move(entry));
+    (claim.of_images() ? images : claims).push_back(std::move(entry));
   }
   boost::json::object out{{"version", kManifestVersion}, {"keyID", manifest.key_id}};
   out["claims"] = std::move(claims);
+  if (!images.empty()) out["images"] = std::move(images);
   return boost::json::serialize(out) + "\n";
 }
 
@@ -69,11 +80,15 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
   Error malformed(Code::kBadRequest, "it is malformed");
   if (version != kManifestVersion || !value_in(file, "claims").is_array()) return malformed;
   BackupManifest out{string_in(file, "keyID")};
-  for (const boost::json::value& c : array_in(file, "claims")) {
-    out.claims.push_back({string_in(c, "namespace"), string_in(c, "name"), string_in(c, "node"),
-                          string_in(c, "repository"), string_in(c, "snapshot"),
-                          string_in(c, "error"), string_in(c, "leftOut")});
-    if (!is_valid_claim(out.claims.back())) return malformed;
+  // The images come first, so that a Pod finds its image once its claim has the files.
+  for (std::string_view list : {"images", "claims"}) {
+    for (const boost::json::value& c : array_in(file, list)) {
+      out.claims.push_back({string_in(c, "namespace"), string_in(c, "name"), string_in(c, "node"),
+                            string_in(c, "repository"), string_in(c, "snapshot"),
+                            string_in(c, "error"), string_in(c, "leftOut")});
+      const SavedClaim& added = out.claims.back();
+      if (!is_valid_claim(added) || added.of_images() != (list == "images")) return malformed;
+    }
   }
   return out;
 }
@@ -82,18 +97,18 @@ std::vector<std::string> outdated_volume_backups(
     const std::map<std::string, BackupManifest>& by_name, const std::string& saved, int64_t keep) {
   auto newest = by_name.find(saved);
   if (keep <= 0 || newest == by_name.end()) return {};
-  std::set<std::string> lacking;
-  for (const SavedClaim& claim : newest->second.claims) {
-    if (!claim.error.empty()) lacking.insert(claim.title());
-  }
+  std::set<std::string> lacking = lacking_in(newest->second);
   std::vector<std::string> out;
   int64_t complete = 0, incomplete = 0;
   for (auto at = std::make_reverse_iterator(std::next(newest)); at != by_name.rend(); ++at) {
     const BackupManifest& manifest = at->second;
     bool stays = complete < keep && (manifest.complete() || incomplete < keep);
     ++(manifest.complete() ? complete : incomplete);
+    const std::set<std::string> partial = lacking_in(manifest);
     for (const SavedClaim& claim : manifest.claims) {
-      if (!claim.snapshot.empty() && lacking.erase(claim.title()) > 0) stays = true;
+      if (!claim.snapshot.empty() && !partial.contains(claim.title()) &&
+          lacking.erase(claim.title()) > 0)
+        stays = true;
     }
     if (!stays) out.push_back(at->first);
   }

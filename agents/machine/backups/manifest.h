@@ -12,6 +12,8 @@
 
 namespace kubus::machine {
 
+// Without a name, it stands for the pushed images of its namespace, which are checked and kept
+// like the files of a claim.
 struct SavedClaim {
   std::string ns, name;
   std::string node = {};
@@ -19,8 +21,11 @@ struct SavedClaim {
   // Exactly one of these is set.
   std::string snapshot = {}, error = {}, left_out = {};
 
+  bool of_images() const { return name.empty(); }
   // "pvc/data in shop"
-  std::string title() const { return "pvc/" + name + " in " + ns; }
+  std::string title() const {
+    return (of_images() ? "pushed images" : "pvc/" + name) + " in " + ns;
+  }
 };
 
 struct BackupManifest {

@@ -46,9 +46,13 @@ Result<std::vector<std::string>> omissions_of_backup(Session& session, bool volu
   sorts.push_back(
       volumes ? Omitted{"", "pods", "the hostPath and NFS volumes of Pods"}
               : Omitted{"", "persistentvolumeclaims", "the files of claims, which need --volumes"});
+  if (!volumes)
+    sorts.push_back(
+        {"kubus.io", "pushedimages", "the files of pushed images, which need --volumes"});
   std::vector<std::string> out;
   for (const Omitted& sort : sorts) {
     auto all = session.list_all(schema::builtin_kind(sort.group, sort.resource), "", "", "");
+    if (!all && all.error().code == Code::kNotFound) continue;  // a store of an earlier release
     if (!all) return all.error();
     std::vector<std::string> names;
     for (const Object& object : all->items) {

@@ -63,6 +63,21 @@ Status Repositories::prepare(const std::string& repository, const BackupKey& key
   return {};
 }
 
+Result<std::string> Repositories::save(const std::string& repository, const BackupKey& key,
+                                       const std::string& tag, const std::string& directory) {
+  if (Status s = prepare(repository, key); !s) return s.error();
+  auto snapshot = run_restic(repository, key, {"backup", "--tag=" + tag, directory});
+  if (!snapshot || backups::is_snapshot_id(*snapshot)) return snapshot;
+  return Error(Code::kInternal, "restic has named no snapshot");
+}
+
+Status Repositories::restore(const SavedClaim& saved, const BackupKey& key,
+                             const std::string& directory) const {
+  auto done = run_restic(saved.repository, key,
+                         {"restore", "--no-lock", "--target=" + directory, saved.snapshot});
+  return done ? Status() : done.error();
+}
+
 Status Repositories::keep_only(const std::string& repository, const BackupKey& key,
                                const std::vector<std::string>& tags) {
   if (Status s = prepare(repository, key); !s) return s;
@@ -135,7 +150,8 @@ Result<std::string> Repositories::run_restic(const std::string& repository, cons
       session_, {.argv = std::move(words), .variables = std::move(variables), .on_line = on_line},
       false);
   Status result = code ? output.result(*code) : code.error();
-  return result ? Result<std::string>(last) : result.error();
+  if (!result) return result.error();
+  return output.snapshot().empty() ? last : output.snapshot();
 }
 
 }  // namespace kubus::machine

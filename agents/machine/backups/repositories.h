@@ -28,6 +28,11 @@ class Repositories {
                         const std::map<std::string, std::string>& damaged) const;
   // Creates it if needed, and removes the locks of processes that have ended.
   Status prepare(const std::string& repository, const BackupKey& key);
+  // Saves a directory of this machine, and returns the snapshot.
+  Result<std::string> save(const std::string& repository, const BackupKey& key,
+                           const std::string& tag, const std::string& directory);
+  // Writes such a snapshot below `directory`, with its entire path.
+  Status restore(const SavedClaim& saved, const BackupKey& key, const std::string& directory) const;
   // Deletes the snapshots without one of these tags, and their data.
   Status keep_only(const std::string& repository, const BackupKey& key,
                    const std::vector<std::string>& tags);
@@ -53,7 +58,7 @@ class Repositories {
 
   Repositories(Session& session, const BackupDestination& destination)
       : session_(session), destination_(destination) {}
-  // kInternal: restic has failed. Returns its last line.
+  // kInternal: restic has failed. Returns the snapshot that it has saved, or else its last line.
   Result<std::string> run_restic(const std::string& repository, const BackupKey& key,
                                  std::vector<std::string> words) const;
 

@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 #include <chrono>
 
+#include "agents/machine/backups/images.h"
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/node_job.h"
 #include "agents/machine/backups/retention.h"
@@ -31,6 +32,7 @@ class ClaimRestorer {
 
   // Returns what has happened. kAlreadyExists: the claim has files, which stay.
   Result<std::string> restore(const SavedClaim& saved) {
+    if (saved.of_images()) return restore_images(session_, destination_, key_, saved);
     auto claim = bound_claim(saved);
     if (!claim) return claim.error();
     LocalClaim local{*claim, cluster_.volume_of(*claim)};

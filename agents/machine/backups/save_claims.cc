@@ -4,6 +4,7 @@
 #include <chrono>
 #include <tuple>
 
+#include "agents/machine/backups/images.h"
 #include "agents/machine/backups/node_job.h"
 #include "agents/machine/backups/volumes.h"
 #include "schemas/lib/base/duration.h"
@@ -161,6 +162,8 @@ Result<BackupManifest> save_claims(Session& session, const BackupDestination& de
     if (session.interrupted()) return Error(Code::kTimeout, "interrupted");
     if (Status s = saver.check_destination(); !s) return s.error();
   }
+  if (Status s = save_images(session, destination, key, repositories, options, &out); !s)
+    return s.error();
   std::ranges::sort(out.claims, {}, [](const SavedClaim& c) { return std::tie(c.ns, c.name); });
   return out;
 }

@@ -29,7 +29,7 @@ struct SaveOptions {
   ClaimProgress progress;
   std::map<std::string, std::string> damaged = {};  // see BackupLedger
 };
-// Saves one claim after the other. The failures of single claims are in the manifest.
+// Saves one claim after the other, and then the pushed images. Single failures are in the manifest.
 Result<BackupManifest> save_claims(Session& session, const BackupDestination& destination,
                                    const BackupKey& key, Repositories& repositories,
                                    const SaveOptions& options);

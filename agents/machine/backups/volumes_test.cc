@@ -255,5 +255,17 @@ TEST(RequestGate, RefusesEverythingElseForGood) {
   EXPECT_FALSE(is_repository_request("POST", "/locks/" + kId, false));
 }
 
+TEST(ImagesInManifest, TheLastBackupWithAllImagesStays) {
+  const SavedClaim saved{
+      .ns = "shop", .repository = "c.volumes/shop_images", .snapshot = "01234567"},
+      lost{.ns = "shop", .left_out = "no node has it"};
+  auto partial = parse_manifest(text_of_manifest({"key", {saved, lost}}));
+  ASSERT_TRUE(partial);
+  const BackupManifest whole{"key", {saved}};
+  EXPECT_EQ(outdated_volume_backups({{"1", whole}, {"2", whole}, {"3", *partial}, {"4", *partial}},
+                                    "4", 1),
+            (std::vector<std::string>{"3", "1"}));
+}
+
 }  // namespace
 }  // namespace kubus::machine

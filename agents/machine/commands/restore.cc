@@ -181,7 +181,8 @@ void print_next_steps(const Layout& layout, const archive::FileHeader& header,
       exists(manifest_name(backup)) || read_machine_facts(header.settings).with_volumes;
   if (has_files || is_at_remote(backup)) {
     std::printf(
-        "once the nodes are Ready, restore the files of claims%s: kubus restore %s --volumes\n",
+        "once the nodes are Ready, restore the files of claims and pushed images%s: kubus restore "
+        "%s --volumes\n",
         has_files ? "" : ", if it has any", backup.c_str());
   }
 }

@@ -127,6 +127,9 @@ Status check_room(const Layout& layout, uint64_t needed) {
                            needed / kMiB, layout.dir, spare / kMiB, disk.available / kMiB));
 }
 
+// containerd keeps an image both packed and unpacked.
+constexpr uint64_t kUnpacked = 4;
+
 Result<uint64_t> bytes_of_claims(Session& session, const BackupDestination& destination,
                                  const BackupManifest& manifest, const BackupKey& key) {
   uint64_t needed = 0;
@@ -140,14 +143,13 @@ Result<uint64_t> bytes_of_claims(Session& session, const BackupDestination& dest
       repositories.emplace(*std::move(listed));
     }
     // The restore of a damaged claim says more.
-    if (auto bytes = repositories->restored_bytes(claim, key)) needed += *bytes;
+    if (auto bytes = repositories->restored_bytes(claim, key))
+      needed += *bytes * (claim.of_images() ? kUnpacked + 1 : 1);
   }
   return needed;
 }
 
-// containerd keeps an image both packed and unpacked.
 uint64_t bytes_of_images(const TrialOptions& options) {
-  constexpr uint64_t kUnpacked = 4;
   uint64_t needed = 0;
   std::error_code ignored;
   for (const std::string& image : options.images)
