@@ -4,12 +4,12 @@ component(bridge_route SRCS bridge.cc config.cc positions.cc route.cc sinks/file
   DEPS kubus_os kubus_bus kubus_bus_kit kubus_cloudevents kubus_codec kubus_http_messages kubus_quantity kubus_targets Boost::json
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge_targets
-  SRCS http/beast_client.cc http/guarded_client.cc http/network.cc http/proxies.cc sinks/cause.cc sinks/explainer.cc sinks/formats.cc sinks/links.cc sinks/message.cc sinks/message_source.cc sinks/targets.cc
+  SRCS http/beast_client.cc http/guarded_client.cc http/network.cc sinks/cause.cc sinks/explainer.cc sinks/formats.cc sinks/links.cc sinks/message.cc sinks/message_source.cc sinks/targets.cc
   TESTS sinks/targets_test.cc
-  DEPS kubus_bridge_route kubus_diagnosis kubus_http kubus_inquiry kubus_interface kubus_node kubus_schema_machines kubus_subscription_filter OpenSSL::SSL Boost::boost Threads::Threads
+  DEPS kubus_bridge_route kubus_diagnosis kubus_http kubus_inquiry kubus_interface kubus_node kubus_proxies kubus_schema_machines kubus_subscription_filter OpenSSL::SSL Boost::boost Threads::Threads
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge MAIN main.cc
-  TESTS http/beast_client_test.cc http/proxies_test.cc
+  TESTS http/beast_client_test.cc
   DEPS kubus_bridge_targets kubus_bus_host)
 component(subscription_runner
   SRCS subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc

@@ -3,7 +3,7 @@
 // The first two lines also serve as HTTPS_PROXY and NO_PROXY, and the first as a header Location.
 #include "agents/network/routes/plan.h"
 #include "agents/network/wireguard/interface.h"
-#include "services/bridge/http/proxies.h"
+#include "services/common/net/proxies/proxies.h"
 #include "services/common/net/url/redirect.h"
 #include "tests/fuzz/input.h"
 
@@ -21,7 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KUBUS_CHECK(state->peers.size() == state->received.size());
   fuzz::Input lines(text);
   std::string first(lines.line());
-  bridge::Proxies proxies{first, "", std::string(lines.line())};
+  http::Proxies proxies{first, "", std::string(lines.line())};
   if (auto proxy = proxies.choose({true, "a.example", "10.0.0.1", "443"}); proxy && *proxy)
     KUBUS_CHECK(((*proxy)->host + (*proxy)->authorization).find('\r') == text.npos);
   auto next = targets::parse_url(targets::redirected_url({true, "a", "443", "/b/c?d"}, first));

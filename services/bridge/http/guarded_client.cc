@@ -46,7 +46,7 @@ class GuardedClient final : public HttpClient {
  public:
   explicit GuardedClient(const Network& network) : network_(network) {}
 
-  Status open(boost::asio::io_context& loop, const std::string& ca_pem, Proxies proxies) {
+  Status open(boost::asio::io_context& loop, const std::string& ca_pem, http::Proxies proxies) {
     using Authority = http::DownloadOptions::Authority;
     http::DownloadOptions options;
     options.authority = ca_pem.empty() ? Authority::kSystem : Authority::kGiven;
@@ -59,6 +59,10 @@ class GuardedClient final : public HttpClient {
     };
     options.proxy_for = [this, proxies = std::move(proxies)](const http::Destination& to) {
       auto proxy = proxies.choose(to);
+      if (!proxy) {
+        proxy.error().message = "the cluster's " + proxy.error().message +
+                                "; an administrator can correct it and run `kubus up --restart`";
+      }
       bool direct = (proxy && !proxy->has_value()) || network_.is_local(to.address);
       return direct ? std::optional<http::Proxy>() : proxy;
     };
@@ -139,7 +143,7 @@ class GuardedClient final : public HttpClient {
 Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
                                                         const Network& network,
                                                         const std::string& ca_pem,
-                                                        Proxies proxies) {
+                                                        http::Proxies proxies) {
   auto client = std::make_unique<GuardedClient>(network);
   if (Status s = client->open(loop, ca_pem, std::move(proxies)); !s) return s.error();
   return std::unique_ptr<HttpClient>(std::move(client));

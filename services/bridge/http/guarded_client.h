@@ -8,7 +8,7 @@
 
 #include "services/bridge/http/http_client.h"
 #include "services/bridge/http/network.h"
-#include "services/bridge/http/proxies.h"
+#include "services/common/net/proxies/proxies.h"
 
 namespace boost::asio {
 class io_context;
@@ -21,6 +21,6 @@ namespace kubus::bridge {
 Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
                                                         const Network& network,
                                                         const std::string& ca_pem,
-                                                        Proxies proxies = {});
+                                                        http::Proxies proxies = {});
 
 }  // namespace kubus::bridge

@@ -27,7 +27,7 @@ int main(int argc, char** argv) {
   bridge::ClusterNetwork network(host.ports(), client, *std::move(allowed),
                                  !program.values().text("member").empty());
   // The supervisor passes these variables on only with `kubus up --subscription-proxy on`.
-  const auto proxies = bridge::Proxies::from_environment();
+  const auto proxies = http::Proxies::from_environment();
   auto http = [&](const std::string& ca_pem) {
     return bridge::make_guarded_client(host.loop(), network.network(), ca_pem, proxies);
   };

@@ -1,4 +1,4 @@
-#include "services/bridge/http/proxies.h"
+#include "services/common/net/proxies/proxies.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/net/url/url.h"
 
-namespace kubus::bridge {
+namespace kubus::http {
 namespace {
 
 std::string proxy_variable(const char* name) {
@@ -19,7 +19,7 @@ std::string proxy_variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-bool is_exception(std::string entry, const http::Destination& to) {
+bool is_exception(std::string entry, const Destination& to) {
   std::erase(entry, ' ');
   if (entry == "*") return true;
   auto address = ip::parse_address(to.address);
@@ -33,13 +33,13 @@ bool is_exception(std::string entry, const http::Destination& to) {
   return to_lower("." + to.host).ends_with("." + to_lower(entry));
 }
 
-std::optional<http::Proxy> parse_proxy(std::string_view text) {
+std::optional<Proxy> parse_proxy(std::string_view text) {
   constexpr std::string_view kScheme = "http://";
   if (text.starts_with(kScheme)) text.remove_prefix(kScheme.size());
   if (text.find("://") != text.npos) return std::nullopt;
-  http::Proxy out;
+  Proxy out;
   if (size_t at = text.rfind('@'); at != text.npos) {
-    auto login = http::percent_decoded(text.substr(0, at));
+    auto login = percent_decoded(text.substr(0, at));
     if (!login) return std::nullopt;
     if (login->find(':') == login->npos) *login += ':';
     out.authorization = "Basic " + codec::base64(as_bytes(*login));
@@ -58,16 +58,14 @@ Proxies Proxies::from_environment() {
   return {proxy_variable("HTTPS_PROXY"), proxy_variable("HTTP_PROXY"), proxy_variable("NO_PROXY")};
 }
 
-Result<std::optional<http::Proxy>> Proxies::choose(const http::Destination& to) const {
+Result<std::optional<Proxy>> Proxies::choose(const Destination& to) const {
   const std::string& text = to.tls ? for_https : for_http;
   auto exempts = [&](const std::string& entry) { return is_exception(entry, to); };
   if (text.empty() || std::ranges::any_of(split(exceptions, ','), exempts))
-    return std::optional<http::Proxy>();
+    return std::optional<Proxy>();
   if (auto proxy = parse_proxy(text)) return proxy;
-  return Error(Code::kInvalid,
-               fmt::format("the cluster's {} must have the form http://[USER:PASSWORD@]HOST:PORT; "
-                           "an administrator can correct it and run `kubus up --restart`",
-                           to.tls ? "HTTPS_PROXY" : "HTTP_PROXY"));
+  return Error(Code::kInvalid, fmt::format("{} must have the form http://[USER:PASSWORD@]HOST:PORT",
+                                           to.tls ? "HTTPS_PROXY" : "HTTP_PROXY"));
 }
 
-}  // namespace kubus::bridge
+}  // namespace kubus::http

@@ -1,9 +1,9 @@
-#include "services/bridge/http/proxies.h"
+#include "services/common/net/proxies/proxies.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kubus::bridge {
+namespace kubus::http {
 namespace {
 
 // "direct", "HOST PORT AUTHORIZATION", or the error.
@@ -40,4 +40,4 @@ TEST(Proxies, AMalformedOneIsAnErrorWithoutItsPassword) {
 }
 
 }  // namespace
-}  // namespace kubus::bridge
+}  // namespace kubus::http

@@ -6,7 +6,7 @@
 
 #include "services/common/net/http/download.h"
 
-namespace kubus::bridge {
+namespace kubus::http {
 
 struct Proxies {
   std::string for_https, for_http;  // "[http://][USER:PASSWORD@]HOST[:PORT]"; "": none
@@ -18,7 +18,7 @@ struct Proxies {
   static Proxies from_environment();
   // Returns nullopt for a direct connection, and kInvalid if the proxy's URL is malformed. The
   // message doesn't show that URL, which can contain a password.
-  Result<std::optional<http::Proxy>> choose(const http::Destination& to) const;
+  Result<std::optional<Proxy>> choose(const Destination& to) const;
 };
 
-}  // namespace kubus::bridge
+}  // namespace kubus::http

@@ -1,0 +1,1 @@
+component(proxies DEPS kubus_codec kubus_http kubus_url)
