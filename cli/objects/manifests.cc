@@ -11,6 +11,7 @@
 #include <iostream>
 
 #include "cli/command/session.h"
+#include "cli/objects/manifest_urls.h"
 #include "cli/objects/printer.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/nearest.h"
@@ -78,7 +79,13 @@ Result<std::vector<std::string>> files_in(const std::string& path, const Manifes
   return std::vector<std::string>(found.begin(), found.end());
 }
 
-Result<std::string> content_of(const std::string& file) {
+std::string source_name(const std::string& file) {
+  if (is_manifest_url(file)) return url_without_credentials(file);
+  return file == "-" ? "standard input" : file;
+}
+
+// Stops soon after kMaxFileBytes.
+Result<std::string> read_manifest_file(const std::string& file) {
   std::ifstream opened;
   if (file != "-") opened.open(file, std::ios::binary);
   std::istream& in = file == "-" ? std::cin : opened;
@@ -88,12 +95,20 @@ Result<std::string> content_of(const std::string& file) {
     in.read(piece.data(), piece.size());
     out.append(piece.data(), static_cast<size_t>(in.gcount()));
   }
-  if (out.size() > kMaxFileBytes) {
+  if (!in && !in.eof()) return Error(Code::kInternal, std::strerror(errno));
+  return out;
+}
+
+Result<std::string> content_of(const std::string& file) {
+  auto out =
+      is_manifest_url(file) ? fetch_manifests(file, kMaxFileBytes + 1) : read_manifest_file(file);
+  if (!out)
+    return Error(out.error().code, "cannot read " + source_name(file) + ": " + out.error().message);
+  if (out->size() > kMaxFileBytes) {
     return Error(Code::kTooLarge,
-                 (file == "-" ? "standard input" : file) +
+                 source_name(file) +
                      " is too large; the limit is 64 MiB for a file and 3 MiB for an object");
   }
-  if (!in.eof()) return Error(Code::kInternal, "cannot read " + file + ": " + std::strerror(errno));
   return out;
 }
 
@@ -149,8 +164,7 @@ class Reader {
     for (const std::string& path : given.paths) {
       auto files = files_in(path, given);
       if (!files) return files.error();
-      for (const std::string& file : *files)
-        read(file == "-" ? "standard input" : file, content_of(file));
+      for (const std::string& file : *files) read(source_name(file), content_of(file));
     }
     return interpret_all(definitions);
   }
@@ -213,6 +227,11 @@ class Reader {
   void add(json::value value, const std::string& where) {
     if (!value.is_object()) return malformed(where, "a manifest must be a mapping");
     std::string api_version = string_in(&value, "apiVersion"), kind = string_in(&value, "kind");
+    if (kind.empty() && value.as_object().contains("services")) {
+      return malformed(where,
+                       "apiVersion and kind are required; a Compose file must be a local file, and "
+                       "`kubus compose up -f FILE` runs it");
+    }
     if (api_version.empty() || kind.empty())
       return malformed(where, "apiVersion and kind are required");
     const schema::KindInfo* info = kinds_.by_api_version(api_version, kind);
@@ -344,7 +363,7 @@ ManifestFiles files_of(const Invocation& call) {
 }
 
 void add_manifest_options(Options* options) {
-  add_file_options(options, "File or folder of manifests, or - for standard input");
+  add_file_options(options, "File, folder or URL of manifests, or - for standard input");
   options->text("namespace,n", "NAME", "Namespace of manifests that name none", "default");
 }
 

@@ -1,4 +1,4 @@
-// Manifests from files, folders and standard input.
+// Manifests from files, folders, URLs and standard input.
 #pragma once
 
 #include <boost/json/value.hpp>
