@@ -2,10 +2,12 @@
 
 #include <cstdio>
 
+#include "cli/objects/bare_names.h"
+
 namespace kubus::cli {
 
 Result<ObjectKey> one_object(const Invocation& call, const char* verb) {
-  auto selections = selections_of(call);
+  auto selections = selections_or_namesakes(call, Namesakes::kOne);
   if (!selections) return selections.error();
   if (selections->size() != 1 || selections->front().names.size() != 1) {
     return Error(Code::kBadRequest,

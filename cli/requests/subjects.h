@@ -10,8 +10,9 @@ namespace kubus::cli {
 Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
                                 const std::string& ns, Revision at);
 
-// Returns the objects of the usual kinds that have this name, workloads first.
+// Returns the objects of the usual kinds and of `more_kinds` that have this name, workloads first.
 Result<std::vector<ObjectKey>> objects_called(inquiry::Source& source, const std::string& name,
-                                              const std::string& ns, Revision at);
+                                              const std::string& ns, Revision at,
+                                              const std::vector<const char*>& more_kinds = {});
 
 }  // namespace kubus::cli

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "cli/objects/bare_names.h"
 #include "cli/objects/resources.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/json_fields.h"
@@ -49,11 +50,15 @@ Result<PodName> pod_of(Session& session, const std::string& word, const std::str
                        Revision at) {
   size_t slash = word.find('/');
   const schema::KindInfo* pods = &schema::builtin_kind("", "pods");
-  auto named =
-      kind_named(slash == std::string::npos ? "pods" : word.substr(0, slash), session.kinds());
+  if (slash == std::string::npos) {
+    auto key = pod_or_workload_called(session, word, ns, at);
+    if (!key) return key.error();
+    return pod_of(session, key->kind->singular + "/" + word, ns, at);
+  }
+  auto named = kind_named(word.substr(0, slash), session.kinds());
   if (!named) return named.error();
   const schema::KindInfo* kind = *named;
-  std::string name = slash == std::string::npos ? word : word.substr(slash + 1);
+  std::string name = word.substr(slash + 1);
   if (kind == pods) return PodName{ns, name};
   auto owner = inquiry::read_objects(session, {kind, ns, {name}}, "", "", at);
   if (!owner) return owner.error();

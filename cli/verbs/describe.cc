@@ -3,6 +3,7 @@
 #include <iostream>
 
 #include "cli/history/arguments.h"
+#include "cli/objects/bare_names.h"
 #include "cli/objects/description.h"
 #include "cli/objects/guarding.h"
 #include "cli/objects/printer.h"
@@ -61,7 +62,7 @@ Status describe_events(Session& session, const Object& object, const ReadPoint& 
 }
 
 Status run(const Invocation& call) {
-  auto selections = selections_of(call);
+  auto selections = selections_or_namesakes(call, Namesakes::kAll);
   if (!selections) return selections.error();
   auto session = open_session(call);
   if (!session) return session.error();
@@ -74,6 +75,7 @@ Status run(const Invocation& call) {
     if (!objects) return objects.error();
     for (const Object& o : *objects) {
       if (!std::exchange(first, false)) std::printf("\n\n");
+      if (s.names == call.words) std::cout << "Kind: " << o.kind().kind << "\n";  // looked up
       std::cout << description_of(o);
       if (&o.kind() == &schema::builtin_kind("", "services")) {
         if (Status e = describe_endpoints(**session, o, *at); !e) return e;

@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "cli/history/arguments.h"
+#include "cli/objects/bare_names.h"
 #include "cli/objects/dependent_steps.h"
 #include "cli/objects/pruning.h"
 #include "cli/output/safe_output.h"
@@ -27,7 +28,8 @@ void declare(Options* options) {
   options->flag("with-secrets", "Show the values of Secrets");
   options->text("color", "WHEN", "auto, always or never", "auto");
   options->text("output,o", "FORMAT", "diff, json (an object per line) or name", "diff");
-  add_file_options(options, "Compare the cluster with these manifests: a file, a folder or -");
+  add_file_options(options,
+                   "Compare the cluster with these manifests: a file, a folder, a URL or -");
   add_ownership_options(options);
 }
 
@@ -40,7 +42,7 @@ Result<Comparison> comparison_of(const Invocation& call) {
   if (call.options.given("namespace") && !call.options.flag("all-namespaces"))
     out.ns = call.options.text("namespace");
   if (call.words.empty()) return out;
-  auto selections = selections_of(call);
+  auto selections = selections_or_namesakes(call, Namesakes::kAll);
   if (!selections) return selections.error();
   out.selections = *std::move(selections);
   return out;

@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "bus/kit/requests.h"
+#include "cli/objects/bare_names.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/editing.h"
@@ -174,7 +175,7 @@ class Edit {
 };
 
 Status run(const Invocation& call) {
-  auto selections = selections_of(call);
+  auto selections = selections_or_namesakes(call, Namesakes::kOne);
   if (!selections) return selections.error();
   std::vector<Object> objects;
   {

@@ -7,6 +7,7 @@
 #include "cli/history/arguments.h"
 #include "cli/history/event_printer.h"
 #include "cli/history/event_reader.h"
+#include "cli/objects/bare_names.h"
 #include "cli/objects/resources.h"
 #include "services/history/inquiry/people.h"
 
@@ -69,7 +70,7 @@ Result<std::vector<kit::EventFilter>> filters_of(const Invocation& call) {
     out.push_back(*std::move(common));
     return out;
   }
-  auto selections = selections_of(call);
+  auto selections = selections_or_namesakes(call, Namesakes::kAll);
   if (!selections) return selections.error();
   for (const Selection& s : *selections) {
     kit::EventFilter& filter = out.emplace_back(*common);

@@ -5,6 +5,7 @@
 
 #include "bus/kit/informer.h"
 #include "cli/history/arguments.h"
+#include "cli/objects/bare_names.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/sorting.h"
 #include "schemas/lib/schema/custom_info.h"
@@ -83,17 +84,18 @@ Status watch(Session& session, const Invocation& call, const Selection& s, Objec
 }
 
 Status run(const Invocation& call) {
-  auto selections = selections_of(call);
+  auto selections = selections_or_namesakes(call, Namesakes::kAll);
   if (!selections) return selections.error();
   const Selection& first = selections->front();
   bool all_namespaces = call.options.flag("all-namespaces"), follow = call.options.flag("watch");
   bool has_category = first.names.empty() && selections->size() > split(call.words[0], ',').size();
+  bool was_looked_up = first.names == call.words;
   bool with_headers = !call.options.flag("no-headers");
   // Without headings, nothing else tells the kinds apart.
-  bool with_kind =
-      has_category || (!with_headers && std::ranges::any_of(*selections, [&](const Selection& s) {
-        return *s.kind != *first.kind;
-      }));
+  bool with_kind = has_category || was_looked_up ||
+                   (!with_headers && std::ranges::any_of(*selections, [&](const Selection& s) {
+                     return *s.kind != *first.kind;
+                   }));
   auto printer = ObjectPrinter::create(
       call.options.text("output"),
       {all_namespaces, with_kind, call.options.flag("show-labels"), with_headers});

@@ -7,6 +7,7 @@
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
 #include "cli/command/session.h"
+#include "cli/objects/bare_names.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/rollouts.h"
 #include "schemas/bus/event_generated.h"
@@ -229,7 +230,7 @@ Status run(const Invocation& call) {
   rest.words.erase(rest.words.begin());
   for (const Subcommand& sub : kSubcommands) {
     if (sub.name != word) continue;
-    auto selections = selections_of(rest);
+    auto selections = selections_or_namesakes(rest, Namesakes::kOne);
     if (!selections) return selections.error();
     auto session = open_session(rest);
     if (!session) return session.error();

@@ -2,6 +2,7 @@
 #include <cstdio>
 
 #include "bus/kit/requests.h"
+#include "cli/objects/bare_names.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
@@ -42,7 +43,7 @@ Status scale(Session& session, const ObjectKey& key, const OptionValues& options
 }
 
 Status run(const Invocation& call) {
-  auto selections = selections_of(call);
+  auto selections = selections_or_namesakes(call, Namesakes::kOne);
   if (!selections) return selections.error();
   auto session = open_session(call);
   if (!session) return session.error();
