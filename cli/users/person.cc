@@ -164,6 +164,25 @@ Result<wire::RequestT> person_request(Session& session, const std::string& name,
   return request;
 }
 
+// Puts the creation of the missing namespaces before the other operations, and returns their names.
+Result<std::vector<std::string>> add_missing_namespaces(Session& session,
+                                                        const std::vector<std::string>& names,
+                                                        wire::RequestT* request) {
+  const schema::KindInfo& kind = schema::builtin_kind("", "namespaces");
+  std::vector<std::string> out;
+  for (const std::string& name : names) {
+    auto found = session.get({&kind, "", name});
+    if (found) continue;
+    if (found.error().code != Code::kNotFound) return found.error();
+    json::value object{{"metadata", json::object{{"name", name}}}};
+    auto create = kit::create_request(kind, "", object, {});
+    if (!create) return create.error();
+    request->operations.insert(request->operations.begin(), std::move(create->operations[0]));
+    out.push_back(name);
+  }
+  return out;
+}
+
 // Returns the error of the operation that failed, without the position in the request.
 Status send_atomically(Session& session, wire::RequestT request) {
   constexpr std::string_view kFailed = phrase::kOperationFailed;
@@ -198,6 +217,10 @@ Status create_person(const Invocation& call, const std::string& name) {
   if (!spec) return spec.error();
   auto request = person_request(**session, name, *spec, *roles, *namespaces);
   if (!request) return request.error();
+  auto created = call.options.flag("create-namespace")
+                     ? add_missing_namespaces(**session, *namespaces, &*request)
+                     : std::vector<std::string>();
+  if (!created) return created.error();
   std::string text = kubeconfig_of(*api, name, token, namespaces->front());
   // Writes the file first: the token exists nowhere else.
   if (Status s = file.empty() ? Status() : write_file(file, text, kSecretMode); !s) return s;
@@ -206,6 +229,8 @@ Status create_person(const Invocation& call, const std::string& name) {
     return s;
   }
   if (file.empty()) std::fputs(text.c_str(), stdout);
+  for (const std::string& ns : *created)
+    fmt::print(file.empty() ? stderr : stdout, "namespace/{} created\n", ns);
   // Includes what was bound to the name before.
   auto bindings = all_bindings(**session);
   fmt::print(file.empty() ? stderr : stdout, "user {} created{}\n", name,

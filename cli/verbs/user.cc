@@ -30,6 +30,7 @@ namespace json = boost::json;
 void declare(Options* options) {
   options->list("role", "ROLE", "A person's role: view, edit, admin, cluster-admin or any other");
   options->list("namespace,n", "NAME", "Namespaces in which the roles apply, as in shop,blog");
+  options->flag("create-namespace", "Also create the namespaces of -n that don't exist");
   options->flag("all-namespaces,A", "The roles apply in the whole cluster, as without -n");
   options->list("group", "NAME",
                 "A person's groups, to which roles can be bound, as in dev,oncall");
@@ -139,6 +140,9 @@ Status create(const Invocation& call) {
                  "--role, --group, --expires, --kubeconfig and --server are for a person, --may, "
                  "--out and --local for a program on the bus");
   }
+  if (call.options.flag("create-namespace") &&
+      (!given("role") || !given("namespace") || given("all-namespaces")))
+    return Error(Code::kBadRequest, "--create-namespace needs --role and -n");
   return person ? create_person(call, call.words[1]) : create_program(call, call.words[1]);
 }
 
@@ -232,15 +236,17 @@ extern const Verb kVerb{
         "the first such user opens the port for other machines. `delete` ends either at once, with "
         "its open "
         "connections, and removes a person from all role bindings.",
-    .examples = {{"kubus user create ann --role edit -n shop --kubeconfig ann.yaml"},
-                 {"kubus user create bob --role view -A --kubeconfig bob.yaml"},
-                 {"kubus user create eve --group oncall --expires 30d --kubeconfig eve.yaml"},
-                 {"kubus user create dashboard --may watch:pods watch:deployments/shop --out "
-                  "dashboard.json"},
-                 {"kubus user create guard --may admission:images --out guard.json"},
-                 {"kubus user create labeller --may watch:pods/shop,write:pods/shop --out "
-                  "labeller.json"},
-                 {"kubus user delete dashboard"}},
+    .examples =
+        {{"kubus user create ann --role edit -n shop --kubeconfig ann.yaml"},
+         {"kubus user create ci --role edit -n blog --create-namespace --kubeconfig ci.yaml"},
+         {"kubus user create bob --role view -A --kubeconfig bob.yaml"},
+         {"kubus user create eve --group oncall --expires 30d --kubeconfig eve.yaml"},
+         {"kubus user create dashboard --may watch:pods watch:deployments/shop --out "
+          "dashboard.json"},
+         {"kubus user create guard --may admission:images --out guard.json"},
+         {"kubus user create labeller --may watch:pods/shop,write:pods/shop --out "
+          "labeller.json"},
+         {"kubus user delete dashboard"}},
     .declare = declare,
     .run = run,
     .scope = VerbScope::kAnywhere,

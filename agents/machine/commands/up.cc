@@ -30,6 +30,7 @@
 #include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/supervisor/systemd.h"
+#include "schemas/lib/base/words.h"
 #include "services/common/host/node/stop_request.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
@@ -351,6 +352,27 @@ Result<Settings> take_changes(const Command& call, const Layout& layout, Cluster
   return s ? taken : s.error();
 }
 
+// The line with the kubeconfig stays the last one, where scripts expect it.
+void print_next_steps(const Command& call, const Layout& layout) {
+  std::string state = call.options.given("state") ? " --state " + for_shell(layout.dir) : "";
+  auto step = [&](const char* aim, const char* command) {
+    std::printf("  %-24skubus %s%s\n", aim, command, state.c_str());
+  };
+  if (!call.options.flag("restart")) {
+    step("to open the dashboard:", "ui");
+    step("to run a Compose file:", "compose up");
+    step("to run manifests:", "apply -f FILE");
+    step("to work from a laptop:",
+         "user create NAME --role edit -n PROJECT --create-namespace --kubeconfig FILE");
+    if (auto config = read_config(layout); config && config->acme_email.empty())
+      step("to get certificates:",
+           "up --restart --acme-email ADDRESS --acme-agree --acme-domain DOMAIN");
+    step("to add a machine:", "token create");
+    std::printf("  to use kubectl or Helm:\n");
+  }
+  std::printf("  export KUBECONFIG=%s\n", layout.kubeconfig().c_str());
+}
+
 Status start_or_await(const Command& call, const Layout& layout) {
   double began = now_seconds();
   if (take_over_start(layout)) {
@@ -397,8 +419,7 @@ Status start_or_await(const Command& call, const Layout& layout) {
   for (const std::string& command : taint_commands(config ? *config : requested, requested))
     note("a node can't remove or change its taints; run `" + command + "`");
   std::printf("ready after %.1f s\n", now_seconds() - began);
-  if (!config || !config->joined())
-    std::printf("  export KUBECONFIG=%s\n", layout.kubeconfig().c_str());
+  if (!config || !config->joined()) print_next_steps(call, layout);
   return {};
 }
 
