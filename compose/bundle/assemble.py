@@ -16,7 +16,9 @@ from parts import Origins, PartsError
 HERE = Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]
 LOADER_FD = 250  # see launcher.c; shells use none near it, and it is below every usual limit
-GO_HELPERS = ["nats-server", "wireguard-go", "containerd", "containerd-shim-runc-v2", "ctr", "runc", "restic"]
+GO_HELPERS = ["nats-server", "wireguard-go", "containerd", "containerd-shim-runc-v2", "ctr", "runc", "restic", "lego"]
+# The user's own come first, because they may have other versions or more backends.
+GO_FALLBACKS = ["kubectl", "rclone"]
 # The system's iptables comes first, because Docker and earlier Pods have their rules in its backend. Its modprobe knows its kernel's modules.
 IPTABLES = [f"{family}tables{verb}" for family in ("ip", "ip6") for verb in ("", "-save", "-restore")]
 APPLETS = ["cp", "gzip", "modprobe", "mount", "sync", "tar", "umount"]
@@ -107,6 +109,8 @@ class Bundle:
         for program in self.options.go.iterdir():
             if program.name in GO_HELPERS:
                 self.copy(program, helpers / program.name, "containerd" if program.name.startswith(("containerd", "ctr")) else program.name)
+            elif program.name in GO_FALLBACKS:
+                self.copy(program, fallback / program.name, program.name)
             elif os.access(program, os.X_OK):
                 self.copy(program, self.folder / "cni" / program.name, "cni-plugins")
         self.copy_from_debian(self.find_library("ld-linux-*"), self.folder / "lib/ld.so")

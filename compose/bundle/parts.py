@@ -7,6 +7,7 @@ from pathlib import Path
 INTRODUCTION = """# The parts of Kubus {version}
 
 Kubus itself is under the licence [Apache-2.0](LICENSE). It comes with the parts below, which are unchanged except for the paths by which programs find their libraries.
+lego is built without its providers for DNS and S3, and rclone without some backends and commands.
 The folder `licenses` has the terms and authors of each. The table names only the main licence.
 
 | Part | Version | Licence | Source |
