@@ -1,0 +1,26 @@
+# A page of notes with its database. docs/deploy.md brings it to an HTTPS address.
+name: notes
+services:
+  web:
+    build: .
+    x-kubus-domain: ${DOMAIN:-notes.example.com}:8000
+    environment:
+      PGHOST: db
+      PGUSER: postgres
+      PGPASSWORD: ${PASSWORD:?write PASSWORD=… into the file .env}
+    depends_on:
+      db:
+        condition: service_healthy
+    restart: always
+  db:
+    image: postgres:15
+    environment:
+      POSTGRES_PASSWORD: ${PASSWORD}
+    volumes: ["data:/var/lib/postgresql/data"]
+    healthcheck:
+      test: [CMD, pg_isready, --host, 127.0.0.1]
+      interval: 2s
+      start_period: 1m
+    restart: always
+volumes:
+  data:
