@@ -12,6 +12,7 @@
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/range_list.h"
+#include "schemas/lib/base/special_addresses.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/interface/interfaces.h"
@@ -24,35 +25,6 @@ namespace json = boost::json;
 
 bool is_in(const std::vector<ip::Range>& ranges, const ip::Address& address) {
   return std::ranges::any_of(ranges, [&](const ip::Range& r) { return r.contains(address); });
-}
-
-std::vector<ip::Range> known_ranges(std::string_view text) {
-  return ip::parse_range_list(text).value_or(std::vector<ip::Range>());
-}
-
-// Returns the IPv4 address in a mapped, compatible, translated, NAT64 or 6to4 address, otherwise
-// the address itself.
-ip::Address unmapped(const ip::Address& address) {
-  static const auto kAtEnd = known_ranges("::/96,64:ff9b::/96,64:ff9b:1::/48");
-  static const auto k6to4 = known_ranges("2002::/16");
-  constexpr ip::Number kIpv4Bits = 0xFFFF'FFFF, kMapped = 0xFFFF, kTranslated = 0xFFFF'0000;
-  if (address.family == ip::Family::kV4 || address.number <= 1) return address;
-  ip::Number head = address.number >> 32;
-  if (head == kMapped || head == kTranslated || is_in(kAtEnd, address))
-    return {ip::Family::kV4, address.number & kIpv4Bits};
-  if (is_in(k6to4, address)) return {ip::Family::kV4, (address.number >> 80) & kIpv4Bits};
-  return address;
-}
-
-// Returns "" for an ordinary address.
-std::string_view special_use_of(const ip::Address& address) {
-  static const auto kLoopback = known_ranges("127.0.0.0/8,::1/128");
-  // With the IPv6 address of Amazon's metadata service, which isn't link-local as elsewhere.
-  static const auto kLinkLocal = known_ranges("169.254.0.0/16,fe80::/10,fd00:ec2::254/128");
-  static const auto kNoHost = known_ranges("0.0.0.0/8,::/128,224.0.0.0/3,ff00::/8");
-  if (is_in(kLoopback, address)) return "a loopback address";
-  if (is_in(kLinkLocal, address)) return "a link-local address";
-  return is_in(kNoHost, address) ? "an unspecified or multicast address" : "";
 }
 
 void add_address(const json::value& text, std::vector<ip::Address>* out) {

@@ -1,0 +1,19 @@
+// Addresses to which the control plane must not connect on a user's behalf. Pure.
+#pragma once
+
+#include <string_view>
+
+#include "schemas/lib/base/ip.h"
+
+namespace kubus::ip {
+
+// Returns the IPv4 address in a mapped, compatible, translated, NAT64 or 6to4 address, otherwise
+// the address itself.
+Address unmapped(const Address& address);
+
+inline constexpr std::string_view kLoopbackUse = "a loopback address",
+                                  kLinkLocalUse = "a link-local address";
+// Returns such words for an unmapped address; "" for an ordinary one.
+std::string_view special_use_of(const Address& address);
+
+}  // namespace kubus::ip
