@@ -114,7 +114,7 @@ void Controller::on_turn() {
     busy_ = true;
     return dataplane_.stop([this](const Status& s) { on_applied({}, s); });
   }
-  if (!services_->synced() || !secrets_.complete() || checks_ports()) return;
+  if (!services_->synced() || !secrets_.complete() || nodes_.is_listing() || checks_ports()) return;
   Findings findings;
   Routing routing = make_routing(&findings);
   used_services_ = std::move(routing.services);
@@ -124,8 +124,10 @@ void Controller::on_turn() {
   report_targets(std::move(routing.model.rules));
   Plan plan = make_plan(running_, routing.model, options_.settings);
   Running next{plan.files.id, plan.slots};
-  auto done = [this, next, findings = std::move(findings)](const Status& s) {
+  auto done = [this, next, challenges = routing.model.challenges,
+               findings = std::move(findings)](const Status& s) {
     if (s) gateways_.report(findings);
+    if (s) nodes_.confirm(challenges);
     on_applied(next, s);
     if (!s && running_.id.empty()) report_no_proxy(findings);
   };
@@ -143,6 +145,7 @@ Routing Controller::make_routing(Findings* findings) {
                   .passwords = [this](const std::string& key) { return secrets_.object(key); }};
   Routing out = route_ingresses(std::move(ingresses), sources);
   *findings = route_gateways(gateways_.objects(), sources, node_ports_, &out);
+  out.model.challenges = nodes_.challenges();
   return out;
 }
 

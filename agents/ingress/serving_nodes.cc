@@ -3,7 +3,10 @@
 #include <boost/json.hpp>
 
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/requests/names.h"
 
 namespace kubus::ingress {
@@ -28,7 +31,10 @@ ServingNodes::ServingNodes(bus::Ports ports, kit::Client& client, std::string no
       writer_(ports, client, {.name = "ingress-lease"}, {&leases_},
               [this](kit::Pass& pass) { reconcile(pass); }) {
   leases_.on_change([this](const kit::Informer::Change& c) { on_lease(c); });
-  leases_.on_synced([this] { writer_.add(addresses_.own); });
+  leases_.on_synced([this] {
+    writer_.add(addresses_.own);
+    changed_();
+  });
 }
 
 void ServingNodes::set_serving(bool serving) {
@@ -44,6 +50,19 @@ void ServingNodes::withdraw() {
   writer_.add(addresses_.own);
 }
 
+Challenges ServingNodes::challenges() const {
+  Object lease = leases_.find(kLeaseNamespace, acme::kChallengeLease);
+  if (!lease) return {};
+  auto text = [&](const char* key) { return std::string(lease.annotation(key).value_or("")); };
+  return {text(acme::kThumbprint), split(text(acme::kHosts), ','), lease.revision().value()};
+}
+
+void ServingNodes::confirm(const Challenges& answered) {
+  if (answered.hosts.empty()) return;
+  answered_ = std::to_string(answered.revision);
+  writer_.add(addresses_.own);
+}
+
 void ServingNodes::on_timer() {
   timer_ = ports_.clock.after(kRenewEvery, [this] { on_timer(); });
   renewal_due_ = true;
@@ -52,6 +71,7 @@ void ServingNodes::on_timer() {
 
 void ServingNodes::on_lease(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
+  if (any && any.name() == acme::kChallengeLease) return changed_();
   if (!any || !any.name().starts_with(kLeasePrefix)) return;
   std::string address = ip::canonical(any.name().substr(kLeasePrefix.size()), ip::Family::kV4);
   if (address.empty()) return;
@@ -59,7 +79,8 @@ void ServingNodes::on_lease(const kit::Informer::Change& change) {
     change.now ? void(missed_[address] = 0) : void(missed_.erase(address));
   } else if (!change.now) {
     writer_.add(address);
-  } else {
+  } else if (!change.before ||
+             change.before.annotation(acme::kAnswered) == change.now.annotation(acme::kAnswered)) {
     // Counting renewals instead of seconds, no Lease expires while the store is unavailable.
     for (auto& [other, missed] : missed_) {
       if (++missed >= kMaxMissed) writer_.add(other);
@@ -88,9 +109,13 @@ void ServingNodes::reconcile(kit::Pass& pass) {
        {{"holderIdentity", node_},
         {"leaseDurationSeconds", kRenewEvery.count() * kMaxMissed},
         {"renewTime", codec::format_micro_time(ports_.clock.wall_seconds() * 1'000'000)}}}};
+  bool confirms = !answered_.empty() && (!lease || lease.annotation(acme::kAnswered) != answered_);
+  if (confirms)
+    make_object(make_object(value, "metadata"), "annotations")[acme::kAnswered] = answered_;
   bool due = std::exchange(renewal_due_, false);
   if (!lease) return pass.create(*leases_.options().kind, kLeaseNamespace, value);
-  if (due && !missed_.empty()) pass.merge_patch(lease.key(), boost::json::serialize(value));
+  if (confirms || (due && !missed_.empty()))
+    pass.merge_patch(lease.key(), boost::json::serialize(value));
 }
 
 }  // namespace kubus::ingress

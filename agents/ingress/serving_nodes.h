@@ -9,6 +9,7 @@
 #include <string>
 
 #include "agents/ingress/routing/addresses.h"
+#include "agents/ingress/routing/model.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
 #include "bus/kit/reconciler.h"
@@ -18,7 +19,8 @@ namespace kubus::ingress {
 
 class ServingNodes {
  public:
-  // `address`: of this node. `changed` is called after a node was added or removed.
+  // `address`: of this node. `changed` is called after a node was added or removed, and when the
+  // challenges change.
   ServingNodes(bus::Ports ports, kit::Client& client, std::string node, std::string address,
                std::function<void()> changed);
   ServingNodes(const ServingNodes&) = delete;
@@ -30,6 +32,12 @@ class ServingNodes {
   // Whether this node has withdrawn, and no other has a Lease.
   bool none_serves() const { return withdrawn_ && leases_.synced() && addresses_.serving.empty(); }
   const Addresses& addresses() const { return addresses_; }
+  // Whether the first list of the Leases is still to come.
+  bool is_listing() const { return started_ && !leases_.synced(); }
+  // Returns the challenges that kubus-acme has published in its Lease.
+  Challenges challenges() const;
+  // Reports in this node's Lease that haproxy answers them.
+  void confirm(const Challenges& answered);
 
  private:
   void on_lease(const kit::Informer::Change& change);
@@ -44,6 +52,7 @@ class ServingNodes {
   kit::Reconciler writer_;  // keys are addresses
   // For each other node: how often this one has renewed its Lease since the other did.
   std::map<std::string, int> missed_;
+  std::string answered_;  // the revision of the last challenges with hosts
   bool started_ = false, renewal_due_ = false, withdrawn_ = false;
   std::unique_ptr<bus::Timer> timer_;  // while this node serves
 };

@@ -12,6 +12,7 @@
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/hex.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/acme/names.h"
 
 namespace kubus::ingress {
 namespace {
@@ -128,7 +129,8 @@ class Renderer {
     auto add = [&](const std::string& name, const Frontend& f) {
       out += "frontend " + name + "\n  bind " + settings_.listen_address() + ":" +
              std::to_string(f.port) + (f.tls ? " ssl " + default_certificate(f.port) + tls : "") +
-             "\n" + fmt::format(kReporting, kMaxReportBytes, kReportFormat) + trust() + routing(f);
+             "\n" + fmt::format(kReporting, kMaxReportBytes, kReportFormat) + trust() +
+             challenges(f) + routing(f);
     };
     add("http", {settings_.http_port, false, true});
     add("https", {settings_.https_port, true, true});
@@ -155,6 +157,32 @@ class Renderer {
       out += "  http-request set-src req.hdr_ip(x-forwarded-for,-" + std::to_string(i) +
              ") if trusted\n";
     return out;
+  }
+
+  // Comes before all redirects and protections. A token that a route names is another client's,
+  // such as cert-manager's.
+  std::string challenges(const Frontend& frontend) {
+    const Challenges& open = model_.challenges;
+    if (frontend.tls || open.thumbprint.empty()) return "";
+    std::string condition =
+        fmt::format(" if {{ path {}{} }}", acme::kChallengePath, acme::kCheckToken);
+    if (!open.hosts.empty()) {
+      std::string hosts, foreign;
+      for (const std::string& host : open.hosts) hosts += encode_host(host) + "\n";
+      for (const Route& r : model_.routes) {
+        if (r.path.starts_with(acme::kChallengePath)) foreign += encode_path(r.path) + "\n";
+      }
+      condition += fmt::format(
+          " || {{ path_beg {} }} {{ path_reg {} }} !{{ path -f {} }} {{ "
+          "req.fhdr(host,1),host_only,lower -m str -f {} }}",
+          acme::kChallengePath, word("^/[^/]+/[^/]+/[-_A-Za-z0-9]+$"), add_file(foreign, ".list"),
+          add_file(hosts, ".list"));
+    }
+    return fmt::format(
+        "  http-request set-log-level silent{0}\n"
+        "  http-request return status 200 content-type text/plain lf-string "
+        "%[path,field(4,/)].{1}{0}\n",
+        condition, encode(open.thumbprint, "-_", "_"));
   }
 
   // Whether a request must not get past the backend, or out of its rewritten path, by another

@@ -14,6 +14,7 @@
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "schemas/networking/v1/networking_generated.h"
+#include "services/common/kinds/acme/names.h"
 
 namespace kubus::ingress {
 namespace {
@@ -229,6 +230,9 @@ class Router {
       if (name.empty()) continue;
       TlsSecret secret = sources_.secret(std::string(ingress_.ns()) + "/" + name);
       if (secret.pem.empty()) {
+        // kubus-acme reports it if the certificate doesn't come.
+        if (secret.reason == "SecretNotFound" && ingress_.annotation(acme::kMark) == "true")
+          continue;
         report(secret.reason.c_str(), secret.message, secret.reason != "SecretNotFound");
         continue;
       }

@@ -140,6 +140,13 @@ struct Certificate {
   std::string pem;                 // the chain and the key
 };
 
+// The answer to a challenge of ACME is its token and the thumbprint of the account's key.
+struct Challenges {
+  std::string thumbprint;          // "": none are answered
+  std::vector<std::string> hosts;  // of the order that is under way
+  uint64_t revision = 0;           // of their Lease
+};
+
 struct Model {
   std::vector<Route> routes;                              // each port, host, match and path once
   std::map<std::string, std::vector<Endpoint>> backends;  // without endpoints: answer 503
@@ -152,6 +159,7 @@ struct Model {
   std::map<uint16_t, std::string> default_certificates;
   uint64_t header_bytes = 0;  // the most that an Ingress requests for the headers of a message
   Rules rules;
+  Challenges challenges;
 };
 
 }  // namespace kubus::ingress

@@ -19,6 +19,7 @@
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/memory_limit.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/acme/names.h"
 
 namespace kubus::machine {
 namespace {
@@ -274,6 +275,8 @@ Status write_bus_config(const ClusterConfig& config, const Layout& layout) {
   // In advance if the server has routes, which a reload can disturb.
   if (config.uses_cloud() || config.load_balancer_on_nodes || needs.any() || is_replicated(layout))
     users.push_back(bus::user_of(*bus::find_actor("cloud")));
+  if (!config.acme_email.empty() || is_replicated(layout))
+    users.push_back(bus::user_of(*bus::find_actor(acme::kActor)));
   if (needs.queues) {
     auto password =
         credentials(config, layout, "queues", url_of(config.address, config.queues_port));

@@ -93,6 +93,11 @@ struct ClusterConfig {
   std::vector<std::string> dns_hosts, dns_forwards;  // agents read them from the ClusterSettings
   std::string node_port_range;                       // "": the usual one
   std::vector<std::string> api_names;  // further names and addresses in the API's certificate
+  // ACME is on if there is an address. `acme_ca` is PEM.
+  std::string acme_email, acme_directory, acme_ca;
+  std::vector<std::string> acme_domains;
+  bool acme_agree = false, acme_check = true;
+  int64_t acme_weekly_limit = 20;
   // One provider of OpenID Connect, as Kubernetes' options describe it. `oidc_ca` is PEM.
   std::string oidc_issuer_url, oidc_client_id, oidc_ca;
   std::string oidc_username_claim = "sub", oidc_username_prefix;

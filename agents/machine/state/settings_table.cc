@@ -174,13 +174,14 @@ Status accept_registry_cas(C* c) {
   return {};
 }
 
-Status accept_oidc_ca(C* c) {
-  std::string file = std::exchange(c->oidc_ca, "");
+template <auto kMember>
+Status accept_ca_file(C* c) {
+  std::string file = std::exchange(c->*kMember, "");
   if (file.empty() || file == "off") return {};
   auto text = read_option_file(file);
   if (!text) return text.error();
-  c->oidc_ca = certificates_in(*text);
-  return unless(c->oidc_ca.empty(),
+  c->*kMember = certificates_in(*text);
+  return unless((c->*kMember).empty(),
                 "needs certificates in PEM format, but " + file + " has none or a malformed one");
 }
 
@@ -525,6 +526,28 @@ std::vector<Setting> logins() { return {
    "everybody who reaches the API can read it", 0, 0, {}, accept_client_secret},
 };}
 
+std::vector<Setting> acme() { return {
+  {"acme-email", "acmeEmail", field<&C::acme_email>(), kCluster, kWithRestart, "ADDRESS",
+   "Contact address with which Ingresses and Gateways get certificates by ACME. off (default): no "
+   "ACME", 0, 0, {}, accept_text<&C::acme_email, settings::check_email>},
+  {"acme-agree", "acmeAgree", field<&C::acme_agree>(), kCluster, kWithRestart, "",
+   "Agree to the terms of service of that CA"},
+  {"acme-domain", "acmeDomains", field<&C::acme_domains>(), kCluster, kWithRestart, "DOMAIN",
+   "Allow certificates for this domain and all names below it; can be repeated", 0, 0, {},
+   accept_items<&C::acme_domains, settings::check_domain>},
+  {"acme-directory", "acmeDirectory", field<&C::acme_directory>(), kCluster, kWithRestart, "URL",
+   "Directory of the CA. off (default): Let's Encrypt", 0, 0, {},
+   accept_text<&C::acme_directory, settings::check_https_url>},
+  {"acme-ca", "acmeCA", field<&C::acme_ca>(), kCluster, kWithRestart, "FILE",
+   "Certificate authority of that URL. off (default): the system's", 0, 0, {},
+   accept_ca_file<&C::acme_ca>},
+  {"acme-check", "acmeCheck", field<&C::acme_check>(), kCluster, kWithRestart, "on|off",
+   "Whether Kubus fetches a challenge under each name before an order (default: on); off if NAT "
+   "keeps the cluster from its public address", 0, 0, {"on", "off"}},
+  {"acme-weekly-limit", "acmeWeeklyLimit", field<&C::acme_weekly_limit>(), kCluster, kWithRestart,
+   "N", "New certificates that a namespace can order in 7 days", 1, 100'000},
+};}
+
 // The first row resets the other --oidc-… settings.
 std::vector<Setting> authentication() { return {
   {"oidc-issuer-url", "oidcIssuerURL", field<&C::oidc_issuer_url>(), kCluster, kWithRestart, "URL",
@@ -533,7 +556,8 @@ std::vector<Setting> authentication() { return {
   {"oidc-client-id", "oidcClientID", field<&C::oidc_client_id>(), kCluster, kWithRestart, "ID",
    "Client for which these tokens must be issued"},
   {"oidc-ca-file", "oidcCA", field<&C::oidc_ca>(), kCluster, kWithRestart, "FILE",
-   "Certificate authority of the provider. off (default): the system's", 0, 0, {}, accept_oidc_ca},
+   "Certificate authority of the provider. off (default): the system's", 0, 0, {},
+   accept_ca_file<&C::oidc_ca>},
   {"oidc-username-claim", "oidcUsernameClaim", field<&C::oidc_username_claim>(), kCluster,
    kWithRestart, "CLAIM", "Claim with the person's name"},
   {"oidc-username-prefix", "oidcUsernamePrefix", field<&C::oidc_username_prefix>(), kCluster,
@@ -578,6 +602,7 @@ std::vector<Setting> rows() {
     out.insert(out.end(), part.begin(), part.end());
   for (const Setting& row : authentication()) out.emplace_back(row).spreads = true;
   for (const Setting& row : logins()) out.push_back(row);
+  for (const Setting& row : acme()) out.push_back(row);
   return out;
 }
 
@@ -632,6 +657,11 @@ Status check_settings(const ClusterConfig& c) {
     return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");
   if (Status s = settings_table::check_node_settings(c); !s) return s;
   if (Status s = check_authentication(c); !s) return s;
+  auto option_of = [](std::string_view key) {
+    return "--" + std::ranges::find(all_settings(), key, &Setting::key)->option;
+  };
+  if (std::string wrong = settings::check_acme(shared_values(c), option_of); !wrong.empty())
+    return Error(Code::kBadRequest, wrong);
   bool registries =
       !c.registry_mirrors.empty() || !c.registry_cas.empty() || !c.plain_http_registries.empty();
   if (registries && (c.node.empty() || !c.runtime_endpoint.empty()))

@@ -13,6 +13,7 @@
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
 #include "schemas/lib/validation/validation.h"
+#include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/common/kinds/pods/last_output.h"
 #include "services/common/kinds/queues/names.h"
@@ -152,6 +153,7 @@ class FixedRoles final : public Authorizer {
     if (a.kind == nullptr || a.past) return false;
     if (row->name == "kubelet") return may_kubelet(a, bus::node_of_agent(a.actor), view);
     if (row->name == "cloud") return may_serve_queues(a, view);
+    if (row->name == acme::kActor) return is_acme_secret(a, view);
     if (row->name == "ingress") return may_ingress(a, view);
     // Publishes its WireGuard key. check_private_network() limits what it can change.
     if (row->name == "network") {
@@ -185,6 +187,14 @@ class FixedRoles final : public Authorizer {
     if (!secret) return a.verb == Verb::Get;
     return (a.verb == Verb::Get || a.verb == Verb::Patch) &&
            secret.object(*a.kind).label(queues::kSecretLabel).has_value();
+  }
+
+  static bool is_acme_secret(const Access& a, const View& view) {
+    if (a.kind->builtin_resource() != "secrets" ||
+        (a.verb != Verb::Patch && a.verb != Verb::Delete))
+      return false;
+    Stored secret = view.find(*a.kind, a.ns, a.name);
+    return !secret || secret.object(*a.kind).label(acme::kMark).has_value();
   }
 
   // Reads the Secrets of certificates. Each node that serves has a Lease, which the others delete

@@ -100,6 +100,13 @@ class SettingsRules final : public KindBehaviour {
     check_form(spec, "serviceNodePortRange", settings::parse_port_range, errors);
     check_form(spec, "loginScopes", settings::check_scopes, errors);
     check_form(spec, "loginSecretName", settings::check_secret_name, errors);
+    check_form(spec, "acmeEmail", settings::check_email, errors);
+    check_form(spec, "acmeDomains", settings::check_domain, errors);
+    check_form(spec, "acmeDirectory", settings::check_https_url, errors);
+    if (std::string why =
+            settings::check_acme(spec, [](std::string_view key) { return std::string(key); });
+        !why.empty())
+      errors->forbidden("spec", why);
     for (const auto& [kind, time] : object_in(spec, "keepKinds")) {
       auto kept = archive::parse_kind_kept(std::string(kind) + "=" + time.as_string().c_str(),
                                            schema::builtin_registry());

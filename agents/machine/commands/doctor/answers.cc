@@ -16,6 +16,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/kubelet_address.h"
 #include "services/common/host/node/wireguard.h"
+#include "services/common/kinds/acme/names.h"
 
 namespace kubus::machine::commands {
 namespace {
@@ -84,8 +85,9 @@ class Questions {
   void ask(const std::string& component, const std::string& node = "") {
     static const std::set<std::string> kOfNode{"kubelet", "proxy",   "dns",
                                                "images",  "network", "ingress"},
-        kOfCluster{"store", "scheduler", "controllers", "cloud", "stream", "subscriptions"};
-    std::string target = fmt::format("/metrics?component={}", component);
+        kOfCluster{"store", "scheduler", "controllers", "cloud", "stream", "subscriptions", "acme"};
+    std::string target =
+        fmt::format("/metrics?component={}", component == "acme" ? acme::kActor : component);
     if (kOfNode.contains(component)) {
       target += fmt::format("&node={}", node.empty() ? config_.node : node);
     } else if (component == "gateway") {

@@ -84,6 +84,20 @@ std::string check_single_sign_on(const json::object& spec, NameOfKey name) {
   return "";
 }
 
+std::string check_acme(const json::object& spec, NameOfKey name) {
+  constexpr size_t kMaxAuthorityBytes = 64 << 10;  // it becomes an argument
+  std::string_view ca = text_in(spec, "acmeCA");
+  if (!ca.empty() && (ca.size() > kMaxAuthorityBytes || ca.find("PRIVATE KEY") != ca.npos ||
+                      ca.find("BEGIN CERTIFICATE") == ca.npos))
+    return name("acmeCA") + " must have only certificates in PEM format, and up to 64 KiB";
+  if (text_in(spec, "acmeEmail").empty()) return "";
+  if (!flag_in(spec, "acmeAgree"))
+    return fmt::format("{} needs {}, by which you agree to the CA's terms of service",
+                       name("acmeEmail"), name("acmeAgree"));
+  return array_in(spec, "acmeDomains").empty() ? name("acmeEmail") + " needs " + name("acmeDomains")
+                                               : "";
+}
+
 std::string check_load_balancer_range(std::string_view range, std::string_view used) {
   for (const ip::Range& own : ip::parse_range_list(range).value_or(std::vector<ip::Range>())) {
     if (own.family() == ip::Family::kV6 && used.find(':') == std::string_view::npos)

@@ -14,6 +14,8 @@ boost::json::value authentication_of(const boost::json::object& spec);
 using NameOfKey = std::string (*)(std::string_view key);
 // Returns why the settings of single sign-on don't fit together; "" if they do.
 std::string check_single_sign_on(const boost::json::object& spec, NameOfKey name);
+// The same for the settings of ACME.
+std::string check_acme(const boost::json::object& spec, NameOfKey name);
 
 // `used`: the networks of Pods and Services, separated by commas. Returns why the range can't be
 // used, as the end of a sentence that starts with its field; "" if it can.

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/host/node/pod_options.h"
+#include "services/common/net/url/url.h"
 
 namespace kubus::settings {
 namespace {
@@ -72,6 +73,31 @@ Status check_scopes(std::string_view text) {
 
 Status check_secret_name(std::string_view text) {
   return validation::check_dns1123_subdomain(text).empty() ? Status() : must_be("a Secret's name");
+}
+
+// lego uses the address as the name of a file.
+Status check_email(std::string_view text) {
+  constexpr size_t kMaxBytes = 250;
+  auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 ||
+           std::string_view("._+-='").find(static_cast<char>(c)) != std::string_view::npos;
+  };
+  std::string_view domain = text, user = take_until(&domain, '@');
+  bool valid = text.size() <= kMaxBytes && !user.empty() && std::ranges::all_of(user, is_plain) &&
+               check_domain(to_lower(domain));
+  return valid ? Status() : must_be("an email address, such as ops@example.com");
+}
+
+Status check_domain(std::string_view text) {
+  bool valid = validation::check_dns1123_subdomain(text).empty() && !ip::parse_address(text);
+  return valid ? Status() : must_be("one domain in lower case and without *, such as example.com");
+}
+
+Status check_https_url(std::string_view text) {
+  auto url = targets::parse_url(text);
+  bool valid =
+      url && url->tls && (ip::parse_address(url->host) || check_domain(to_lower(url->host)));
+  return valid ? Status() : must_be("a URL that starts with https://");
 }
 
 std::string client_secret_key(std::string client_id) {

@@ -32,6 +32,9 @@ Status check_api_name(std::string_view text);
 // "openid,email"
 Status check_scopes(std::string_view text);
 Status check_secret_name(std::string_view text);
+Status check_email(std::string_view text);
+Status check_domain(std::string_view text);
+Status check_https_url(std::string_view text);
 // Returns the key of that client's secret in the Secret `loginSecretName`.
 std::string client_secret_key(std::string client_id);
 

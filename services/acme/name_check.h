@@ -1,0 +1,41 @@
+// Fetches a challenge under each name and at each of its addresses, as the CA will. Follows no
+// redirect, uses no proxy, and reports nothing of an answer but its status. Loop thread only.
+#pragma once
+
+#include <list>
+#include <map>
+
+#include "services/acme/orders.h"
+#include "services/common/net/http/download.h"
+
+namespace kubus::acme {
+
+// Returns kForbidden for an address to which no check may connect. Pure.
+Status check_destination(const std::string& address);
+
+using Answers = std::map<std::string, Result<http::ClientAnswer>>;  // by address
+// A wrong answer fails. A silent address passes beside one that answers, because this machine may
+// lack a route that the CA has. `nodes`: the addresses that serve Ingresses. Pure.
+Failure judge_answers(const std::string& host, const Answers& answers,
+                      const std::string& thumbprint, const Hosts& nodes);
+
+class NameCheck {
+ public:
+  NameCheck(boost::asio::io_context& loop, std::unique_ptr<http::Downloader> client);
+  ~NameCheck();
+  // Calls `done` once, after it has returned, with the first failure or none. Needs a host.
+  void start(const Hosts& hosts, const std::string& thumbprint, const Hosts& nodes,
+             std::function<void(Failure)> done);
+
+ private:
+  struct Run;
+  void look_up(Run* run);
+  void fetch(Run* run, const Hosts& addresses);
+  void conclude(Run* run);
+
+  boost::asio::io_context& loop_;
+  std::list<Run> runs_;
+  std::unique_ptr<http::Downloader> client_;
+};
+
+}  // namespace kubus::acme
