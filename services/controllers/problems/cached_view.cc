@@ -91,7 +91,6 @@ CachedView::CachedView(Shared& shared, OnDirty on_dirty)
   }
   follow(shared.informers.of("discovery.k8s.io", "endpointslices"), false);
   follow(shared.informers.of("storage.k8s.io", "storageclasses"), false);
-  follow(shared.informers.of("gateway.networking.k8s.io", "gateways"), false);
   follow(shared.informers.of("gateway.networking.k8s.io", "gatewayclasses"), false);
   follow(shared.informers.of("networking.k8s.io", "ingressclasses"), false);
   for (const char* resource : {"problems", "clusterproblems"}) {

@@ -34,6 +34,8 @@ Verdict check_service(View& view, const Object& service, bool consequences);
 Verdict check_ingress(View& view, const Object& ingress, bool consequences);
 // For an Ingress or an HTTPRoute. Includes check_ingress().
 Verdict check_route(View& view, const Object& route, bool consequences);
+// For an Ingress or a Gateway.
+Verdict check_acme(View& view, const Object& requester);
 Verdict check_node(View& view, const Object& node);
 Verdict check_store(View& view, const Object& ns);
 Verdict check_backups(View& view, const Object& report);

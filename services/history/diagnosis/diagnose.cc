@@ -22,6 +22,7 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
     return {};
   if (kind == "Service") return check_service(view, subject, consequences);
   if (kind == "Ingress" || kind == "HTTPRoute") return check_route(view, subject, consequences);
+  if (kind == "Gateway") return check_acme(view, subject);
   if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
   if (kind == "ClusterSettings") return check_settings(subject);
   if (kind == "Node") return check_node(view, subject);
@@ -56,16 +57,16 @@ const schema::KindInfo* whole_kind(const Object& object) {
 
 std::string_view name_of(Reason reason) {
   static constexpr std::string_view kNames[] = {
-      "OutOfMemory",        "Crashing",     "ImageUnavailable", "ConfigMissing",
-      "VolumeMissing",      "CannotStart",  "Unschedulable",    "NodeLost",
-      "ProbeFailing",       "InitWaiting",  "PodFailed",        "DeletionStuck",
-      "QuotaExceeded",      "PodsRefused",  "RolloutStuck",     "JobFailed",
-      "NoBackends",         "NodeNotReady", "NodeFull",         "CertificateExpiring",
-      "CertificateExpired", "StoreFull",    "DrainBlocked",     "ScalingLimited",
-      "ScalingFailed",      "NotReady",     "BackupFailed",     "BackupOverdue",
-      "RequestsFailing",    "PagesMissing", "RequestsSlow",     "NotServed",
-      "SettingRefused"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kSettingRefused) + 1);
+      "OutOfMemory",        "Crashing",         "ImageUnavailable", "ConfigMissing",
+      "VolumeMissing",      "CannotStart",      "Unschedulable",    "NodeLost",
+      "ProbeFailing",       "InitWaiting",      "PodFailed",        "DeletionStuck",
+      "QuotaExceeded",      "PodsRefused",      "RolloutStuck",     "JobFailed",
+      "NoBackends",         "NodeNotReady",     "NodeFull",         "CertificateExpiring",
+      "CertificateExpired", "StoreFull",        "DrainBlocked",     "ScalingLimited",
+      "ScalingFailed",      "NotReady",         "BackupFailed",     "BackupOverdue",
+      "RequestsFailing",    "PagesMissing",     "RequestsSlow",     "NotServed",
+      "SettingRefused",     "CertificateFailed"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kCertificateFailed) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
 
@@ -195,6 +196,7 @@ const std::vector<const schema::KindInfo*>& subject_kinds() {
       &builtin_kind("", "Service"),
       &builtin_kind("networking.k8s.io", "Ingress"),
       &builtin_kind("gateway.networking.k8s.io", "HTTPRoute"),
+      &builtin_kind("gateway.networking.k8s.io", "Gateway"),
       &builtin_kind("", "PersistentVolumeClaim"),
       &builtin_kind("", "ConfigMap"),
       &builtin_kind("", "Secret"),

@@ -46,6 +46,7 @@ enum class Reason : uint8_t {
   kRequestsSlow,
   kNotServed,
   kSettingRefused,
+  kCertificateFailed,  // of an Ingress or Gateway that requests one by ACME
 };
 // In the order of requests::kSignals.
 inline constexpr std::array kRequestReasons = {Reason::kRequestsFailing, Reason::kPagesMissing,

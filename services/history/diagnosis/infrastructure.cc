@@ -10,6 +10,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
+#include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -59,7 +60,12 @@ std::pair<std::string, int64_t> certificate_in(const Object& holder) {
   bool renewed = holder.annotation("cert-manager.io/certificate-name").has_value();
   for (const auto* entry : Elements(secret->data())) {
     if (text_of(entry->key()) != "tls.crt" || !entry->value()) continue;
-    return {std::string(entry->value()->begin(), entry->value()->end()), renewed ? 600 : 28 * kDay};
+    std::string pem(entry->value()->begin(), entry->value()->end());
+    int64_t notice = renewed ? 600 : 28 * kDay;
+    // kubus-acme renews when a third of the lifetime is left.
+    if (holder.label(acme::kMark))
+      notice = std::min(notice, (pki::end_of(pem) - pki::start_of(pem)) / 4);
+    return {pem, notice};
   }
   return {};
 }

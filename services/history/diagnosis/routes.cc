@@ -3,6 +3,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/common/kinds/acme/tls_entries.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
@@ -104,6 +105,10 @@ Verdict check_listeners(View& view, const Object& route, const value& reference)
     if (text_in(listener, "name") == text_in(reference, "sectionName")) status = &listener;
   }
   Verdict out = check_conditions(view, route, *status, "Programmed");
+  // The listener waits for its first certificate. If that fails, the Gateway has the Problem.
+  if (out && acme::requests_certificates(*gateway) &&
+      out->message.find(fmt::format("there is no Secret {}/", key->ns)) != std::string::npos)
+    return {};
   if (out) out->related = key;
   return out;
 }
@@ -124,6 +129,22 @@ Verdict check_parents(View& view, const Object& route, const value& whole) {
         string_in(codec::part_to_value(*key->kind, gateway->bytes(), "spec"), "gatewayClassName")};
     if (looks_at_classes(view, route) && !view.find(its_class).value_or(Object()))
       return lacks(view, route, its_class);
+  }
+  return {};
+}
+
+Verdict check_certificates_of_parents(View& view, const Object& route) {
+  value spec = codec::part_to_value(route.kind(), route.bytes(), "spec");
+  for (const value& reference : array_in(spec, "parentRefs")) {
+    auto key = gateway_named(reference, route);
+    Object gateway = key ? view.find(*key).value_or(Object()) : Object();
+    Verdict cause = gateway ? check_acme(view, gateway) : Verdict();
+    if (!cause) continue;
+    Finding out =
+        finding_of(route, cause->reason, "A certificate of its Gateway fails", cause->start);
+    out.related = key;
+    out.consequence = true;
+    return out;
   }
   return {};
 }
@@ -164,6 +185,12 @@ Verdict check_route(View& view, const Object& route, bool consequences) {
     refuses |= refusal.has_value();
     if (refusal) found = refusal;
   }
+  // A failing renewal is the cause of an expiry.
+  if (!found || found->reason == Reason::kCertificateExpiring ||
+      found->reason == Reason::kCertificateExpired) {
+    if (Verdict failure = check_acme(view, route)) found = failure;
+  }
+  if (!found && !is_ingress && consequences) found = check_certificates_of_parents(view, route);
   // One path that has long been refused must not hide an outage of the others.
   auto bad = bad_requests_of(view, route);
   if (!bad || (refuses && (found->consequence ||

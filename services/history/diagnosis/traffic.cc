@@ -10,6 +10,7 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/networking/v1/networking_generated.h"
+#include "services/common/kinds/acme/tls_entries.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
 
@@ -133,6 +134,7 @@ Verdict check_tls(View& view, const Object& ingress, std::string name, bool cons
     return consequence_of(*cause, ingress, cause->reason, cause->impact);
   }
   int64_t since = last_write_of(ingress);
+  if (acme::requests_certificates(ingress)) return {};  // see check_acme()
   if (!view.moment().lasted(since, kIssueSeconds)) return {};
   Finding out = finding_of(ingress, Reason::kConfigMissing, "Its certificate is missing", since);
   out.message = fmt::format("Secret \"{}\" doesn't exist", key.name);

@@ -12,6 +12,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
+#include "services/history/explanation/acme.h"
 #include "services/history/explanation/cause.h"
 #include "services/history/explanation/changed_settings.h"
 #include "services/history/explanation/changes.h"
@@ -202,6 +203,7 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (finding.reason == kDeletionStuck) return find_finalizer_cause(reader, finding, out);
   if (finding.reason == kDrainBlocked) return find_budget_cause(reader, finding, out);
   if (finding.reason == kSettingRefused) return find_setting_cause(reader, out);
+  if (finding.reason == kCertificateFailed) return describe_acme_failure(finding, out);
   if (finding.reason == kStoreFull) return describe_full_store(reader, finding.subject, out);
   if (finding.reason == kBackupFailed || finding.reason == kBackupOverdue) {
     // The report isn't the cause, and all of its message matters.
@@ -389,6 +391,7 @@ Explanation of_healthy(Reader& reader, const Object& object) {
   out.missing_rights = reader.take_missing_rights();
   if (out.last_change) out.others = changes_around(reader, object, out.last_change->revision);
   describe_hold(reader, object, &out);
+  note_awaited_certificate(view, object, &out);
   describe_checks(reader, object, &out);
   note_older_inputs(reader, object, &out);
   return out;

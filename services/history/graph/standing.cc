@@ -51,8 +51,10 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Pages missing",
                                                 "Slow",
                                                 "Not served",
-                                                "Setting refused"};
-  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kSettingRefused) + 1);
+                                                "Setting refused",
+                                                "Certificate fails"};
+  static_assert(std::size(kWords) ==
+                static_cast<size_t>(diagnosis::Reason::kCertificateFailed) + 1);
   return kWords[static_cast<size_t>(reason)];
 }
 

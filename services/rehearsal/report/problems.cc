@@ -271,6 +271,7 @@ class ProblemReader {
   bool awaits_program(const Finding& finding) {
     if (finding.message.ends_with(diagnosis::kNotPlaced)) return true;
     if (!finding.missing) return false;
+    if (finding.reason == Reason::kCertificateFailed) return true;
     return std::ranges::any_of(trial_.written, [&](const ObjectKey& key) {
       Object object = trial_.last_known(key);
       if (!object || key.ns != finding.missing->ns) return false;
