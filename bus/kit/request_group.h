@@ -8,6 +8,8 @@
 namespace kubus::kit {
 
 inline constexpr char kGroupSeparator = '+';
+// Starts the group of a command that waits for Pods between its requests.
+inline constexpr const char* kSlowGroupPrefix = "slow-";
 
 // Returns the id for any request of the group. The client appends the unique part.
 inline std::string id_in_group(std::string_view group) {

@@ -9,10 +9,19 @@
 
 namespace kubus::cli {
 
+inline std::string& group_of_command(Session& session) {
+  static std::string group = session.host().ports().random.uuid();
+  return group;
+}
+
+// Makes the following writes a command of their own, which may pause for minutes between them.
+inline void begin_slow_command(Session& session) {
+  group_of_command(session) = kit::kSlowGroupPrefix + session.host().ports().random.uuid();
+}
+
 // Returns a new id for a request of the command that this process runs.
 inline std::string id_in_command(Session& session) {
-  static const std::string kGroup = session.host().ports().random.uuid();
-  return kit::id_in_group(kGroup);
+  return kit::id_in_group(group_of_command(session));
 }
 
 // Sends a write as part of that command.
