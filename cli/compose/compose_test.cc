@@ -44,6 +44,7 @@ class ComposeTest : public testing::Test {
     EXPECT_TRUE(project.ok()) << project.error().message;
     if (!project) return {};
     project_ = *std::move(project);
+    project_.earlier_services = earlier_;
     report_ = Report();
     return translate(project_, &report_);
   }
@@ -106,6 +107,7 @@ class ComposeTest : public testing::Test {
   }
 
   std::filesystem::path directory_;
+  std::set<std::string> earlier_;
   Project project_;
   Report report_;
 };
@@ -344,6 +346,7 @@ TEST_F(ComposeTest, FindsTheFilesThatDockerFinds) {
 }
 
 TEST_F(ComposeTest, PathsOfAnExtendedServiceReferToItsFile) {
+  earlier_ = {"a"};
   write("sub/b.yaml", "services: {b: {env_file: e, volumes: [./d:/d]}}");
   write("sub/e", "X=1");
   json::object w = only_workload("    extends: {file: sub/b.yaml, service: b}\n");
@@ -353,6 +356,7 @@ TEST_F(ComposeTest, PathsOfAnExtendedServiceReferToItsFile) {
 }
 
 TEST_F(ComposeTest, ShortAndLongFormsAreMerged) {
+  earlier_ = {"a"};
   write("e", "E=1");
   write("f", "F=$E");
   Translation t = translate_text(
@@ -386,7 +390,16 @@ TEST_F(ComposeTest, RefusesWhatWouldBeLostOrFailLater) {
       {"    sysctls: {net.ipv4.ip_forward: 1}\n", "5: nodes don't let Pods set"},
       {"    entrypoint: []\n", "5: an empty entrypoint needs `command`"},
       {"    volumes_from: [b]\n", "5: volumes_from isn't supported; mount"},
-      {"    network_mode: service:b\n", "5: network_mode service:b isn't supported: each"},
+      {"    network_mode: service:b\n", "5: network_mode service:b must name an active service"},
+      {"    x-kubus-domain: https://a.example\n", "5: x-kubus-domain: expected a name"},
+      {"    x-kubus-domain: '*.a.example'\n", "5: x-kubus-domain: expected a name"},
+      {"    x-kubus-domain: a.example:70000\n", "5: x-kubus-domain: expected a name"},
+      {"    x-kubus-domain: {a: b}\n", "5: services.a.x-kubus-domain must be"},
+      {"    x-kubus-domains: a.example\n", "5: services can't have the field"},
+      {"    x-kubus-domain: a.example\n    expose: [1, 2]\n",
+       "5: x-kubus-domain: the service has several"},
+      {"    x-kubus-domain: a.example\n  b: {image: i, x-kubus-domain: A.example}\n",
+       "6: x-kubus-domain: a.example already belongs"},
       {"    ports: [\"80:1\", \"80:2\"]\n", "5: the port of the node is published twice"},
       {"    mem_limit: 1m\n    mem_reservation: 2m\n", "3: the reservation of memory exceeds"},
       {"volumes: {v: {driver_opts: {type: cifs, device: //nas/x}}}\n", "5: driver_opts can name"},
@@ -473,6 +486,68 @@ TEST_F(ComposeTest, BuildBecomesOptionsOfABuilder) {
                                       context}));
   EXPECT_EQ(part_of(t.workloads[0].object, "/spec/containers/0/image"),
             R"("kubus.local/p-a:latest")");
+}
+
+TEST_F(ComposeTest, ADomainGetsAnIngressAndOverlappingUpdates) {
+  write("Dockerfile", "FROM x\nEXPOSE 8000/tcp\n");
+  for (std::string port : {"expose: [8000]", "ports: ['80:8000']", "build: ."}) {
+    Translation t = translate_text(
+        "services: {a: {image: i, restart: on-failure, x-kubus-domain: a.example, " + port + "}}");
+    ASSERT_EQ(errors(), std::vector<std::string>());
+    EXPECT_EQ(t.shared.back().at_pointer("/spec/rules/0/http/paths/0/backend/service/port/number"),
+              8000);
+    EXPECT_EQ(t.workloads[0].object.at("spec").at_pointer("/strategy/rollingUpdate/maxUnavailable"),
+              0);
+    EXPECT_TRUE(t.workloads[0].ports.empty());
+  }
+  json::object writer = only_workload("    x-kubus-domain: a.example\n    volumes: [./v:/v]\n");
+  EXPECT_EQ(writer.at("spec").at("strategy").at("type"), "Recreate");
+  EXPECT_THAT(report_.notes(), Contains(HasSubstr("updates interrupt a")));
+}
+
+TEST_F(ComposeTest, ValuesOfVariablesAreOnlyInSecrets) {
+  write(".env", "PW=hunter2\n");
+  for (const char* field :
+       {"env_file: .env", "environment: [PW]", "environment: ['URL=db://$PW@db']",
+        "environment: {'a[0]': $PW}", "command: run --password $PW", "entrypoint: [run, -p$PW]",
+        "healthcheck: {test: ping $PW}"}) {
+    std::string service = std::string("    ") + field + "\n";
+    earlier_ = {};
+    std::string workload = json::serialize(only_workload(service));
+    EXPECT_THAT(workload, testing::AllOf(HasSubstr("env-a"), testing::Not(HasSubstr("hunter2"))));
+    earlier_ = {"a"};
+    EXPECT_THAT(json::serialize(only_workload(service)), HasSubstr("hunter2"));
+  }
+}
+
+TEST_F(ComposeTest, AnAddressIsFixedOnlyIfItsPortsAreKnown) {
+  auto is_fixed = [&](const std::string& own, const std::string& client) {
+    Translation t = translate_text("services:\n  a: {image: i, " + own +
+                                   "}\n  b: {image: i, depends_on: [a], " + client + "}\n");
+    return !t.shared[0].at("spec").as_object().contains("clusterIP");
+  };
+  EXPECT_TRUE(is_fixed("expose: [80]", "command: 'http://a:80'"));
+  EXPECT_FALSE(is_fixed("expose: [80]", "command: 'http://a:81'"));
+  EXPECT_FALSE(is_fixed("expose: [80], command: 'listen a:80'", ""));
+  EXPECT_FALSE(is_fixed("expose: [80], deploy: {endpoint_mode: dnsrr}", ""));
+  EXPECT_FALSE(is_fixed("expose: [80]", "environment: [URL=amqp://a]"));
+  EXPECT_FALSE(is_fixed("ports: ['80:80']", ""));
+  earlier_ = {"a"};
+  EXPECT_FALSE(is_fixed("expose: [80]", ""));
+}
+
+TEST_F(ComposeTest, ServicesWithOneNetworkShareAPod) {
+  Translation t = translate_text(
+      "services:\n  app: {image: i, network_mode: 'container:v', volumes: [/a:/x],\n"
+      "    depends_on: {vpn: {condition: service_healthy}}}\n"
+      "  vpn: {image: i, container_name: v, volumes: [/b:/x], healthcheck: {test: up}}\n"
+      "  other: {image: i, depends_on: [app]}\n");
+  ASSERT_EQ(errors(), std::vector<std::string>());
+  ASSERT_EQ(t.workloads.size(), 2U);
+  EXPECT_EQ(part_of(t.workloads[0].object, "/spec/initContainers/0/name"), R"("vpn")");
+  EXPECT_EQ(part_of(t.workloads[0].object, "/spec/containers/0/volumeMounts/0/name"),
+            R"("volume-1")");
+  EXPECT_EQ(t.workloads[1].after.at(0).service, "vpn");
 }
 
 TEST(ComposeText, PastedTextIsRefusedWithTheCause) {

@@ -108,7 +108,10 @@ void read_env_file(Service& s, const Node& entry) {
                                      : parse_env_file(*text, lookup, &unset, s.environment);
   if (!variables) return s.report.error(entry, path + ": " + variables.error().message);
   s.report.note_unset(path, unset);
-  for (const auto& [name, value] : *variables) set_variable(s, entry, name, value);
+  for (const auto& [name, value] : *variables) {
+    set_variable(s, entry, name, value);
+    s.secret_names.insert(name);
+  }
 }
 
 void set_env_file(Service& s, const Node& v) {
@@ -122,6 +125,8 @@ void set_environment(Service& s, const Node& v) {
     auto text = value.is_null() ? s.project.lookup()(name) : variable_text(value, &s.report);
     if (text) set_variable(s, value, name, *text);
     if (!text) s.environment.erase(name);
+    s.secret_names.erase(name);
+    if (value.is_null() || !value.written.empty()) s.secret_names.insert(name);
   }
 }
 
@@ -363,7 +368,7 @@ const std::vector<Field>& container_fields() {
       {"healthcheck", set_healthcheck},
       {"init", set_init},
       {"logging", nullptr, "nodes keep and rotate the logs"},
-      {"platform", nullptr, "the image decides"},
+      {"platform", set_platform},
       {"attach"},
       {"develop"},
       {"ulimits", nullptr, "set them where containerd starts"},

@@ -2,32 +2,32 @@
 
 #include <algorithm>
 
+#include "cli/compose/owned.h"
+#include "cli/compose/selecting.h"
 #include "cli/streams/pod_logs.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 
 namespace kubus::cli::compose {
-namespace {
-
-std::string padded_name(const Object& pod, size_t width) {
-  std::string name(pod.label(kServiceLabel).value_or(pod.name()));
-  name.resize(std::max(width, name.size()), ' ');
-  return name + " | ";
-}
-
-}  // namespace
 
 Status print_logs(Session& session, const std::vector<Object>& pods, const LogOptions& options) {
   size_t width = 0;
-  for (const Object& pod : pods)
-    width = std::max(width, pod.label(kServiceLabel).value_or("").size());
   std::vector<LogRequest> requests;
   for (const Object& pod : pods) {
-    wire::ConnectT connect;
-    connect.out = true;
-    connect.follow = options.follow;
-    if (options.tail >= 0) connect.tail_lines = options.tail;
-    requests.push_back(
-        {{std::string(pod.ns()), std::string(pod.name())}, connect, padded_name(pod, width)});
+    for (const auto& container : all_containers(fields_in(pod).at("spec").as_object())) {
+      wire::ConnectT connect;
+      connect.container = string_in(container, "name");
+      if (!options.services.empty() && !is_among(options.services, connect.container)) continue;
+      connect.out = true;
+      connect.follow = options.follow;
+      if (options.tail >= 0) connect.tail_lines = options.tail;
+      width = std::max(width, connect.container.size());
+      requests.push_back(
+          {{std::string(pod.ns()), std::string(pod.name())}, connect, connect.container});
+    }
   }
+  for (LogRequest& request : requests)
+    request.prefix.append(width - request.prefix.size(), ' ').append(" | ");
   return print_pod_logs(session, requests);
 }
 

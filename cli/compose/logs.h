@@ -10,7 +10,8 @@ namespace kubus::cli::compose {
 
 struct LogOptions {
   bool follow = false;
-  int64_t tail = -1;  // lines of each Pod; -1: all
+  int64_t tail = -1;                       // lines of each Pod; -1: all
+  std::vector<std::string> services = {};  // of those that share a Pod; none: all
 };
 
 // Returns when all logs have ended or the user interrupts.

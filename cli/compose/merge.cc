@@ -119,6 +119,7 @@ Node as_map(const Node& node) {
     bool has_value = equals != std::string::npos;
     Node value = empty_like(entry, has_value ? Node::Type::kScalar : Node::Type::kNull);
     if (has_value) value.text = entry.text.substr(equals + 1);
+    value.written = entry.written;
     auto [at, fresh] = positions.emplace(entry.text.substr(0, equals), out.members.size());
     if (fresh) out.members.emplace_back(at->first, Node());
     out.members[at->second].second = std::move(value);

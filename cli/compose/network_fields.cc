@@ -94,10 +94,11 @@ void add_port(Service& s, const Node& v) {
   if (!port->address.empty() &&
       !s.check(v, "the address " + port->address, validation::check_ip(port->address)))
     return;
-  if (!port->published)
+  if (!port->published && s.node.find(kDomainField) == nullptr)
     s.report.note(v, "the port is open in the cluster only; name a port of the node to publish it");
   for (int64_t i = 0; i < port->target.size(); ++i) {
     json::object one{{"containerPort", port->target.first + i}, {"protocol", protocol}};
+    s.exposed.emplace(port->target.first + i, protocol);
     if (port->published) {
       one["hostPort"] = port->published->first + i;
       if (!port->address.empty()) one["hostIP"] = port->address;
@@ -125,6 +126,22 @@ void set_ports(Service& s, const Node& v) {
   if (is_internal(s.project, s.node))
     return s.report.note(v, "ports has no effect: the service has only internal networks");
   for (const Node& entry : v.items) add_port(s, entry);
+}
+
+// Earlier releases ignored this field, so a malformed entry is no error.
+void set_expose(Service& s, const Node& v) {
+  for (const Node& entry : v.items) {
+    Report ignored;
+    auto port = short_port(entry, &ignored);
+    std::string protocol = port ? port->protocol : "";
+    std::transform(protocol.begin(), protocol.end(), protocol.begin(), ::toupper);
+    if (protocol != "TCP" && protocol != "UDP" && protocol != "SCTP") {
+      s.report.note(entry, "expose: \"" + entry.text + "\" is no port, and has no effect");
+      continue;
+    }
+    for (int64_t i = port->target.first; i <= port->target.last; ++i)
+      s.exposed.emplace(i, protocol);
+  }
 }
 
 void set_hostname(Service& s, const Node& v) {
@@ -210,9 +227,10 @@ void set_network_mode(Service& s, const Node& v) {
     s.pod["hostNetwork"] = true;
     s.pod["dnsPolicy"] = "ClusterFirstWithHostNet";
   } else if (v.text.starts_with("service:") || v.text.starts_with("container:")) {
-    s.report.error(v, "network_mode " + v.text +
-                          " isn't supported: each service has its own address; remove it, and use "
-                          "the other's name instead of localhost");
+    if (pod_service(s.project, s.name) == s.name)
+      s.report.error(v,
+                     "network_mode " + v.text +
+                         " must name an active service of this project that has its own network");
   } else if (v.text != "bridge" && v.text != "default" && v.text != "none") {
     s.report.error(v, "network_mode " + v.text + " isn't supported");
   }
@@ -264,7 +282,8 @@ void set_ipc(Service& s, const Node& v) {
 const std::vector<Field>& network_fields() {
   static const std::vector<Field> kFields{
       {"ports", set_ports},
-      {"expose"},
+      {"expose", set_expose},
+      {kDomainField, set_domains},
       {"hostname", set_hostname},
       {"domainname", nullptr, "names end in the cluster's domain"},
       {"extra_hosts", set_extra_hosts},

@@ -73,7 +73,9 @@ std::optional<json::object> network_policy(const Service& s) {
   bool strangers = false;
   for (const Node* services : {&s.project.services(), &s.project.inactive}) {
     for (const auto& [name, other] : services->members) {
-      if (other.text_of("network_mode") == "host") continue;
+      if (other.text_of("network_mode") == "host" ||
+          other.text_of("network_mode").find(':') != std::string_view::npos)
+        continue;
       std::set<std::string> theirs = networks_of(other);
       bool shares = std::any_of(own.begin(), own.end(), [&](const std::string& network) {
         return theirs.count(network) != 0;

@@ -140,6 +140,19 @@ bool is_bound_here(const PublishedPort& port) {
   return false;
 }
 
+// From elsewhere, nothing shows whether a node serves Ingresses.
+void warn_of_web_ports(const Translation& translation) {
+  for (const Workload& workload : translation.workloads) {
+    for (const PublishedPort& port : workload.ports) {
+      if (port.protocol == "TCP" && (port.number == 80 || port.number == 443))
+        fmt::print(stderr,
+                   "{}: {} takes the port {} from all Ingresses on its node; `x-kubus-domain: "
+                   "HOST` shares it\n",
+                   port.place, port.owner, port.number);
+    }
+  }
+}
+
 }  // namespace
 
 Status check_ports(const Translation& translation, const PortSurroundings& around) {
@@ -160,6 +173,12 @@ Status check_ports(const Translation& translation, const PortSurroundings& aroun
       bool has_it = std::any_of(used.own.begin(), used.own.end(),
                                 [&](const PublishedPort& own) { return covers_port(own, port); });
       if (has_it || !is_bound_here(port)) continue;
+      if (port.protocol == "TCP" && around.ingress_ports.contains(port.number))
+        return Error(Code::kConflict,
+                     fmt::format("{}: {} can't publish the port {}/tcp: Kubus serves Ingresses on "
+                                 "it. Give the service a domain with `x-kubus-domain: HOST`, or "
+                                 "publish another port; nothing was changed",
+                                 port.place, port.owner, port.number));
       return Error(Code::kConflict,
                    fmt::format("{}: {} can't publish the port {}/{}: a program of this machine "
                                "listens on it. Stop that program, or publish another port; nothing "
@@ -174,6 +193,11 @@ Status check_ports(Session& session, const Translation& translation, PortSurroun
   if (std::all_of(translation.workloads.begin(), translation.workloads.end(),
                   [](const Workload& w) { return w.ports.empty(); }))
     return {};
+  if (session.is_remote()) {
+    warn_of_web_ports(translation);
+  } else if (auto config = read_config(session.layout()); config && config->ingress) {
+    around.ingress_ports = {config->ingress_http_port, config->ingress_https_port};
+  }
   for (auto [resource, out] :
        {std::pair("nodes", &around.nodes), std::pair("pods", &around.pods)}) {
     const schema::KindInfo& kind = schema::builtin_kind("", resource);

@@ -14,6 +14,7 @@ struct PortSurroundings {
   boost::json::array nodes, pods;  // all of the cluster
   std::string ns, project;
   bool remove_orphans = false;
+  std::set<int64_t> ingress_ports = {};  // at which this machine serves Ingresses
 };
 
 // kConflict, with port, service and line: more Pods need a port than there are nodes, or this

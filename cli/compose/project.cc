@@ -57,7 +57,12 @@ Error at(const Node& node, const std::string& text) {
 Status replace_variables(Node* node, Project* project) {
   if (node->is_scalar() && node->text.find('$') != std::string::npos) {
     std::set<std::string> unset;
-    auto text = interpolate(node->text, project->lookup(), &unset);
+    auto lookup = [&](std::string_view name) {
+      auto value = project->lookup()(name);
+      if (value && name != "COMPOSE_PROJECT_NAME") node->written = node->text;
+      return value;
+    };
+    auto text = interpolate(node->text, lookup, &unset);
     if (!text) return at(*node, text.error().message);
     project->report.note_unset(node->place(), unset);
     node->text = *std::move(text);

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,8 @@ struct Project {
   std::map<std::string, std::string, std::less<>> variables;  // of the env file
   std::string docker_name;  // the value of COMPOSE_PROJECT_NAME, which may contain '_'
   Report report;            // notes about variables
+  // The services that run without kFormatAnnotation. Their Pods stay as earlier releases made them.
+  std::set<std::string> earlier_services;
 
   const Node& services() const { return *root.find("services"); }
   // Variables of the environment take precedence over those of the env file.
@@ -36,6 +39,10 @@ struct Project {
 
 // kNotFound: there is no Compose file; kBadRequest names file and line.
 Result<Project> read_project(const ProjectOptions& options);
+
+// Returns the service in whose Pod this one runs, by `network_mode`; usually itself. Both are
+// results of service_name().
+std::string pod_service(const Project& project, const std::string& service);
 
 // Returns the name of a Kubernetes object for one of a Compose file: "my_db" becomes "my-db".
 std::string object_name(std::string_view name);

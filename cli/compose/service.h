@@ -15,6 +15,8 @@
 
 namespace kubus::cli::compose {
 
+inline constexpr const char* kDomainField = "x-kubus-domain";
+
 struct Service {
   const Project& project;
   Report& report;
@@ -29,6 +31,12 @@ struct Service {
   std::vector<PublishedPort> published = {};
   bool writes = false;  // to files that outlive its Pods
   std::optional<Build> build = {};
+  std::vector<MachinePath> paths = {};
+  std::set<std::string> secret_names = {};  // of `environment`: the files don't have their values
+  std::set<std::pair<int64_t, std::string>> exposed = {};  // ports and their protocols
+  std::map<std::string, int64_t> domains = {};             // with the container's ports
+  std::vector<Service> guests = {};                        // as in Workload
+  boost::json::array objects = {};                         // its Secrets
 
   void add_alias(const Node& at, const std::string& alias);
   // Adds a value to an annotation that is a list.
@@ -59,8 +67,39 @@ const std::vector<Field>& network_fields();
 // The fields that translate.cc reads, because they decide about the workload.
 void set_resources(Service& service, const Node& resources);
 void set_build(Service& service, const Node& build);
+void set_platform(Service& service, const Node& platform);  // after set_build()
 
 boost::json::object labels_of(const Project& project, const std::string& service);
+// Returns a manifest with the service's labels and no spec.
+boost::json::object object_of(const Service& service, const char* api_version, const char* kind,
+                              const std::string& name);
+void translate_fields(Service& service);
+
+// Puts `environment` into the container of `service`, and adds the Secret with the values of its
+// variables to `host`, in whose Pod it runs.
+void set_variables(Service& service, Service& host);
+
+// Translates the services that share the network of `host`, as its guests.
+void add_guests(Service& host);
+// Puts the containers of the service and its guests into its Pod.
+void set_containers(Service& host);
+
+void set_domains(Service& service, const Node& value);
+// Adds the Ingress of the service's domains, and its Service.
+void add_ingress(const Service& service, boost::json::array* out);
+// If requests for a domain reach the service, lets a new Pod get them once it listens, and an old
+// one end after its last. Returns false if none do.
+bool prepare_handover(Service& service, bool overlaps);
+
+// Whether the service looks like nginx or a similar program, which resolves names only once.
+bool is_proxy(const std::string& name, const Node& service);
+bool depends_on(const Node& service, const std::string& other);
+// Whether the service's names lead to an address that outlives its Pods, but has only its ports.
+bool has_fixed_address(const Service& service);
+// Adds a Service for each name of the service. Names that no Service can have, or that another
+// service has too, are listed in an annotation. `owners`: the service of each Service.
+void add_names(const Service& service, std::map<std::string, std::string>* owners,
+               boost::json::array* out);
 
 // Whether a definition has `external: true`, or the older `external: {name: …}`.
 bool is_external(const Node& definition);

@@ -41,7 +41,7 @@ constexpr ShapeRule kShapeRules[] = {
      "domainname network_mode container_name ipc platform"},
     {"service", "sn", "pid"},
     {"service", "sLn", "command entrypoint"},
-    {"service", "sL", "dns dns_search tmpfs"},
+    {"service", "sL", "dns dns_search tmpfs x-kubus-domain"},
     {"service", "L", "cap_add cap_drop group_add security_opt links profiles expose dns_opt"},
     {"service", "ML", "environment labels annotations sysctls"},
     {"service", "l", "ports volumes configs secrets devices"},

@@ -123,6 +123,13 @@ std::string mount(Service& s, const Node& at, const std::string& wish, json::obj
   return name;
 }
 
+void add_path(Service& s, const Node& at, std::string_view given) {
+  std::string path = s.project.path_of(given);
+  // ${PWD}/data is as relative as ./data.
+  bool relative = !given.starts_with('/') || (path + "/").starts_with(s.project.directory + "/");
+  s.paths.push_back({at.place(), path, relative});
+}
+
 void add_bind(Service& s, const Node& v, const Mount& m) {
   if (m.source.empty()) return s.report.error(v, "a volume of type bind needs `source`");
   std::string path = s.project.path_of(m.source);
@@ -134,6 +141,7 @@ void add_bind(Service& s, const Node& v, const Mount& m) {
     // A directory in its place would keep Docker from starting.
     if (!found) return;
   }
+  add_path(s, v, m.source);
   const Node* create = member(v.find("bind"), "create_host_path");
   const char* folder = create == nullptr || is_true(create) ? "DirectoryOrCreate" : "Directory";
   mount(s, v, "", node_path(path, found && !S_ISDIR(file.st_mode) ? "" : folder), m);
@@ -206,6 +214,7 @@ void add_named_volume(Service& s, const Node& v, Mount m) {
     const Node& options = *definition->find("driver_opts");
     Report ignored;  // storage_objects() reports each definition once
     volume = driver_volume(s.project, options, &ignored);
+    if (volume.contains("hostPath")) add_path(s, v, options.text_of("device"));
     m.read_only |=
         ("," + std::string(options.text_of("o")) + ",").find(",ro,") != std::string::npos;
     m.copy &= !m.read_only;
@@ -288,6 +297,7 @@ void set_devices(Service& s, const Node& v) {
     m.read_only = !parts[2].empty() && parts[2].find('w') == std::string::npos;
     s.annotate(agents::kDeviceVolumes,
                mount(s, entry, "", node_path(normal_path(parts[0]), ""), m));
+    add_path(s, entry, parts[0]);
     s.writes = true;
   }
 }

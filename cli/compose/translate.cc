@@ -37,6 +37,7 @@ std::vector<Dependency> dependencies_of(const Project& project, const Node& serv
       return;
     }
     Dependency one{service_name(name)};
+    one.restarts = is_true(at.find("restart"));
     if (condition == "service_healthy") one.condition = Condition::kHealthy;
     if (condition == "service_completed_successfully") one.condition = Condition::kCompleted;
     out.push_back(std::move(one));
@@ -55,6 +56,18 @@ std::vector<Dependency> dependencies_of(const Project& project, const Node& serv
     for (const Node& item : links->items)
       add(item, item.text.substr(0, item.text.find(':')), "", true);
   }
+  return out;
+}
+
+// Returns the other Pods that the service and its guests depend on.
+std::vector<Dependency> dependencies_of_pod(const Service& s) {
+  std::vector<Dependency> out = dependencies_of(s.project, s.node, &s.report);
+  for (Dependency& d : out) d.resolves_once = is_proxy(s.name, s.node);
+  for (const Service& guest : s.guests)
+    std::ranges::move(dependencies_of(s.project, guest.node, &s.report), std::back_inserter(out));
+  for (Dependency& d : out) d.service = pod_service(s.project, d.service);
+  if (!s.guests.empty())
+    std::erase_if(out, [&](const Dependency& d) { return d.service == s.name; });
   return out;
 }
 
@@ -128,32 +141,10 @@ Restart restart_of(const Service& s) {
 
 // Where Docker's defaults differ from those of Kubernetes.
 void set_defaults(Service& s) {
-  s.container["imagePullPolicy"] = "IfNotPresent";
   s.pod["automountServiceAccountToken"] = false;
   s.pod["enableServiceLinks"] = false;
   Service::part(Service::part(s.pod, "securityContext"), "seccompProfile")["type"] =
       "RuntimeDefault";
-}
-
-void translate_fields(Service& s) {
-  std::set<std::string_view> known(std::begin(kOwnFields), std::end(kOwnFields));
-  for (const auto* fields : {&container_fields(), &storage_fields(), &network_fields()}) {
-    for (const Field& field : *fields) {
-      known.insert(field.name);
-      const Node* value = s.node.find(field.name);
-      if (value == nullptr) continue;
-      if (field.translate != nullptr) field.translate(s, *value);
-      if (!field.reason.empty())
-        s.report.note(*value,
-                      std::string(field.name) + " has no effect: " + std::string(field.reason));
-    }
-  }
-  for (const auto& [name, value] : s.node.members) {
-    if (known.count(name) == 0 && !name.starts_with("x-"))
-      s.report.error(value, "services can't have the field " + name + " here");
-  }
-  if (s.container.find("image") == s.container.end() && s.node.find("build") == nullptr)
-    s.report.error(s.node, "the service " + s.name + " has no image");
 }
 
 // node.hostname == a, node.labels.b == c
@@ -181,15 +172,8 @@ void set_placement(Service& s, const Node& deploy) {
 }
 
 json::object pod_template(Service& s) {
-  s.container["name"] = s.name;
-  json::array environment;
-  for (const auto& [name, value] : s.environment)
-    environment.push_back({{"name", name}, {"value", without_references(value)}});
-  if (!environment.empty()) s.container["env"] = std::move(environment);
-  if (!s.ports.empty()) s.container["ports"] = s.ports;
-  if (!s.mounts.empty()) s.container["volumeMounts"] = s.mounts;
   if (!s.volumes.empty()) s.pod["volumes"] = s.volumes;
-  s.pod["containers"] = json::array{s.container};
+  set_containers(s);
   json::object meta{{"labels", labels_of(s.project, s.name)}};
   if (!s.annotations.empty()) meta["annotations"] = s.annotations;
   return {{"metadata", std::move(meta)}, {"spec", s.pod}};
@@ -217,11 +201,11 @@ json::object job_spec(Service& s, const Restart& restart) {
 
 // Docker stops a container before it starts the next one. Several replicas are replaced one by one
 // instead, unless old and new Pods would compete for ports or files.
-bool stops_first(const Service& s, int64_t replicas) {
+bool stops_first(const Service& s, bool several) {
   if (!s.published.empty() || s.pod.contains("hostNetwork")) return true;
   const Node* order = member(member(s.node.find("deploy"), "update_config"), "order");
   if (order != nullptr) return order->text != "start-first";
-  return s.writes || replicas <= 1;
+  return s.writes || !several;
 }
 
 json::object server_spec(Service& s, bool global) {
@@ -229,7 +213,13 @@ json::object server_spec(Service& s, bool global) {
   const Node* replicas = replicas_of(s);
   int64_t count = replicas == nullptr ? 1 : integer_of(*replicas, &s.report).value_or(1);
   if (replicas != nullptr && !global) spec["replicas"] = count;
-  if (!global && stops_first(s, count)) spec["strategy"] = {{"type", "Recreate"}};
+  bool overlaps = !stops_first(s, true);
+  if (prepare_handover(s, overlaps) && overlaps) {
+    spec[global ? "updateStrategy" : "strategy"] = {
+        {"type", "RollingUpdate"}, {"rollingUpdate", {{"maxSurge", "25%"}, {"maxUnavailable", 0}}}};
+  } else if (!global && stops_first(s, count > 1)) {
+    spec["strategy"] = {{"type", "Recreate"}};
+  }
   if (!s.published.empty() && count > 1)
     s.report.note(*replicas,
                   "each replica needs a node of its own, because of the published ports");
@@ -248,8 +238,15 @@ json::object workload_of(Service& s, bool must_complete) {
       is_one_of(*order, {"stop-first", "start-first"}, &s.report);
   }
   Restart restart = restart_of(s);
-  bool ends = must_complete || restart.policy == "no" || restart.policy == "on-failure";
-  if (!ends && restart.policy.empty()) s.annotations[agents::kKeepCompleted] = "true";
+  // A Guard or an undo can bring back the earlier version of a Deployment, but not of a Job.
+  bool listens = restart.policy == "on-failure" && restart.attempts == kForever &&
+                 !s.exposed.empty() && !s.project.earlier_services.contains(s.name);
+  bool serves = listens || !s.domains.empty() || !s.guests.empty();
+  bool ends =
+      must_complete || (!serves && (restart.policy == "no" || restart.policy == "on-failure"));
+  auto may_end = [](const Service& guest) { return restart_of(guest).policy != "always"; };
+  if (!ends && (restart.policy != "always" || std::ranges::any_of(s.guests, may_end)))
+    s.annotations[agents::kKeepCompleted] = "true";
   bool global = deploy != nullptr && deploy->text_of("mode") == "global";
   json::object spec = ends ? job_spec(s, restart) : server_spec(s, global);
   Report ignored;  // the errors were reported with the spec
@@ -258,10 +255,11 @@ json::object workload_of(Service& s, bool must_complete) {
   for (PublishedPort& port : s.published) port.pods = must_complete ? 0 : count;
   if (count == 0) s.published.clear();
   const char* kind = ends ? "Job" : global ? "DaemonSet" : "Deployment";
-  return {{"apiVersion", ends ? "batch/v1" : "apps/v1"},
-          {"kind", kind},
-          {"metadata", {{"name", s.name}, {"labels", labels_of(s.project, s.name)}}},
-          {"spec", std::move(spec)}};
+  json::object out = object_of(s, ends ? "batch/v1" : "apps/v1", kind, s.name);
+  if (!s.project.earlier_services.contains(s.name))
+    Service::part(Service::part(out, "metadata"), "annotations")[kFormatAnnotation] = "2";
+  out["spec"] = std::move(spec);
+  return out;
 }
 
 // ---- the API's rules ----
@@ -298,18 +296,6 @@ void check_workload(Service& s, const json::object& workload) {
 
 // ---- names ----
 
-// Without a cluster address, the name leads to every port of the service's Pods.
-json::object name_service(const Project& project, const std::string& name,
-                          const std::string& service) {
-  return {{"apiVersion", "v1"},
-          {"kind", "Service"},
-          {"metadata", {{"name", name}, {"labels", labels_of(project, service)}}},
-          {"spec",
-           {{"clusterIP", "None"},
-            {"publishNotReadyAddresses", true},
-            {"selector", labels_of(project, service)}}}};
-}
-
 // Adds the names that links of other services give to this one.
 void add_link_names(Service& s, const std::string& given) {
   for (const auto& [name, service] : s.project.services().members) {
@@ -319,21 +305,6 @@ void add_link_names(Service& s, const std::string& given) {
       if (link.text.starts_with(given + ":")) s.add_alias(link, link.text.substr(given.size() + 1));
     }
   }
-}
-
-// Adds a Service for each name of the service. Names that no Service can have, or that another
-// service has too, are listed in an annotation. `owners`: the service of each Service.
-void add_names(const Service& s, std::map<std::string, std::string>* owners, json::array* out) {
-  std::string more;
-  for (const std::string& alias : std::set(s.aliases.begin(), s.aliases.end())) {
-    auto [owner, fresh] = owners->emplace(service_name(alias), s.name);
-    if (fresh) out->emplace_back(name_service(s.project, owner->first, s.name));
-    if (owner->first != alias || owner->second != s.name) more += (more.empty() ? "" : ",") + alias;
-  }
-  json::object own = name_service(s.project, s.name, s.name);
-  if (!more.empty())
-    Service::part(Service::part(own, "metadata"), "annotations")[agents::kDnsNames] = more;
-  out->emplace_back(std::move(own));
 }
 
 // Returns the services that others wait for until they have ended.
@@ -352,6 +323,35 @@ std::set<std::string> completing_services(const Project& project) {
 
 json::object labels_of(const Project& project, const std::string& service) {
   return {{kServiceLabel, service}, {kProjectLabel, project.name}};
+}
+
+json::object object_of(const Service& s, const char* api_version, const char* kind,
+                       const std::string& name) {
+  return {{"apiVersion", api_version},
+          {"kind", kind},
+          {"metadata", {{"name", name}, {"labels", labels_of(s.project, s.name)}}}};
+}
+
+void translate_fields(Service& s) {
+  s.container["imagePullPolicy"] = "IfNotPresent";
+  std::set<std::string_view> known(std::begin(kOwnFields), std::end(kOwnFields));
+  for (const auto* fields : {&container_fields(), &storage_fields(), &network_fields()}) {
+    for (const Field& field : *fields) {
+      known.insert(field.name);
+      const Node* value = s.node.find(field.name);
+      if (value == nullptr) continue;
+      if (field.translate != nullptr) field.translate(s, *value);
+      if (!field.reason.empty())
+        s.report.note(*value,
+                      std::string(field.name) + " has no effect: " + std::string(field.reason));
+    }
+  }
+  for (const auto& [name, value] : s.node.members) {
+    if (known.count(name) == 0 && (!name.starts_with("x-") || name.starts_with("x-kubus-dom")))
+      s.report.error(value, "services can't have the field " + name + " here");
+  }
+  if (s.container.find("image") == s.container.end() && s.node.find("build") == nullptr)
+    s.report.error(s.node, "the service " + s.name + " has no image");
 }
 
 void Service::add_alias(const Node& at, const std::string& alias) {
@@ -391,16 +391,28 @@ Translation translate(const Project& project, Report* report) {
   for (const auto& [given, node] : project.services().members) {
     if (!check_service_shape(node, given, report)) continue;
     Service s{project, *report, node, service_name(given)};
+    if (std::string host = pod_service(project, s.name); host != s.name) {
+      if (completing.contains(s.name) || completing.contains(host))
+        report->error(node, "others can't wait for the end of a service that shares a network");
+      continue;
+    }
     size_t errors = report->errors().size();
     s.add_alias(node, given);
     add_link_names(s, given);
     set_defaults(s);
     translate_fields(s);
+    add_guests(s);
     json::object workload = workload_of(s, completing.count(s.name) != 0);
     if (report->errors().size() == errors) check_workload(s, workload);
     workloads.push_back(
-        {s.name, std::move(workload), dependencies_of(project, node, report), s.published});
+        {s.name, std::move(workload), dependencies_of_pod(s), s.published, s.paths});
+    for (const Service& guest : s.guests) {
+      workloads.back().guests.push_back(guest.name);
+      if (guest.build) out.builds.push_back(*guest.build);
+    }
+    out.shared.insert(out.shared.end(), s.objects.begin(), s.objects.end());
     add_names(s, &owners, &out.shared);
+    add_ingress(s, &out.shared);
     if (auto policy = network_policy(s)) out.shared.emplace_back(*std::move(policy));
     if (s.build) out.builds.push_back(*s.build);
   }

@@ -16,11 +16,15 @@ namespace kubus::cli::compose {
 // Labels of all objects of a project, and of those of one service.
 inline constexpr const char* kProjectLabel = "kubus.io/compose-project";
 inline constexpr const char* kServiceLabel = "kubus.io/compose-service";
+// Of a workload whose variables are in a Secret, and whose Service may have a fixed address.
+inline constexpr const char* kFormatAnnotation = "kubus.io/compose-format";
 
 struct Dependency {
   enum class Condition : uint8_t { kStarted, kHealthy, kCompleted };
   std::string service;
   Condition condition = Condition::kStarted;
+  bool restarts = false;       // the dependent service needs new Pods after an update of this one
+  bool resolves_once = false;  // the same, but only if this one gets another address
 };
 
 // A port of the node that Pods use.
@@ -33,11 +37,19 @@ struct PublishedPort {
   int64_t pods = 1;  // how many keep it, at least
 };
 
+// A folder, file or device of a machine that Pods mount.
+struct MachinePath {
+  std::string place, path;
+  bool relative = false;  // to the project or the home directory, so of the machine of this program
+};
+
 struct Workload {
   std::string service;         // the name of its objects
   boost::json::object object;  // a Deployment, DaemonSet or Job
   std::vector<Dependency> after;
   std::vector<PublishedPort> ports = {};
+  std::vector<MachinePath> paths = {};
+  std::vector<std::string> guests = {};  // other services in its Pods, which share its network
 };
 
 struct Build {
@@ -47,10 +59,12 @@ struct Build {
   std::string dockerfile_text;         // "": the Dockerfile is a file
   bool always = false;                 // also if the image was imported already
   bool may_be_pulled = false;          // the file names the image
+  std::string service;                 // the name of its objects
+  std::string architecture;            // "arm64"; "": the nodes decide
 };
 
 struct Translation {
-  boost::json::array shared;        // volumes, configs, secrets, Services and NetworkPolicies
+  boost::json::array shared;        // volumes, configs, secrets, Services, Ingresses and policies
   std::vector<Workload> workloads;  // each behind those that it depends on
   std::vector<Build> builds;
   std::set<std::string> unclaimed;  // volumes whose `driver_opts` name a folder or an export

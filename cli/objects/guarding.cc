@@ -107,11 +107,11 @@ class GuardFollower {
         steps_(steps),
         fetch_(fetch),
         name_(explanation::name_in(key, "default")),
-        out_(call.options.text("output").empty() ? stdout : stderr),
+        out_(!call.options.has("output") || call.options.text("output").empty() ? stdout : stderr),
         began_(now()),
         reported_(began_) {}
 
-  Status run() {
+  Status run(const std::function<std::string()>& tally = {}) {
     if (times_.confirm != 0) {
       say(fmt::format(
           "{} reverts the changes unless you confirm them within {}:\n  kubus confirm {}", name_,
@@ -124,7 +124,8 @@ class GuardFollower {
       auto guard = session_.get(key_);
       if (!guard && guard.error().code == Code::kNotFound)
         return Error(Code::kNotFound, name_ + " was deleted, so nothing guards the changes");
-      if (guard && guards::has_ended(guard->field("status.state").value_or(""))) return end(*guard);
+      if (guard && guards::has_ended(guard->field("status.state").value_or("")))
+        return end(*guard, tally);
       if (guard) limit = std::max(limit, now() + kGuardOvertime);
       if (guard) report(codec::part_to_value(guard->kind(), guard->bytes(), "status"));
       if (!guard && !session_.interrupted())
@@ -284,7 +285,7 @@ class GuardFollower {
         .run();
   }
 
-  Status end(const Object& guard) {
+  Status end(const Object& guard, const std::function<std::string()>& tally) {
     json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
     if (text_in(status, "reason") == "NoChange" && times_.watch != 0) {
       auto earlier = earlier_guard(guard);
@@ -297,7 +298,11 @@ class GuardFollower {
     if (std::string left = left_by_guard(session_, guard); !left.empty() && state != guards::kKept)
       result += "\nIt left:\n" + left.substr(0, left.size() - 1);
     if (state == guards::kFailed) return Error(Code::kConflict, result);
-    say(result);
+    bool plainly_good =
+        text_in(status, "message").starts_with("the changes stay: the rollouts have finished") &&
+        result.ends_with("no clear rise of failures");
+    std::string requests = tally && plainly_good ? tally() : "";
+    say(requests.empty() ? result : fmt::format("guard: {}; the changes stay", requests));
     if (state == guards::kReverted) call_.exit_code = kExitReverted;
     return {};
   }
@@ -355,8 +360,8 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
 
 Status follow_guard(Session& session, const Invocation& call, GuardTimes times,
                     const ObjectKey& guard, const std::vector<ApplyStep>& steps,
-                    const kept::Fetch& fetch) {
-  return GuardFollower(session, call, times, guard, steps, fetch).run();
+                    const kept::Fetch& fetch, const std::function<std::string()>& tally) {
+  return GuardFollower(session, call, times, guard, steps, fetch).run(tally);
 }
 
 std::string left_by_guard(Session& session, const Object& guard) {

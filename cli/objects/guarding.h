@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -29,9 +30,10 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
 // Prints the progress of the Guard until it ends, and sets the exit code 3 if it has reverted.
 // Returns at once if it only waits for a confirmation. After an error, the Guard goes on. If the
 // command has changed nothing, follows the running Guards of earlier changes of the same objects.
+// If requests have proved the changes without a remark, a text of `tally` replaces the verdict's.
 Status follow_guard(Session& session, const Invocation& call, GuardTimes times,
                     const ObjectKey& guard, const std::vector<ApplyStep>& steps,
-                    const kept::Fetch& fetch);
+                    const kept::Fetch& fetch, const std::function<std::string()>& tally = {});
 
 // Returns a line for each object that the Guard has left, with the names that the reader may see.
 std::string left_by_guard(Session& session, const Object& guard);

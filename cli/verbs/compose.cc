@@ -7,9 +7,13 @@
 #include <iostream>
 
 #include "cli/compose/building.h"
+#include "cli/compose/invocation.h"
 #include "cli/compose/logs.h"
-#include "cli/compose/ports.h"
-#include "cli/compose/running.h"
+#include "cli/compose/selecting.h"
+#include "cli/compose/starting.h"
+#include "cli/compose/stopping.h"
+#include "cli/compose/summary.h"
+#include "cli/objects/command_group.h"
 #include "cli/objects/printer.h"
 #include "schemas/lib/codec/yaml.h"
 
@@ -19,17 +23,13 @@ namespace {
 void declare(Options* options) {
   options->list("filename,f", "FILE",
                 "Compose file; later ones change earlier ones (default: compose.yaml)");
-  options->text("project-name,p", "NAME",
-                "Name of the project (default: of the file or its directory)");
-  options->text("namespace,n", "NAME", "Namespace of its objects (default: the project's name)");
-  options->list("profile", "NAME", "Also start services with this profile");
-  options->text("env-file", "FILE", "File with variables (default: .env beside the Compose file)");
+  options->text("namespace,n", "NAME",
+                "Namespace of its objects (default: of the kubeconfig, else the project's name)");
+  compose::add_project_options(options);
   options->on_by_default("wait", "up: don't wait until all services are healthy");
   options->flag("detach,d", "up: has no effect, because services always run in the background");
-  options->flag("build", "up: also build images that were imported already");
-  options->text("builder", "NAME",
-                "up, build: docker, podman or buildah (default: the first that works)");
-  options->flag("remove-orphans", "up: delete services that the file no longer has");
+  options->flag("atomic", "up: make all changes in one transaction, or none");
+  add_guard_options(options);
   options->flag("volumes,v", "down: delete the data too");
   options->flag("follow", "logs: print new lines until Ctrl-C; also -f SERVICE");
   options->number("tail", "N", "logs: only the last N lines of each container; -1: all", -1)
@@ -50,15 +50,7 @@ bool is_followed(const OptionValues& o, const std::string& value) {
 Result<compose::Project> project_of(const OptionValues& o) {
   std::vector<std::string> files = o.list("filename");
   std::erase_if(files, [&](const std::string& value) { return is_followed(o, value); });
-  return compose::read_project({.files = std::move(files),
-                                .profiles = o.list("profile"),
-                                .name = o.text("project-name"),
-                                .env_file = o.text("env-file")});
-}
-
-compose::Place place_of(const compose::Project& project, const OptionValues& o) {
-  return {project.name, o.has("namespace") ? o.text("namespace") : project.name,
-          compose::external_objects(project)};
+  return compose::read_project(o, std::move(files));
 }
 
 // The services that are named after the subcommand.
@@ -66,6 +58,13 @@ std::vector<std::string> services_of(const Invocation& call) {
   std::vector<std::string> out;
   for (size_t i = 1; i < call.words.size(); ++i)
     out.push_back(compose::service_name(call.words[i]));
+  return out;
+}
+
+// The services in whose Pods those run.
+std::vector<std::string> pod_services_of(const Invocation& call, const compose::Project& project) {
+  std::vector<std::string> out = services_of(call);
+  for (std::string& name : out) name = compose::pod_service(project, name);
   return out;
 }
 
@@ -112,31 +111,45 @@ compose::Project with_profiles(compose::Project project, const std::vector<std::
   return project;
 }
 
-// Prints what has no effect, and returns all errors.
-Result<compose::Translation> translation_of(const compose::Project& project) {
-  compose::Report report;
-  compose::Translation out = compose::translate(project, &report);
-  for (const std::string& note : report.notes()) std::fprintf(stderr, "%s\n", note.c_str());
-  if (report.errors().empty()) return out;
-  std::vector<Cause> all;
-  for (const std::string& error : report.errors()) all.push_back({"", error, ""});
-  if (all.size() == 1) return Error(Code::kBadRequest, all[0].message);
-  std::string summary = std::to_string(all.size()) + " problems, nothing was sent:";
-  return Error(Code::kBadRequest, summary, std::move(all));
-}
-
 // Returns the translation of the named services; none named: of all.
 Result<compose::Translation> named_part(const Invocation& call, const compose::Project& project,
                                         bool dependencies) {
   if (Status s = check_services(call, project); !s) return s.error();
-  auto all = translation_of(with_profiles(project, services_of(call)));
+  compose::Project active = with_profiles(project, services_of(call));
+  auto all = translation_of(active);
   if (!all) return all;
-  return compose::only(*std::move(all), services_of(call), dependencies);
+  return compose::only(*std::move(all), pod_services_of(call, active), dependencies);
+}
+
+using Purpose = compose::BuildOptions::Purpose;
+
+Status build_for(Purpose purpose, const Invocation& call, Session& session,
+                 const compose::Place& place, compose::Translation* translation) {
+  // Pushed images belong to the namespace.
+  if (purpose != Purpose::kConfig && compose::may_push_images(*translation)) {
+    auto timeout = timeout_of(call);
+    if (!timeout) return timeout.error();
+    auto step = compose::namespace_step(session, place, Deadline(session, *timeout));
+    if (!step) return step.error();
+    if (*step) {
+      if (auto sent = send_step(session, **step, false); !sent) return sent.error();
+      fmt::print("namespace/{} created\n", place.ns);
+    }
+  }
+  bool always = purpose == Purpose::kBuild || call.options.flag("build");
+  return compose::build_images(
+      call, session, {purpose, place.ns, call.options.text("builder"), always}, translation);
 }
 
 Status config(const Invocation& call, const compose::Project& project) {
   auto translation = named_part(call, project, true);
   if (!translation) return translation.error();
+  if (!translation->builds.empty()) {
+    auto session = open_session(call);
+    if (!session || !build_for(Purpose::kConfig, call, **session, place_of(project, call.options),
+                               &*translation))
+      std::fputs("the cluster's builds can't be read, so their images have placeholders\n", stderr);
+  }
   const char* separator = "";
   auto print = [&](const boost::json::value& object) {
     std::cout << std::exchange(separator, "---\n") << codec::to_yaml(object);
@@ -146,43 +159,44 @@ Status config(const Invocation& call, const compose::Project& project) {
   return {};
 }
 
-Status build_images(const Invocation& call, Session& session,
-                    const compose::Translation& translation, bool always) {
-  std::string builder = call.options.text("builder");
-  if (!builder.empty() && builder != "docker" && builder != "podman" && builder != "buildah")
-    return Error(Code::kBadRequest, "--builder takes docker, podman or buildah");
-  return compose::build_images(session, translation.builds, {builder, always});
-}
-
 Status build(const Invocation& call, const compose::Project& project) {
   auto translation = named_part(call, project, false);
   if (!translation) return translation.error();
   auto session = open_session(call);
   if (!session) return session.error();
-  return build_images(call, **session, *translation, true);
+  return build_for(Purpose::kBuild, call, **session, place_of(project, call.options),
+                   &*translation);
 }
 
 Status up(const Invocation& call, const compose::Project& project) {
-  auto translation = named_part(call, project, true);
-  if (!translation) return translation.error();
+  const OptionValues& o = call.options;
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
+  auto guard = guard_times_of(call);
+  if (!guard) return guard.error();
+  if (Status s = check_services(call, project); !s) return s;
+  compose::Project active = with_profiles(project, services_of(call));
   auto session = open_session(call);
-  if (!session) return session.error();
-  compose::PortSurroundings around{{},
-                                   {},
-                                   place_of(project, call.options).ns,
-                                   project.name,
-                                   call.options.flag("remove-orphans")};
-  if (Status s = compose::check_ports(**session, *translation, around); !s) return s;
-  if (Status s = build_images(call, **session, *translation, call.options.flag("build")); !s)
-    return s;
-  Deadline deadline(**session, *timeout);
-  compose::StartOptions options{.wait = call.options.flag("wait"),
-                                .remove_orphans = call.options.flag("remove-orphans"),
-                                .partial = call.words.size() > 1};
-  return compose::start(**session, place_of(project, call.options), *translation, options, deadline,
-                        call.kinds);
+  if (!session) {
+    auto checked = translation_of(active);
+    return checked ? session.error() : checked.error();
+  }
+  auto translation = compose::translation_for(**session, o, active, pod_services_of(call, active));
+  if (!translation) return translation.error();
+  compose::Place place = place_of(project, o);
+  if (Status s = build_for(Purpose::kUp, call, **session, place, &*translation); !s) return s;
+  // Only now, so that an undo leaves the images and the namespace that they are in.
+  begin_slow_command(**session);
+  compose::StartOptions options{{.remove_orphans = o.flag("remove-orphans"),
+                                 .partial = call.words.size() > 1,
+                                 .atomic = o.flag("atomic") || *guard},
+                                o.flag("wait"),
+                                *guard};
+  Status started =
+      compose::start(call, **session, place, *translation, options, Deadline(**session, *timeout));
+  if (!started || call.exit_code != 0) return started;
+  return compose::print_addresses(**session, place, *translation,
+                                  options.wait && guard->confirm == 0);
 }
 
 Status down(const Invocation& call, const compose::Project& project) {
@@ -194,6 +208,16 @@ Status down(const Invocation& call, const compose::Project& project) {
   if (Status s = check_services(call, project, &**session); !s) return s;
   compose::Place place = place_of(project, call.options);
   std::vector<std::string> services = services_of(call);
+  for (const std::string& name : services) {
+    std::string host = compose::pod_service(project, name);
+    if (std::ranges::count(services, host) == 0)
+      return Error(
+          Code::kBadRequest,
+          fmt::format(
+              "{0} runs in the Pod of {1}; name {1} too, or remove {0} from the file and run `up`",
+              name, host));
+  }
+  begin_slow_command(**session);
   bool volumes = call.options.flag("volumes");
   if (services.empty()) return compose::stop(**session, place, volumes, deadline, call.kinds);
   std::set<compose::ObjectName> claims;
@@ -208,7 +232,7 @@ Status down(const Invocation& call, const compose::Project& project) {
 Result<std::vector<Object>> named_pods(const Invocation& call, const compose::Project& project,
                                        Session& session) {
   if (Status s = check_services(call, project, &session); !s) return s.error();
-  return compose::pods_of(session, place_of(project, call.options), services_of(call));
+  return compose::pods_of(session, place_of(project, call.options), pod_services_of(call, project));
 }
 
 Status ps(const Invocation& call, const compose::Project& project) {
@@ -231,8 +255,9 @@ Status logs(const Invocation& given, const compose::Project& project) {
   if (!session) return session.error();
   auto pods = named_pods(call, project, **session);
   if (!pods) return pods.error();
-  return compose::print_logs(**session, *pods,
-                             {.follow = follow, .tail = call.options.number("tail")});
+  return compose::print_logs(
+      **session, *pods,
+      {.follow = follow, .tail = call.options.number("tail"), .services = services_of(call)});
 }
 
 struct Subcommand {
@@ -282,6 +307,10 @@ Status run(const Invocation& call) {
   std::string word = call.words.empty() ? "" : call.words[0];
   for (const Subcommand& sub : kSubcommands) {
     if (sub.name != word) continue;
+    for (const char* option : {"atomic", "guard", "canary", "confirm"}) {
+      if (word != "up" && call.options.given(option))
+        return Error(Code::kBadRequest, fmt::format("--{} belongs to `kubus compose up`", option));
+    }
     auto project = project_of(call.options);
     return project ? sub.run(call, *project) : Status(project.error());
   }
@@ -301,8 +330,11 @@ extern const Verb kVerb{
     .details =
         "Each service becomes a Deployment (or a Job, if it ends) with a DNS name, and each "
         "volume a claim. `compose config` prints them. What can't be translated is reported "
-        "with its line.",
+        "with its line. `x-kubus-domain: HOST` in a service gives it an address with "
+        "HTTPS.\n\n`--atomic`, `--guard` and their exit codes are those of `kubus apply`. `kubus "
+        "plan -f compose.yaml` rehearses `up`, and `kubus undo last` reverts it.",
     .examples = {{"kubus compose up"},
+                 {"kubus compose up --guard 2m", "revert it if Pods or requests fail"},
                  {"kubus compose up -f compose.yaml -f production.yaml --profile debug"},
                  {"kubus compose up web", "only web and what it depends on"},
                  {"kubus compose logs -f web"},

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <set>
 
+#include "cli/compose/invocation.h"
 #include "cli/objects/applying.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/guarding.h"
@@ -24,10 +25,12 @@ using plan::Operation;
 using plan::Question;
 
 constexpr int kRefused = 1, kOpensProblem = 3;
+constexpr const char* kCompose = "-f compose.yaml";
 
 void declare(Options* options) {
   add_apply_options(options);
   add_guard_options(options);
+  compose::add_project_options(options);
   options->text("release", "NAME", "Rehearse `helm upgrade` of this release to the manifests");
   options->flag("strict", "Also exit with 3 for a warning, such as the loss of a volume");
   options->text("cascade", "MODE", "Dependents of a deletion: background, foreground or orphan",
@@ -55,9 +58,15 @@ Status check_options(const Invocation& call, std::string_view form) {
                                   {"force-conflicts", "-f"},
                                   {"field-manager", "-f"},
                                   {"release", "-f"},
-                                  {"guard", "-f"},
-                                  {"canary", "-f"},
-                                  {"confirm", "-f"},
+                                  {"guard", "-f", kCompose},
+                                  {"canary", "-f", kCompose},
+                                  {"confirm", "-f", kCompose},
+                                  {"project-name", kCompose},
+                                  {"profile", kCompose},
+                                  {"env-file", kCompose},
+                                  {"build", kCompose},
+                                  {"builder", kCompose},
+                                  {"remove-orphans", kCompose},
                                   {"cascade", "delete"},
                                   {"each", "lose"},
                                   {"ignore-daemonsets", "drain"},
@@ -66,6 +75,10 @@ Status check_options(const Invocation& call, std::string_view form) {
                                   {"pod-selector", "drain"}};
   for (const Use& use : kUses) {
     if (form == use.form || form == use.other_form || !call.options.given(use.option)) continue;
+    if (form == kCompose && use.option == "filename") continue;
+    if (form == kCompose)
+      return Error(Code::kBadRequest,
+                   fmt::format("--{} can't be combined with a Compose file", use.option));
     return Error(Code::kBadRequest,
                  fmt::format("--{} belongs to `kubus plan {}`", use.option, use.form));
   }
@@ -110,9 +123,7 @@ Result<Question> question_named(const Invocation& call, std::string_view form) {
                                               form == "lose" ? " or give --each" : "", form));
 }
 
-Status add_applies(Session& session, const Invocation& call, const std::vector<Manifest>& manifests,
-                   Question* question) {
-  auto steps = steps_of(session, call, manifests);
+Status add_applies(Result<std::vector<ApplyStep>> steps, Question* question) {
   if (!steps) return steps.error();
   std::set<ObjectKey> seen;
   for (ApplyStep& step : *steps) {
@@ -214,7 +225,7 @@ Status run(const Invocation& typed) {
     call.words.erase(call.words.begin());
   } else if (has_manifests(call)) {
     if (form == "apply") call.words.erase(call.words.begin());
-    form = "-f";
+    form = compose::names_compose_file(call.options) ? kCompose : "-f";
   } else {
     return Error(Code::kBadRequest,
                  "name a change: -f FILE, drain NODE, lose NODE, delete OBJECT or undo REVISION");
@@ -225,11 +236,14 @@ Status run(const Invocation& typed) {
   auto session = open_planning_session(call);
   if (!session) return session.error();
   call.cluster_kinds->kinds = std::make_unique<schema::Registry>((*session)->kinds());
-  auto manifests = has_manifests(call) ? manifests_to_apply(call, "plan") : std::vector<Manifest>();
+  auto manifests = has_manifests(call) && form != kCompose ? manifests_to_apply(call, "plan")
+                                                           : std::vector<Manifest>();
   if (!manifests) return manifests.error();
   bool is_release = call.options.given("release");
-  Status added = is_release         ? Status()
-                 : form == "-f"     ? add_applies(**session, call, *manifests, &*question)
+  Status added = is_release     ? Status()
+                 : form == "-f" ? add_applies(steps_of(**session, call, *manifests), &*question)
+                 : form == kCompose
+                     ? add_applies(compose::planned_steps(call, **session), &*question)
                  : form == "delete" ? add_deletions(**session, call, *manifests, &*question)
                                     : Status();
   if (form == "undo" && question->revision == 0)
@@ -264,6 +278,7 @@ extern const Verb kVerb{
         "working, a workload's next Pod would be refused or a drain would be blocked. Exits with 1 "
         "if the change would be refused or the plan fails.",
     .examples = {{"kubus plan -f shop/"},
+                 {"kubus plan -f compose.yaml", "rehearse `kubus compose up`"},
                  {"helm template shop ./chart | kubus plan --release shop -f - -o markdown"},
                  {"kubus plan drain n1 --ignore-daemonsets"},
                  {"kubus plan lose --each", "can any one machine fail?"},

@@ -33,7 +33,9 @@ std::string escaped(std::string_view text, std::string_view characters, char esc
 
 // The fuzzer must not open the files that an input names.
 void drop_files(compose::Node* node) {
-  std::erase_if(node->members, [](auto& m) { return m.first == "file" || m.first == "env_file"; });
+  std::erase_if(node->members, [](auto& m) {
+    return m.first == "file" || m.first == "env_file" || m.first == "dockerfile";
+  });
   for (compose::Node& item : node->items) drop_files(&item);
   for (auto& [name, value] : node->members) drop_files(&value);
 }
@@ -61,7 +63,9 @@ void translate(std::string_view text) {
   }
   compose::external_objects(project);
   compose::Translation out = compose::translate(project, &project.report);
-  KUBUS_CHECK(!project.report.errors().empty() || out.workloads.size() == services->members.size());
+  size_t translated = 0;
+  for (const compose::Workload& workload : out.workloads) translated += 1 + workload.guests.size();
+  KUBUS_CHECK(!project.report.errors().empty() || translated == services->members.size());
 }
 
 // Imports into a cluster with the same nodes, and plans `--finish` there.

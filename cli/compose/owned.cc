@@ -1,0 +1,87 @@
+#include "cli/compose/owned.h"
+
+#include <algorithm>
+
+#include "cli/compose/selecting.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
+#include "schemas/lib/codec/codec.h"
+
+namespace kubus::cli::compose {
+namespace {
+
+namespace json = boost::json;
+
+bool has_manager(const Object& object, bool of_compose, const std::string& field) {
+  json::value metadata = codec::to_value(object.kind(), object.bytes()).at("metadata");
+  return std::ranges::any_of(array_in(metadata, "managedFields"), [&](const json::value& entry) {
+    return (text_in(entry, "manager") == kFieldManager) == of_compose &&
+           !value_at(entry, "/fieldsV1" + field).is_null();
+  });
+}
+
+}  // namespace
+
+std::string selector_of(const Place& place, const std::string& service) {
+  std::string out = std::string(kProjectLabel) + "=" + place.project;
+  return service.empty() ? out : out + "," + kServiceLabel + "=" + service;
+}
+
+ObjectKey key_in(const Place& place, const json::object& manifest) {
+  const schema::KindInfo* kind = schema::builtin_registry().by_api_version(
+      text_in(manifest, "apiVersion"), text_in(manifest, "kind"));
+  return {kind, kind->namespaced ? place.ns : "", string_in(manifest.at("metadata"), "name")};
+}
+
+json::object fields_in(const Object& object) {
+  return object ? codec::to_value(object.kind(), object.bytes()).as_object() : json::object();
+}
+
+bool is_ours(const Object& object, const Place& place) {
+  // Earlier releases labelled a claim that existed already. Its creator still manages its access
+  // modes.
+  if (object.kind().builtin_name() == "PersistentVolumeClaim" &&
+      has_manager(object, false, "/f:spec/f:accessModes"))
+    return false;
+  return object.label(kProjectLabel) == place.project &&
+         place.external.count({object.kind().kind, std::string(object.name())}) == 0;
+}
+
+Result<std::vector<Object>> objects_of(Session& session, const schema::KindInfo& kind,
+                                       const Place& place) {
+  auto page = session.list_all(kind, place.ns, selector_of(place), "");
+  // A narrow role needs these kinds only if the project has such objects.
+  bool optional = kind.resource == "ingresses" || kind.resource == "secrets";
+  if (!page && optional && page.error().code == Code::kForbidden) return std::vector<Object>();
+  if (!page) return page.error();
+  std::erase_if(page->items, [&](const Object& object) {
+    return !is_ours(object, place) || !was_applied(object);
+  });
+  return std::move(page->items);
+}
+
+bool was_applied(const Object& object, const std::string& field) {
+  return has_manager(object, true, field);
+}
+
+Result<std::vector<Object>> workloads_of(Session& session, const Place& place) {
+  std::vector<Object> out;
+  for (const auto& [group, resource] : kWorkloads) {
+    auto objects = objects_of(session, schema::builtin_kind(group, resource), place);
+    if (!objects) return objects;
+    out.insert(out.end(), objects->begin(), objects->end());
+  }
+  return out;
+}
+
+Result<std::vector<Object>> pods_of(Session& session, const Place& place,
+                                    const std::vector<std::string>& services) {
+  auto page = session.list_all(schema::builtin_kind("", "pods"), place.ns, selector_of(place), "");
+  if (!page) return page.error();
+  std::erase_if(page->items, [&](const Object& pod) {
+    return !services.empty() && !is_among(services, pod.label(kServiceLabel).value_or(""));
+  });
+  return std::move(page->items);
+}
+
+}  // namespace kubus::cli::compose

@@ -1,0 +1,330 @@
+#include "cli/compose/release.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <map>
+
+#include "cli/compose/building.h"
+#include "cli/compose/machines.h"
+#include "cli/compose/readiness.h"
+#include "cli/compose/selecting.h"
+#include "cli/compose/stopping.h"
+#include "cli/objects/resources.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/scalars.h"
+
+namespace kubus::cli::compose {
+namespace {
+
+namespace json = boost::json;
+
+// Of a Pod template: the versions of its image and files, so that a change replaces the Pods.
+constexpr const char* kInputsAnnotation = "kubus.io/compose-inputs";
+// Of a ConfigMap or Secret. It is random, because a digest would let readers of a workload guess
+// passwords, and a revision isn't known before a transaction and doesn't return with an undo.
+constexpr const char* kVersionAnnotation = "kubus.io/compose-version";
+
+ApplyStep apply_step(const Place& place, json::object manifest, Object before) {
+  ObjectKey key = key_in(place, manifest);
+  return {.manifest = {place.project, std::move(key), std::move(manifest)},
+          .field_manager = kFieldManager,
+          .force = true,
+          .before = std::move(before)};
+}
+
+bool has_same_content(const json::object& manifest, const json::object& before) {
+  for (std::string_view field : {"data", "binaryData", "stringData"}) {
+    bool plain = field == "stringData";
+    for (const auto& [key, value] : kubus::object_in(manifest, field)) {
+      std::string text(value.as_string());
+      if (text_in(value_in(before, plain ? "data" : field), key) !=
+          (plain ? codec::base64(as_bytes(text)) : text))
+        return false;
+    }
+  }
+  return true;
+}
+
+// Refuses to start a service on an empty folder or export while its data is in a claim.
+Status check_unclaimed(Session& session, const Place& place, const Translation& translation) {
+  for (const std::string& name : translation.unclaimed) {
+    auto claim = session.get({&schema::builtin_kind("", "persistentvolumeclaims"), place.ns, name});
+    if (!claim && claim.error().code != Code::kNotFound) return claim.error();
+    if (claim && is_ours(*claim, place) && !claim->terminating())
+      return Error(Code::kConflict, "the data of the volume " + name +
+                                        " is in a claim, not where its driver_opts say; copy the "
+                                        "data there and delete persistentvolumeclaim/" +
+                                        name + ", or remove driver_opts");
+  }
+  return {};
+}
+
+class ReleasePlanner {
+ public:
+  ReleasePlanner(Session& session, const Place& place, const Translation& translation,
+                 const ReleaseOptions& options, const Deadline& deadline)
+      : session_(session),
+        place_(place),
+        translation_(translation),
+        options_(options),
+        deadline_(deadline) {}
+
+  Result<std::vector<ReleaseStep>> run() {
+    for (const json::value& object : translation_.shared)
+      wanted_.insert(key_in(place_, object.as_object()));
+    auto ns = namespace_step(session_, place_, deadline_);
+    if (!ns) return ns.error();
+    if (Status s = add_old_workloads(); !s) return s.error();
+    if (Status s = add_old_parts(); !s) return s.error();
+    if (*ns) out_.push_back({**ns});
+    for (const json::value& object : translation_.shared) {
+      if (Status s = add_shared(object.as_object()); !s) return s.error();
+    }
+    for (const Workload& workload : translation_.workloads) {
+      if (Status s = add_workload(workload); !s) return s.error();
+    }
+    if (Status s = options_.partial ? Status() : report_unused_claims(); !s) return s.error();
+    return std::move(out_);
+  }
+
+ private:
+  void add_deletion(const Object& object) {
+    out_.push_back(
+        {{.manifest = {place_.project, object.key(), nullptr}, .prunes = true, .before = object}});
+  }
+
+  // Those of services that have another kind or Pod now, or that the files no longer have. They
+  // come first, because their successors may use the same volumes.
+  Status add_old_workloads() {
+    auto objects = workloads_of(session_, place_);
+    if (!objects) return objects.error();
+    for (const Object& object : *objects) {
+      const Workload* now = find_workload(translation_, object.name());
+      if (now != nullptr && key_in(place_, now->object) == object.key()) continue;
+      if (translation_.inactive.contains(std::string(object.name()))) continue;
+      if (now == nullptr && !options_.remove_orphans) {
+        fmt::print(stderr, "{} is no longer in the file; --remove-orphans deletes it\n",
+                   display_name(object.kind(), object.name()));
+      } else {
+        add_deletion(object);
+        out_.back().replaces = now != nullptr;
+      }
+    }
+    return {};
+  }
+
+  // The older Ingress of a renamed service would keep its requests.
+  bool has_wanted_host(const Object& object) const {
+    json::object old = fields_in(object);
+    for (const json::value& wanted : translation_.shared) {
+      for (const json::value& entry : array_in(value_in(wanted, "spec"), "tls")) {
+        if (std::ranges::count(array_in(value_in(old, "spec"), "tls"), entry) > 0) return true;
+      }
+    }
+    return false;
+  }
+
+  // Those that the files no longer have, except the parts of services that keep running.
+  Status add_old_parts() {
+    for (const auto& [group, resource] : kPartsOfServices) {
+      auto objects = objects_of(session_, schema::builtin_kind(group, resource), place_);
+      if (!objects) return objects.error();
+      for (const Object& object : *objects) {
+        std::string service(object.label(kServiceLabel).value_or(""));
+        if (service.empty() || wanted_.contains(object.key()) ||
+            translation_.inactive.contains(service))
+          continue;
+        // Old Pods still need their Secret, and so does `rollout undo`.
+        bool is_orphan = find_workload(translation_, service) == nullptr;
+        if (is_orphan ? options_.remove_orphans || has_wanted_host(object)
+                      : object.kind().builtin_name() != "Secret")
+          add_deletion(object);
+      }
+    }
+    return {};
+  }
+
+  Status report_unused_claims() {
+    auto claims = objects_of(session_, schema::builtin_kind("", "persistentvolumeclaims"), place_);
+    if (!claims) return claims.error();
+    for (const Object& claim : *claims) {
+      if (!wanted_.contains(claim.key()))
+        fmt::print(stderr, "{} is no longer used; its files stay until `down --volumes`\n",
+                   display_name(claim.kind(), claim.name()));
+    }
+    return {};
+  }
+
+  // Returns an empty object if there is none. kConflict: it is somebody else's.
+  Result<Object> present(const ObjectKey& key) {
+    auto there = session_.get(key);
+    if (!there) return there.error().code == Code::kNotFound ? Result<Object>(Object()) : there;
+    if (!is_ours(*there, place_))
+      return Error(Code::kConflict,
+                   fmt::format("{} exists in the namespace {} and isn't part of this project; "
+                               "delete it, or choose another namespace with -n",
+                               display_name(*key.kind, key.name), key.ns));
+    if (!there->terminating()) return there;
+    if (Status s = await_end(session_, *there, deadline_); !s) return s.error();
+    return Object();
+  }
+
+  Status add_shared(json::object manifest) {
+    constexpr size_t kVersionLength = 10;
+    ObjectKey key = key_in(place_, manifest);
+    std::string_view kind = key.kind->builtin_name();
+    auto before = present(key);
+    // Docker also uses a volume as it is.
+    if (!before && before.error().code == Code::kConflict && kind == "PersistentVolumeClaim") {
+      fmt::print(stderr, "{} wasn't created by this project; it is used as an external volume\n",
+                 display_name(*key.kind, key.name));
+      return {};
+    }
+    if (!before) return before.error();
+    json::object old = fields_in(*before);
+    bool replaces = false;
+    if (kind == "Secret" && key.name.starts_with("env-")) {
+      // Old Pods and `rollout undo` still need the variables that the files have lost.
+      for (const auto& [name, value] : kubus::object_in(old, "data"))
+        make_object(manifest, "data").emplace(name, value);
+    }
+    if (kind == "ConfigMap" || kind == "Secret") {
+      std::string version = *before && has_same_content(manifest, old)
+                                ? std::string(before->annotation(kVersionAnnotation).value_or(""))
+                                : session_.host().ports().random.suffix(kVersionLength);
+      if (!version.empty())
+        make_object(make_object(manifest, "metadata"), "annotations")[kVersionAnnotation] =
+            versions_[key] = version;
+    } else if (kind == "Service" && *before) {
+      bool was_headless = value_at(old, "/spec/clusterIP") == "None";
+      if (was_headless && options_.atomic) make_object(manifest, "spec")["clusterIP"] = "None";
+      replaces = was_headless != make_object(manifest, "spec").contains("clusterIP");
+    }
+    out_.push_back({apply_step(place_, std::move(manifest), *before), nullptr, replaces});
+    return {};
+  }
+
+  // Returns the digests of the imported images. A user who may not read them keeps those of `old`.
+  Result<std::vector<std::string>> digests_of(const json::object& manifest,
+                                              const json::object& old) {
+    std::vector<std::string> out;
+    for (const json::value& container : all_containers(pod_spec_of(manifest))) {
+      auto digest = imported_digest(session_, string_in(container, "image"));
+      if (digest && !digest->empty()) out.push_back(*digest);
+      if (digest) continue;
+      if (digest.error().code != Code::kForbidden) return digest.error();
+      out = split(
+          string_in(value_at(old, "/spec/template/metadata/annotations"), kInputsAnnotation), ',');
+      std::erase_if(out, [](const std::string& input) { return !input.starts_with("sha256:"); });
+      break;
+    }
+    return out;
+  }
+
+  Status add_inputs(json::object* manifest, const json::object& old) {
+    auto inputs = digests_of(*manifest, old);
+    if (!inputs) return inputs.error();
+    for (const auto& [kind, name] : sources_of(*manifest)) {
+      ObjectKey key{&schema::builtin_kind("", kind), place_.ns, name};
+      bool is_claim = kind == "PersistentVolumeClaim";
+      if (is_claim && wanted_.contains(key)) continue;
+      if (versions_.contains(key)) {
+        inputs->push_back(name + "@" + versions_[key]);
+      } else if (auto source = session_.get(key); !source) {
+        fmt::print(stderr, "{} doesn't exist in the namespace {}; Pods wait for it\n",
+                   display_name(*key.kind, name), key.ns);
+      } else if (!is_claim) {
+        inputs->push_back(fmt::format("{}@{}", name, source->revision().value()));
+      }
+    }
+    json::object& metadata = manifest->at("spec").at("template").at("metadata").as_object();
+    if (!inputs->empty())
+      make_object(metadata, "annotations")[kInputsAnnotation] =
+          fmt::format("{}", fmt::join(*inputs, ","));
+    return {};
+  }
+
+  bool keeps_pods(const json::object& manifest, const Object& before) {
+    auto tried = send_step(session_, apply_step(place_, manifest, before), true);
+    return tried && value_at(fields_in(tried->object), "/spec/template") ==
+                        value_at(fields_in(before), "/spec/template");
+  }
+
+  Status add_workload(const Workload& workload) {
+    json::object manifest = workload.object;
+    auto before = present(key_in(place_, manifest));
+    if (!before) return before.error();
+    json::object old = fields_in(*before);
+    if (Status s = add_inputs(&manifest, old); !s) return s;
+    // A stopped service starts again. Other numbers are left to people and autoscalers.
+    json::value replicas = value_at(old, "/spec/replicas");
+    if (replicas == 0 || (replicas == 1 && was_applied(*before, "/f:spec/f:replicas")))
+      make_object(manifest, "spec").emplace("replicas", 1);
+    // The Pods of an earlier release aren't replaced only to tie them.
+    if (keep_machine(workload, *before, session_.is_remote(), &manifest) &&
+        (!*before || (replicas == 0 && value_at(manifest, "/spec/replicas") != 0) ||
+         !keeps_pods(manifest, *before))) {
+      if (Status s = tie_to_machine(session_, place_, workload, &manifest); !s) return s;
+    }
+    ObjectKey claim = key_in(place_, machine_claim(place_));
+    if (sources_of(manifest).contains({claim.kind->kind, claim.name}) &&
+        wanted_.insert(claim).second) {
+      if (Status s = add_shared(machine_claim(place_)); !s) return s;
+    }
+    // The command of a Job can't change: another Job replaces it.
+    bool replaces = *before && (has_ended(session_, place_, *before) ||
+                                (manifest.at("kind") == "Job" && !keeps_pods(manifest, *before)));
+    out_.push_back({apply_step(place_, std::move(manifest), *before), &workload, replaces});
+    return {};
+  }
+
+  Session& session_;
+  const Place& place_;
+  const Translation& translation_;
+  const ReleaseOptions& options_;
+  const Deadline& deadline_;
+  std::set<ObjectKey> wanted_;                 // the shared objects
+  std::map<ObjectKey, std::string> versions_;  // of those that have kVersionAnnotation
+  std::vector<ReleaseStep> out_;
+};
+
+}  // namespace
+
+Result<std::vector<ReleaseStep>> release_steps(Session& session, const Place& place,
+                                               const Translation& translation,
+                                               const ReleaseOptions& options,
+                                               const Deadline& deadline) {
+  if (Status s = check_unclaimed(session, place, translation); !s) return s.error();
+  return ReleasePlanner(session, place, translation, options, deadline).run();
+}
+
+std::vector<ApplyStep> trial_steps(const std::vector<ReleaseStep>& steps) {
+  std::vector<ApplyStep> out;
+  for (const ReleaseStep& step : steps) {
+    ApplyStep& trial = out.emplace_back(step.apply);
+    ObjectKey& key = trial.manifest.key;
+    if (!step.replaces || trial.prunes || key.kind->group == "apps") continue;
+    trial.manifest.value.at("metadata").at("name") = key.name = object_name("new-" + key.name);
+    trial.before = {};
+  }
+  return out;
+}
+
+Result<std::optional<ApplyStep>> namespace_step(Session& session, const Place& place,
+                                                const Deadline& deadline) {
+  static const std::optional<ApplyStep> kNone;
+  json::object manifest{
+      {"apiVersion", "v1"},
+      {"kind", "Namespace"},
+      {"metadata", {{"name", place.ns}, {"labels", {{kProjectLabel, place.project}}}}}};
+  auto there = session.get(key_in(place, manifest));
+  if (there ? !there->terminating() : there.error().code == Code::kForbidden) return kNone;
+  if (!there && there.error().code != Code::kNotFound) return there.error();
+  if (Status s = there ? await_end(session, *there, deadline) : Status(); !s) return s.error();
+  return std::optional(apply_step(place, std::move(manifest), {}));
+}
+
+}  // namespace kubus::cli::compose

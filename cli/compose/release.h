@@ -1,0 +1,39 @@
+// Compares a translation with the cluster: the writes of one `compose up`, also for `kubus plan`.
+#pragma once
+
+#include <vector>
+
+#include "agents/machine/session/waiting.h"
+#include "cli/compose/owned.h"
+#include "cli/objects/applying.h"
+
+namespace kubus::cli::compose {
+
+struct ReleaseOptions {
+  bool remove_orphans = false;  // services that the files no longer have
+  bool partial = false;         // the translation is a result of only()
+  bool atomic = false;          // avoids replacing a Service
+};
+
+struct ReleaseStep {
+  ApplyStep apply;
+  const Workload* workload = nullptr;  // null: another object, or a deletion
+  bool replaces = false;               // the present object must be deleted first
+};
+
+// Returns the deletions, the namespace if it is missing, the shared objects, and the workloads in
+// their order. Writes nothing. kConflict: an object of somebody else has one of the names.
+Result<std::vector<ReleaseStep>> release_steps(Session& session, const Place& place,
+                                               const Translation& translation,
+                                               const ReleaseOptions& options,
+                                               const Deadline& deadline);
+
+// Returns the steps for a dry run or a plan, in which the successor of a Job or Service has another
+// name.
+std::vector<ApplyStep> trial_steps(const std::vector<ReleaseStep>& steps);
+
+// Returns the step that creates the namespace; nullopt: it exists, or the user may not read it.
+Result<std::optional<ApplyStep>> namespace_step(Session& session, const Place& place,
+                                                const Deadline& deadline);
+
+}  // namespace kubus::cli::compose

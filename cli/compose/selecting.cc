@@ -1,0 +1,107 @@
+#include "cli/compose/selecting.h"
+
+#include <algorithm>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/printable.h"
+
+namespace kubus::cli::compose {
+
+namespace json = boost::json;
+
+Translation only(Translation all, const std::vector<std::string>& services, bool dependencies) {
+  if (services.empty()) return all;
+  std::set<std::string> wanted(services.begin(), services.end()), images;
+  std::set<ObjectName> mounted;
+  // Backwards, a service comes before those that it depends on.
+  for (auto w = all.workloads.rbegin(); w != all.workloads.rend(); ++w) {
+    if (wanted.count(w->service) == 0) {
+      all.inactive.insert(w->guests.begin(), w->guests.end());
+      all.inactive.insert(w->service);
+      continue;
+    }
+    if (!dependencies) w->after.clear();
+    for (const Dependency& d : w->after) wanted.insert(d.service);
+    mounted.merge(sources_of(w->object));
+    for (const json::value& container : all_containers(pod_spec_of(w->object)))
+      images.insert(string_in(container, "image"));
+  }
+  std::erase_if(all.workloads, [&](const Workload& w) { return wanted.count(w.service) == 0; });
+  std::erase_if(all.builds, [&](const Build& build) { return images.count(build.image) == 0; });
+  json::array shared;
+  for (const json::value& object : all.shared) {
+    const json::value* service =
+        object.at("metadata").at("labels").as_object().if_contains(kServiceLabel);
+    if (mounted.count({line_at(object, "/kind"), line_at(object, "/metadata/name")}) != 0 ||
+        (service != nullptr && wanted.count(service->as_string().c_str()) != 0))
+      shared.push_back(object);
+  }
+  all.shared = std::move(shared);
+  return all;
+}
+
+std::set<ObjectName> own_claims(const Translation& all, const std::vector<std::string>& services) {
+  std::set<ObjectName> own, others;
+  for (const Workload& w : all.workloads)
+    (is_among(services, w.service) ? own : others).merge(sources_of(w.object));
+  std::erase_if(own, [&](const ObjectName& source) {
+    return source.first != "PersistentVolumeClaim" || others.count(source) != 0;
+  });
+  return own;
+}
+
+const json::object& pod_spec_of(const json::object& workload) {
+  return kubus::object_in(value_in(value_in(workload, "spec"), "template"), "spec");
+}
+
+json::array all_containers(const json::object& pod_spec) {
+  json::array out = array_in(pod_spec, "initContainers");
+  for (const json::value& container : array_in(pod_spec, "containers")) out.push_back(container);
+  return out;
+}
+
+std::set<ObjectName> sources_of(const json::object& workload) {
+  constexpr const char* kSources[][2] = {
+      {"PersistentVolumeClaim", "/persistentVolumeClaim/claimName"},
+      {"ConfigMap", "/configMap/name"},
+      {"Secret", "/secret/secretName"}};
+  std::set<ObjectName> out;
+  for (const json::value& container : all_containers(pod_spec_of(workload))) {
+    for (const json::value& variable : array_in(container, "env")) {
+      std::string name = line_at(variable, "/valueFrom/secretKeyRef/name");
+      if (!name.empty()) out.emplace("Secret", name);
+    }
+  }
+  json::value volumes = value_at(workload.at("spec"), "/template/spec/volumes");
+  if (!volumes.is_array()) return out;
+  for (const json::value& volume : volumes.get_array()) {
+    for (const auto& [kind, pointer] : kSources) {
+      json::value name = value_at(volume, pointer);
+      if (name.is_string()) out.emplace(kind, name.get_string().c_str());
+    }
+  }
+  return out;
+}
+
+const Workload* find_workload(const Translation& translation, std::string_view service) {
+  for (const Workload& workload : translation.workloads) {
+    if (workload.service == service || is_among(workload.guests, service)) return &workload;
+  }
+  return nullptr;
+}
+
+json::value value_at(const json::value& in, std::string_view pointer) {
+  json::error_code code;
+  const json::value* found = in.find_pointer(pointer, code);
+  return found == nullptr ? json::value() : *found;
+}
+
+std::string line_at(const json::value& in, std::string_view pointer) {
+  json::value found = value_at(in, pointer);
+  std::string text = found.is_string() ? std::string(found.get_string()) : "";
+  std::replace(text.begin(), text.end(), '\n', ' ');
+  return printable(text.erase(text.find_last_not_of(' ') + 1));
+}
+
+}  // namespace kubus::cli::compose

@@ -1,0 +1,21 @@
+// Sends the writes of `compose up`: in the order of the dependencies, or as one transaction.
+#pragma once
+
+#include "cli/compose/release.h"
+#include "cli/objects/guarding.h"
+
+namespace kubus::cli::compose {
+
+struct StartOptions {
+  ReleaseOptions release;
+  bool wait = true;  // until all services are healthy
+  GuardTimes guard;  // needs release.atomic
+};
+
+// Applies everything if the API accepts all of it, and prints the changes. Commands that end, such
+// as migrations, can't be reverted, so they run before or after a transaction. kTimeout names the
+// service that isn't ready, and why. Sets the exit code as follow_guard() does.
+Status start(const Invocation& call, Session& session, const Place& place,
+             const Translation& translation, const StartOptions& options, const Deadline& deadline);
+
+}  // namespace kubus::cli::compose

@@ -1,0 +1,170 @@
+#include "cli/compose/stopping.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "bus/kit/requests.h"
+#include "cli/compose/machines.h"
+#include "cli/compose/selecting.h"
+#include "cli/objects/command_group.h"
+#include "cli/objects/data_losses.h"
+#include "cli/objects/resources.h"
+#include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/lookup.h"
+#include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/acme/names.h"
+#include "services/common/kinds/images/pushed.h"
+
+namespace kubus::cli::compose {
+namespace {
+
+Status remove(Session& session, const Object& object) {
+  if (Status s = announce_data_losses(session, {{object.key()}}); !s) return s;
+  auto answer = call_in_command(session, kit::delete_request(object.key(), std::nullopt, {}));
+  if (!answer && answer.error().code != Code::kNotFound) return answer.error();
+  std::printf("%s deleted\n", display_name(object.kind(), object.name()).c_str());
+  return {};
+}
+
+// No services named: the objects of all, and those that belong to none.
+Status remove_all(Session& session, const schema::KindInfo& kind, const Place& place,
+                  const std::vector<std::string>& services = {}) {
+  auto objects = objects_of(session, kind, place);
+  if (!objects) return objects.error();
+  for (const Object& object : *objects) {
+    if (object.key() == record_of_machines(place)) continue;
+    if (!services.empty() && !is_among(services, object.label(kServiceLabel).value_or("")))
+      continue;
+    if (Status s = remove(session, object); !s) return s;
+  }
+  return {};
+}
+
+bool has_owner(const Object& object) {
+  const auto* owners = object.meta().owner_references();
+  return owners != nullptr && owners->size() > 0;
+}
+
+// Waits until the Pods of deleted workloads are gone. No services named: those of all.
+Status await_pods_end(Session& session, const Place& place,
+                      const std::vector<std::string>& services, const Deadline& deadline) {
+  auto pods = pods_of(session, place, services);
+  if (!pods) return pods.error();
+  for (const Object& pod : *pods) {
+    if (!has_owner(pod)) continue;
+    if (Status s = await_end(session, pod, deadline); !s) return s;
+  }
+  return {};
+}
+
+// Deletes workloads, then their other objects. No services named: those of all.
+Status remove_services(Session& session, const Place& place,
+                       const std::vector<std::string>& services, const Deadline& deadline) {
+  if (Status s = record_machines(session, place); !s) return s;
+  for (const auto& [group, resource] : kWorkloads) {
+    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place, services); !s)
+      return s;
+  }
+  if (Status s = await_pods_end(session, place, services, deadline); !s) return s;
+  for (const auto& [group, resource] : kPartsOfServices) {
+    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place, services); !s)
+      return s;
+  }
+  return {};
+}
+
+// Whether the cluster created the object by itself, for the namespace or for the project's objects.
+bool is_derived(const Object& object, const Place& place) {
+  std::string_view kind = object.kind().builtin_name();
+  if (kind == "ServiceAccount") return object.name() == "default";
+  if (kind == "ConfigMap") return object.name() == "kube-root-ca.crt";
+  if (kind == "Event" || kind == "AddressSet" || kind == "Problem" || kind == "Guard") return true;
+  return is_ours(object, place) && (has_owner(object) || kind == "Endpoints");
+}
+
+// Whether it is a pushed image whose tags are all those of builds.
+bool is_build(const Object& object) {
+  constexpr size_t kTagDigits = 12;
+  return object.kind() == pushed::kind() &&
+         std::ranges::all_of(pushed::Image::of(object).tags,
+                             [](const std::string& tag) { return is_hex(tag, kTagDigits); });
+}
+
+// Returns the name of an object that would be lost with the namespace; "": there is none.
+Result<std::string> remaining_object(Session& session, const Place& place, bool volumes,
+                                     const schema::Registry& kinds) {
+  for (const schema::KindInfo* kind : kinds.kinds()) {
+    if (!kind->namespaced || !kind->stored || !kind->served()) continue;
+    auto page = session.list_all(*kind, place.ns, "", "");
+    if (!page) return page.error();
+    for (const Object& object : page->items) {
+      // The next `up` builds and orders these again.
+      if (volumes && (is_build(object) || object.label(acme::kMark))) continue;
+      if (!object.terminating() && !is_derived(object, place))
+        return display_name(*kind, object.name());
+    }
+  }
+  return std::string();
+}
+
+}  // namespace
+
+Status stop(Session& session, const Place& place, bool volumes, const Deadline& deadline,
+            const schema::Registry& kinds) {
+  if (Status s = remove_services(session, place, {}, deadline); !s) return s;
+  if (Status s = remove_all(session, schema::builtin_kind("", "configmaps"), place); !s) return s;
+  if (volumes) {
+    const schema::KindInfo& claims = schema::builtin_kind("", "persistentvolumeclaims");
+    if (Status s = remove_all(session, claims, place); !s) return s;
+    auto record = session.get(record_of_machines(place));
+    if (Status s = record ? remove(session, *record) : Status(); !s) return s;
+  }
+  auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", place.ns});
+  if (!ns || ns->terminating() || !is_ours(*ns, place)) return {};
+  auto remaining = remaining_object(session, place, volumes, kinds);
+  if (!remaining || remaining->empty()) {
+    Status removed = remaining ? remove(session, *ns) : remaining.error();
+    // The role `edit` may run a project in a namespace, but not delete that.
+    return !removed && removed.error().code == Code::kForbidden ? Status() : removed;
+  }
+  std::fflush(stdout);
+  std::fprintf(stderr, "namespace/%s stays: it contains %s\n", place.ns.c_str(),
+               remaining->c_str());
+  return {};
+}
+
+Status stop_services(Session& session, const Place& place, const std::vector<std::string>& services,
+                     std::set<ObjectName> claims, const Deadline& deadline) {
+  if (Status s = remove_services(session, place, services, deadline); !s) return s;
+  // What runs may differ from the files.
+  auto workloads = workloads_of(session, place);
+  if (!workloads) return workloads.error();
+  for (const Object& workload : *workloads) {
+    if (is_among(services, workload.name())) continue;
+    for (const ObjectName& source : sources_of(fields_in(workload))) claims.erase(source);
+  }
+  auto all = objects_of(session, schema::builtin_kind("", "persistentvolumeclaims"), place);
+  if (!all) return all.error();
+  for (const Object& claim : *all) {
+    if (claims.count({claim.kind().kind, std::string(claim.name())}) == 0) continue;
+    if (Status s = remove(session, claim); !s) return s;
+  }
+  return {};
+}
+
+Status retire(Session& session, const Place& place, const Object& object,
+              const Deadline& deadline) {
+  if (Status s = remove(session, object); !s) return s;
+  if (Status s = await_end(session, object, deadline); !s) return s;
+  if (pod_spec_of(fields_in(object)).empty()) return {};
+  return await_pods_end(session, place, {std::string(object.name())}, deadline);
+}
+
+Status await_end(Session& session, const Object& object, const Deadline& deadline) {
+  Status gone = await_object(session, object.key(), deadline,
+                             [&](const Object& now) { return !now || now.uid() != object.uid(); });
+  if (gone) return {};
+  return Error(gone.error().code, display_name(object.kind(), object.name()) + " still exists");
+}
+
+}  // namespace kubus::cli::compose

@@ -1,0 +1,24 @@
+// What `compose up` reports: its changes, the requests meanwhile, and its addresses.
+#pragma once
+
+#include <string>
+
+#include "cli/compose/owned.h"
+
+namespace kubus::cli::compose {
+
+// Returns what differs, as in "image 3f9a1c → 8c41e0, env". It has no other values than images.
+std::string changed_parts(const Object& before, const Object& after);
+// Returns "~ deployment/web   image 3f9a1c → 8c41e0"; "+" for a creation and "-" for a deletion.
+std::string change_line(const ObjectKey& key, const Object& before, const Object& after,
+                        bool deletes);
+
+// Returns "412 requests, none failed", of all routes of the namespace; "": that isn't known.
+std::string requests_since(Session& session, const Place& place, int64_t since_ns);
+
+// Prints the URL of each domain that is served with its certificate, and to standard error why
+// another isn't. With `wait`, waits up to a minute, but not for an Ingress that has a Problem.
+Status print_addresses(Session& session, const Place& place, const Translation& translation,
+                       bool wait);
+
+}  // namespace kubus::cli::compose
