@@ -12,7 +12,7 @@
 #include "services/common/host/image/sha256.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/images/servers.h"
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 
 namespace kubus::images {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "agents/images/description.h"
 #include "services/common/host/os/files.h"
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 
 namespace kubus::images {
 namespace {

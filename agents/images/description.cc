@@ -9,7 +9,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/image/content.h"
 #include "services/common/host/os/files.h"
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 
 namespace kubus::images {
 namespace {

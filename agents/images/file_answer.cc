@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "services/common/net/registry/relay.h"
+#include "services/common/kinds/registry/relay.h"
 
 namespace kubus::images {
 namespace {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
+#include "services/common/kinds/registry/range.h"
 #include "services/common/net/http/http.h"
-#include "services/common/net/registry/range.h"
 
 namespace kubus::images {
 

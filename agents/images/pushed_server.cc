@@ -7,7 +7,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
 #include "services/common/host/os/files.h"
-#include "services/common/net/registry/relay.h"
+#include "services/common/kinds/registry/relay.h"
 
 namespace kubus::images {
 namespace {

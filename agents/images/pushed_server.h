@@ -13,7 +13,7 @@
 #include <string>
 
 #include "agents/images/holdings.h"
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 
 namespace kubus::images {
 

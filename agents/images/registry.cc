@@ -5,8 +5,8 @@
 #include "agents/images/file_answer.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
-#include "services/common/net/registry/protocol.h"
-#include "services/common/net/registry/relay.h"
+#include "services/common/kinds/registry/protocol.h"
+#include "services/common/kinds/registry/relay.h"
 
 namespace kubus::images {
 namespace {

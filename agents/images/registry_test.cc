@@ -13,7 +13,7 @@
 #include "services/common/host/image/name.h"
 #include "services/common/host/image/sha256.h"
 #include "services/common/host/pki/pki.h"
-#include "services/common/net/registry/relay.h"
+#include "services/common/kinds/registry/relay.h"
 
 namespace kubus::images {
 namespace {

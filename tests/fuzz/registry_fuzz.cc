@@ -1,8 +1,8 @@
 // Pushed images: a path, a Pod's image, a Range and a manifest, one on each line. Accepted names
 // must survive their text form, and an accepted manifest names only blobs of its folder.
 #include "agents/images/description.h"
-#include "services/common/net/registry/protocol.h"
-#include "services/common/net/registry/range.h"
+#include "services/common/kinds/registry/protocol.h"
+#include "services/common/kinds/registry/range.h"
 #include "tests/fuzz/folder.h"
 #include "tests/fuzz/input.h"
 

@@ -5,7 +5,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 #include "services/gateway/http/forwarding.h"
 
 namespace kubus::gateway::registry {

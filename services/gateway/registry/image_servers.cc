@@ -6,7 +6,7 @@
 
 #include "schemas/lib/base/error_codes.h"
 #include "schemas/lib/base/lookup.h"
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 
 namespace kubus::gateway::registry {
 namespace {

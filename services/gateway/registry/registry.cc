@@ -9,7 +9,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
-#include "services/common/net/registry/relay.h"
+#include "services/common/kinds/registry/relay.h"
 #include "services/dashboard/serve/sites.h"
 #include "services/gateway/api/requests.h"
 #include "services/gateway/auth/paths.h"

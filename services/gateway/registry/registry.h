@@ -4,7 +4,7 @@
 #include <memory>
 #include <set>
 
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 #include "services/gateway/http/http.h"
 #include "services/gateway/registry/image_servers.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "schemas/lib/base/numbers.h"
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 
 namespace kubus::gateway::registry {
 namespace {

@@ -1,10 +1,10 @@
-#include "services/common/net/registry/relay.h"
+#include "services/common/kinds/registry/relay.h"
 
 #include <optional>
 
 #include "schemas/lib/base/numbers.h"
 #include "services/common/host/image/content.h"
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 
 namespace kubus::images {
 namespace {

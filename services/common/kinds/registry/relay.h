@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "bus/ports/ports.h"
+#include "services/common/kinds/registry/range.h"
 #include "services/common/net/http/download.h"
 #include "services/common/net/http/http.h"
-#include "services/common/net/registry/range.h"
 
 namespace kubus::images {
 

@@ -1,4 +1,4 @@
-#include "services/common/net/registry/range.h"
+#include "services/common/kinds/registry/range.h"
 
 #include "schemas/lib/base/numbers.h"
 

@@ -1,4 +1,4 @@
-#include "services/common/net/registry/protocol.h"
+#include "services/common/kinds/registry/protocol.h"
 
 #include <fmt/format.h>
 
