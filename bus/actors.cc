@@ -62,8 +62,7 @@ const std::vector<ActorInfo>& actors() {
       kElections{{"*"}, {"leases"}, "kube-system"};
   // clang-format off
   static const std::vector<ActorInfo> kAll = {
-      {.name = "store", .place = kControlPlane, .role = Role::kStore, .reach = Reach::kEverything,
-       .single = true},
+      {.name = "store", .place = kControlPlane, .role = Role::kStore, .reach = Reach::kEverything, .single = true},
       {.name = "gateway", .place = kControlPlane, .role = Role::kComponent, .reach = Reach::kFollow,
        .lanes = {kSlices, {kRegistration, "apiservices"}}, .permits = gateway_permits(), .person = true},
       {.name = "scheduler", .place = kControlPlane, .role = Role::kComponent, .reach = Reach::kRead,
@@ -95,8 +94,7 @@ const std::vector<ActorInfo>& actors() {
        .permits = cloud_permits(kEvents, kElections)},
       acme_client(kEvents, kElections),
       // Copies the cluster's lane, and writes as "stream-writer" in the stream's account.
-      {.name = "stream", .place = kOnDemand, .role = Role::kReader, .lanes = {LaneId()},
-       .single = true},
+      {.name = "stream", .place = kOnDemand, .role = Role::kReader, .lanes = {LaneId()}, .single = true},
       {.name = "kubelet", .place = kNode, .role = Role::kKubelet,
        .lanes = {{.node = ActorInfo::kOwnNode}},
        .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
