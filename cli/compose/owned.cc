@@ -51,7 +51,7 @@ Result<std::vector<Object>> objects_of(Session& session, const schema::KindInfo&
                                        const Place& place) {
   auto page = session.list_all(kind, place.ns, selector_of(place), "");
   // A narrow role needs these kinds only if the project has such objects.
-  bool optional = kind.resource == "ingresses" || kind.resource == "secrets";
+  bool optional = kind.builtin_resource() == "ingresses" || kind.builtin_resource() == "secrets";
   if (!page && optional && page.error().code == Code::kForbidden) return std::vector<Object>();
   if (!page) return page.error();
   std::erase_if(page->items, [&](const Object& object) {

@@ -14,6 +14,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -25,6 +26,7 @@
 #include "services/history/kept/gauges.h"
 #include "services/history/undo/request.h"
 #include "services/history/verdict/watched.h"
+#include "services/history/verdict/wording.h"
 
 namespace kubus::cli {
 namespace {
@@ -298,9 +300,8 @@ class GuardFollower {
     if (std::string left = left_by_guard(session_, guard); !left.empty() && state != guards::kKept)
       result += "\nIt left:\n" + left.substr(0, left.size() - 1);
     if (state == guards::kFailed) return Error(Code::kConflict, result);
-    bool plainly_good =
-        text_in(status, "message").starts_with("the changes stay: the rollouts have finished") &&
-        result.ends_with("no clear rise of failures");
+    bool plainly_good = state == guards::kKept && has_phrase(result, verdict::kRolloutsFinished) &&
+                        result.ends_with(verdict::kNoRiseOfFailures);
     std::string requests = tally && plainly_good ? tally() : "";
     say(requests.empty() ? result : fmt::format("guard: {}; the changes stay", requests));
     if (state == guards::kReverted) call_.exit_code = kExitReverted;

@@ -6,6 +6,7 @@
 
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/verdict/compared_requests.h"
+#include "services/history/verdict/wording.h"
 
 namespace kubus::verdict {
 namespace {
@@ -246,13 +247,13 @@ std::string to_text(const Verdict& verdict, std::string_view name) {
     return fmt::format("{} has a fault with another cause ({})", name, verdict.reason);
   if (verdict.subject) return fmt::format("{} {}", name, verdict.predicate);
   if (verdict.outcome == Outcome::kWaiting) return "its time isn't over";
-  const char* rollouts = verdict.untried ? "a workload keeps its old Pods, by a pause or OnDelete"
-                                         : "the rollouts have finished";
+  const char* rollouts =
+      verdict.untried ? "a workload keeps its old Pods, by a pause or OnDelete" : kRolloutsFinished;
   if (verdict.requests == 0)
     return fmt::format(
         "{}, and nothing is worse. No request passed a route, so the Pods have decided", rollouts);
-  return fmt::format("{}, nothing is worse, and {} request{} no clear rise of failures{}", rollouts,
-                     verdict.requests, verdict.requests == 1 ? " shows" : "s show",
+  return fmt::format("{}, nothing is worse, and {} request{} {}{}", rollouts, verdict.requests,
+                     verdict.requests == 1 ? " shows" : "s show", kNoRiseOfFailures,
                      verdict.predicate);
 }
 
