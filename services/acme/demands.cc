@@ -29,11 +29,12 @@ bool is_accepted(const Object& route) {
 
 void Demands::add(const Object& object) {
   constexpr size_t kMaxHosts = 100;  // in a certificate of Let's Encrypt
-  if (object.kind().kind != "HTTPRoute" || is_accepted(object)) add_server(object);
+  if (object.kind().builtin_name() != "HTTPRoute" || is_accepted(object)) add_server(object);
   if (!requests_certificates(object)) return;
   std::vector<TlsEntry> entries = tls_entries_of(object);
   if (entries.empty())
-    entries.push_back({object.kind().kind == "Ingress" ? "spec.tls" : "spec.listeners", {}});
+    entries.push_back(
+        {object.kind().builtin_name() == "Ingress" ? "spec.tls" : "spec.listeners", {}});
   for (const TlsEntry& entry : entries) {
     bool named = entry.secret.ns == object.ns() &&
                  validation::check_dns1123_subdomain(entry.secret.name).empty();
@@ -71,7 +72,7 @@ Failure Demands::check_host(const std::string& host, const std::string& field) c
 
 void Demands::add_server(const Object& object) {
   const boost::json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
-  Server server{std::string(object.ns()), object.kind().kind == "Ingress"};
+  Server server{std::string(object.ns()), object.kind().builtin_name() == "Ingress"};
   for (const auto& parent : array_in(spec, "parentRefs")) {
     std::string ns = string_in(parent, "namespace");
     server.parents.push_back({&schema::builtin_kind(object.kind().group, "gateways"),

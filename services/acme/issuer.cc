@@ -147,7 +147,7 @@ Issuer::Trouble Issuer::pursue(const ObjectKey& secret, const Demand& demand, co
   if (!std::exchange(is_foreign_[secret], foreign) && foreign) {
     for (const ObjectKey& key : demand.requesters)
       recorder_.normal(
-          (key.kind->kind == "Ingress" ? ingresses_ : gateways_).find(key.ns, key.name),
+          (key.kind->builtin_name() == "Ingress" ? ingresses_ : gateways_).find(key.ns, key.name),
           "SecretKept",
           "Kubus hasn't created the Secret " + secret.name +
               ", and leaves it as it is; delete it to get a certificate by ACME");

@@ -60,7 +60,7 @@ void Writer::write(kit::Pass& pass) {
   if (found == entries_.end()) return;
   auto& [key, patch, refused] = found->second;
   Object stored = find(key);
-  bool creates = key.kind->kind == "Secret" || key.kind->kind == "Lease";
+  bool creates = key.kind->builtin_name() == "Secret" || key.kind->builtin_name() == "Lease";
   if (is_written(key) || (!stored && !creates)) return refused.clear();
   if (patch.is_null()) return pass.remove(key, stored.uid());
   boost::json::object body = patch.as_object();
