@@ -91,8 +91,8 @@ std::string trouble_of(Session& session, const Object& pod, const std::string& s
   if (end.is_object()) {
     if (std::string message = line_at(end, "/message"); !message.empty()) return message;
     if (value_at(end, "/reason") == "OOMKilled") return "it ran out of memory";
-    return fmt::format("its command ended with code {}{}",
-                       number_at(json::object{{"end", end}}, "end", "exitCode"), see_logs);
+    return fmt::format("its command ended with code {}{}", kubus::number_in(end, "exitCode"),
+                       see_logs);
   }
   std::string waiting = line_at(container, "/state/waiting/message");
   if (!waiting.empty()) return waiting;
@@ -155,13 +155,19 @@ Status await_service(Session& session, const Place& place, const Workload& workl
   auto is_over = [&] {
     return state.reached || completed || !state.failure.empty() || deadline.passed();
   };
-  for (bool reported = false; !is_over();) {
+  bool reported = false;
+  while (!is_over()) {
     Deadline next_look(session, kTroubleInterval);
     if (!session.run_until([&] { return is_over() || next_look.passed(); }))
       return Error(Code::kTimeout, "interrupted");
     if (!reported && !is_over()) reported = report_trouble(session, place, key);
   }
-  if (state.reached || completed) return {};
+  if (state.reached || completed) {
+    if (reported)
+      fmt::print(stderr, "{} {}\n", key.name,
+                 wanted == Condition::kStarted ? "has started" : "is ready now");
+    return {};
+  }
   std::string why = reason_of(session, place, workload.service, state.failure);
   return Error(Code::kTimeout, "the service " + workload.service + " isn't ready" + why);
 }

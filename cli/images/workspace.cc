@@ -6,8 +6,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
-#include <thread>
 
+#include "bus/host/thread_workers.h"
 #include "services/common/host/os/environment.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -32,14 +32,16 @@ Status Workspace::run(const std::vector<std::string>& command,
                       const std::map<std::string, std::string>& variables) {
   Result<Ended> ended = Ended{};
   std::atomic<bool> has_ended = false;
-  std::thread runner([&] {
+  // Its destructor waits for the program, which must not outlive the folder.
+  bus::ThreadWorkers runner(
+      1, [this](auto done) { boost::asio::post(session_.host().loop(), std::move(done)); });
+  auto job = [&] {
     ended = run_program(command, Capture::kBoth, {}, variables);
     has_ended = true;
-    boost::asio::post(session_.host().loop(), [] {});
-  });
-  bool finished = session_.run_until([&] { return has_ended.load(); });
-  runner.join();
-  if (!finished) return Error(Code::kTimeout, "interrupted");
+  };
+  runner.run("program", job, [] {});
+  if (!session_.run_until([&] { return has_ended.load(); }))
+    return Error(Code::kTimeout, "interrupted");
   if (!ended) return ended.error();
   if (ended->succeeded()) return {};
   std::fprintf(stderr, "%s\n", ended->output.c_str());

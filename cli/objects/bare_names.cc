@@ -5,14 +5,14 @@
 #include <algorithm>
 
 #include "cli/command/session.h"
-#include "cli/requests/subjects.h"
 #include "services/history/inquiry/spans.h"
 
 namespace kubus::cli {
 namespace {
 
 bool runs_containers(const ObjectKey& key) {
-  return key.kind->group == "apps" || key.kind->group == "batch" || key.kind->resource == "pods";
+  return key.kind->group == "apps" || key.kind->group == "batch" ||
+         key.kind->builtin_resource() == "pods";
 }
 
 Result<ObjectKey> only_namesake(std::vector<ObjectKey> keys) {
@@ -73,6 +73,34 @@ Result<ObjectKey> pod_or_workload_called(inquiry::Source& source, const std::str
   auto keys = objects_called(source, name, ns, at);
   if (!keys || std::ranges::none_of(*keys, runs_containers)) return pod;
   return only_namesake(*keys);
+}
+
+Result<std::vector<ObjectKey>> objects_called(inquiry::Source& source, const std::string& name,
+                                              const std::string& ns, Revision at,
+                                              const std::vector<const char*>& more_kinds) {
+  std::vector<ObjectKey> out;
+  std::vector<const char*> words{"deployments",
+                                 "statefulsets",
+                                 "daemonsets",
+                                 "cronjobs",
+                                 "jobs",
+                                 "pods",
+                                 "ingresses",
+                                 "httproutes",
+                                 "services",
+                                 "gateways",
+                                 "persistentvolumeclaims",
+                                 "nodes"};
+  words.insert(words.end(), more_kinds.begin(), more_kinds.end());
+  for (const char* word : words) {
+    const schema::KindInfo* kind = schema::builtin_registry().by_user_word(word);
+    auto found =
+        inquiry::read_objects(source, {kind, kind->namespaced ? ns : "", {name}}, "", "", at);
+    if (found) out.push_back(found->front().key());
+    if (!found && found.error().code != Code::kNotFound && found.error().code != Code::kForbidden)
+      return found.error();
+  }
+  return out;
 }
 
 }  // namespace kubus::cli

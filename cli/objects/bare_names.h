@@ -20,4 +20,9 @@ Result<std::vector<Selection>> selections_or_namesakes(const Invocation& call, N
 Result<ObjectKey> pod_or_workload_called(inquiry::Source& source, const std::string& name,
                                          const std::string& ns, Revision at);
 
+// Returns the objects of the usual kinds and of `more_kinds` that have this name, workloads first.
+Result<std::vector<ObjectKey>> objects_called(inquiry::Source& source, const std::string& name,
+                                              const std::string& ns, Revision at,
+                                              const std::vector<const char*>& more_kinds = {});
+
 }  // namespace kubus::cli

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/options/program.h"
@@ -12,8 +13,11 @@
 namespace kubus::cli {
 namespace {
 
-Result<http::ClientAnswer> get_url(const targets::Url& url, size_t max_bytes,
-                                   std::chrono::nanoseconds timeout) {
+constexpr std::chrono::minutes kManifestUrlTime(1);
+
+// Returns kTimeout if the loop is stopped.
+Result<http::ClientAnswer> get_url(boost::asio::io_context& loop, const targets::Url& url,
+                                   size_t max_bytes) {
   constexpr uint32_t kMaxHeaderBytes = 64 << 10;
   auto proxies = http::Proxies::from_environment();
   proxies.exceptions += ",127.0.0.0/8,::1";
@@ -22,16 +26,16 @@ Result<http::ClientAnswer> get_url(const targets::Url& url, size_t max_bytes,
   options.rereads_files = false;
   options.max_header_bytes = kMaxHeaderBytes;
   options.proxy_for = [&](const http::Destination& to) { return proxies.choose(to); };
-  boost::asio::io_context loop;
   auto client = http::Downloader::create(loop, std::move(options));
   if (!client) return client.error();
-  http::ClientRequest request{url.tls, url.host, url.port, {"GET", url.target}, timeout};
+  http::ClientRequest request{url.tls, url.host, url.port, {"GET", url.target}, kManifestUrlTime};
   request.message.headers = {{"Host", targets::authority_of(url)},
                              {"User-Agent", fmt::format("kubus/{}", version())}};
   std::optional<Result<http::ClientAnswer>> answer;
   (*client)->fetch(std::move(request), max_bytes,
                    [&](Result<http::ClientAnswer> a) { answer.emplace(std::move(a)); });
-  while (!answer) loop.run_one();  // the request's timeout ends it
+  while (!answer && !loop.stopped()) loop.run_one();
+  if (!answer) return Error(Code::kTimeout, "timed out");
   return *std::move(answer);
 }
 
@@ -48,7 +52,9 @@ std::string url_without_credentials(const std::string& url) {
 }
 
 Result<std::string> fetch_manifests(std::string url, size_t max_bytes) {
-  auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+  boost::asio::io_context loop;
+  boost::asio::steady_timer deadline(loop, kManifestUrlTime);  // for all redirects together
+  deadline.async_wait([&loop](const boost::system::error_code&) { loop.stop(); });
   bool was_tls = false;
   for (int redirects = 0; redirects <= targets::kMaxRedirects; ++redirects) {
     auto parts = targets::parse_url(url.substr(0, url.find('#')));
@@ -56,7 +62,7 @@ Result<std::string> fetch_manifests(std::string url, size_t max_bytes) {
     if (!parts) return Error(Code::kBadRequest, "it must have the form http[s]://HOST[:PORT]/PATH");
     if (was_tls && !parts->tls) return Error(Code::kForbidden, "it redirects from https to http");
     was_tls = parts->tls;
-    auto answer = get_url(*parts, max_bytes, deadline - std::chrono::steady_clock::now());
+    auto answer = get_url(loop, *parts, max_bytes);
     if (!answer) return answer.error();
     if (answer->status == 200 && trimmed(answer->body, " \r\n").starts_with('<'))
       return Error(Code::kInvalid, "it is a web page; give the URL of the raw file");

@@ -80,32 +80,4 @@ Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
   return out;
 }
 
-Result<std::vector<ObjectKey>> objects_called(inquiry::Source& source, const std::string& name,
-                                              const std::string& ns, Revision at,
-                                              const std::vector<const char*>& more_kinds) {
-  std::vector<ObjectKey> out;
-  std::vector<const char*> words{"deployments",
-                                 "statefulsets",
-                                 "daemonsets",
-                                 "cronjobs",
-                                 "jobs",
-                                 "pods",
-                                 "ingresses",
-                                 "httproutes",
-                                 "services",
-                                 "gateways",
-                                 "persistentvolumeclaims",
-                                 "nodes"};
-  words.insert(words.end(), more_kinds.begin(), more_kinds.end());
-  for (const char* word : words) {
-    const schema::KindInfo* kind = schema::builtin_registry().by_user_word(word);
-    auto found =
-        inquiry::read_objects(source, {kind, kind->namespaced ? ns : "", {name}}, "", "", at);
-    if (found) out.push_back(found->front().key());
-    if (!found && found.error().code != Code::kNotFound && found.error().code != Code::kForbidden)
-      return found.error();
-  }
-  return out;
-}
-
 }  // namespace kubus::cli

@@ -1,4 +1,4 @@
-// Finds what a person means by a URL, or by a name without a kind. `at` 0: now.
+// Finds what a person means by a URL. `at` 0: now.
 #pragma once
 
 #include "services/history/inquiry/source.h"
@@ -9,10 +9,5 @@ namespace kubus::cli {
 // kNotFound: no route has the host.
 Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
                                 const std::string& ns, Revision at);
-
-// Returns the objects of the usual kinds and of `more_kinds` that have this name, workloads first.
-Result<std::vector<ObjectKey>> objects_called(inquiry::Source& source, const std::string& name,
-                                              const std::string& ns, Revision at,
-                                              const std::vector<const char*>& more_kinds = {});
 
 }  // namespace kubus::cli

@@ -3,6 +3,7 @@
 
 #include "agents/machine/interface/local_cluster.h"
 #include "cli/history/arguments.h"
+#include "cli/objects/bare_names.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
 #include "cli/requests/subjects.h"

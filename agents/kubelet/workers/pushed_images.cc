@@ -16,8 +16,9 @@ std::string pushed_pull_failure(const std::string& image, const Result<Object>& 
                                 const std::string& words) {
   static constexpr const char* kNoDelivery[] = {"not found", "service unavailable", "bad gateway",
                                                 "timeout"};
+  static constexpr const char* kOtherPlatform[] = {"no match for platform"};
   std::string start = fmt::format("image \"{}\" can't be pulled: ", image), nodes;
-  if (!record || has_phrase(words, "no match for platform") ||
+  if (!record || containerd_error::matches(words, kOtherPlatform) ||
       !containerd_error::matches(containerd_error::without_names(words), kNoDelivery))
     return start + words;
   for (const pushed::Holder& holder : pushed::Image::of(*record).holders)
