@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "agents/images/description.h"
+#include "agents/images/layers.h"
 #include "schemas/lib/base/hex.h"
 #include "services/common/host/image/sha256.h"
 #include "services/common/host/os/files.h"
@@ -49,7 +50,7 @@ void clear_marks(const std::string& blob) {
 
 void remove_blob(const std::string& blob) {
   clear_marks(blob);
-  ::unlink((blob + ".checked").c_str());
+  for (const char* mark : {".checked", kUnpackedMark}) ::unlink((blob + mark).c_str());
   ::unlink(blob.c_str());
 }
 
@@ -153,6 +154,7 @@ Result<Blob> BlobStore::finish(const Piece& piece, const std::string& file, cons
   bool is_new = !exists(blob);
   if (::rename(file.c_str(), blob.c_str()) != 0) return errno_error("cannot keep the blob");
   set_mark(blob + ".checked");
+  ::unlink((blob + kUnpackedMark).c_str());  // the earlier file may have been damaged
   if (is_new) set_mark(blob + ".new");
   if (Status s = sync_directory(dir); !s) return s.error();
   return use(piece.folder, digest);

@@ -83,12 +83,12 @@ class BlobStore {
 // ones, so that a copy or a push replaces them, and returns their files. Runs on any thread.
 std::vector<std::string> drop_damaged(const std::set<std::string>& blobs);
 
-// Runs `job` after the earlier ones, and passes its result to `done` on the loop.
+// Runs `job` after the earlier ones of its lane, and passes its result to `done` on the loop.
 template <class Job, class Done>
-void on_disk(bus::Workers& workers, Job job, Done done) {
+void on_disk(bus::Workers& workers, Job job, Done done, std::string_view lane = "blobs") {
   auto result = std::make_shared<std::optional<decltype(job())>>();
   workers.run(
-      "blobs", [result, job = std::move(job)] { result->emplace(job()); },
+      lane, [result, job = std::move(job)] { result->emplace(job()); },
       [result, done = std::move(done)] { done(**result); });
 }
 

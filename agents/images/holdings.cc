@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include "agents/images/description.h"
+#include "agents/images/layers.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
 #include "services/common/host/os/files.h"
@@ -63,14 +64,20 @@ void Holdings::check(const Key& key) {
   retries_.erase(key);
   Object object = images_.find(key.first, key.second);
   if (!object || !checking_.insert(key).second) return;
-  on_disk(
-      ports_.workers,
-      [store = store_, image = pushed::Image::of(object)] { return store->hold(image); },
-      lifetime_.bind([this, key, revision = object.revision()](bool held) {
-        checking_.erase(key);
-        Object now = images_.find(key.first, key.second);
-        now&& now.revision() == revision ? on_checked(key, held) : check(key);
-      }));
+  auto done = lifetime_.bind([this, key, revision = object.revision()](bool held) {
+    checking_.erase(key);
+    Object now = images_.find(key.first, key.second);
+    if (!now || now.revision() != revision) return check(key);
+    on_checked(key, held);
+  });
+  // A PushedImage can also be created without a push, from uploaded blobs.
+  pushed::Image image = pushed::Image::of(object);
+  verify_image(ports_.workers, store_->dir_of(image.folder), image.digest,
+               lifetime_.bind([this, image, done](const Result<pushed::Image>& verified) {
+                 if (!verified) return done(false);
+                 on_disk(
+                     ports_.workers, [store = store_, image] { return store->hold(image); }, done);
+               }));
 }
 
 void Holdings::check_later(const Key& key) {
@@ -164,14 +171,13 @@ void Holdings::sweep(const std::vector<Object>& listed) {
   };
   std::ranges::for_each(listed, add);
   for (const auto& [key, object] : images_.all()) add(object);  // may be newer than the list
-  auto damaged = std::make_shared<std::vector<std::string>>();
-  ports_.workers.run(
-      "hashes", [damaged, named] { *damaged = drop_damaged(named); },
-      lifetime_.bind([this, damaged] {
-        for (const std::string& file : *damaged)
-          ports_.log.warn("removed " + file + ", which was damaged");
-        if (!damaged->empty()) check_all();
-      }));
+  auto on_dropped = lifetime_.bind([this](const std::vector<std::string>& damaged) {
+    for (const std::string& file : damaged)
+      ports_.log.warn("removed " + file + ", which was damaged");
+    if (!damaged.empty()) check_all();
+  });
+  on_disk(
+      ports_.workers, [named] { return drop_damaged(named); }, on_dropped, "hashes");
   ports_.workers.run(
       "blobs", [store = store_, named = std::move(named)] { store->sweep(named); }, [] {});
 }

@@ -4,6 +4,7 @@
 
 #include "agents/images/description.h"
 #include "agents/images/file_answer.h"
+#include "agents/images/layers.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
 #include "services/common/host/os/files.h"
@@ -15,11 +16,6 @@ namespace {
 Result<boost::json::value> change_files(BlobStore& store, http::HttpRequest& request) {
   const std::string &folder = request.segments[1], &part = request.segments[2],
                     &name = request.segments[3];
-  if (part == "manifests") {
-    auto image = describe(store.dir_of(folder), name);
-    if (!image) return image.error();
-    return boost::json::value(image->to_json().at("spec"));
-  }
   auto number = [&](const char* key) { return parse_integer<int64_t>(request.query_value(key)); };
   Result<Blob> blob = Blob();
   if (part == "blobs") {
@@ -60,9 +56,17 @@ void PushedServer::serve_files(const std::shared_ptr<http::Exchange>& exchange) 
                                                       : part == "uploads" && pushed::is_tag(name);
   if (!valid || !pushed::is_folder(folder))
     return refuse(*exchange, Error(Code::kBadRequest, "the path is malformed"));
-  if (part == "blobs" && request.method != "POST") {
-    return answer_with_file(exchange, blob_file(store_->dir_of(folder), name),
-                            read_range(request.header("range")), {});
+  std::string file = blob_file(store_->dir_of(folder), name);
+  if (part == "blobs" && request.method != "POST")
+    return answer_with_file(exchange, file, read_range(request.header("range")), {});
+  if (part == "manifests") {
+    auto answer = [exchange, file](const Result<pushed::Image>& image) {
+      if (!image) return refuse(*exchange, image.error());
+      if (exchange->request().method != "POST") return answer_with_file(exchange, file, {}, {});
+      exchange->respond(200, "application/json",
+                        boost::json::serialize(image->to_json().at("spec")));
+    };
+    return verify_image(ports_.workers, store_->dir_of(folder), name, answer);
   }
   on_disk(
       ports_.workers,
@@ -101,9 +105,13 @@ void PushedServer::serve_pull(const std::shared_ptr<http::Exchange>& exchange, c
   if (std::string file = blob_file(store_->dir_of(image->folder), digest);
       !manifest && exists(file))
     return answer_with_file(exchange, file, range, std::move(headers));
+  // A Pod can name any blob of an image, also a layer that contains an unchecked manifest.
+  std::string target = manifest && digest != image->digest
+                           ? "/pushed/" + image->folder + "/manifests/" + digest
+                           : blob_target(image->folder, digest);
   relay(downloader_, ports_.log, exchange,
         {.servers = holdings_.sources_of(*image),
-         .target = blob_target(image->folder, digest),
+         .target = target,
          .range = range,
          .manifest = manifest,
          .headers = std::move(headers),

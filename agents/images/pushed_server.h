@@ -1,8 +1,9 @@
 // Serves pushed images to the machines of the cluster. Loop thread only.
 //
 // This node's containerd reads /v2/NAMESPACE/NAME/…?ns=cluster.kubus.local. Gateways and other
-// nodes use the paths below /pushed/FOLDER, whose answers are JSON except for the first:
+// nodes use the paths below /pushed/FOLDER, whose answers are JSON except for GET:
 //   GET blobs/DIGEST        the content, with ranges
+//   GET manifests/DIGEST    the content, if it passes the checks of a push
 //   POST blobs/DIGEST       keeps it for a push, and returns its size
 //   POST manifests/DIGEST   returns the spec of a PushedImage
 //   POST uploads/ID         writes a Piece, whose fields are in the query; returns size and digest

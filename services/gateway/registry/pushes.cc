@@ -18,6 +18,8 @@ namespace {
 using Reply = ImageServers::Reply;
 
 constexpr size_t kUploadIdLength = 26;
+// A node unpacks the new layers before it accepts a manifest.
+constexpr std::chrono::minutes kUnpackTime(5);
 
 bool is_manifest(const Call& call) {
   return call.route.part == images::Route::Part::kManifest;
@@ -175,7 +177,7 @@ void Registry::commit(const Shared& call, const std::string& node, const std::st
     });
   };
   servers_.send(node, {"POST", fmt::format("/pushed/{}/manifests/{}", folder, digest)},
-                on_described);
+                on_described, kUnpackTime);
 }
 
 }  // namespace kubus::gateway::registry

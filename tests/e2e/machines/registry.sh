@@ -73,6 +73,19 @@ expect DIGEST_INVALID call ann "$(start_upload)?digest=$layer" -T "$work/page"
 for header in application/octet-stream nosniff sandbox; do expect "$header" call ann "shop/web/blobs/$(digest_of "$work/page")"; done
 expect "another site" call ann shop/web/blobs/uploads/ -X POST -H "Sec-Fetch-Site: cross-site"
 
+say "a configuration must match its layers"
+# describe FILE: its descriptor
+describe() { echo "{\"digest\": \"$(digest_of "$1")\", \"size\": $(stat -c %s "$1")}"; }
+jq ".layers[0] += $(describe "$work/page")" "$work/manifest" >"$work/mismatch"
+expect "rootfs.diff_ids has" call ann shop/web/manifests/mismatch -T "$work/mismatch"
+jq '.annotations.copy = "1"' "$work/manifest" >"$work/match"
+expect "HTTP/2 201" call ann "$(start_upload)?digest=$(digest_of "$work/match")" -T "$work/match"
+jq -n "{schemaVersion: 2, config: $(describe "$work/page"), layers: [$(describe "$work/match"), $(describe "$work/mismatch")]}" >"$work/artifact"
+expect "HTTP/2 201" call ann shop/web/manifests/artifact -T "$work/artifact"
+for inner in match mismatch; do pod "$inner" d "web@$(digest_of "$work/$inner")"; done
+eventually 30 Running admin get pod match -n shop
+eventually 30 ImagePull admin get pod mismatch -n shop
+
 say "a node that stalls holds the client back, and an interrupted upload leaves nothing"
 truncate -s 100M "$work/large"
 large=$(digest_of "$work/large") holder=$(pid_on b images)
