@@ -2,5 +2,5 @@ optimize_less()
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
 component(ingress
   DEPS kubus_os kubus_base kubus_bus_host kubus_bus_kit kubus_codec kubus_image kubus_nginx kubus_node kubus_object kubus_pki kubus_schema_api kubus_secrets
-       kubus_request_files kubus_selectors Boost::json OpenSSL::SSL PkgConfig::PCRE2
+       kubus_request_files kubus_selectors kubus_tls_entries Boost::json OpenSSL::SSL PkgConfig::PCRE2
   TEST_DEPS kubus_bus_kit_testing)

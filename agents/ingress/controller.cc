@@ -7,6 +7,7 @@
 #include "bus/metrics/metrics.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/acme/tls_entries.h"
 #include "services/common/kinds/requests/names.h"
 
 namespace kubus::ingress {
@@ -78,11 +79,16 @@ void Controller::on_objects() {
   for (const auto& [key, object] : classes_.all()) classes.push_back(object);
   std::set<std::string> secrets = gateways_.secrets();
   served_.clear();
+  requesters_ = gateways_.objects().gateways;
   for (const auto& [key, ingress] : ingresses_.all()) {
     if (!is_served(ingress, classes)) continue;
     for (std::string& name : secrets_of(ingress)) secrets.insert(std::move(name));
     served_.emplace(namespaced_name(ingress), ingress);
+    requesters_.push_back(ingress);
   }
+  std::erase_if(requesters_, std::not_fn(acme::requests_certificates));
+  // Even the first configuration must respect the reserved hosts.
+  if (!requesters_.empty()) nodes_.follow();
   secrets_.request(secrets);
   if (!services_ && (!served_.empty() || !gateways_.objects().gateways.empty())) {
     services_ = std::make_unique<agents::ServiceWatch>(ports_, client_);
@@ -143,6 +149,7 @@ Routing Controller::make_routing(Findings* findings) {
                   .slices = [this](const std::string& key) { return services_->slices_of(key); },
                   .secret = [this](const std::string& key) { return secrets_.find(key); },
                   .passwords = [this](const std::string& key) { return secrets_.object(key); }};
+  sources.owners = acme::reserved_hosts(nodes_.leases(), requesters_);
   Routing out = route_ingresses(std::move(ingresses), sources);
   *findings = route_gateways(gateways_.objects(), sources, node_ports_, &out);
   out.model.challenges = nodes_.challenges();

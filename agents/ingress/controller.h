@@ -64,6 +64,7 @@ class Controller {
   std::unique_ptr<agents::ServiceWatch> services_;  // from the first served object on
 
   std::map<std::string, Object> served_;  // by NAMESPACE/NAME
+  std::vector<Object> requesters_;        // the Ingresses and Gateways that use ACME
   std::set<std::string> used_services_;
   std::set<Problem> problems_, reported_;
   NodePorts node_ports_;

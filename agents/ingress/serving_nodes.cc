@@ -7,6 +7,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/acme/names.h"
+#include "services/common/kinds/acme/reserved_hosts.h"
 #include "services/common/kinds/requests/names.h"
 
 namespace kubus::ingress {
@@ -37,16 +38,26 @@ ServingNodes::ServingNodes(bus::Ports ports, kit::Client& client, std::string no
   });
 }
 
+void ServingNodes::follow() {
+  if (!std::exchange(started_, true)) leases_.start();
+}
+
+std::vector<Object> ServingNodes::leases() const {
+  std::vector<Object> out;
+  for (const auto& [key, lease] : leases_.all()) out.push_back(lease);
+  return out;
+}
+
 void ServingNodes::set_serving(bool serving) {
   if (!serving) return timer_.reset();
-  if (!std::exchange(started_, true)) leases_.start();
+  follow();
   withdrawn_ = false;
   if (!timer_) on_timer();
 }
 
 void ServingNodes::withdraw() {
   withdrawn_ = true;
-  if (!std::exchange(started_, true)) leases_.start();
+  follow();
   writer_.add(addresses_.own);
 }
 
@@ -71,7 +82,9 @@ void ServingNodes::on_timer() {
 
 void ServingNodes::on_lease(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
-  if (any && any.name() == acme::kChallengeLease) return changed_();
+  if (any &&
+      (any.name() == acme::kChallengeLease || any.name().starts_with(acme::kReservationPrefix)))
+    return changed_();
   if (!any || !any.name().starts_with(kLeasePrefix)) return;
   std::string address = ip::canonical(any.name().substr(kLeasePrefix.size()), ip::Family::kV4);
   if (address.empty()) return;

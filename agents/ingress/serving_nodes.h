@@ -20,11 +20,14 @@ namespace kubus::ingress {
 class ServingNodes {
  public:
   // `address`: of this node. `changed` is called after a node was added or removed, and when the
-  // challenges change.
+  // challenges or the reserved hosts change.
   ServingNodes(bus::Ports ports, kit::Client& client, std::string node, std::string address,
                std::function<void()> changed);
   ServingNodes(const ServingNodes&) = delete;
 
+  // Starts to follow the Leases of kube-system, which otherwise waits until haproxy runs.
+  void follow();
+  std::vector<Object> leases() const;
   // Whether this node's haproxy runs.
   void set_serving(bool serving);
   // Deletes this node's Lease, because its haproxy doesn't start. set_serving(true) ends that.

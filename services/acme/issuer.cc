@@ -62,7 +62,9 @@ Issuer::Issuer(bus::Ports ports, kit::Client& client, const kit::Fence& fence,
     informer->on_change([this, informer](const kit::Informer::Change& c) {
       ObjectKey key = (c.now ? c.now : c.before).key();
       if (informer == &all_secrets_ && !is_foreign_.contains(key)) return;
-      if (informer != &leases_ || key == challenges_ || (attempt_ && !attempt_->runs)) wake();
+      if (informer != &leases_ || key == challenges_ || key.name.starts_with(kReservationPrefix) ||
+          (attempt_ && !attempt_->runs))
+        wake();
     });
     informer->on_synced([this] { wake(); });
     informer->start();
@@ -107,6 +109,7 @@ void Issuer::turn() {
   }
   std::erase_if(is_foreign_,
                 [&](const auto& one) { return !demands.by_secret().contains(one.first); });
+  reserve_hosts(demands);
   std::map<ObjectKey, Trouble> troubles;
   for (const auto& [secret, demand] : demands.by_secret()) {
     Trouble trouble = pursue(secret, demand, demands);
@@ -136,6 +139,35 @@ bool Issuer::keep_account() {
   }
   wanted_[account_] = secret_fields(kAccountRole, {"", account_key_});
   return !account_key_.empty();
+}
+
+// Only a namespace that is alone with a host gets it, so a request evicts nobody.
+void Issuer::reserve_hosts(const Demands& all) {
+  std::vector<Object> leases, requesters;
+  for (const auto& [name, lease] : leases_.all()) {
+    if (!lease.name().starts_with(kReservationPrefix)) continue;
+    leases.push_back(lease);
+    wanted_[lease.key()] = nullptr;
+  }
+  for (kit::Informer* informer : {&ingresses_, &gateways_}) {
+    for (const auto& [name, object] : informer->all()) requesters.push_back(object);
+  }
+  owners_ = reserved_hosts(leases, requesters);
+  for (const auto& [secret, demand] : all.by_secret()) {
+    if (demand.refusal) continue;
+    for (const std::string& host : demand.hosts) {
+      if (all.namespaces_serving(host, demand.requesters).size() == 1)
+        owners_.emplace(host, secret.ns);
+    }
+  }
+  std::map<std::string, Hosts> by_namespace;
+  for (const auto& [host, ns] : owners_) by_namespace[ns].insert(host);
+  for (const auto& [ns, hosts] : by_namespace) {
+    boost::json::object notes;
+    notes[kHosts] = joined_hosts(hosts);
+    wanted_[{challenges_.kind, kSystem, kReservationPrefix + ns}] =
+        annotation_patch(std::move(notes));
+  }
 }
 
 Issuer::Trouble Issuer::pursue(const ObjectKey& secret, const Demand& demand, const Demands& all) {
@@ -197,6 +229,7 @@ Issuer::Trouble Issuer::pursue(const ObjectKey& secret, const Demand& demand, co
 Failure Issuer::check_ownership(const std::string& ns, const Demand& demand,
                                 const Demands& all) const {
   for (const std::string& host : demand.hosts) {
+    if (auto owner = owners_.find(host); owner != owners_.end() && owner->second == ns) continue;
     auto holds = [&](const auto& entry) {
       const Order& order = entry.second;
       return order.ns == ns && order.validity.end != 0 && !order.released &&

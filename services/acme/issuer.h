@@ -8,6 +8,7 @@
 #include "schemas/lib/base/lifetime.h"
 #include "services/acme/demands.h"
 #include "services/acme/writer.h"
+#include "services/common/kinds/acme/reserved_hosts.h"
 
 namespace kubus::acme {
 
@@ -52,6 +53,7 @@ class Issuer {
   bool reached(int64_t time);
   void turn();
   bool keep_account();
+  void reserve_hosts(const Demands& all);
   Trouble pursue(const ObjectKey& secret, const Demand& demand, const Demands& all);
   Failure check_ownership(const std::string& ns, const Demand& demand, const Demands& all) const;
   Failure check_limits(const Order& order);
@@ -81,6 +83,7 @@ class Issuer {
   // Of the present turn.
   int64_t now_ = 0, next_turn_ = 0;
   Writer::Wanted wanted_;
+  HostOwners owners_;
   std::set<std::string> needed_orders_;
   std::map<std::string, int> unordered_;  // by namespace
 

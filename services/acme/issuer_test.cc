@@ -64,6 +64,10 @@ class IssuerTest : public ::testing::Test {
     run(1s);
     return out;
   }
+  std::string reserved(const std::string& ns) {
+    Object lease = leases_.find("kube-system", kReservationPrefix + ns);
+    return lease ? std::string(*lease.annotation(kHosts)) : "";
+  }
 
   kit::testing::Cluster c_;
   const schema::KindInfo& kind_ = kit::testing::kind("ingresses", "networking.k8s.io");
@@ -139,6 +143,23 @@ TEST_F(IssuerTest, AHostStaysWithItsNamespaceUntilThatDropsIt) {
   request("a", "example.test");
   EXPECT_THAT(failure("a"), StartsWith(fault::kHostTaken));
   EXPECT_EQ(failure("b"), "");
+}
+
+TEST_F(IssuerTest, OnlyANamespaceThatIsAloneReservesAHost) {
+  request("old", "old.example.test");
+  request("owner", "example.test");
+  request("old", "example.test");
+  restart();
+  run(5s);
+  EXPECT_EQ(reserved("owner"), "example.test");
+  EXPECT_EQ(reserved("old"), "");
+  c_.store.put(
+      kind_, "plain",
+      kit::testing::parse(
+          R"({"metadata":{"name":"web"},"spec":{"rules":[{"host":"plain.example.test"}]}})"));
+  request("owner", "plain.example.test");
+  EXPECT_EQ(reserved("owner"), "");
+  EXPECT_EQ(reserved("old"), "example.test");
 }
 
 TEST_F(IssuerTest, AWildcardIsRefusedButServesItsHosts) {

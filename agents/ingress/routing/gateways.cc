@@ -11,6 +11,7 @@
 #include "schemas/gateway/v1/gateway_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/acme/names.h"
 
 namespace kubus::ingress {
 namespace {
@@ -79,7 +80,11 @@ class GatewayRouter {
       if (!rules) rules = read_rules(route, sources_, objects_.grants);
       ParentFindings found{i, rules->conditions};
       bool valid = found.conditions[0].holds || !rules->matches.empty();  // closed rules count
-      Finding attached = attach(gateway, parent, route, valid ? &hosts : nullptr);
+      std::string taken;
+      Finding attached = attach(gateway, parent, route, valid ? &hosts : nullptr, &taken);
+      if (attached.holds && found.conditions[0].holds && !taken.empty() &&
+          std::ranges::count(found.conditions, "PartiallyInvalid", &Finding::type) == 0)
+        found.conditions.push_back({"PartiallyInvalid", true, acme::fault::kHostTaken, taken});
       if (!attached.holds) found.conditions[0] = std::move(attached);
       out_.routes[namespaced_name(route)].push_back(std::move(found));
     }
@@ -104,8 +109,9 @@ class GatewayRouter {
   }
 
   // Adds the hosts for which requests reach the route through the parent; not if `hosts` is null.
+  // `taken` gets the refusal of a host that belongs to the namespace of neither.
   Finding attach(const std::string& gateway, const ParentReference& parent, const Object& route,
-                 std::set<Host>* hosts) {
+                 std::set<Host>* hosts, std::string* taken) {
     bool exists = false, admitted = false, matches = false;
     for (Listener& listener : listeners_) {
       if (listener.gateway != gateway ||
@@ -116,6 +122,12 @@ class GatewayRouter {
       if (!admits(listener, route, objects_)) continue;
       admitted = true;
       std::vector<std::string> names = common_hosts(listener, route);
+      std::erase_if(names, [&](const std::string& name) {
+        std::string refusal = sources_.check_owner(name, route.ns());
+        if (refusal.empty() || gateway.starts_with(sources_.owners.at(name) + "/")) return false;
+        *taken = std::move(refusal);
+        return true;
+      });
       if (names.empty()) continue;
       matches = true;
       ++listener.findings.attached_routes;
@@ -128,6 +140,7 @@ class GatewayRouter {
     if (!admitted)
       return refused("NotAllowedByListeners",
                      "no listener allows routes of this kind and namespace");
+    if (!matches && !taken->empty()) return refused(acme::fault::kHostTaken, *taken);
     if (!matches)
       return refused("NoMatchingListenerHostname", "no listener has one of the route's hostnames");
     return {"Accepted", true, "Accepted"};

@@ -33,9 +33,11 @@ struct GatewaysTest : ::testing::Test {
   static std::string rules(const std::string& backend) {
     return R"("rules":[{"backendRefs":[)" + backend + "]}]";
   }
-  void run() {
-    routing = route_ingresses(ingresses, world.sources());
-    findings = route_gateways(objects, world.sources(), {"192.0.2.1", 80, 443, {9000}}, &routing);
+  void run(const acme::HostOwners& owners = {}) {
+    Sources sources = world.sources();
+    sources.owners = owners;
+    routing = route_ingresses(ingresses, sources);
+    findings = route_gateways(objects, sources, {"192.0.2.1", 80, 443, {9000}}, &routing);
   }
   // "TYPE=STATUS REASON" of each condition.
   static std::string text_of(const std::vector<Finding>& conditions) {
@@ -75,6 +77,31 @@ struct GatewaysTest : ::testing::Test {
 
 constexpr const char* kWeb = R"({"name":"web","port":80})";
 constexpr const char* kAccepted = "Accepted=True Accepted, ResolvedRefs=True ResolvedRefs";
+
+TEST_F(GatewaysTest, OnlyItsOwnersGatewayLeadsToAReservedHost) {
+  ingresses = {testing::ingress("i", R"("tls":[{"hosts":["a.b"],"secretName":"cert"}],
+      "defaultBackend":{"service":{"name":"web","port":{"number":80}}},"rules":[)" +
+                                         testing::rule("a.b", testing::path("/login", "web")) +
+                                         "]")};
+  gateway("g", R"({"name":"any","port":80,"protocol":"HTTP"},
+      {"name":"named","port":81,"protocol":"HTTP","hostname":"a.b"})");
+  objects.gateways.push_back(gateway_object("gateways", "g", R"("gatewayClassName":"kubus",
+      "listeners":[{"name":"open","port":82,"protocol":"HTTP",
+      "allowedRoutes":{"namespaces":{"from":"All"}}}])",
+                                            "owner"));
+  route("own", R"("parentRefs":[{"name":"g"}],"hostnames":["a.b"],)" + rules(kWeb));
+  route("both", R"("parentRefs":[{"name":"g"}],"hostnames":["a.b","c.d"],)" + rules(kWeb));
+  route("guest",
+        R"("parentRefs":[{"name":"g","namespace":"owner"}],"hostnames":["a.b"],)" + rules(kWeb));
+  run({{"a.b", "owner"}});
+  EXPECT_EQ(routes(), "0 / shop/web/80\n80 c.d/ shop/web/80\n82 a.b/ shop/web/80\n");
+  EXPECT_TRUE(routing.model.certificates.empty());
+  EXPECT_EQ(std::ranges::count(routing.problems, "HostTaken", &Problem::reason), 1);
+  EXPECT_TRUE(listener("named").ends_with("Programmed=False Invalid"));
+  EXPECT_TRUE(parent("own").starts_with("Accepted=False HostTaken"));
+  EXPECT_TRUE(parent("both").ends_with("PartiallyInvalid=True HostTaken"));
+  EXPECT_EQ(parent("guest"), kAccepted);
+}
 
 TEST_F(GatewaysTest, ListenersReportWhatTheyLack) {
   gateway("g", R"({"name":"http","port":80,"protocol":"HTTP"},

@@ -50,7 +50,9 @@ class Router {
       annotated_.try_emplace(namespaced_name(ingress), ingress, sources_, &out_);
       enter(ingress);
       if (!uses_patterns() || !spec_->rules()) continue;
-      for (const auto* rule : *spec_->rules()) patterns_[to_lower(text_of(rule->host()))];
+      for (const auto* rule : *spec_->rules()) {
+        if (std::string host = to_lower(text_of(rule->host())); admit(host)) patterns_[host];
+      }
     }
     for (const Object& ingress : ingresses) {
       enter(ingress);
@@ -89,6 +91,13 @@ class Router {
     out_.problems.insert({key_, reason, std::move(message), refuses});
   }
 
+  // Returns whether the Ingress may use the host, and reports it if not.
+  bool admit(const std::string& host) {
+    std::string refusal = sources_.check_owner(host, ingress_.ns());
+    if (!refusal.empty()) report(acme::fault::kHostTaken, refusal);
+    return refusal.empty();
+  }
+
   bool uses_patterns() const {
     return own_->annotations().use_regex || !own_->annotations().rewrite_target.empty();
   }
@@ -102,6 +111,7 @@ class Router {
   }
 
   void add_path(const std::string& host, const networking::v1::HTTPIngressPath& from) {
+    if (!admit(host)) return;
     std::string path = string_of(from.path());
     if (path.empty()) path = "/";
     if (path.size() > kMaxPathBytes)
@@ -184,6 +194,7 @@ class Router {
     bool alone = !spec_->rules() || spec_->rules()->size() == 0;
     for (size_t i = 0; !alone && i < spec_->rules()->size(); ++i)
       hosts.insert(to_lower(text_of(spec_->rules()->Get(static_cast<unsigned>(i))->host())));
+    std::erase_if(hosts, [&](const std::string& host) { return !admit(host); });
     for (const std::string& host : hosts)
       add({host, PathMatch::kPrefix, "/", own_->backend_for(*backend, host, "/", ".*"),
            is_https_only(host)},
@@ -238,7 +249,8 @@ class Router {
       }
       Certificate certificate{{}, std::move(secret.pem)};
       for (const std::string& host : strings_of(tls->hosts()))
-        if (certified_.insert(to_lower(host)).second) certificate.hosts.push_back(to_lower(host));
+        if (admit(to_lower(host)) && certified_.insert(to_lower(host)).second)
+          certificate.hosts.push_back(to_lower(host));
       bool named = tls->hosts() && tls->hosts()->size() > 0;
       if (!named || !certificate.hosts.empty())
         out_.model.certificates.push_back(std::move(certificate));
@@ -292,6 +304,13 @@ class Router {
 };
 
 }  // namespace
+
+std::string Sources::check_owner(const std::string& host, std::string_view ns) const {
+  auto owner = owners.find(host);
+  if (owner == owners.end() || owner->second == ns) return "";
+  return "another namespace serves " + host + ", and has reserved it with " + acme::kMark +
+         "; choose another host";
+}
 
 bool is_served(const Object& ingress, const std::vector<Object>& classes) {
   if (!spec_of(ingress)) return false;

@@ -9,6 +9,7 @@
 
 #include "agents/ingress/routing/model.h"
 #include "schemas/lib/object.h"
+#include "services/common/kinds/acme/reserved_hosts.h"
 
 namespace kubus::ingress {
 
@@ -32,6 +33,10 @@ struct Sources {
   std::function<std::vector<Object>(const std::string&)> slices;
   std::function<TlsSecret(const std::string&)> secret;
   std::function<Object(const std::string&)> passwords;  // a Secret; empty if it doesn't exist
+  acme::HostOwners owners = {};
+
+  // Returns why the namespace can't use the host; "": it can.
+  std::string check_owner(const std::string& host, std::string_view ns) const;
 };
 
 // Why a part of an Ingress isn't served; for an Event.
