@@ -117,6 +117,9 @@ class RouteState {
     std::vector<Object> ingresses = all("networking.k8s.io", "ingresses"),
                         classes = all("networking.k8s.io", "ingressclasses");
     std::erase_if(ingresses, [&](const Object& one) { return !ingress::is_served(one, classes); });
+    std::vector<Object> requesters = all(kGatewayGroup, "gateways");
+    requesters.insert(requesters.end(), ingresses.begin(), ingresses.end());
+    sources.owners = acme::reserved_hosts(all("coordination.k8s.io", "leases"), requesters);
     ingress::Routing routing = ingress::route_ingresses(std::move(ingresses), sources);
     Refusals out;
     for (const ingress::Problem& problem : routing.problems) {
@@ -126,7 +129,14 @@ class RouteState {
             problem.reason;
     }
     add_gateway_refusals(sources, &routing, &out);
+    rules_ = std::move(routing.model.rules);
     return out;
+  }
+
+  // Returns the rules that the nodes serve.
+  const ingress::Rules& rules() {
+    if (!rules_) refusals();
+    return *rules_;
   }
 
   Reach reach(const Backend& backend) {
@@ -211,6 +221,7 @@ class RouteState {
 
   diagnosis::SourceView view_;
   RouteState* earlier_;
+  std::optional<ingress::Rules> rules_;
 };
 
 class RouteReader {
@@ -222,6 +233,7 @@ class RouteReader {
     std::vector<Object> routes = after_.all("networking.k8s.io", "ingresses");
     std::ranges::move(after_.all(kGatewayGroup, "httproutes"), std::back_inserter(routes));
     if (!routes.empty() && !trial_.empties_node) read_refusals();
+    if (!trial_.empties_node) read_lost_hosts();
     for (const Object& route : routes) read_backends(route);
     if (trial_.status) trial_.status = before_.status();
     if (trial_.status) trial_.status = after_.status();
@@ -234,6 +246,7 @@ class RouteReader {
       auto fault = std::ranges::find_if(
           faults, [&known = former[key]](const auto& one) { return !known.contains(one.first); });
       if (fault == faults.end()) continue;
+      refused_.insert(key);
       // A message can name Services, Secrets and routes of any namespace.
       Sight& sight = trial_.sight();
       bool quotes = sight.lists(*key.kind, "") &&
@@ -250,6 +263,26 @@ class RouteReader {
       c.certain = false;
       c.text += " That depends on a program that isn't rehearsed.";
     }
+  }
+
+  // It is only a warning, because people also remove a host on purpose.
+  void read_lost_hosts() {
+    std::set<std::pair<std::string, std::string>> kept;  // namespace and host
+    for (const auto& [id, rule] : after_.rules()) kept.emplace(rule.route.ns, rule.host);
+    std::map<ObjectKey, std::set<std::string>> lost;
+    for (const auto& [id, rule] : before_.rules()) {
+      if (kept.contains({rule.route.ns, rule.host})) continue;
+      const auto& [ns, resource, name] = rule.route;
+      ObjectKey key = key_at(resource == "ingresses" ? "networking.k8s.io" : kGatewayGroup,
+                             resource, ns + "/" + name);
+      // A route that is refused, or has lost its class, has a note of its own.
+      if (after_.find(key) && (refused_.contains(key) || !trial_.written.contains(key))) continue;
+      lost[key].insert(rule.host.empty() ? "requests for any host" : printable(rule.host));
+    }
+    for (const auto& [key, hosts] : lost)
+      trial_.note("HostUnserved", Level::kWarning, key,
+                  fmt::format("{} {} no longer be served by {}.",
+                              enumeration({hosts.begin(), hosts.end()}), kWould, trial_.name(key)));
   }
 
   // Whether the change has custom objects or Jobs, whose programs can create what is missing.
@@ -320,6 +353,7 @@ class RouteReader {
 
   Trial& trial_;
   RouteState before_, after_;
+  std::set<ObjectKey> refused_;  // since the change
 };
 
 }  // namespace

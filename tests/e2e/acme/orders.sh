@@ -28,6 +28,10 @@ expect patched kubus patch clustersettings cluster --type merge -p "$(jq -n --ra
 eventually 40 401 status_of https://shop.example.test/
 eventually 5 308 status_of http://shop.example.test/.well-known/acme-challenge/of-another-client
 
+step "a plan names a host that would be lost"
+expect "shop.example.test would no longer be served by ingress/shop" why_of kubus plan delete ingress/shop
+expect "shop.example.test would no longer be served" why_of kubus plan -f - < <(site shop new.example.test)
+
 step "a Gateway, and a Secret that Kubus hasn't created"
 secret own-tls "type: kubernetes.io/tls, data: {tls.crt: $(base64 -w0 "$pebble_dir/api.crt"), tls.key: $(base64 -w0 "$pebble_dir/api.key")}"
 own=$(kubus get secret own-tls -o json)
@@ -54,6 +58,11 @@ expect created kubus apply -n other -f - < <(site shop)
 eventually 10 "another namespace serves shop.example.test" why_of kubus why ingress/shop -n other
 lacks shop-tls kubus get secrets -n other
 lacks acme-failure kubus get ingress shop -o yaml
+site login shop.example.test | sed '/tls:/d; s|kubus.io/acme: "true", ||; s|path: /,|path: /login,|' >"$work/login.yaml"
+expect "has reserved it" why_of kubus plan -n other -f "$work/login.yaml"
+expect created kubus apply -n other -f "$work/login.yaml"
+eventually 15 "has reserved it" why_of kubus why ingress/login -n other
+equal 401 status_of https://shop.example.test/login
 
 step "a restart and a restore"
 kill_component acme
@@ -64,6 +73,7 @@ kubus up >/dev/null
 expect deleted kubus delete secret shop-tls
 eventually 30 "$first" certificate
 eventually 10 401 status_of https://shop.example.test/
+equal 401 status_of https://shop.example.test/login
 rests
 equal 2 pebble_orders
 step "passed"
