@@ -14,15 +14,19 @@ namespace {
 constexpr const char *kAcmeIsOff = "It gets no certificate, because ACME is off",
                      *kNoCertificate = "It gets no certificate";
 
-// Most readers may not read the settings. For them the controller's Problem is the record.
+// Most readers may not read the settings or Secrets. For them the controller's Problem is the
+// record.
+bool is_recorded(View& view, const Object& requester, std::string_view impact) {
+  Object problem = view.find(problem_key(requester.key())).value_or(Object());
+  return problem && text_of(get(spec_of(problem), &problems::v1::ProblemSpec::impact)) == impact;
+}
+
 bool is_acme_off(View& view, const Object& requester) {
   if (dynamic_cast<Indexes*>(&view) != nullptr) {
     Object all = view.find(settings::key()).value_or(Object());
     return !all || text_in(settings::spec_of(all), "acmeEmail").empty();
   }
-  Object problem = view.find(problem_key(requester.key())).value_or(Object());
-  return problem &&
-         text_of(get(spec_of(problem), &problems::v1::ProblemSpec::impact)) == kAcmeIsOff;
+  return is_recorded(view, requester, kAcmeIsOff);
 }
 
 Verdict check_reported_failure(View& view, const Object& requester) {
@@ -45,25 +49,30 @@ Verdict check_reported_failure(View& view, const Object& requester) {
 
 Verdict check_acme(View& view, const Object& requester) {
   constexpr int64_t kSilenceSeconds = 900;  // of kubus-acme, whose orders take turns
+  constexpr int64_t kUsualSeconds = 30;  // for one order; even an impatient reader waits for that
   if (!acme::requests_certificates(requester)) return {};
   bool off = is_acme_off(view, requester);
   if (!off && requester.annotation(acme::kFailure)) return check_reported_failure(view, requester);
-  // A first certificate is on its way for longer than an impatient reader would allow.
-  if (!off && !view.moment().patient) return {};
+  Moment& moment = view.moment();
   for (const acme::TlsEntry& entry : acme::tls_entries_of(requester)) {
     if (entry.secret.ns != requester.ns()) continue;
     auto secret = view.find(entry.secret);
-    if (secret ? static_cast<bool>(*secret) : !off) continue;
+    if (secret ? static_cast<bool>(*secret) : !off && !is_recorded(view, requester, kNoCertificate))
+      continue;
     int64_t since = last_write_of(requester);
     if (auto* indexes = dynamic_cast<Indexes*>(&view))
       since = std::max(since, indexes->deleted_at(entry.secret));
-    if (!view.moment().lasted(since, off ? kOrderSeconds : kSilenceSeconds)) return {};
+    if (!moment.lasted(since, off ? kOrderSeconds : kSilenceSeconds)) return {};
+    if (!off && !moment.reached(since + kUsualSeconds)) return {};
     Finding out =
         finding_of(requester, Reason::kCertificateFailed, off ? kAcmeIsOff : kNoCertificate, since);
     out.message =
         fmt::format("{}: Secret \"{}\" doesn't exist",
                     off ? acme::fault::kOff : acme::fault::kCannotOrder, entry.secret.name);
-    if (!off) out.missing = entry.secret;
+    if (off) return out;
+    if (!moment.patient) out.impact = out.summary = "Its certificate is overdue";
+    out.message += ", and kubus-acme reports no failure: it doesn't run, or is busy";
+    out.missing = entry.secret;
     return out;
   }
   return {};

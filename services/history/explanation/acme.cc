@@ -3,6 +3,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/acme/tls_entries.h"
+#include "services/history/diagnosis/checks.h"
 
 namespace kubus::explanation {
 
@@ -44,10 +45,21 @@ Repair describe_acme_failure(const diagnosis::Finding& finding, Explanation* out
   return {.by_hand = "correct what is reported"};
 }
 
+void note_failing_certificate(diagnosis::View& view, const Object& object, Explanation* out) {
+  auto failure = diagnosis::check_acme(view, object);
+  if (!failure || out->reason == name_of(failure->reason)) return;
+  Explanation own;
+  Repair repair = describe_acme_failure(*failure, &own);
+  out->notes.push_back(fmt::format("{}{}: {}. Remedy: {}.", kCertificateNote, failure->text(),
+                                   own.message, repair.by_hand));
+}
+
 void note_awaited_certificate(diagnosis::View& view, const Object& object, Explanation* out) {
   if (!acme::requests_certificates(object)) return;
   for (const acme::TlsEntry& entry : acme::tls_entries_of(object)) {
-    if (auto secret = view.find(entry.secret); !secret || *secret) continue;
+    auto secret = view.find(entry.secret);
+    if (!secret) out->remaining = "You may not read whether its certificate has come";
+    if (!secret || *secret) continue;
     out->summary = "No problem yet";
     out->remaining = "Its certificate hasn't come so far";
   }

@@ -297,6 +297,11 @@ Explanation headline_of(Reader& reader, const Finding& finding) {
 Explanation of_problem(Reader& reader, const Finding& finding) {
   Explanation out = headline_of(reader, finding);
   follow(reader, finding, 0, &out);
+  if (finding.subject.kind->builtin_name() == "Ingress") {
+    diagnosis::SourceView view(reader, reader.options().at,
+                               moment_of(reader, reader.options().patient));
+    if (Object ingress = reader.get(finding.subject)) note_failing_certificate(view, ingress, &out);
+  }
   out.missing_rights = reader.take_missing_rights();
   return out;
 }

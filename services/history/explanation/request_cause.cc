@@ -16,6 +16,7 @@
 #include "services/history/explanation/request_suspects.h"
 #include "services/history/explanation/scene.h"
 #include "services/history/explanation/stuck.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::explanation {
 namespace {
@@ -60,6 +61,8 @@ bool takes_back(const Change& later, const Change& change) {
   });
 }
 
+constexpr const char* kNoRepair = "none is needed if requests stay good";
+
 class RequestInquiry {
  public:
   RequestInquiry(Reader& reader, const Case& problem, const Traffic& traffic, Explanation* out)
@@ -88,6 +91,7 @@ class RequestInquiry {
       return repair_;
     }
     conclude();
+    if (!out_.cause) withhold_undos();
     constexpr size_t kMaxListed = 8;
     for (size_t i = out_.cause ? 1 : 0; i < std::min(suspects_.size(), kMaxListed); ++i)
       out_.others.push_back(suspects_[i].change);
@@ -122,6 +126,51 @@ class RequestInquiry {
                                           requests::kLimitsAnnotation,
                                           requests::percent_text(*limit)));
     if (!rise_.lasts) out_.remaining = "The latest requests are answered well";
+    describe_pause();
+  }
+
+  // With little traffic it takes long to prove an end, but nothing shows that the fault lasts.
+  void describe_pause() {
+    constexpr int64_t kPauseSeconds = 15;
+    int64_t last_bad = 0;
+    uint64_t good = 0;
+    for (const requests::Figures& one : traffic_.figures) {
+      requests::Tally sum;
+      for (const auto& [place, tally] : one.rows) {
+        if (rise_.covers(place)) sum += tally;
+      }
+      if (rise_.bad_of(sum) > 0) last_bad = one.start + one.seconds;
+      good = one.start < last_bad ? 0 : good + rise_.judged_of(sum);
+    }
+    if (reader_.now_ns() / kSecond < last_bad + kPauseSeconds) return;
+    // A fault that hits few requests has such pauses too.
+    seems_over_ = static_cast<double>(good) * rise_.share_in(rise_.after) > 0.5;
+    out_.summary = impact_of(rise_, true);
+    out_.remaining = fmt::format("The last bad request was {}, and {} answered well since",
+                                 inquiry::time_ago(last_bad * kSecond, reader_.now_ns()),
+                                 good == 0   ? "none was"
+                                 : good == 1 ? "one was"
+                                             : fmt::format("{} were", good));
+  }
+
+  // A program that answers 500 by itself isn't too busy to answer.
+  bool is_overloaded() const {
+    return crowded_ && (rise_.signal == requests::Signal::kLatency || rise_.after.last_error > 500);
+  }
+
+  // These undos can pass their dry run, but would revert a repair or a later release.
+  void withhold_undos() {
+    for (Weighed& one : suspects_) {
+      if (one.change.cleared) continue;
+      bool repairs = one.change.by_undo;
+      for (const Weighed& other : suspects_) {
+        repairs |= takes_back(one.change, other.change);
+        if (takes_back(other.change, one.change))
+          one.change.advice = other.change.author + " has reverted it";
+      }
+      if (repairs && one.change.advice.empty())
+        one.change.advice = "it is a revert: an undo would bring back what was rejected";
+    }
   }
 
   // The deepest tier with a new error is where the failure starts.
@@ -273,8 +322,7 @@ class RequestInquiry {
     if (first.fit == Fit::kSeparates) return "";
     if (rise_.latest - rise_.earliest > kMaxGapSeconds)
       return "There were too few requests to tell when it began.";
-    if (crowded_ && (rise_.signal == requests::Signal::kLatency || rise_.after.last_error > 500))
-      return "The load rose at the same time.";
+    if (is_overloaded()) return "The load rose at the same time.";
     if (first.named) return "";
     if (std::ranges::any_of(suspects_, [&](const Weighed& other) {
           return other.named ||
@@ -312,7 +360,10 @@ class RequestInquiry {
     if (tier != nullptr)
       repair_.by_hand =
           fmt::format("none is known; read `kubus logs {}`", name_in(tier->workload, ""));
-    if (crowded_) repair_.by_hand = "add Pods, or reduce the load";
+    // A change together with a new error is a better lead than the load.
+    if (best == Fit::kCleared ? crowded_ : is_overloaded() && errors_.empty())
+      repair_.by_hand = "add Pods, or reduce the load";
+    if (seems_over_ || (!rise_.lasts && rise_.after.total() > 0)) repair_.by_hand = kNoRepair;
     if (best < Fit::kInTime) {
       out_.evidence =
           rise_.earliest == 0
@@ -377,10 +428,17 @@ class RequestInquiry {
                     [&](const Weighed& one) { return one.change.revision == again->revision; });
       return;
     } else if (reversal != suspects_.end()) {
+      // A Guard restarts the workloads whose settings it reverts.
+      if (std::ranges::any_of(suspects_, [&](const Weighed& one) {
+            return one.change.object == cause.restart && only_restarts(one.change) &&
+                   one.change.time_ns >= reversal->change.time_ns;
+          }))
+        repair_.then.clear();
       repair_.by_hand =
           fmt::format("{} has reverted it; {}", reversal->change.author,
-                      repair_.then.empty() ? "wait until that has taken effect everywhere"
-                                           : "now run " + repair_.then);
+                      seems_over_            ? "nothing more is needed if requests stay good"
+                      : repair_.then.empty() ? "wait until that has taken effect everywhere"
+                                             : "now run " + repair_.then);
     } else {
       repair_.by_hand = "revert by hand what it has changed";
       if (!cause.change.act) repair_.undo = Repair::Undo::kHeals;
@@ -395,6 +453,7 @@ class RequestInquiry {
   Explanation& out_;
   RequestPath path_;
   bool crowded_ = false;
+  bool seems_over_ = false;            // for a while, all requests were good
   std::string usual_, news_, errors_;  // of all tiers' logs: before the rise, and new since
   std::set<ObjectKey> read_;           // the tiers whose logs are in these
   std::pair<std::optional<Tier>, std::string> deepest_;  // with its error

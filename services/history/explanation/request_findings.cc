@@ -177,13 +177,14 @@ Traffic traffic_of(Reader& reader, const Object& object) {
   return out;
 }
 
-std::string impact_of(const requests::Rise& rise) {
+std::string impact_of(const requests::Rise& rise, bool past) {
   std::string which = fmt::format("{} of {}", percent_text(rise.share_in(rise.after)),
                                   rise.rule.empty() ? "its requests" : "the requests of one rule");
   if (rise.signal == Signal::kErrors)
-    return fmt::format("{} fail with {}", which, rise.after.last_error);
-  if (rise.signal == Signal::kMissingPages) return which + " get 4xx for pages that used to answer";
-  return fmt::format("{} take more than {}", which,
+    return fmt::format("{} {} with {}", which, past ? "failed" : "fail", rise.after.last_error);
+  if (rise.signal == Signal::kMissingPages)
+    return which + (past ? " got" : " get") + " 4xx for pages that used to answer";
+  return fmt::format("{} {} more than {}", which, past ? "took" : "take",
                      requests::latency_text(static_cast<double>(requests::kBoundsMs[rise.bucket])));
 }
 

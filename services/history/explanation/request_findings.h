@@ -17,8 +17,8 @@ struct Traffic {
 Traffic traffic_of(Reader& reader, const Object& object);
 ObjectKey route_key(const requests::RouteName& route);
 
-// Returns "41 % of its requests fail with 500".
-std::string impact_of(const requests::Rise& rise);
+// Returns "41 % of its requests fail with 500"; with `past`, "failed".
+std::string impact_of(const requests::Rise& rise, bool past = false);
 // Returns the finding of an object whose requests have turned bad, with or without a Problem.
 std::optional<diagnosis::Finding> request_finding_of(Reader& reader, const Object& object);
 // Adds those of the routes in a namespace that have no finding yet, and says what was checked.

@@ -191,6 +191,9 @@ class Timing {
     if (first == INT64_MAX) return add(one, Fit::kCleared, "No running Pod has it.");
     if (first >= rise_.latest || rise_.earliest == 0) return add_by_time(one, first, first);
     if (requests::rules_out(good_with, path_.share)) return add_outlived(one, first);
+    // Its last Pods may still be terminating.
+    if (repair && repair->time_ns / kSecond < rise_.earliest && tier.depth == 0 && !fails_with)
+      return add(one, Fit::kOpen, "It was replaced before the bad requests began.");
     if (fails_without) return add(one, Fit::kOpen, "Pods without it fail too.");
     if (fails_with && answers_without)
       return add(one, Fit::kSeparates,

@@ -12,6 +12,7 @@
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/explanation/acme.h"
 #include "services/history/explanation/cause.h"
 #include "services/history/inquiry/people.h"
 
@@ -253,6 +254,11 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   std::vector<std::string> notes = e.notes;
   if (e.trigger) notes.insert(notes.begin(), trigger_text(*e.trigger, home));
   std::vector<Row> rows{{0, "", headline(e, ns)}};
+  if (!notes.empty() && notes.back().starts_with(kCertificateNote)) {
+    rows.push_back(
+        {kGrounds, "also", notes.back().substr(kCertificateNote.size()), kMaxMessageLines});
+    notes.pop_back();
+  }
   rows.push_back({kGrounds, "where", e.where});
   if (e.root)
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});

@@ -282,7 +282,7 @@ void find_ways_of_candidates(Reader& reader, Explanation* out) {
   constexpr size_t kMaxDryRuns = 16;
   size_t tried = 0;
   for (Change& one : out->others) {
-    if (one.cleared || one.undo != 0) continue;
+    if (one.cleared || one.undo != 0 || !one.advice.empty()) continue;
     one.advice = one.act ? kActAdvice : trace_delivery(reader, &one);
     if (one.advice.empty()) one.advice = helm_rollback(reader, one);
     // The nodes no longer have the earlier content of an Image.

@@ -224,6 +224,45 @@ TEST_F(WhyRequests, AJobIsBlamedOnlyIfItCanReachThePath) {
   EXPECT_EQ(ask().cause.value_or(Change()).revision, migration) << text_;
 }
 
+TEST_F(WhyRequests, FailuresThatHaveStoppedAreInThePast) {
+  set_container("ann", "image", "api:2");
+  run_pod("api-new");
+  serve(20, {{"api-new", 500}});
+  set_container("bob", "image", "api:1");
+  serve(2, {{"api-old", 200}}, 2);
+  wait(50);
+  Explanation answer = ask();
+  EXPECT_THAT(answer.summary, HasSubstr("failed with 500"));
+  EXPECT_THAT(answer.remaining, HasSubstr("seconds ago, and 2 were answered well since"));
+  EXPECT_THAT(answer.way_back.advice, HasSubstr("needed if requests stay good"));
+}
+
+TEST_F(WhyRequests, NeitherMorePodsNorTheUndoOfARevertIsAdvised) {
+  set_container("ann", "image", "api:broken");
+  uint64_t revert = set_container("bob", "image", "api:1");
+  change("carl", "configmaps", "settings", R"({"data":{"PORT":"81"}})");
+  run_pod("api-new");
+  serve(30, {{"api-new", 500}}, 100);
+  gauges_.new_lines = "FATAL: password authentication failed\n";
+  EXPECT_EQ(std::ranges::count(ask().others, revert, &Change::undo), 0) << text_;
+  EXPECT_THAT(text_, HasSubstr("it is a revert"));
+  EXPECT_THAT(text_, ::testing::Not(HasSubstr("add Pods")));
+}
+
+TEST_F(WhyRequests, ACertificateIsReportedWhenOverdueAndBesideAnotherProblem) {
+  change("ann", "ingresses", "shop", R"({"metadata":{"annotations":{"kubus.io/acme":"true"}},
+      "spec":{"tls":[{"hosts":["a.test"],"secretName":"tls"}]}})");
+  serve(10, {{"api-old", 200}});
+  EXPECT_EQ(ask().summary, "No problem yet");
+  serve(30, {{"api-old", 200}});
+  EXPECT_EQ(ask().summary, "Its certificate is overdue");
+  change("ann", "ingresses", "shop", R"({"spec":{"defaultBackend":{"service":{"name":"gone"}}},
+      "metadata":{"annotations":{"kubus.io/acme-failure":"PortClosed: port 80 is closed"}}})");
+  wait(10);
+  EXPECT_EQ(ask().reason, "NoBackends");
+  EXPECT_THAT(text_, HasSubstr("also          It gets no certificate: port 80 is closed"));
+}
+
 TEST_F(WhyRequests, AChangeDuringACrowdIsNotBlamed) {
   change("bob", "services", "api", R"({"spec":{"sessionAffinity":"ClientIP"}})");
   serve(30, {{"api-old", 504}}, 100);
