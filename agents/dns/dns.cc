@@ -1,5 +1,7 @@
 #include "agents/dns/dns.h"
 
+#include <fmt/format.h>
+
 #include "agents/dns/zone/further_names.h"
 #include "agents/dns/zone/name.h"
 #include "bus/selections.h"
@@ -8,6 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/dns_slices.h"
+#include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/settings/values.h"
 
@@ -43,6 +46,9 @@ Dns::Dns(bus::Ports ports, Zone& zone, DnsOptions options)
   if (!wanted_.empty()) serve();
   services_.on_change([this](const std::string& service) {
     dirty_.insert(service);
+    for (const auto& [borrower, lender] : lenders_) {
+      if (lender == service) dirty_.insert(borrower);
+    }
     arm();
   });
   services_.on_synced([this] { on_synced(); });
@@ -123,9 +129,30 @@ void Dns::update(const std::string& key) {
   std::vector<Object> slices = services_.slices_of(key);
   if (!services_.has_all_slices()) std::erase_if(slices, std::not_fn(agents::is_dns_slice));
   if (service) records = records_of(service, slices, zone_.domain());
+  lenders_.erase(key);
+  if (service && options_.all_ports) borrow_address(key, service, &records);
   if (service) add_further_names(service, zone_.domain(), &records);
   zone_.set(key, std::move(records));
   if (complete_ && key == kOwnService) choose_address(service);
+}
+
+// Each node decides this, so names lead to the Pods wherever the fixed address wouldn't work.
+void Dns::borrow_address(const std::string& key, const Object& service,
+                         std::vector<Record>* records) {
+  auto from = service.annotation(agents::kAddressFrom);
+  if (!from) return;
+  lenders_[key] = fmt::format("{}/{}", service.ns(), *from);
+  Object lender = services_.find(lenders_[key]);
+  if (!lender || lender.annotation(agents::kAllPorts) != "true") return;
+  std::string name = fmt::format("{}.{}.svc.{}", service.name(), service.ns(), zone_.domain());
+  auto is_address = [](const Record& r) {
+    return r.type == RecordType::kA || r.type == RecordType::kAaaa;
+  };
+  std::erase_if(*records, [&](const Record& r) { return r.name == name && is_address(r); });
+  for (const Record& r : records_of(lender, {}, zone_.domain())) {
+    if (is_address(r)) records->push_back({name, r.type, r.value});
+  }
+  std::sort(records->begin(), records->end());
 }
 
 void Dns::choose_address(const Object& service) {

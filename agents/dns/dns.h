@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -27,6 +28,7 @@ struct DnsOptions {
   std::function<void(Kept)> keep;
   // Gets the argument of Forwarder::set_zones(). May be empty.
   std::function<void(const std::vector<Record>&)> forward = {};
+  bool all_ports = false;  // the node's proxy serves Services with agents::kAllPorts
 };
 
 class Dns {
@@ -44,6 +46,7 @@ class Dns {
   void request_endpoints(std::function<void()> done);
   void answer_waiting();
   void update(const std::string& service);
+  void borrow_address(const std::string& key, const Object& service, std::vector<Record>* records);
   void choose_address(const Object& service);
   void serve();
   void keep_soon();
@@ -55,6 +58,7 @@ class Dns {
   agents::ServiceWatch services_;
   kit::Informer settings_;  // the Services' names never wait for it
   std::vector<Record> zones_;
+  std::map<std::string, std::string> lenders_;  // by Service: its agents::kAddressFrom
   std::set<std::string> dirty_;
   bool complete_ = false;                       // the zone has all Services
   std::string wanted_, address_;                // where it should answer, and where it does

@@ -95,7 +95,8 @@ int serve(const bus::HostProgram& program) {
              kit::run_aside(host.ports(), "keep",
                             [=] { return write_file(port_file, std::to_string(port)); });
            },
-       .forward = std::bind_front(&dns::Forwarder::set_zones, &forwarder)});
+       .forward = std::bind_front(&dns::Forwarder::set_zones, &forwarder),
+       .all_ports = given.flag("all-ports")});
   return host.run();
 }
 
@@ -114,6 +115,8 @@ int main(int argc, char** argv) {
   program.options
       .number("port", "PORT", "Port at that address; see kubus-proxy --dns-port", agents::kDnsPort)
       .range(1, UINT16_MAX);
+  program.options.flag("all-ports",
+                       "The proxy forwards all ports, so follow kubus.io/address-from");
   program.options.flag("remove", "Remove the interface, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
   if (program.values().flag("remove")) {

@@ -132,6 +132,20 @@ constexpr const char* kNodePort = R"("type":"NodePort","ports":[{"port":80,"node
 constexpr const char* kUdp = R"("ports":[{"port":80,"protocol":"UDP"}])";
 constexpr const char* kLocal = R"("externalTrafficPolicy":"Local",)";
 
+TEST_P(Conformance, AnAddressCanLeadToAllPorts) {
+  c_.put("services", "d", R"({"metadata":{"name":"web","annotations":{"kubus.io/all-ports":"true"}},
+      "spec":{"clusterIP":"10.96.0.9","ports":[{"port":9}]}})");
+  endpoints("ab");
+  EXPECT_EQ(answers(a(), "10.96.0.9", 8080), (Answers{"a 10.0.1.1", "b 10.0.1.2"}));
+  endpoints("a");
+  UdpClient flow(a(), "10.96.0.9", 8080);
+  EXPECT_EQ(flow.ask(), "a 10.0.1.1");
+  endpoints("b");
+  EXPECT_EQ(flow.ask(), "b 10.0.1.2");
+  endpoints("");
+  EXPECT_EQ(ask(a(), "10.96.0.9", 8080), "refused");
+}
+
 TEST_P(Conformance, ConnectionsAreSpreadOverTheEndpoints) {
   service(kPort);
   endpoints("ab");

@@ -4,6 +4,15 @@
 #include <utility>
 
 namespace kubus::proxy {
+namespace {
+
+void narrow_to_protocol(const std::string& protocol, std::vector<Frontend>* frontends) {
+  std::erase_if(*frontends,
+                [&](const Frontend& f) { return !f.protocol.empty() && f.protocol != protocol; });
+  for (Frontend& f : *frontends) f.protocol = protocol;
+}
+
+}  // namespace
 
 Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOptions options)
     : rules_(rules),
@@ -81,7 +90,7 @@ void Proxy::update_health(const std::string& service, const HealthCheck& now) {
 
 void Proxy::update_flows(const std::string& service, std::vector<Frontend> now) {
   update_attempts(service, now);
-  std::erase_if(now, [](const Frontend& f) { return f.protocol != "udp"; });
+  narrow_to_protocol("udp", &now);
   std::vector<Frontend>& before = udp_[service];
   for (Frontend& f : with_stale_flows(before, now)) stale_[place_of(f)] = std::move(f);
   before = std::move(now);
@@ -89,7 +98,7 @@ void Proxy::update_flows(const std::string& service, std::vector<Frontend> now) 
 }
 
 void Proxy::update_attempts(const std::string& service, std::vector<Frontend> now) {
-  std::erase_if(now, [](const Frontend& f) { return f.protocol != "tcp"; });
+  narrow_to_protocol("tcp", &now);
   std::vector<Frontend>& before = tcp_[service];
   if (!before.empty() && !with_stale_flows(before, now).empty()) changed_lately_.insert(service);
   before = std::move(now);

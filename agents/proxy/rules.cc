@@ -9,6 +9,7 @@
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/endpoints.h"
+#include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/balancing/node_addresses.h"
 
 namespace kubus::proxy {
@@ -86,11 +87,26 @@ class Writer {
     family_ = ip::family_of(cluster_ip);
     cluster_ip_ = ip::canonical(cluster_ip, family_);
     if (cluster_ip_.empty() || (family_ == ip::Family::kV6 && !here_.dual_stack)) return;
+    if (service_.annotation(agents::kAllPorts) == "true") return write_all_ports();
     ready_here_.clear();
     for (const auto* port : *spec_->ports()) write(*port);
     // A Pod with two addresses counts once.
     out_.health = {spec_->health_check_node_port().value_or(0),
                    std::max(out_.health.local_endpoints, ready_here_.size())};
+  }
+
+  // Prefers Pods that are ready, then those that stay. An unready one may need its peers'
+  // connections to become ready.
+  void write_all_ports() {
+    std::map<std::pair<bool, bool>, std::set<Endpoint>> ranked;
+    for (const auto& e : agents::endpoints_of_port(slices_, "", "", family_, 1).usable()) {
+      const auto* c = e.endpoint->conditions();
+      ranked[{c && !c->serving().value_or(true), c && c->terminating().value_or(false)}].insert(
+          {e.address, 0});
+    }
+    Frontend all{.address = cluster_ip_, .family = family_};
+    if (!ranked.empty()) all.endpoints = sorted(ranked.begin()->second);
+    out_.frontends.push_back(std::move(all));
   }
 
   void write(const core::v1::ServicePort& port) {

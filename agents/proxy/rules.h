@@ -22,8 +22,9 @@ struct Endpoint {
 
 // One way to reach a port of a Service. Lists of endpoints are sorted.
 struct Frontend {
-  std::string address;   // "": every address of the node, for a NodePort
-  std::string protocol;  // "tcp", "udp" or "sctp"
+  std::string address;  // "": every address of the node, for a NodePort
+  std::string
+      protocol;  // "tcp", "udp" or "sctp"; "": all protocols and ports, and each `port` is 0
   int port = 0;
   std::vector<Endpoint> endpoints;
   // Policy Local: the endpoints for clients outside the cluster, which keep their address. Then

@@ -61,11 +61,11 @@ void apply_pod_options(const Object& pod, const core::v1::Container& container,
   }
 }
 
-std::string node_host_lines(const Object& pod, const std::string& node_address) {
+std::string host_lines(const Object& pod, const char* annotation, const std::string& address) {
   std::string out;
   for (const std::string& name :
-       agents::annotation_values(pod.annotation(agents::kNodeHostNames).value_or(""))) {
-    if (agents::is_host_name(name)) out += node_address + "\t" + name + "\n";
+       agents::annotation_values(pod.annotation(annotation).value_or(""))) {
+    if (agents::is_host_name(name)) out += address + "\t" + name + "\n";
   }
   return out;
 }

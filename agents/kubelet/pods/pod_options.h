@@ -20,8 +20,8 @@ namespace kubus::kubelet {
 void apply_pod_options(const Object& pod, const core::v1::Container& container,
                        ContainerConfig* config);
 
-// Returns the lines of /etc/hosts that name the node.
-std::string node_host_lines(const Object& pod, const std::string& node_address);
+// Returns the lines of /etc/hosts that give the address the names in the annotation.
+std::string host_lines(const Object& pod, const char* annotation, const std::string& address);
 
 // Returns the container's mounts that get the image's files. `volumes`: host paths by name.
 std::vector<Mount> mounts_to_fill(const Object& pod, const core::v1::Container& container,

@@ -49,9 +49,9 @@ TEST(PodOptions, OnlyHostPathVolumesBecomeDevices) {
 }
 
 TEST(PodOptions, OnlyValidNamesReachTheHostsFile) {
-  EXPECT_EQ(
-      node_host_lines(annotated(R"("kubus.io/node-host-names":"a.b,c\n1.1.1.1 d")"), "192.0.2.1"),
-      "192.0.2.1\ta.b\n");
+  EXPECT_EQ(host_lines(annotated(R"("kubus.io/node-host-names":"a.b,c\n1.1.1.1 d")"),
+                       "kubus.io/node-host-names", "192.0.2.1"),
+            "192.0.2.1\ta.b\n");
 }
 
 TEST(PodOptions, OnlyWritableVolumesAreFilled) {

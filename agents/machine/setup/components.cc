@@ -344,13 +344,14 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   std::ranges::copy(reserved_port_args(c, layout), std::back_inserter(out->back().argv));
   // IPVS leaves port 53 of the Service to the DNS agent. Other network plugins apply policies after
   // the translation, and most policies allow only that port.
-  bool keeps_port = !c.free_dns_port || c.proxy_mode == "ipvs" || c.network == "none" ||
-                    !c.runtime_endpoint.empty();
+  bool translates = c.proxy_mode != "ipvs" && c.network != "none" && c.runtime_endpoint.empty();
+  bool keeps_port = !c.free_dns_port || !translates;
   std::string dns_port = std::to_string(keeps_port ? agents::kDnsPort : agents::kOwnDnsPort);
   out->back().argv.insert(out->back().argv.end(), {"--dns-port", dns_port});
   out->push_back(
       own("dns", layout, "dns:" + c.node,
           {"--state", layout.dns(), "--interface", layout.dns_interface(), "--port", dns_port}));
+  if (translates) out->back().argv.emplace_back("--all-ports");
   if (connects_machines(c)) out->push_back(network_of(c, layout));
   if (!c.ingress) return;
   out->push_back(

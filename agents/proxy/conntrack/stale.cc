@@ -40,6 +40,8 @@ StaleFlows::StaleFlows(const std::vector<Frontend>& frontends, std::set<ip::Addr
 }
 
 bool StaleFlows::contains(const Flow& flow) const {
+  if (auto all_ports = endpoints_.find({flow.sent_to.address, 0}); all_ports != endpoints_.end())
+    return !all_ports->second.contains({flow.served_by.address, 0});
   auto at = endpoints_.find(flow.sent_to);
   if (at == endpoints_.end() && own_.count(flow.sent_to.address))
     at = endpoints_.find({{flow.sent_to.address.family, 0}, flow.sent_to.port});

@@ -26,7 +26,7 @@ class ChainWriter {
     bool node = f.address.empty();
     std::string entry = prefix_ + (node ? kNodePorts : kAddresses), match;
     if (!node) match = "-d " + f.address + "/32 ";
-    match += fmt::format("-p {0} -m {0} --dport {1} ", f.protocol, f.port);
+    if (!f.protocol.empty()) match += fmt::format("-p {0} -m {0} --dport {1} ", f.protocol, f.port);
     auto check = [&](const std::string& target) {
       rules.filter.entries.emplace(entry, match + "-j " + target);
     };
@@ -92,9 +92,11 @@ class ChainWriter {
     std::string chain =
         name_of(level::kEndpoint, fmt::format("{} {} {}", f.protocol, e.address, e.port));
     std::string note = f.affinity > 0 ? "-m recent --name " + chain + " --set " : "";
-    rules.nat.chains[chain] = {
-        fmt::format("-s {}/32 {}", e.address, kMark),
-        fmt::format("-p {} {}-j DNAT --to-destination {}:{}", f.protocol, note, e.address, e.port)};
+    rules.nat.chains[chain] = {fmt::format("-s {}/32 {}", e.address, kMark),
+                               f.protocol.empty()
+                                   ? "-j DNAT --to-destination " + e.address
+                                   : fmt::format("-p {} {}-j DNAT --to-destination {}:{}",
+                                                 f.protocol, note, e.address, e.port)};
     return chain;
   }
 

@@ -85,7 +85,7 @@ VirtualServers::Servers VirtualServers::servers_of(const std::string& service,
                                                    const std::vector<Frontend>& frontends) const {
   Servers out;
   for (const Frontend& f : frontends) {
-    if (!f.sources.empty()) continue;
+    if (!f.sources.empty() || f.protocol.empty()) continue;
     Server server{service, f.affinity > 0 ? fmt::format("-s rr -p {}", f.affinity) : "-s rr", {}};
     for (const Endpoint& e : f.outside ? *f.outside : f.endpoints)
       server.endpoints.insert(fmt::format("{}:{}", e.address, e.port));

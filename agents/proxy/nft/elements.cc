@@ -55,6 +55,7 @@ class ElementWriter {
   explicit ElementWriter(const Numbers& before) : before_(before) {}
 
   void write(const Frontend& f) {
+    if (f.protocol.empty()) return serve_all_ports(f);
     bool node = f.address.empty();
     std::string family = node ? "node" : "cluster";
     std::string key = join({f.protocol, std::to_string(f.port)});
@@ -71,6 +72,16 @@ class ElementWriter {
   Numbers numbers;
 
  private:
+  // Without endpoints, the address is rejected like each unserved one.
+  void serve_all_ports(const Frontend& f) {
+    size_t count = 0;
+    for (const Endpoint& e : f.endpoints) {
+      put("hairpin", join({e.address, e.address}), "");
+      put("address_endpoints", join({f.address, std::to_string(count++)}), e.address);
+    }
+    if (count > 0) put("addresses", f.address, "goto w" + std::to_string(count));
+  }
+
   // `family`: the prefix of the maps. `kind`: the first letter of the chains.
   void serve(const std::string& family, const std::string& kind, const std::string& key,
              const std::vector<Endpoint>& endpoints, int affinity) {

@@ -185,7 +185,8 @@ std::string Table::chain_for(const std::string& value, std::set<std::string>* ch
   std::string lookup = std::string(node ? "" : "{ip} daddr . ") +
                        "meta l4proto . th dport . ct mark map @" + (node ? "node" : "cluster") +
                        (local ? "_local" : "");
-  std::string mark = kind == 'c' || kind == 'k'
+  if (kind == 'w') lookup = "{ip} daddr . ct mark map @address";
+  std::string mark = kind == 'c' || kind == 'w' || kind == 'k'
                          ? "{ip} saddr != {pods} meta mark set meta mark or 0x4000"
                      : kind == 'e' || kind == 'n' ? "meta mark set meta mark or 0x4000"
                                                   : "";
@@ -276,6 +277,8 @@ std::string Table::maps() const {
     map(name, "type {address} . inet_proto . inet_service : verdict");
   for (const char* name : {"node_ports", "node_local_ports"})
     map(name, "type inet_proto . inet_service : verdict");
+  map("addresses", "type {address} : verdict");
+  map("address_endpoints", "type {address} . mark : {address}");
   set("cluster_empty", "type {address} . inet_proto . inet_service");
   set("node_empty", "type inet_proto . inet_service");
   set("guarded", "type {address} . inet_proto . inet_service");
@@ -306,7 +309,7 @@ std::string Table::frame() const {
   chain("services", "",
         {port + " @guarded " + client + " != @sources drop",
          "{ip} saddr != {pods} fib saddr type != local jump local_policy",
-         "{ip} daddr . meta l4proto . th dport vmap @cluster_ports",
+         "{ip} daddr . meta l4proto . th dport vmap @cluster_ports", "{ip} daddr vmap @addresses",
          here + "meta l4proto . th dport vmap @node_ports"});
   chain("refused", "", {"meta l4proto tcp reject with tcp reset", "reject"});
   std::vector<std::string> empty = {

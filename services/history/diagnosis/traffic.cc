@@ -10,6 +10,7 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/networking/v1/networking_generated.h"
+#include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/acme/tls_entries.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
@@ -168,6 +169,8 @@ Verdict check_service(View& view, const Object& service, bool consequences) {
   const auto* spec = service.as<core::v1::Service>()->spec();
   if (!spec || Elements(spec->selector()).empty() || text_of(spec->type()) == "ExternalName")
     return {};
+  // It only holds an address, also while its Compose service is down.
+  if (service.annotation(agents::kAllPorts) == "true") return {};
   auto slices = view.slices(service);
   if (!slices) return {};
   int64_t since = last_write_of(service);

@@ -12,6 +12,13 @@ namespace kubus::agents {
 
 // Of a Service: further DNS names in its namespace. They may contain '_' and '.'.
 inline constexpr const char* kDnsNames = "kubus.io/dns-names";
+// Of a Service, "true": its ClusterIP leads to all ports of its Pods. Its own ports are ignored.
+inline constexpr const char* kAllPorts = "kubus.io/all-ports";
+// Of a headless Service: a Service of its namespace with kAllPorts. On nodes that forward all
+// ports, its names have that Service's address.
+inline constexpr const char* kAddressFrom = "kubus.io/address-from";
+// Of a Pod: names for its own address in /etc/hosts.
+inline constexpr const char* kOwnHostNames = "kubus.io/own-host-names";
 // Of a Pod: the user of its containers, which the runtime looks up in the image.
 inline constexpr const char* kUserName = "kubus.io/user-name";
 // Of a Pod: hostPath volumes that are passed to its containers as devices.
