@@ -268,7 +268,7 @@ TEST_F(ComposeTest, ALabelThatIsNoAnnotationIsLeftOut) {
   EXPECT_EQ(part_of("    restart: always\n    labels: ['d[0].main=x', ok=1, " +
                         std::string(64, 'l') + "=1]\n",
                     "/metadata/annotations"),
-            R"({"ok":"1"})");
+            R"({"ok":"1","kubus.io/own-host-names":"a"})");
   EXPECT_THAT(report_.notes(), Contains(HasSubstr("yaml:6: the label d[0].main is left out")));
 }
 
@@ -291,8 +291,8 @@ TEST_F(ComposeTest, ExternalObjectsAreNotCreated) {
   std::set<ObjectName> expected{
       {"PersistentVolumeClaim", "v"}, {"PersistentVolumeClaim", "old-form"}, {"Secret", "theirs"}};
   EXPECT_EQ(external_objects(project_), expected);
-  ASSERT_EQ(t.shared.size(), 1U);
-  EXPECT_EQ(t.shared[0].at("kind"), "Service");
+  ASSERT_EQ(t.shared.size(), 2U);
+  for (const json::value& object : t.shared) EXPECT_EQ(object.at("kind"), "Service");
 }
 
 TEST_F(ComposeTest, DependenciesComeFirst) {
@@ -414,8 +414,9 @@ TEST_F(ComposeTest, ContainersRunAsInDocker) {
       {"", "/spec/containers/0/imagePullPolicy", R"("IfNotPresent")"},
       {"", "/spec/automountServiceAccountToken", "false"},
       {"", "/spec/securityContext/seccompProfile/type", R"("RuntimeDefault")"},
-      {"", "/metadata/annotations", R"({"kubus.io/keep-completed":"true"})"},
-      {"    restart: always\n", "/metadata/annotations", "missing"},
+      {"", "/metadata/annotations",
+       R"({"kubus.io/keep-completed":"true","kubus.io/own-host-names":"a"})"},
+      {"    restart: always\n", "/metadata/annotations", R"({"kubus.io/own-host-names":"a"})"},
       {"    cpus: 0\n", "/spec/containers/0/resources", "missing"},
       {"    cpus: 2\n", "/spec/containers/0/resources",
        R"({"limits":{"cpu":"2"},"requests":{"cpu":"0"}})"},
@@ -450,7 +451,7 @@ TEST_F(ComposeTest, AllNamesOfAServiceResolve) {
   std::vector<std::string> names;
   for (const json::value& object : t.shared)
     names.emplace_back(object.at("metadata").at("name").as_string().c_str());
-  EXPECT_EQ(names, (std::vector<std::string>{"db-example", "redis", "my-db"}));
+  EXPECT_EQ(names, (std::vector<std::string>{"address-of-my-db", "db-example", "redis", "my-db"}));
   EXPECT_EQ(t.shared.back().at_pointer("/metadata/annotations/kubus.io~1dns-names"),
             "db.example,my_db");
 }
@@ -520,20 +521,17 @@ TEST_F(ComposeTest, ValuesOfVariablesAreOnlyInSecrets) {
   }
 }
 
-TEST_F(ComposeTest, AnAddressIsFixedOnlyIfItsPortsAreKnown) {
-  auto is_fixed = [&](const std::string& own, const std::string& client) {
-    Translation t = translate_text("services:\n  a: {image: i, " + own +
-                                   "}\n  b: {image: i, depends_on: [a], " + client + "}\n");
-    return !t.shared[0].at("spec").as_object().contains("clusterIP");
+TEST_F(ComposeTest, NamesStayHeadlessBesideAFixedAddress) {
+  auto is_fixed = [&](const std::string& fields) {
+    Translation t = translate_text("services: {a: {image: i, " + fields + "}}");
+    EXPECT_EQ(t.shared.back().at("spec").at("clusterIP"), "None");
+    return t.shared.size() == 2;
   };
-  EXPECT_TRUE(is_fixed("expose: [80]", "command: 'http://a:80'"));
-  EXPECT_FALSE(is_fixed("expose: [80]", "command: 'http://a:81'"));
-  EXPECT_FALSE(is_fixed("expose: [80], command: 'listen a:80'", ""));
-  EXPECT_FALSE(is_fixed("expose: [80], deploy: {endpoint_mode: dnsrr}", ""));
-  EXPECT_FALSE(is_fixed("expose: [80]", "environment: [URL=amqp://a]"));
-  EXPECT_FALSE(is_fixed("ports: ['80:80']", ""));
+  EXPECT_TRUE(is_fixed(""));
+  EXPECT_FALSE(is_fixed("deploy: {endpoint_mode: dnsrr}"));
+  EXPECT_FALSE(is_fixed("network_mode: host"));
   earlier_ = {"a"};
-  EXPECT_FALSE(is_fixed("expose: [80]", ""));
+  EXPECT_FALSE(is_fixed(""));
 }
 
 TEST_F(ComposeTest, ServicesWithOneNetworkShareAPod) {

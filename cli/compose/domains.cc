@@ -95,15 +95,15 @@ void add_domain(Service& s, const Node& v) {
   unpublish(s, v, port);
 }
 
-// Returns the port that gets the requests of a domain, also through a proxy; 0: none does.
+// Returns the port at which a new Pod must listen before it gets requests; 0: there is none.
 int64_t serving_port(const Service& s) {
   if (!s.domains.empty()) return s.domains.begin()->second;
-  bool behind_proxy = std::ranges::any_of(s.project.services().members, [&](const auto& other) {
-    return other.second.find(kDomainField) != nullptr && is_proxy(other.first, other.second) &&
-           depends_on(other.second, s.name);
-  });
+  const Node* order = member(member(s.node.find("deploy"), "update_config"), "order");
+  bool starts_first = order != nullptr && order->text == "start-first";
   bool one_port = s.exposed.size() == 1 && s.exposed.begin()->second == "TCP";
-  return behind_proxy && one_port && has_fixed_address(s) ? s.exposed.begin()->first : 0;
+  return starts_first && s.published.empty() && one_port && has_fixed_address(s)
+             ? s.exposed.begin()->first
+             : 0;
 }
 
 }  // namespace

@@ -99,10 +99,9 @@ Result<std::vector<ApplyStep>> planned_steps(const Invocation& call, Session& se
   if (!translation) return translation.error();
   BuildOptions build{BuildOptions::Purpose::kPlan, place.ns, o.text("builder"), o.flag("build")};
   if (Status s = build_images(call, session, build, &*translation); !s) return s.error();
-  auto steps = release_steps(session, place, *translation,
-                             {.remove_orphans = o.flag("remove-orphans"),
-                              .atomic = o.given("guard") || o.given("confirm")},
-                             Deadline(session, kMaxPlanWait));
+  auto steps =
+      release_steps(session, place, *translation, {.remove_orphans = o.flag("remove-orphans")},
+                    Deadline(session, kMaxPlanWait));
   if (!steps) return steps.error();
   return trial_steps(*steps);
 }

@@ -185,7 +185,6 @@ class ReleasePlanner {
     }
     if (!before) return before.error();
     json::object old = fields_in(*before);
-    bool replaces = false;
     if (kind == "Secret" && key.name.starts_with("env-")) {
       // Old Pods and `rollout undo` still need the variables that the files have lost.
       for (const auto& [name, value] : kubus::object_in(old, "data"))
@@ -198,12 +197,8 @@ class ReleasePlanner {
       if (!version.empty())
         make_object(make_object(manifest, "metadata"), "annotations")[kVersionAnnotation] =
             versions_[key] = version;
-    } else if (kind == "Service" && *before) {
-      bool was_headless = value_at(old, "/spec/clusterIP") == "None";
-      if (was_headless && options_.atomic) make_object(manifest, "spec")["clusterIP"] = "None";
-      replaces = was_headless != make_object(manifest, "spec").contains("clusterIP");
     }
-    out_.push_back({apply_step(place_, std::move(manifest), *before), nullptr, replaces});
+    out_.push_back({apply_step(place_, std::move(manifest), *before)});
     return {};
   }
 

@@ -12,7 +12,6 @@ namespace kubus::cli::compose {
 struct ReleaseOptions {
   bool remove_orphans = false;  // services that the files no longer have
   bool partial = false;         // the translation is a result of only()
-  bool atomic = false;          // avoids replacing a Service
 };
 
 struct ReleaseStep {
@@ -28,8 +27,7 @@ Result<std::vector<ReleaseStep>> release_steps(Session& session, const Place& pl
                                                const ReleaseOptions& options,
                                                const Deadline& deadline);
 
-// Returns the steps for a dry run or a plan, in which the successor of a Job or Service has another
-// name.
+// Returns the steps for a dry run or a plan, in which the successor of a Job has another name.
 std::vector<ApplyStep> trial_steps(const std::vector<ReleaseStep>& steps);
 
 // Returns the step that creates the namespace; nullopt: it exists, or the user may not read it.

@@ -87,14 +87,11 @@ void set_containers(Service& host);
 void set_domains(Service& service, const Node& value);
 // Adds the Ingress of the service's domains, and its Service.
 void add_ingress(const Service& service, boost::json::array* out);
-// If requests for a domain reach the service, lets a new Pod get them once it listens, and an old
-// one end after its last. Returns false if none do.
+// Lets a new Pod get requests once it listens, and an old one end after its last. Returns false
+// unless the service has a domain, or `start-first` and one exposed port.
 bool prepare_handover(Service& service, bool overlaps);
 
-// Whether the service looks like nginx or a similar program, which resolves names only once.
-bool is_proxy(const std::string& name, const Node& service);
-bool depends_on(const Node& service, const std::string& other);
-// Whether the service's names lead to an address that outlives its Pods, but has only its ports.
+// Whether the service's names lead to an address that outlives its Pods.
 bool has_fixed_address(const Service& service);
 // Adds a Service for each name of the service. Names that no Service can have, or that another
 // service has too, are listed in an annotation. `owners`: the service of each Service.

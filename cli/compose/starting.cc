@@ -3,26 +3,20 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/json/serialize.hpp>
 #include <cstdio>
 
-#include "bus/kit/requests.h"
 #include "cli/compose/readiness.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/stopping.h"
 #include "cli/compose/summary.h"
-#include "cli/objects/command_group.h"
 #include "cli/objects/dependent_steps.h"
 #include "cli/objects/resources.h"
 #include "cli/streams/pod_streams.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/kinds/guards/guards.h"
-#include "services/history/verdict/watched.h"
 
 namespace kubus::cli::compose {
 namespace {
-
-namespace json = boost::json;
 
 using ReleaseSteps = std::vector<ReleaseStep>;
 
@@ -51,11 +45,9 @@ class Starter {
 
   Status run(const ReleaseSteps& steps) {
     if (Status s = try_out(steps); !s) return s;
-    if (Status s = options_.release.atomic ? send_atomically(steps) : send_each(steps); !s)
-      return s;
+    if (Status s = options_.atomic ? send_atomically(steps) : send_each(steps); !s) return s;
     // A verdict includes the rollouts, and a confirmation must not wait for them.
     if (options_.guard) return {};
-    if (Status s = restart_dependents(deadline_); !s) return s;
     for (const Workload& workload : translation_.workloads) {
       if (!options_.wait) break;
       if (Status s =
@@ -71,29 +63,18 @@ class Starter {
     std::vector<ApplyStep> trials = trial_steps(steps);
     auto outcomes = dry_run_steps(session_, trials, true);
     for (size_t i = 0; i < steps.size(); ++i) {
-      const ApplyStep& step = steps[i].apply;
-      const ObjectKey& key = step.manifest.key;
+      const ObjectKey& key = steps[i].apply.manifest.key;
       if (!outcomes[i])
         return Error(outcomes[i].error().code,
                      key.name + ": " + outcomes[i].error().message + "; nothing was changed");
       results_[key] = outcomes[i]->object;
-      if (!step.before) fresh_.insert(key);
-      if (step.prunes || (steps[i].workload == nullptr && !steps[i].replaces) ||
-          (runs_once(steps[i]) && (!step.before || has_ended(session_, place_, step.before))))
-        continue;
-      bool resumes = value_at(fields_in(step.before), "/spec/replicas") == 0 &&
-                     value_at(step.manifest.value, "/spec/replicas") != 0;
-      if (steps[i].replaces || resumes ||
-          value_at(fields_in(step.before), "/spec/template") !=
-              value_at(fields_in(results_[key]), "/spec/template"))
-        updated_.insert(service_of(steps[i]));
     }
     return {};
   }
 
   void print(const ApplyStep& step, std::string_view verdict) {
     const ObjectKey& key = step.manifest.key;
-    if (!options_.release.atomic) {
+    if (!options_.atomic) {
       fmt::print("{} {}\n", display_name(*key.kind, key.name), verdict);
     } else if (verdict != "unchanged") {
       fmt::print("{}\n", change_line(key, verdict == "created" ? Object() : step.before,
@@ -201,7 +182,6 @@ class Starter {
         fmt::print(stderr, "the guard doesn't cover {}, which starts outside of the transaction\n",
                    step.workload->service);
     }
-    if (rest) rest = restart_dependents(deadline_);
     for (const ReleaseStep& step : phases->after) {
       if (rest && options_.guard.watch != 0 && !is_reverted())
         rest = await_service(session_, place_, *step.workload, Dependency::Condition::kHealthy,
@@ -210,9 +190,7 @@ class Starter {
     Status followed =
         follow_guard(session_, call_, options_.guard, guard_, steps, fetch_for(session_),
                      [&] { return requests_since(session_, place_, began_ns); });
-    if (!followed || call_.exit_code == 0) return followed ? rest : followed;
-    // The revert has changed the addresses again.
-    return restart_dependents(Deadline(session_, std::chrono::minutes(5)));
+    return followed && call_.exit_code == 0 ? rest : followed;
   }
 
   Status commit(std::vector<ApplyStep>& steps) {
@@ -234,48 +212,6 @@ class Starter {
     return {};
   }
 
-  Status restart_dependents(const Deadline& deadline) {
-    for (const Workload& workload : translation_.workloads) {
-      ObjectKey key = key_in(place_, workload.object);
-      if (!verdict::can_restart(*key.kind) || fresh_.contains(key)) continue;
-      std::string cause;
-      for (const Dependency& d : workload.after) {
-        if (!updated_.contains(d.service) || !(d.restarts || (d.resolves_once && moves(d.service))))
-          continue;
-        if (call_.exit_code != 0 &&
-            fresh_.contains(key_in(place_, find_workload(translation_, d.service)->object)))
-          continue;
-        if (!options_.wait || (options_.guard && options_.guard.watch == 0)) {
-          fmt::print(stderr, "restart {} once {} is ready\n", key.name, d.service);
-          continue;
-        }
-        cause = d.service;
-        if (Status s = await_service(session_, place_, *find_workload(translation_, cause),
-                                     Dependency::Condition::kHealthy, deadline);
-            !s)
-          return s;
-      }
-      if (cause.empty()) continue;
-      auto sent = call_in_command(
-          session_,
-          kit::merge_patch_request(key, json::serialize(verdict::restart_patch(session_.now_ns())),
-                                   {.field_manager = "kubus-compose-restart"}));
-      if (!sent) return sent.error();
-      fmt::print("{} restarted, because {} has changed\n", display_name(*key.kind, key.name),
-                 cause);
-    }
-    return {};
-  }
-
-  // Whether an update gives the service's name another address. The trial of a replaced Service
-  // has another name.
-  bool moves(const std::string& service) {
-    ObjectKey key{&schema::builtin_kind("", "services"), place_.ns, service};
-    json::value result = fields_in(results_[key]);
-    return fresh_.contains(key) || value_at(result, "/spec/clusterIP") == "None" ||
-           line_at(result, "/metadata/name") != service;
-  }
-
   const Invocation& call_;
   Session& session_;
   const Place& place_;
@@ -283,8 +219,6 @@ class Starter {
   const StartOptions& options_;
   const Deadline& deadline_;
   std::map<ObjectKey, Object> results_;  // of the dry run
-  std::set<ObjectKey> fresh_;            // the objects that didn't exist
-  std::set<std::string> updated_;        // the services that get other Pods or another Service
   ObjectKey guard_ = {};                 // without a kind until it is created
 };
 

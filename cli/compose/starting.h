@@ -8,8 +8,9 @@ namespace kubus::cli::compose {
 
 struct StartOptions {
   ReleaseOptions release;
+  bool atomic = false;
   bool wait = true;  // until all services are healthy
-  GuardTimes guard;  // needs release.atomic
+  GuardTimes guard;  // needs `atomic`
 };
 
 // Applies everything if the API accepts all of it, and prints the changes. Commands that end, such

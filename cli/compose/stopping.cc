@@ -12,6 +12,7 @@
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/images/pushed.h"
 
@@ -33,6 +34,8 @@ Status remove_all(Session& session, const schema::KindInfo& kind, const Place& p
   if (!objects) return objects.error();
   for (const Object& object : *objects) {
     if (object.key() == record_of_machines(place)) continue;
+    // The services that keep running may have resolved that address.
+    if (!services.empty() && object.annotation(agents::kAllPorts)) continue;
     if (!services.empty() && !is_among(services, object.label(kServiceLabel).value_or("")))
       continue;
     if (Status s = remove(session, object); !s) return s;

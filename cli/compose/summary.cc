@@ -64,8 +64,13 @@ Result<AddressState> address_state(Session& session, const ObjectKey& key) {
     bool certified = secret && !expired && !line_at(fields_in(*secret), "/data/tls.crt").empty();
     (certified && out.served ? out.working : out.waiting).push_back(line_at(entry, "/hosts/0"));
   }
-  if (why && why->state == explanation::Explanation::State::kProblem)
-    out.obstacle = to_text(*why, key.ns);
+  // The figures of requests are those of the release before.
+  if (why && why->state == explanation::Explanation::State::kProblem &&
+      !why->reason.starts_with("Requests") && why->reason != "PagesMissing")
+    out.obstacle = out.waiting.empty()
+                       ? fmt::format("Warning: {}\n  `kubus why ingress/{} -n {}` explains it\n",
+                                     printable(why->summary), key.name, key.ns)
+                       : to_text(*why, key.ns);
   return out;
 }
 
@@ -117,12 +122,10 @@ Status print_addresses(Session& session, const Place& place, const Translation& 
         pause(session, std::chrono::milliseconds(500), state->served ? for_certificate : for_node))
       state = address_state(session, key);
     if (!state) return state.error();
+    if (state->waiting.empty()) fmt::print(stderr, "{}", state->obstacle);
     for (const std::string& host : state->working) fmt::print("https://{}\n", host);
     std::fflush(stdout);
-    if (state->waiting.empty()) {
-      fmt::print(stderr, "{}", state->obstacle);
-      continue;
-    }
+    if (state->waiting.empty()) continue;
     fmt::print(stderr, "{}: {}", fmt::join(state->waiting, ", "),
                state->served ? "no valid certificate yet" : "no node serves it yet");
     if (state->obstacle.empty())

@@ -37,7 +37,9 @@ std::vector<Dependency> dependencies_of(const Project& project, const Node& serv
       return;
     }
     Dependency one{service_name(name)};
-    one.restarts = is_true(at.find("restart"));
+    if (is_true(at.find("restart")))
+      report->note(at,
+                   "restart has no effect: an update of " + name + " restarts no other service");
     if (condition == "service_healthy") one.condition = Condition::kHealthy;
     if (condition == "service_completed_successfully") one.condition = Condition::kCompleted;
     out.push_back(std::move(one));
@@ -62,7 +64,6 @@ std::vector<Dependency> dependencies_of(const Project& project, const Node& serv
 // Returns the other Pods that the service and its guests depend on.
 std::vector<Dependency> dependencies_of_pod(const Service& s) {
   std::vector<Dependency> out = dependencies_of(s.project, s.node, &s.report);
-  for (Dependency& d : out) d.resolves_once = is_proxy(s.name, s.node);
   for (const Service& guest : s.guests)
     std::ranges::move(dependencies_of(s.project, guest.node, &s.report), std::back_inserter(out));
   for (Dependency& d : out) d.service = pod_service(s.project, d.service);
@@ -174,6 +175,10 @@ void set_placement(Service& s, const Node& deploy) {
 json::object pod_template(Service& s) {
   if (!s.volumes.empty()) s.pod["volumes"] = s.volumes;
   set_containers(s);
+  // A program can't listen at the fixed address.
+  for (const std::string& alias : std::set(s.aliases.begin(), s.aliases.end())) {
+    if (has_fixed_address(s)) s.annotate(agents::kOwnHostNames, alias);
+  }
   json::object meta{{"labels", labels_of(s.project, s.name)}};
   if (!s.annotations.empty()) meta["annotations"] = s.annotations;
   return {{"metadata", std::move(meta)}, {"spec", s.pod}};
@@ -398,7 +403,6 @@ Translation translate(const Project& project, Report* report) {
     }
     size_t errors = report->errors().size();
     s.add_alias(node, given);
-    add_link_names(s, given);
     set_defaults(s);
     translate_fields(s);
     add_guests(s);
@@ -411,6 +415,7 @@ Translation translate(const Project& project, Report* report) {
       if (guest.build) out.builds.push_back(*guest.build);
     }
     out.shared.insert(out.shared.end(), s.objects.begin(), s.objects.end());
+    add_link_names(s, given);  // only now, so that they change no Pod
     add_names(s, &owners, &out.shared);
     add_ingress(s, &out.shared);
     if (auto policy = network_policy(s)) out.shared.emplace_back(*std::move(policy));

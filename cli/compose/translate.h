@@ -23,8 +23,6 @@ struct Dependency {
   enum class Condition : uint8_t { kStarted, kHealthy, kCompleted };
   std::string service;
   Condition condition = Condition::kStarted;
-  bool restarts = false;       // the dependent service needs new Pods after an update of this one
-  bool resolves_once = false;  // the same, but only if this one gets another address
 };
 
 // A port of the node that Pods use.

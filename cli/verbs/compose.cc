@@ -15,6 +15,8 @@
 #include "cli/compose/summary.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/printer.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/yaml.h"
 
 namespace kubus::cli::verb_compose {
@@ -187,11 +189,11 @@ Status up(const Invocation& call, const compose::Project& project) {
   if (Status s = build_for(Purpose::kUp, call, **session, place, &*translation); !s) return s;
   // Only now, so that an undo leaves the images and the namespace that they are in.
   begin_slow_command(**session);
-  compose::StartOptions options{{.remove_orphans = o.flag("remove-orphans"),
-                                 .partial = call.words.size() > 1,
-                                 .atomic = o.flag("atomic") || *guard},
-                                o.flag("wait"),
-                                *guard};
+  compose::StartOptions options{
+      {.remove_orphans = o.flag("remove-orphans"), .partial = call.words.size() > 1},
+      o.flag("atomic") || *guard,
+      o.flag("wait"),
+      *guard};
   Status started =
       compose::start(call, **session, place, *translation, options, Deadline(**session, *timeout));
   if (!started || call.exit_code != 0) return started;
@@ -267,11 +269,12 @@ struct Subcommand {
 constexpr Subcommand kSubcommands[] = {{"up", up},     {"down", down},     {"ps", ps},
                                        {"logs", logs}, {"config", config}, {"build", build}};
 
-// Subcommands of Docker Compose that Kubus lacks. {0} is the namespace, {1} the service.
+// Subcommands of Docker Compose that Kubus lacks. {0} is the namespace, {1} the service of the Pod,
+// {2} its workload, {3} the option for its container, and {4} the named service.
 constexpr std::pair<std::string_view, std::string_view> kInstead[] = {
-    {"exec", "`kubus exec -it -n {0} deployment/{1} -- COMMAND`"},
-    {"run", "`kubus compose up {1}`, then `kubus exec -it -n {0} deployment/{1} -- COMMAND`"},
-    {"restart", "`kubus rollout restart -n {0} deployment/{1}`"},
+    {"exec", "`kubus exec -it -n {0} {2}{3} -- COMMAND`"},
+    {"run", "`kubus compose up {1}`, then `kubus exec -it -n {0} {2}{3} -- COMMAND`"},
+    {"restart", "`kubus rollout restart -n {0} {2}`"},
     {"stop", "`kubus compose down {1}`, which keeps named volumes"},
     {"kill", "`kubus compose down {1}`, which keeps named volumes"},
     {"pause", "`kubus compose down {1}`, which keeps named volumes"},
@@ -281,10 +284,10 @@ constexpr std::pair<std::string_view, std::string_view> kInstead[] = {
     {"create", "`kubus compose up {1}`"},
     {"pull", "`kubus compose up {1}`, which pulls missing images"},
     {"watch", "`kubus compose up --build {1}` after a change"},
-    {"scale", "`kubus scale -n {0} deployment/{1} --replicas N`"},
-    {"attach", "`kubus compose logs -f {1}`"},
-    {"cp", "`kubus exec -i -n {0} deployment/{1} -- tar …`"},
-    {"port", "`kubus port-forward -n {0} deployment/{1} PORT`"},
+    {"scale", "`kubus scale -n {0} {2} --replicas N`"},
+    {"attach", "`kubus compose logs -f {4}`"},
+    {"cp", "`kubus exec -i -n {0} {2}{3} -- tar …`"},
+    {"port", "`kubus port-forward -n {0} {2} PORT`"},
     {"top", "`kubus top pods -n {0}`"},
     {"stats", "`kubus top pods -n {0}`"},
     {"events", "`kubus events -f -n {0}`"},
@@ -299,8 +302,18 @@ Error missing(const Invocation& call, std::string_view instead) {
   auto project = project_of(call.options);
   std::string ns = project ? place_of(*project, call.options).ns : "PROJECT";
   std::string service = call.words.size() > 1 ? services_of(call)[0] : "SERVICE";
-  return {Code::kBadRequest, fmt::format("there is no `compose {}`; use {}", call.words[0],
-                                         fmt::format(fmt::runtime(instead), ns, service))};
+  compose::Report ignored;
+  auto all =
+      project ? translate(with_profiles(*project, {}, true), &ignored) : compose::Translation();
+  const compose::Workload* found = compose::find_workload(all, service);
+  std::string host = found != nullptr ? found->service : service;
+  std::string kind = found != nullptr ? to_lower(text_in(found->object, "kind")) : "deployment";
+  std::string container = found != nullptr && !found->guests.empty() ? " -c " + service : "";
+  return {Code::kBadRequest,
+          fmt::format(
+              "there is no `compose {}`; use {}{}", call.words[0],
+              fmt::format(fmt::runtime(instead), ns, host, kind + "/" + host, container, service),
+              host == service ? "" : fmt::format("\n  {} runs in the Pod of {}", service, host))};
 }
 
 Status run(const Invocation& call) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What a later `compose up` keeps, starts and restarts, and that a slow one is one command for an undo. Needs root.
+# What a later `compose up` keeps and starts, that addresses outlive Pods, and that a slow one is one command for an undo. Needs root.
 web=${KUBUS_BIN:?}/../images/web.tar
 [[ $EUID == 0 && -e $web ]] || exit 77
 [[ ${1:-} == inside ]] || exec unshare --net --mount "$0" inside
@@ -15,8 +15,8 @@ value() { kubus get "$1" -n shop -o "jsonpath={$2}"; }
 cat >compose.yaml <<'YAML'
 x-server: &server {image: kubus.local/web:1, command: [-c, 'echo hello >/tmp/index.html; exec httpd -f -p 80 -h /tmp'], init: true}
 services:
-  fixed: {<<: *server, expose: [80], environment: [FIXED], volumes: [./data:/data]}
-  moving: {<<: *server, environment: [MOVING]}
+  fixed: {<<: *server, volumes: [./data:/data]}
+  moving: {<<: *server, environment: [MOVING], command: [-c, 'echo "v$$MOVING." >/tmp/index.html; exec httpd -f -p 8000 -h /tmp']}
   proxy: {<<: *server, depends_on: [fixed, moving]}
   vpn: {<<: *server, healthcheck: {test: 'nc 127.0.0.1 $PORT </dev/null'}}
   guest:
@@ -29,9 +29,13 @@ echo PORT=80 >.env
 
 say "a folder ties its service to this machine, and a guest shares a network"
 expect "data doesn't exist" up
+proxy=$(kubus get pods -n shop -l kubus.io/compose-service=proxy -o name)
 expect "$(kubus get nodes -o 'jsonpath={.items[0].metadata.name}')" value deployment/fixed .spec.template.spec.affinity
 eventually 20 "guest | hello" kubus compose logs guest
 refuse "runs in the Pod of vpn" kubus compose down guest
+refuse "deployment/vpn -c guest --" kubus compose exec guest sh
+refuse "restart -n shop deployment/vpn" kubus compose restart guest
+refuse "compose down vpn" kubus compose stop guest
 
 say "a stopped service starts, and a Service with copied labels stays"
 kubus scale deployment/fixed -n shop --replicas 0 >/dev/null
@@ -41,12 +45,20 @@ lacks deleted up
 equal 1 value deployment/fixed .status.readyReplicas
 lacks configured up
 
-say "a proxy is restarted only if its backend gets another address"
-address=$(value service/fixed .spec.clusterIP)
-export FIXED=1
-lacks restarted up
-eventually 20 hello kubus exec -n shop deployment/proxy -- busybox wget -qO- "http://$address/"
-MOVING=1 expect "proxy restarted, because moving has changed" up
+say "an address that a proxy has resolved once outlives an update, its undo and a stop"
+fetch() { kubus exec -n shop deployment/proxy -- busybox timeout 2 busybox wget -O- "http://$1:8000/" 2>&1; }
+eventually 20 v. fetch moving
+expect "($(kubus get pods -n shop -l kubus.io/compose-service=moving -o 'jsonpath={.items[0].status.podIP}'):8000)" \
+  kubus exec -n shop deployment/moving -- busybox wget -O- http://moving:8000/
+address=$(fetch moving | sed -n 's/^Connecting to .*(\(.*\):8000).*/\1/p')
+MOVING=bad expect "moving configured" up
+eventually 20 vbad. fetch "$address"
+kubus undo last -n shop --yes >/dev/null
+eventually 20 v. fetch "$address"
+kubus compose down moving >/dev/null
+MOVING=1 expect "moving created" up
+eventually 20 v1. fetch "$address"
+equal "$proxy" kubus get pods -n shop -l kubus.io/compose-service=proxy -o name
 
 say "up names a Problem while it waits"
 echo 'services: {typo: {image: kubus.local/absent:1, pull_policy: never}}' >typo.yaml

@@ -16,7 +16,13 @@ services:
     image: postgres:15
     environment:
       POSTGRES_PASSWORD: ${PASSWORD}
-    volumes: ["data:/var/lib/postgresql/data"]
+      PGDATA: /var/lib/postgresql/data/files
+    volumes: ["data:/var/lib/postgresql/data", "data:/docker-entrypoint-initdb.d"]
+    # `kubus backup --volumes` saves a dump instead of the files. After a restore, the image loads it.
+    labels:
+      backup.kubus.io/before: PGPASSWORD=$$POSTGRES_PASSWORD pg_dump -h 127.0.0.1 -U postgres -f /docker-entrypoint-initdb.d/dump.sql
+      backup.kubus.io/after: rm -f /docker-entrypoint-initdb.d/dump.sql
+      backup.kubus.io/exclude: files
     healthcheck:
       test: [CMD, pg_isready, --host, 127.0.0.1]
       interval: 2s
