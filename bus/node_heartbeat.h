@@ -11,11 +11,11 @@ namespace kubus::bus {
 
 inline constexpr std::chrono::seconds kNodeHeartbeatInterval{1};
 
-enum class NodeHeartbeat : uint8_t { kOfOlderRelease, kStarting, kRunning };
+enum class NodeHeartbeat : uint8_t { kOfOlderRelease, kStarting, kRunning, kStopping };
 
-inline Buffer encode_node_heartbeat(bool starting) {
+inline Buffer encode_node_heartbeat(bool starting, bool stopping = false) {
   flatbuffers::FlatBufferBuilder b;
-  b.Finish(wire::CreateNodeHeartbeat(b, starting));
+  b.Finish(wire::CreateNodeHeartbeat(b, starting, stopping));
   return {b.GetBufferPointer(), b.GetBufferPointer() + b.GetSize()};
 }
 
@@ -23,8 +23,9 @@ inline Buffer encode_node_heartbeat(bool starting) {
 inline NodeHeartbeat decode_node_heartbeat(ByteView bytes) {
   flatbuffers::Verifier verifier(bytes.data(), bytes.size());
   if (!verifier.VerifyBuffer<wire::NodeHeartbeat>(nullptr)) return NodeHeartbeat::kOfOlderRelease;
-  bool starting = flatbuffers::GetRoot<wire::NodeHeartbeat>(bytes.data())->starting();
-  return starting ? NodeHeartbeat::kStarting : NodeHeartbeat::kRunning;
+  const auto* heartbeat = flatbuffers::GetRoot<wire::NodeHeartbeat>(bytes.data());
+  if (heartbeat->stopping()) return NodeHeartbeat::kStopping;
+  return heartbeat->starting() ? NodeHeartbeat::kStarting : NodeHeartbeat::kRunning;
 }
 
 }  // namespace kubus::bus

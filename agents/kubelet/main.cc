@@ -4,10 +4,12 @@
 #include "agents/kubelet/cri/csi_plugins.h"
 #include "agents/kubelet/hollow_nodes.h"
 #include "agents/kubelet/kubelet.h"
+#include "agents/kubelet/moves/rsync_files.h"
 #include "agents/kubelet/options.h"
 #include "agents/kubelet/probes/edge/socket_network.h"
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
+#include "bus/node_heartbeat.h"
 #include "services/common/host/image/hosts_file.h"
 #include "services/common/host/node/stop_request.h"
 #include "services/common/host/os/files.h"
@@ -112,6 +114,11 @@ int main(int argc, char** argv) {
   settings.start_program = [&host](stream::ProgramOptions restic) {
     return stream::start_program(host.loop(), std::move(restic));
   };
+  auto move_files = std::make_shared<kubelet::RsyncFiles>(
+      host.loop(), host.ports(),
+      kubelet::RsyncFiles::Options{settings.state_dir, options->client_ca_file,
+                                   settings.reclaim.thresholds});
+  settings.move_files = move_files;
   auto network = kubelet::make_socket_network(host.loop(), post);
   kubelet::Kubelet kubelet(host.ports(), *runtime, *network, settings, streams->get());
   StopListener stop_listener(host.ports().clock, kubelet, settings.state_dir);
@@ -120,6 +127,12 @@ int main(int argc, char** argv) {
                             .key_file = options->key_file,
                             .client_ca_file = options->client_ca_file},
                            kubelet.web_access(), kubelet.web_pages());
+  https.intercept = [&](http::Exchange& exchange) { return move_files->take(exchange); };
   web = &https;
-  return host.run();
+  int exit_code = host.run();
+  // With `starting`, controllers of earlier releases don't take it for the return of the Pods.
+  host.ports().bus.publish(
+      bus::Subjects(settings.client.cluster).heartbeat("node", settings.node.name),
+      bus::encode_node_heartbeat(/*starting=*/true, /*stopping=*/true));
+  return exit_code;
 }

@@ -53,13 +53,6 @@ std::optional<PodFailure> PodControl::failure(const std::string& key) const {
   return at == failures_.end() ? std::nullopt : std::optional(at->second);
 }
 
-void PodControl::create(kit::Pass& pass, const Object& owner, const json::object& value,
-                        int count) {
-  const json::object& pod_template = object_in(object_in(value, "spec"), "template");
-  create(pass, owner, static_cast<size_t>(count),
-         [&](size_t) { return pod_from_template(owner, pod_template, random_name(owner)); });
-}
-
 void PodControl::create(kit::Pass& pass, const Object& owner, size_t count, const MakePod& pod) {
   if (failures_.contains(pass.key())) count = std::min<size_t>(count, 1);
   BatchedCreates batch(pass, pods_, owner.ns(),

@@ -29,8 +29,6 @@ class PodControl {
   PodControl(Shared& shared, kit::Recorder& recorder,
              std::function<void(const std::string& key)> on_change);
 
-  // Creates Pods with random names from the owner's spec.template. `value`: the owner as JSON.
-  void create(kit::Pass& pass, const Object& owner, const boost::json::object& value, int count);
   // Creates the Pods that `pod` returns for 0, 1, …; after a failure only the first, until that
   // succeeds.
   using MakePod = std::function<boost::json::object(size_t index)>;

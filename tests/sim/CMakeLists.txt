@@ -6,10 +6,11 @@ component(sim_variety SRCS workload/variety.cc DEPS kubus_bus Boost::json)
 component(sim
   SRCS story.cc run.cc sieve.cc cluster/bridge_targets.cc cluster/cluster.cc cluster/members.cc cluster/process.cc scenario/scenario.cc
        checkers/acknowledged.cc checkers/api_watcher.cc checkers/batch_rules.cc checkers/bridge_rules.cc checkers/chronicle.cc checkers/followers.cc checkers/past.cc checkers/pod_rules.cc
-       checkers/reads.cc checkers/replays.cc checkers/register_history.cc checkers/rest.cc checkers/restored.cc checkers/runtime_rules.cc checkers/service_rules.cc checkers/settled.cc
+       checkers/reads.cc checkers/replacement_rules.cc checkers/replays.cc checkers/register_history.cc checkers/rest.cc checkers/restored.cc checkers/runtime_rules.cc checkers/service_rules.cc checkers/settled.cc
        faults/injector.cc faults/member_faults.cc workload/batch.cc workload/past_reader.cc workload/people.cc workload/saver.cc workload/secrets.cc workload/sources.cc workload/user.cc workload/workloads.cc
        checkers/keeper_rules.cc cluster/keepers.cc workload/machines.cc
        workload/filler.cc workload/guarded.cc workload/rules.cc workload/subscriber.cc workload/timestamps.cc workload/undoer.cc
+       checkers/volume_rules.cc cluster/volumes.cc workload/moves.cc
   TESTS cluster/keepers_test.cc cluster/members_test.cc scenario/scenario_test.cc
   TEST_DEPS kubus_store_testing
   MAIN main.cc PROGRAM kubus-sim

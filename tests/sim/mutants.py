@@ -43,6 +43,8 @@ MUTANTS = [
      "  return std::max<size_t>(1, all / kOneFailureIn);", "  return all + kOneFailureIn;"),
     ("removes a Service's last endpoints", "services/controllers/endpointslice/plan.cc", "dead-machine", 10,
      "      if (!std::ranges::includes(served, port_names(ports))) continue;\n", ""),
+    ("deletes a Pod before its replacement is ready", "services/controllers/replicaset/plan.cc", "early-replacement", 20,
+     "if (!ready(p) || o_.unreachable", "if (o_.unreachable"),
     ("creates one Pod too many", "services/controllers/replicaset/plan.cc", "mixed", 5,
      "int64_t missing = wanted_ - static_cast<int64_t>(active_.size());",
      "int64_t missing = wanted_ + 1 - static_cast<int64_t>(active_.size());"),

@@ -252,6 +252,8 @@ Status create(const Command& call, const Layout& layout) {
     if (!has_history && !config->keep_changes_days) config->keep_changes_days = kNewKeepChangesDays;
     if (!has_history && !call.options.given("load-balancer-on-nodes"))
       config->load_balancer_on_nodes = config->cloud_provider.empty();
+    if (!has_history && !call.options.given("replace-pods-early"))
+      config->replace_pods_early = true;
     Status s = take_back_api_address(layout, &*config, &claims);
     if (s) s = start(call, layout, *config);
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;

@@ -468,6 +468,10 @@ std::vector<Setting> control_plane() { return {
    kWithRestart, "N",
    "Seconds for which Pods stay on a lost node before they are replaced, unless they have a "
    "toleration of their own. Existing Pods keep their time", 0, INT32_MAX},
+  {"replace-pods-early", "replacePodsEarly", field<&C::replace_pods_early>(), kCluster,
+   kWithRestart, "on|off",
+   "Whether Pods of rolling Deployments without data get a replacement within seconds after their "
+   "machine has died (default: on for a new cluster)", 0, 0, {"on", "off"}},
   {"queues-server", "queuesServer", field<&C::queues_server>(), kMachine, kWithRestart, "FILE",
    "nats-server 2.10 or later for Queues (default: nats-server on PATH)", 0, 0, {},
    accept_queues_server},

@@ -76,7 +76,7 @@ class EndpointSlices : public Controller {
   SelectorIndex selectors_;                                                      // by Service
   std::map<std::string, std::set<std::string>, std::less<>> slices_by_service_;  // names
   Zones zones_;
-  NodeNames unreachable_;
+  NodeNames reachable_;  // a deleted Node isn't: its Pods stay Ready until they are collected
 };
 
 EndpointSlices::EndpointSlices(Shared& shared)
@@ -142,13 +142,14 @@ void EndpointSlices::wake_services(const Object& pod, Revision revision, bool ur
 // list is complete, the Services' own events mark them.
 void EndpointSlices::on_node(const kit::Informer::Change& change) {
   auto state = [](const Object& node) {
-    return std::pair(node ? node.label(kZone) : std::nullopt, nodelifecycle::is_unreachable(node));
+    return std::pair(node ? node.label(kZone) : std::nullopt,
+                     node && !nodelifecycle::is_unreachable(node));
   };
-  auto [zone, unreachable] = state(change.now);
-  if (state(change.before) == std::pair(zone, unreachable)) return;
+  auto [zone, reachable] = state(change.now);
+  if (state(change.before) == std::pair(zone, reachable)) return;
   std::string name((change.now ? change.now : change.before).name());
   zone ? void(zones_[name] = *zone) : void(zones_.erase(name));
-  unreachable ? void(unreachable_.insert(name)) : void(unreachable_.erase(name));
+  reachable ? void(reachable_.insert(name)) : void(reachable_.erase(name));
   if (!nodes_.synced()) return;
   for (const Object& pod : pod_index_.on_node(name)) wake_services(pod, revision_of(change), true);
 }
@@ -187,8 +188,13 @@ void EndpointSlices::reconcile(kit::Pass& pass) {
     for (const Object& s : slices) pass.remove(s.key(), s.uid());
     return;
   }
-  Plan next = plan({service, pod_index_.selected(service.ns(), *selector), std::move(slices),
-                    zones_, unreachable_});
+  std::vector<Object> selected = pod_index_.selected(service.ns(), *selector);
+  NodeNames unreachable;
+  for (const Object& pod : selected) {
+    std::string_view node = node_of(pod);
+    if (!node.empty() && !reachable_.contains(node)) unreachable.emplace(node);
+  }
+  Plan next = plan({service, std::move(selected), std::move(slices), zones_, unreachable});
   std::string prefix = std::string(service.name()).substr(0, kMaxNameLength) + "-";
   for (boost::json::object& slice : next.create) {
     slice["metadata"].as_object()["name"] = prefix + ports_.random.suffix(kSuffix);

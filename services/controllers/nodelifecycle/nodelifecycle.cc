@@ -55,6 +55,7 @@ class NodeLifecycle : public Controller {
   void on_node(const kit::Informer::Change& change);
   void on_pod(const kit::Informer::Change& change);
   void on_lease(const kit::Informer::Change& change);
+  void on_settings(const kit::Informer::Change& change);
   void on_heartbeat(const bus::Message& message);
   void on_bus(bus::BusState state);
   void on_tick_timeout();
@@ -79,6 +80,7 @@ class NodeLifecycle : public Controller {
   kit::Informer& nodes_;
   kit::Informer& pods_;
   kit::Informer& volumes_;
+  kit::Informer& cluster_settings_;
   kit::Informer leases_;
   ObjectIndex& bound_;
   Heartbeats heartbeats_;
@@ -86,6 +88,7 @@ class NodeLifecycle : public Controller {
   TaintAges ages_;
   std::set<std::string, std::less<>> permitted_;  // nodes whose Pods may be evicted
   bool cancelled_ = false;                        // all nodes are unhealthy
+  bool replaces_early_ = false;
   bus::Instant last_tick_;
   kit::Recorder recorder_;
   kit::Reconciler node_reconciler_, pod_reconciler_;
@@ -102,6 +105,7 @@ NodeLifecycle::NodeLifecycle(Shared& shared)
       nodes_(shared.informers.of("", "nodes")),
       pods_(shared.informers.of("", "pods")),
       volumes_(shared.informers.of("", "persistentvolumes")),
+      cluster_settings_(shared.informers.of("kubus.io", "clustersettings")),
       leases_(shared.ports, shared.client,
               {.kind = &schema::builtin_kind("coordination.k8s.io", "leases"),
                .ns = std::string(kLeases)}),
@@ -120,6 +124,7 @@ NodeLifecycle::NodeLifecycle(Shared& shared)
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
   pods_.on_change([this](const kit::Informer::Change& c) { on_pod(c); });
   leases_.on_change([this](const kit::Informer::Change& c) { on_lease(c); });
+  cluster_settings_.on_change([this](const kit::Informer::Change& c) { on_settings(c); });
   leases_.start();
   heartbeat_subscription_ = ports_.bus.subscribe(shared.client.subjects().heartbeats("node"),
                                                  [this](bus::Message m) { on_heartbeat(m); });
@@ -220,6 +225,13 @@ void NodeLifecycle::on_pod(const kit::Informer::Change& change) {
   if (relevant) pod_reconciler_.add(key_of(change.now), revision_of(change));
 }
 
+void NodeLifecycle::on_settings(const kit::Informer::Change& change) {
+  replaces_early_ = replaces_pods_early(change.now);
+  for (const auto& [key, node] : nodes_.all()) {
+    if (is_unreachable(node)) node_reconciler_.add(key.second, revision_of(change));
+  }
+}
+
 void NodeLifecycle::wake_pods(std::string_view node, Revision revision) {
   bool relevant = !ages_.of(node).empty() ||
                   heartbeats_.presence(node, ports_.clock.now()) == Presence::kSilent;
@@ -257,11 +269,17 @@ void NodeLifecycle::request_permit(kit::Pass& pass, const Object& node) {
 
 bool NodeLifecycle::report_reach(kit::Pass& pass, const Object& node) {
   Reach verdict = reachability_ ? reachability_->verdict(node.name()) : Reach::kUndecided;
-  auto change = reach_change(node, verdict, ports_.clock.wall_seconds());
+  bool stopped = reachability_ && reachability_->has_stopped(node.name());
+  bool away = reachability_ && !stopped && reachability_->stays_away(node.name());
+  int64_t now = ports_.clock.wall_seconds();
+  auto change = reach_change(node, verdict, stopped, now);
+  // Until the setting is known, no death begins, and only a return ends one.
+  if (!change)
+    change = death_change(node, replaces_early_ || !cluster_settings_.synced(),
+                          away && replaces_early_, now);
   if (!change) return false;
-  recorder_.record(
-      change->unreachable ? kit::Recorder::Type::kWarning : kit::Recorder::Type::kNormal, node,
-      change->reason, change->message, "", pass.cause());
+  recorder_.record(change->is_true ? kit::Recorder::Type::kWarning : kit::Recorder::Type::kNormal,
+                   node, change->reason, change->message, "", pass.cause());
   pass.merge_patch(node.key(), std::move(change->status_patch), "status", node.uid(),
                    node.revision());
   return true;

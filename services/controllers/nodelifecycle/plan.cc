@@ -5,6 +5,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
+#include <cstdlib>
 #include <vector>
 
 #include "schemas/core/v1/node_generated.h"
@@ -13,6 +14,7 @@
 #include "services/common/host/node/kubelet_address.h"
 #include "services/common/host/node/wireguard.h"
 #include "services/controllers/values.h"
+#include "services/history/diagnosis/checks.h"
 
 namespace kubus::controllers::nodelifecycle {
 namespace {
@@ -22,7 +24,10 @@ namespace json = boost::json;
 constexpr std::string_view kNoSchedule = "NoSchedule", kNoExecute = "NoExecute";
 constexpr std::string_view kUnschedulable = "node.kubernetes.io/unschedulable";
 constexpr std::string_view kMachineUnreachable = "MachineUnreachable",
-                           kBlockedReason = "TunnelBlocked";
+                           kBlockedReason = "TunnelBlocked", kStoppedReason = "MachineStopped";
+constexpr std::string_view kMachineDead = "MachineDead";
+// A machine that fails again so soon after its return comes and goes.
+constexpr int64_t kUnsteadySeconds = 600;
 // The conditions that a kubelet reports.
 constexpr std::array<std::string_view, 4> kKubeletConditions = {"Ready", "MemoryPressure",
                                                                 "DiskPressure", "PIDPressure"};
@@ -70,10 +75,30 @@ json::object* find_condition(json::array& list, std::string_view type) {
   return nullptr;
 }
 
-bool is_marked_as_blocked(const Object& node) {
-  if (!is_unreachable(node)) return false;
-  json::array list = array_in(part_of(node, "status"), "conditions");
-  return text_in(*find_condition(list, kMachineUnreachable), "reason") == kBlockedReason;
+// Returns the reason of MachineUnreachable; "": that isn't True.
+std::string_view why_unreachable(const Object& node) {
+  const auto* found =
+      diagnosis::condition_in(node.as<core::v1::Node>()->status(), kMachineUnreachable, "True");
+  return found ? text_of(found->reason()) : "";
+}
+
+// Adds the patch that sets the condition of that type.
+ReachChange with_patch(ReachChange out, const Object& node, std::string_view type, int64_t now) {
+  json::object condition{{"type", type},
+                         {"status", out.is_true ? "True" : "False"},
+                         {"reason", out.reason},
+                         {"message", out.message},
+                         {"lastTransitionTime", time_text(now)}};
+  json::object status = part_of(node, "status");
+  json::array list = array_in(status, "conditions");
+  if (json::object* known = find_condition(list, type)) {
+    *known = std::move(condition);
+  } else {
+    list.push_back(std::move(condition));
+  }
+  out.status_patch =
+      json::serialize(json::object{{"status", json::object{{"conditions", std::move(list)}}}});
+  return out;
 }
 
 // "" : they are Unknown already.
@@ -109,6 +134,8 @@ std::vector<TaintKey> wanted_taints(const Object& node, bool unschedulable, bool
     out.push_back({key, kNoSchedule});
     if (evict && !ready.empty()) out.push_back({key, kNoExecute});
   }
+  if (ready != "Unknown" && condition_of(node, kMachineDead) == "True")
+    out.push_back({kUnreachable, kNoSchedule});
   for (const Pressure& p : kPressures) {
     bool blocked = p.condition == "NetworkUnavailable" && agents::is_tunnel_blocked(node);
     if (blocked || condition_of(node, p.condition) == "True") out.push_back({p.taint, kNoSchedule});
@@ -177,11 +204,12 @@ Reachability::Facts facts_of(const Object& node) {
           .in_tunnel_range = in_tunnel_range};
 }
 
-std::optional<ReachChange> reach_change(const Object& node, Reach verdict, int64_t now) {
+std::optional<ReachChange> reach_change(const Object& node, Reach verdict, bool stopped,
+                                        int64_t now) {
   // Its heartbeats don't take the tunnel, and so prove nothing about its Pods.
   bool blocked = verdict != Reach::kUnreachable && agents::is_tunnel_blocked(node);
   bool unreachable = blocked || verdict == Reach::kUnreachable;
-  bool was_blocked = is_marked_as_blocked(node);
+  bool was_blocked = why_unreachable(node) == kBlockedReason;
   if (blocked == was_blocked &&
       (blocked || verdict == Reach::kUndecided || unreachable == is_unreachable(node)))
     return std::nullopt;
@@ -192,26 +220,46 @@ std::optional<ReachChange> reach_change(const Object& node, Reach verdict, int64
     out.message =
         "It is behind NAT, and no machine answers in its WireGuard tunnel: Services avoid its "
         "Pods. `kubus doctor` names the UDP ports that it must reach";
+  } else if (unreachable && stopped) {
+    out.reason = kStoppedReason;
+    out.message = "The kubelet has ended, as at a shutdown, and " + facts_of(node).target.address +
+                  " answers no probe: Services avoid its Pods";
   } else if (unreachable) {
     out.reason = kMachineUnreachable;
     out.message = "The kubelet's heartbeats have stopped, and " + facts_of(node).target.address +
                   " answers no probe: Services avoid its Pods";
   }
-  json::object condition{{"type", kMachineUnreachable},
-                         {"status", unreachable ? "True" : "False"},
-                         {"reason", out.reason},
-                         {"message", out.message},
-                         {"lastTransitionTime", time_text(now)}};
-  json::object status = part_of(node, "status");
-  json::array list = array_in(status, "conditions");
-  if (json::object* known = find_condition(list, kMachineUnreachable)) {
-    *known = std::move(condition);
-  } else {
-    list.push_back(std::move(condition));
+  return with_patch(std::move(out), node, kMachineUnreachable, now);
+}
+
+bool replaces_pods_early(const Object& cluster_settings) {
+  return cluster_settings && flag_in(part_of(cluster_settings, "spec"), "replacePodsEarly");
+}
+
+std::optional<ReachChange> death_change(const Object& node, bool enabled, bool stays_away,
+                                        int64_t now) {
+  bool may_be_dead = enabled && is_unreachable(node);
+  if (condition_of(node, kMachineDead) == "True") {
+    if (may_be_dead) return std::nullopt;
+    return with_patch({false, "ReplacementEnded", "Its Pods are no longer replaced early", ""},
+                      node, kMachineDead, now);
   }
-  out.status_patch =
-      json::serialize(json::object{{"status", json::object{{"conditions", std::move(list)}}}});
-  return out;
+  if (!may_be_dead || !stays_away || why_unreachable(node) == kStoppedReason) return std::nullopt;
+  const auto* returned =
+      diagnosis::condition_in(node.as<core::v1::Node>()->status(), kMachineDead, "False");
+  // A time far ahead is from a wrong clock.
+  if (returned && std::abs(now - returned->last_transition_time().value_or(0)) < kUnsteadySeconds)
+    return std::nullopt;
+  return with_patch(
+      {true, std::string(kMachineDead),
+       "The machine still doesn't answer: Pods that may run twice get a replacement", ""},
+      node, kMachineDead, now);
+}
+
+bool is_dead(const Object& node) {
+  return is_unreachable(node) && condition_of(node, kMachineDead) == "True" &&
+         entry_with_key(get(node.as<core::v1::Node>()->spec(), &core::v1::NodeSpec::taints),
+                        kUnreachable) != nullptr;
 }
 
 std::string_view condition_of(const Object& node, std::string_view type) {

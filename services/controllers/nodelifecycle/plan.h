@@ -34,13 +34,24 @@ Plan plan(const Object& node, Presence presence, EvictionState eviction_state, i
 // Whether the condition MachineUnreachable is True: Services avoid the node's Pods.
 bool is_unreachable(const Object& node);
 Reachability::Facts facts_of(const Object& node);
-// A change of that condition.
+// A change of that condition, or of MachineDead.
 struct ReachChange {
-  bool unreachable = false;
+  bool is_true = false;
   std::string reason, message, status_patch;
 };
 // A machine behind NAT whose tunnel is blocked is unreachable too. nullopt: the condition stays.
-std::optional<ReachChange> reach_change(const Object& node, Reach verdict, int64_t now);
+// `stopped`: see Reachability::has_stopped().
+std::optional<ReachChange> reach_change(const Object& node, Reach verdict, bool stopped,
+                                        int64_t now);
+
+// Whether the ClusterSettings, which may be empty, have replacePodsEarly.
+bool replaces_pods_early(const Object& cluster_settings);
+// MachineDead begins if the machine `stays_away`, unless it was shut down or has only just returned
+// from the same state. It ends with MachineUnreachable, or when it is no longer `enabled`.
+std::optional<ReachChange> death_change(const Object& node, bool enabled, bool stays_away,
+                                        int64_t now);
+// Whether the node has MachineDead, and already the taint that keeps replacements away from it.
+bool is_dead(const Object& node);
 
 // The status of a condition; "" : the node lacks it.
 std::string_view condition_of(const Object& node, std::string_view type);

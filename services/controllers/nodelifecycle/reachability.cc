@@ -25,12 +25,20 @@ constexpr Millis kOpenFor{500};
 constexpr Millis kTestInterval{2000}, kTestSpacing{50};
 // After a fault of the bus or the network, machines don't return at the same moment.
 constexpr Millis kHoldFor{5000};
+// From the start of the first round in vain to the start of the last. After a cut of five seconds,
+// ARP may need another one.
+constexpr Millis kAwayAfter{7000};
 // A round has up to seven sockets. That of a dead machine takes all its ticks, so machines that may
 // have just died get more rounds: as many as may fail together.
 constexpr size_t kMaxRounds = 64, kMaxSuspectRounds = 512;
 constexpr size_t kOneFailureIn = 5;
 
 }  // namespace
+
+void Reachability::Machine::end_absence() {
+  unanswered_since.reset();
+  away = false;
+}
 
 bool Reachability::Machine::out() const {
   return verdict == Reach::kUndecided ? facts.marked : verdict == Reach::kUnreachable;
@@ -51,6 +59,7 @@ void Reachability::set_listening(bool listening) {
   timer_.reset();
   for (Machine& machine : machines_) {
     machine.round.reset();
+    machine.end_absence();
     machine.verdict = Reach::kUndecided;
   }
   held_until_ = ports_.clock.now() + kHoldFor;
@@ -71,6 +80,7 @@ void Reachability::put(std::string_view node, Facts facts) {
     machine.probed = facts.in_tunnel_range ? std::optional(ports_.clock.now()) : std::nullopt;
     machine.round.reset();
   }
+  if (facts.given_up) machine.end_absence();
   machine.facts = std::move(facts);
 }
 
@@ -91,7 +101,9 @@ void Reachability::heard(std::string_view node, bus::NodeHeartbeat heartbeat) {
   machine.heard = machine.reached = ports_.clock.now();
   machine.has_kubelet = true;
   machine.fast = heartbeat != bus::NodeHeartbeat::kOfOlderRelease;
-  machine.starting = heartbeat == bus::NodeHeartbeat::kStarting;
+  machine.stopped = heartbeat == bus::NodeHeartbeat::kStopping;
+  machine.starting = heartbeat == bus::NodeHeartbeat::kStarting || machine.stopped;
+  machine.end_absence();
   machine.missed = false;
   machine.open_since.reset();
   if (machine.round && machine.round->after_silence) machine.round.reset();
@@ -102,6 +114,16 @@ void Reachability::heard(std::string_view node, bus::NodeHeartbeat heartbeat) {
 Reach Reachability::verdict(std::string_view node) const {
   auto at = numbers_.find(std::string(node));
   return at == numbers_.end() ? Reach::kUndecided : machines_[at->second].verdict;
+}
+
+bool Reachability::has_stopped(std::string_view node) const {
+  auto at = numbers_.find(std::string(node));
+  return at != numbers_.end() && machines_[at->second].stopped;
+}
+
+bool Reachability::stays_away(std::string_view node) const {
+  auto at = numbers_.find(std::string(node));
+  return at != numbers_.end() && machines_[at->second].away;
 }
 
 void Reachability::decide(Machine& machine, Reach verdict) {
@@ -146,6 +168,9 @@ void Reachability::on_answer(Machine& machine, ProbeResult result, bus::Instant 
   machine.reached = now;
   machine.answers = true;
   machine.missed = machine.warned = false;
+  machine.end_absence();
+  // Kubelets of earlier releases don't announce their end.
+  if (result == ProbeResult::kPortClosed && machine.silent(now)) machine.stopped = true;
   if (!machine.out()) return;
   if (result == ProbeResult::kPortClosed) machine.starting = true;
   if (result != ProbeResult::kPortOpen || machine.starting) return;
@@ -179,6 +204,7 @@ void Reachability::advance(Machine& machine, const Census& census, bus::Instant 
     return;
   }
   if (suspect) few ? decide(machine, Reach::kUnreachable) : hold(now);
+  if (round.after_silence) extend_absence(machine, few && now >= held_until_);
   bool blocked = !round.after_silence && machine.fast && !machine.answers;
   if (blocked && !std::exchange(machine.warned, true)) {
     ports_.log.warn("node " + machine.name + " answers neither pings nor on " +
@@ -188,6 +214,14 @@ void Reachability::advance(Machine& machine, const Census& census, bus::Instant 
   }
   machine.round.reset();
   machine.probed = now;
+}
+
+// `is_exception`: few other machines are silent.
+void Reachability::extend_absence(Machine& machine, bool is_exception) {
+  bus::Instant began = machine.round->began;
+  if (!machine.unanswered_since) machine.unanswered_since = began;
+  bool away = is_exception && machine.out() && began - *machine.unanswered_since >= kAwayAfter;
+  if (!std::exchange(machine.away, away) && away) on_verdict_(machine.name);
 }
 
 void Reachability::hold(bus::Instant now) {
@@ -238,7 +272,7 @@ bus::Duration Reachability::start_rounds(const Census& census, bus::Instant now)
     std::span first(lot->due.data(), std::min({lot->due.size(), room, kMaxRounds}));
     std::ranges::partial_sort(lot->due, lot->due.begin() + std::ssize(first), {}, rank);
     for (Machine* machine : first) {
-      machine->round = Round{prober_.open(machine->facts.target), machine->silent(now)};
+      machine->round = Round{prober_.open(machine->facts.target), machine->silent(now), now};
       machine->round->probe->send();
     }
     if (lot->running + first.size() > 0) wait = kProbeTick;

@@ -42,12 +42,18 @@ class Reachability {
   void erase(std::string_view node);
   void heard(std::string_view node, bus::NodeHeartbeat heartbeat);
   Reach verdict(std::string_view node) const;
+  // Whether its kubelet ended before the machine fell silent, as at a shutdown.
+  bool has_stopped(std::string_view node) const;
+  // Whether it is unreachable, and this process has probed it in vain for longer than a short cut
+  // lasts, while most other machines answered. `on_verdict` is called when that begins.
+  bool stays_away(std::string_view node) const;
 
  private:
   // One probe with its repetitions.
   struct Round {
     std::unique_ptr<Probe> probe;
     bool after_silence = false;  // otherwise it only tests whether the machine answers probes
+    bus::Instant began;
     int ticks = 0;
   };
   struct Machine {
@@ -60,11 +66,15 @@ class Reachability {
     bool answers = false;      // probes get through
     bool warned = false;       // that they don't
     bool missed = false;       // it has been silent, and has missed several requests
+    bool stopped = false;      // see has_stopped()
+    bool away = false;         // see stays_away()
     bus::Instant heard;
     bus::Instant reached;  // by a heartbeat or an answer
     std::optional<bus::Instant> probed, open_since;
+    std::optional<bus::Instant> unanswered_since;  // the start of the first round in vain
     std::optional<Round> round;
 
+    void end_absence();
     bool out() const;
     bool silent(bus::Instant now) const;
   };
@@ -81,6 +91,7 @@ class Reachability {
   void on_answer(Machine& machine, ProbeResult result, bus::Instant now);
   Census take_census(bus::Instant now) const;
   void advance(Machine& machine, const Census& census, bus::Instant now);
+  void extend_absence(Machine& machine, bool is_exception);
   void hold(bus::Instant now);
   std::optional<bus::Instant> next_probe(const Machine& machine, const Census& census) const;
   // Returns the time until the next tick.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/pods/replacement.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/removal_order.h"
@@ -18,6 +19,9 @@ namespace json = boost::json;
 // them.
 constexpr bus::Duration kGrowthWait = std::chrono::milliseconds(10),
                         kMaxGrowthWait = std::chrono::seconds(1);
+
+// Limits the Pods of a set if another scheduler keeps placing replacements on dead machines.
+constexpr int64_t kMaxPodsPerReplica = 3;
 
 struct Counts {
   int64_t replicas = 0, labelled = 0, ready = 0, available = 0, terminating = 0;
@@ -38,6 +42,8 @@ class Planner {
     if (!o_.set.terminating()) {
       if (missing > 0) create(missing);
       if (missing < 0) remove(static_cast<size_t>(-missing));
+      if (missing == 0) renew_late_replacements();
+      if (!stranded_.empty()) remove_replaced();
     }
     count();
     report();
@@ -48,7 +54,7 @@ class Planner {
   void sort_pods() {
     for (const Object& p : o_.pods) {
       if (active(p)) {
-        active_.push_back(p);
+        (o_.stranded.contains(p.name()) ? stranded_ : active_).push_back(p);
       } else if (!pods::is_finished(p)) {
         ++counts_.terminating;
       }
@@ -57,14 +63,73 @@ class Planner {
 
   void create(int64_t missing) {
     Rejections rejections = rejections_among(o_.pods, now_);
-    plan_.create = static_cast<int>(std::max<int64_t>(0, missing - rejections.waiting));
+    int64_t present = std::ssize(active_) + std::ssize(stranded_);
+    int64_t count = std::min(missing - rejections.waiting, kMaxPodsPerReplica * wanted_ - present);
+    plan_.create = static_cast<int>(std::max<int64_t>(0, count));
+    choose_originals(count - std::max<int64_t>(0, wanted_ - present));
     plan_.retry_in = rejections.retry_in;
     plan_.remove = std::move(rejections.outdated);
+  }
+
+  static std::set<std::string_view> names_of(const std::vector<Object>& all) {
+    std::set<std::string_view> out;
+    for (const Object& p : all) out.insert(p.name());
+    return out;
+  }
+
+  // Chooses the stranded Pods for `count` new Pods: first those that have no replacement yet.
+  void choose_originals(int64_t count) {
+    if (count <= 0) return;
+    std::set<std::string_view> taken;
+    for (const Object& p : active_) taken.insert(pods::original_of(p));
+    plan_.replace = stranded_;
+    std::ranges::stable_partition(plan_.replace,
+                                  [&](const Object& p) { return !taken.contains(p.name()); });
+    plan_.replace.resize(static_cast<size_t>(count));
+  }
+
+  // Deletes a stranded Pod once its replacement is ready, or the set has enough Pods without it.
+  void remove_replaced() {
+    std::set<std::string_view> replaced, leaving = names_of(plan_.remove);
+    int64_t needed = wanted_;
+    for (const Object& p : active_) {
+      if (!ready(p) || o_.unreachable.contains(p.name()) || leaving.contains(p.name())) continue;
+      replaced.insert(pods::original_of(p));
+      --needed;
+    }
+    std::vector<Object> order = stranded_;
+    sort_for_removal(&order, now_);
+    // Stranded replacements count against the limit, so that they aren't created without end.
+    auto keeps = std::ranges::count_if(order, [&](const Object& p) {
+      return !replaced.contains(p.name()) && !o_.stranded.contains(pods::original_of(p));
+    });
+    for (const Object& p : order) {
+      bool spare = needed <= 0 || replaced.contains(p.name()) ||
+                   (!o_.stranded.contains(pods::original_of(p)) && keeps-- > needed);
+      if (spare && controller_of(p)) plan_.remove.push_back(p);
+    }
+  }
+
+  // A replacement preempts nothing. If it still has no node when its original is evicted, an
+  // ordinary Pod takes its place.
+  void renew_late_replacements() {
+    const json::object& meta = object_in(object_in(spec_, "template"), "metadata");
+    if (object_in(meta, "annotations").contains(pods::kReplacesAnnotation)) return;
+    for (const Object& p : active_) {
+      std::string_view original = node_of(p).empty() ? pods::original_of(p) : "";
+      if (!original.empty() && !o_.stranded.contains(original) && controller_of(p))
+        plan_.remove.push_back(p);
+    }
   }
 
   void remove(size_t count) {
     std::vector<Object> candidates = active_;
     sort_for_removal(&candidates, now_);
+    // After a machine's return, its Pods may not be Ready yet either.
+    std::set<std::string_view> names = names_of(active_);
+    std::ranges::stable_partition(candidates, [&](const Object& p) {
+      return !ready(p) && names.contains(pods::original_of(p));
+    });
     candidates.resize(count);
     // A Pod that is being adopted is deleted in the next pass.
     std::erase_if(candidates, [](const Object& p) { return !controller_of(p); });
@@ -74,7 +139,10 @@ class Planner {
   void count() {
     const json::object& labels =
         object_in(object_in(object_in(spec_, "template"), "metadata"), "labels");
-    counts_.replicas = static_cast<int64_t>(active_.size());
+    // A stranded Pod isn't ready, and counts as one with its replacement. Otherwise the pair would
+    // use up the surge of a rollout.
+    counts_.labelled = std::clamp<int64_t>(wanted_ - std::ssize(active_), 0, std::ssize(stranded_));
+    counts_.replicas = std::ssize(active_) + counts_.labelled;
     for (const Object& p : active_) {
       bool all = std::all_of(labels.begin(), labels.end(), [&](const auto& l) {
         return l.value().is_string() &&
@@ -145,7 +213,7 @@ class Planner {
   int64_t now_;
   const json::object& spec_;
   int64_t wanted_, min_ready_;
-  std::vector<Object> active_;
+  std::vector<Object> active_, stranded_;  // no Pod is in both
   Counts counts_;
   Plan plan_;
 };

@@ -4,7 +4,9 @@
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "bus/ports/clock.h"
@@ -18,11 +20,15 @@ struct Observed {
   const boost::json::object& value;  // the same, as JSON
   std::vector<Object> pods;          // its own, including those being adopted
   std::optional<PodFailure> failure;
+  // Names of active Pods whose machine doesn't answer, and of those among them that get an early
+  // replacement.
+  std::set<std::string_view> unreachable = {}, stranded = {};
 };
 
 struct Plan {
   std::vector<Object> remove;
   int create = 0;
+  std::vector<Object> replace;      // the stranded Pods that the last of the new ones replace
   std::string status_patch;         // "" : the status is current
   bool urgent = false;              // others wait for what the patch reports
   bus::Duration status_wait{};      // else: how long the patch waits for later changes

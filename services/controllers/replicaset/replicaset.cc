@@ -5,10 +5,13 @@
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
+#include "services/common/kinds/pods/replacement.h"
 #include "services/controllers/pod_control.h"
 #include "services/controllers/pod_owners.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/replicaset/plan.h"
+#include "services/controllers/replicaset/stranded.h"
+#include "services/controllers/values.h"
 
 namespace kubus::controllers::replicaset {
 
@@ -35,6 +38,7 @@ class ReplicaSets : public Controller {
   kit::Recorder recorder_;
   PodControl pod_control_;
   kit::Reconciler reconciler_;
+  std::optional<StrandedPods> stranded_;  // not for ReplicationControllers
 };
 
 ReplicaSets::ReplicaSets(Shared& shared, const schema::KindInfo& kind, const std::string& component)
@@ -50,6 +54,7 @@ ReplicaSets::ReplicaSets(Shared& shared, const schema::KindInfo& kind, const std
       pod_control_(shared, recorder_, [this](const std::string& key) { reconciler_.add(key); }),
       reconciler_(shared.ports, shared.client, {.name = kind.singular}, {&sets_, &pods_},
                   [this](kit::Pass& pass) { reconcile(pass); }) {
+  if (kind.builtin_resource() == "replicasets") stranded_.emplace(shared, reconciler_);
   sets_.on_change([this](const kit::Informer::Change& c) {
     if (!c.now && c.before) pod_control_.forget(key_of(c.before));
   });
@@ -70,9 +75,9 @@ void ReplicaSets::reconcile(kit::Pass& pass) {
   const json::object& value = whole.as_object();
   auto pods = owners_.claim(pass, set, value, active);
   if (!pods) return;
-  act(pass, set, value,
-      plan({set, value, *std::move(pods), pod_control_.failure(pass.key())},
-           ports_.clock.wall_seconds()));
+  Observed observed{set, value, *std::move(pods), pod_control_.failure(pass.key())};
+  if (stranded_) stranded_->find_in(pass, &observed);
+  act(pass, set, value, plan(observed, ports_.clock.wall_seconds()));
 }
 
 void ReplicaSets::act(kit::Pass& pass, const Object& set, const json::object& value,
@@ -83,7 +88,16 @@ void ReplicaSets::act(kit::Pass& pass, const Object& set, const json::object& va
   if (ns && ns.terminating()) {
     pass.again_after(kNamespaceRetry);
   } else if (plan.create > 0) {
-    pod_control_.create(pass, set, value, plan.create);
+    auto count = static_cast<size_t>(plan.create);
+    pod_control_.create(pass, set, count, [&](size_t i) {
+      json::object pod = pod_from_template(set, object_in(object_in(value, "spec"), "template"),
+                                           pod_control_.random_name(set));
+      if (size_t left = count - 1 - i; left < plan.replace.size()) {
+        make_object(make_object(pod, "metadata"), "annotations")[pods::kReplacesAnnotation] =
+            plan.replace[left].name();
+      }
+      return pod;
+    });
   }
   if (!plan.remove.empty()) pod_control_.remove(pass, set, plan.remove);
   bool waits = !plan.status_patch.empty() && !plan.urgent && pass.defer_status(plan.status_wait);

@@ -7,6 +7,7 @@
 #include "schemas/batch/v1/batch_generated.h"
 #include "schemas/core/v1/replication_generated.h"
 #include "schemas/lib/base/phrases.h"
+#include "services/common/kinds/pods/replacement.h"
 #include "services/history/diagnosis/checks.h"
 
 namespace kubus::diagnosis {
@@ -164,8 +165,26 @@ class WorkloadReader {
     out.container = state->container;
     out.message = state->message;
     refine(&out);
+    blame_dead_machine(&out, count);
     describe(&out, count, state->ends);
     return out;
+  }
+
+  // An early replacement without room or image takes nothing away: the fault is the lost node.
+  void blame_dead_machine(Finding* out, int count) {
+    std::string name(pods::original_of(out->pod));
+    bool waits = out->reason == Reason::kUnschedulable || out->reason == Reason::kImageUnavailable;
+    if (name.empty() || !waits || kind_ != "Deployment") return;
+    Object original = view_.find({&out->pod.kind(), out->subject.ns, name}).value_or(Object());
+    if (!original || original.terminating()) return;
+    std::string node = original.field("spec.nodeName").value_or("");
+    out->message = fmt::format("its node {} doesn't answer, and its replacement {}: {}", node,
+                               predicate_of(out->reason).one, out->message);
+    out->reason = Reason::kNodeLost;
+    out->related = {&schema::builtin_kind("", "Node"), "", node};
+    live_ -= count;
+    // The originals stay Ready until their node is NotReady.
+    if (state_of(original, view_.moment()).working) working_ = std::max(0, working_ - count);
   }
 
   // Adds what other objects show about the witness.

@@ -6,7 +6,9 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/controllers/controllers.h"
+#include "services/controllers/nodelifecycle/plan.h"
 #include "services/rehearsal/fork/kubelets.h"
 #include "services/rehearsal/fork/platform.h"
 #include "services/rehearsal/fork/reviewers.h"
@@ -135,12 +137,14 @@ Status Fork::Parts::start_components() {
       scheduler::SchedulerOptions{.client = {cluster, Actor("scheduler")},
                                   .identity = holder_of(*snapshot, "kube-scheduler"),
                                   .lease_ttl = kLeaseTime});
-  controllers = std::make_unique<controllers::Controllers>(
-      world.add_host("controllers").ports(),
-      controllers::Options{.client = {cluster, Actor("controllers")},
-                           .identity = holder_of(*snapshot, "kube-controller-manager"),
-                           .lease_ttl = kLeaseTime,
-                           .names = rehearsed_controllers()});
+  controllers::Options chosen{.client = {cluster, Actor("controllers")},
+                              .identity = holder_of(*snapshot, "kube-controller-manager"),
+                              .lease_ttl = kLeaseTime,
+                              .names = rehearsed_controllers()};
+  if (controllers::nodelifecycle::replaces_pods_early(snapshot->find(settings::key())))
+    chosen.settings.prober = kubelets.get();
+  controllers = std::make_unique<controllers::Controllers>(world.add_host("controllers").ports(),
+                                                           std::move(chosen));
   return {};
 }
 

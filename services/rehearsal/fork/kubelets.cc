@@ -1,10 +1,13 @@
 #include "services/rehearsal/fork/kubelets.h"
+#include "bus/node_heartbeat.h"
+#include "services/common/host/node/kubelet_address.h"
 
 #include <boost/json/serialize.hpp>
 
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/volumes/volume_keeper.h"
+#include "bus/kit/requests.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/ip.h"
@@ -15,6 +18,7 @@
 #include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::rehearsal {
@@ -25,6 +29,8 @@ using core::v1::PodSpec;
 
 // The node lifecycle counts a node as unhealthy after 20 s of silence.
 constexpr bus::Duration kHeartbeatInterval = std::chrono::seconds(15);
+// After a loss, enough for the controllers to find the machine dead.
+constexpr int kFastHeartbeats = 15;
 // To start a Pod, to do the work of a Job's Pod, and to end a Pod.
 constexpr bus::Duration kStepTime = std::chrono::seconds(1);
 // A brisk step takes a random time up to this, because the order in which machines finish decides
@@ -62,6 +68,17 @@ std::vector<std::string> reported_addresses(const Object& pod) {
   return out;
 }
 
+class StandInProbe : public controllers::nodelifecycle::Probe {
+ public:
+  using ProbeResult = controllers::nodelifecycle::ProbeResult;
+  explicit StandInProbe(bool answers) : answers_(answers) {}
+  void send() override {}
+  ProbeResult result() override { return answers_ ? ProbeResult::kEcho : ProbeResult::kNothing; }
+
+ private:
+  bool answers_;
+};
+
 }  // namespace
 
 struct Kubelets::Node {
@@ -92,10 +109,13 @@ Kubelets::Kubelets(bus::Ports ports, const ClusterName& cluster, const Present& 
     nodes_.emplace(node.name(),
                    new Node{std::string(node.name()), subjects_.heartbeat("node", node.name()),
                             alive, ready == "True"});
+    by_address_.emplace(kubelet_address(*node.as<core::v1::Node>()).address,
+                        nodes_.find(node.name())->second.get());
   }
   for (const Object& pod : snapshot.objects(schema::builtin_kind("", "pods"))) adopt(pod);
   for (const Object& volume : snapshot.objects(schema::builtin_kind("", "persistentvolumes")))
     on_volume(volume);
+  for (const Object& move : snapshot.objects(moves::kind())) on_move(move);
   heartbeat_timer_ = ports_.clock.after(kStepTime, [this] { send_heartbeats(); });
 }
 
@@ -126,19 +146,33 @@ void Kubelets::adopt(const Object& pod) {
   step_soon(pod.key());
 }
 
-// The heartbeats are those of earlier releases, which need not come each second.
+// Except after a loss, the heartbeats are those of earlier releases, which need not come each
+// second.
 void Kubelets::send_heartbeats() {
-  heartbeat_timer_ = ports_.clock.after(kHeartbeatInterval, [this] { send_heartbeats(); });
+  bool fast = fast_heartbeats_ > 0;
+  if (fast) --fast_heartbeats_;
+  Buffer heartbeat = fast ? bus::encode_node_heartbeat(false) : Buffer();
+  heartbeat_timer_ = ports_.clock.after(fast ? bus::kNodeHeartbeatInterval : kHeartbeatInterval,
+                                        [this] { send_heartbeats(); });
   for (const auto& [name, node] : nodes_) {
-    if (node->alive) ports_.bus.publish(node->heartbeat, {});
+    if (node->alive) ports_.bus.publish(node->heartbeat, heartbeat);
   }
 }
 
 void Kubelets::stop(const std::string& node) {
   auto found = nodes_.find(node);
   if (found == nodes_.end()) return;
+  fast_heartbeats_ = kFastHeartbeats;
+  send_heartbeats();
   found->second->alive = false;
   found->second->volumes.reset();
+}
+
+std::unique_ptr<controllers::nodelifecycle::Probe> Kubelets::open(
+    const controllers::nodelifecycle::ProbeTarget& target) {
+  auto [first, last] = by_address_.equal_range(target.address);
+  return std::make_unique<StandInProbe>(
+      std::any_of(first, last, [](const auto& entry) { return entry.second->alive; }));
 }
 
 Kubelets::Node* Kubelets::working_node(std::string_view name) {
@@ -172,6 +206,7 @@ void Kubelets::on_change(const Object& before, const Object& now) {
   if (resource == "nodecredentials" && !now) return stop(std::string(any.name()));
   if (resource == "volumeattachments") return retry_waiting("");
   if (resource == "persistentvolumes" && now) return on_volume(now);
+  if (resource == "volumemoves" && now) return on_move(now);
   if (resource == "configmaps" || resource == "secrets" || resource == "persistentvolumeclaims")
     retry_waiting(any.ns());
 }
@@ -207,6 +242,16 @@ void Kubelets::on_volume(const Object& volume) {
   node->volumes = std::make_unique<kubelet::VolumeKeeper>(ports_, *node->client, *node->recorder,
                                                           node->name, "");
   node->volumes->start();
+}
+
+// A copy takes no time. The controller still waits for the Pods to end.
+void Kubelets::on_move(const Object& object) {
+  moves::Move move(object);
+  Node* node = working_node(move.source);
+  std::string state(move.phase == moves::kStopping ? moves::kVerified : moves::kCopied);
+  if (node != nullptr && move.is_active() && move.copy.state != state)
+    client_of(*node).call(moves::report_request(object, {state}),
+                          [](const Result<kit::Answer>&) {});
 }
 
 // Like a real kubelet, it brings the labels and taints of its options, and none that others added.

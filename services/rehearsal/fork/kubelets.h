@@ -8,20 +8,24 @@
 #include <string>
 
 #include "bus/kit/client.h"
+#include "services/controllers/nodelifecycle/prober.h"
 #include "services/rehearsal/fork/precedents.h"
 
 namespace kubus::rehearsal {
 
-class Kubelets {
+class Kubelets : public controllers::nodelifecycle::Prober {
  public:
   Kubelets(bus::Ports ports, const ClusterName& cluster, const Present& present, bool brisk);
-  ~Kubelets();
+  ~Kubelets() override;
   Kubelets(const Kubelets&) = delete;
 
   // Call with each change, once `present` has it. `before` or `now` may be empty.
   void on_change(const Object& before, const Object& now);
   // The node's kubelet stops for good.
   void stop(const std::string& node);
+  // An address answers while one of its kubelets runs.
+  std::unique_ptr<controllers::nodelifecycle::Probe> open(
+      const controllers::nodelifecycle::ProbeTarget& target) override;
 
  private:
   struct Node;
@@ -41,6 +45,7 @@ class Kubelets {
   kit::Client& client_of(Node& node);
   void on_pod(const Object& before, const Object& now);
   void on_volume(const Object& volume);
+  void on_move(const Object& object);
   void register_again(const Object& deleted);
   void release_volumes(Node& node);
   void retry_waiting(std::string_view ns);
@@ -64,6 +69,8 @@ class Kubelets {
   std::set<ObjectKey> waiting_;
   std::map<std::string, int> completions_;         // by the uid of the Job
   std::set<std::string, std::less<>> open_gates_;  // that some Pod of the snapshot has passed
+  std::multimap<std::string, const Node*> by_address_;
+  int fast_heartbeats_ = 0;  // that are still to be sent
   std::unique_ptr<bus::Timer> heartbeat_timer_;
 };
 

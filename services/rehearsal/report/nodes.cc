@@ -6,10 +6,13 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/kinds/pods/eviction.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/only_copies.h"
 #include "services/rehearsal/report/trial.h"
 
 namespace kubus::rehearsal {
@@ -111,6 +114,42 @@ Status evict_all(Trial& trial, const std::string& node, const std::vector<Object
   return {};
 }
 
+// Like `kubus drain --volumes`. Returns whether all claims have moved.
+Result<bool> rehearse_moves(Trial& trial, const plan::Question& question) {
+  const schema::KindInfo& claims = schema::builtin_kind("", "persistentvolumeclaims");
+  std::set<ObjectKey> moved;
+  for (const plan::ClaimMove& one : question.drain.moves) {
+    ObjectKey key{&claims, one.ns, one.claim};
+    if (moved.contains(key)) continue;
+    boost::json::object body = moves::new_move(one.claim, one.to);
+    make_object(body, "spec")["force"] = question.drain.force;
+    make_object(body, "spec")["deleteEmptyDirData"] = question.drain.delete_emptydir_data;
+    auto request = kit::create_request(moves::kind(), one.ns, body, {});
+    auto answer = request ? trial.user().call(*std::move(request)) : request.error();
+    if (!answer) return answer.error();
+    auto object = inquiry::object_in(*answer, moves::kind(), answer->outcome().object());
+    for (int i = 0; object && !moves::Move(*object).has_ended() && i < kEvictionAttempts; ++i) {
+      if (Status ran = trial.fork.run_for(pods::kEvictionRetry); !ran) return ran.error();
+      object = inquiry::read_object(trial.fork.admin(), object->key());
+    }
+    if (!object) return object.error();
+    moves::Move move(*object);
+    if (move.phase != moves::kSucceeded) {
+      trial.note("DrainBlocked", Level::kProblem, key,
+                 fmt::format("The drain {} stop at the move of {}: {}.", kWould, trial.name(key),
+                             printable(move.message)));
+      return false;
+    }
+    for (const moves::Volume& volume : move.volumes) {
+      key.name = volume.claim;
+      moved.insert(key);
+      std::string text = fmt::format("{} {} move to {}.", trial.name(key), kWould, move.target);
+      trial.note("VolumeMoved", Level::kInfo, key, text).consequence.reason = move.target;
+    }
+  }
+  return true;
+}
+
 void note_control_plane(Trial& trial, const std::string& node) {
   std::vector<Object> members =
       trial.list(schema::builtin_kind("", "nodes"), "", kControlPlaneRole);
@@ -133,6 +172,22 @@ void note_control_plane(Trial& trial, const std::string& node) {
        "the loss of the control plane. The other consequences assume that it still works."});
 }
 
+Status note_claims_on(Trial& trial, const std::string& node) {
+  auto copies = inquiry::only_copies_on(trial.user(), node);
+  if (!copies && copies.error().code != Code::kForbidden) return copies.error();
+  if (!copies) {
+    trial.note("OnlyCopyLost", Level::kInfo, key_of_node(node),
+               fmt::format("You may not read which claims have their only copy on {}.", node));
+    return {};
+  }
+  for (const inquiry::OnlyCopy& copy : *copies) {
+    trial.note("OnlyCopyLost", Level::kWarning, copy.claim,
+               fmt::format("{} has its only copy on {}. {}.", trial.name(copy.claim), node,
+                           copy.sentence));
+  }
+  return {};
+}
+
 }  // namespace
 
 bool carries_store(const Object& node) {
@@ -152,7 +207,10 @@ Status drain_node(Trial& trial, const plan::Question& question) {
     if (action == Action::kEvict) victims.push_back(pod);
     if (action == Action::kRefuse) trial.refuse(pod.key(), fmt::format("the Pod {}", why));
   }
-  return trial.refusals.empty() ? evict_all(trial, question.node, victims) : Status();
+  if (!trial.refusals.empty()) return {};
+  auto moved = rehearse_moves(trial, question);
+  if (!moved) return refuse_or_fail(trial, key_of_node(question.node), moved.error());
+  return *moved ? evict_all(trial, question.node, victims) : trial.fork.run_to_rest();
 }
 
 Status lose_node(Trial& trial, const std::string& node) {
@@ -166,6 +224,10 @@ Status lose_node(Trial& trial, const std::string& node) {
       return refuse_or_fail(trial, pod.key(), permitted.error());
   }
   note_control_plane(trial, node);
+  if (Status noted = note_claims_on(trial, node); !noted) return noted;
+  std::vector<Object> slices =
+      trial.list(schema::builtin_kind("discovery.k8s.io", "endpointslices"), "");
+  trial.record.lose(node, slices, trial.fork.admin().now_ns());
   if (Status lost = trial.fork.lose(node); !lost) return lost;
   return trial.fork.run_to_rest();
 }

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/pods/replacement.h"
 #include "services/controllers/pods.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/object_reads.h"
@@ -38,6 +39,7 @@ Note& note_about_pods(Trial& trial, std::string_view type, Level level, const Ob
 
 struct Turnover {
   uint64_t started = 0, preempted = 0, evicted = 0, deleted = 0;
+  int64_t replaced_at = 0;  // when the last early replacement became ready, in unix seconds
 };
 
 void count_pod(const Span& span, Turnover* turnover) {
@@ -47,6 +49,9 @@ void count_pod(const Span& span, Turnover* turnover) {
             diagnosis::condition_in(pod.as<core::v1::Pod>()->status(), "Ready", "True") != nullptr);
   };
   if (!span.is_leaving() && has_started(span.last) && !has_started(span.first)) ++turnover->started;
+  if (!span.first && !pods::original_of(span.last).empty())
+    turnover->replaced_at =
+        std::max(turnover->replaced_at, controllers::ready_since(span.last).value_or(0));
   if (!span.is_removed() || pods::is_finished(span.first) ||
       span.first.field("spec.nodeName").value_or("").empty())
     return;
@@ -78,7 +83,14 @@ void note_turnover(Trial& trial, const ObjectKey& workload, Turnover t) {
   note("PodsPreempted", Level::kWarning, t.preempted, "be preempted");
   note("PodsEvicted", Level::kWarning, t.evicted - moved, "be evicted, and start nowhere else");
   note("PodsMoved", Level::kInfo, moved, "move to another node");
-  note("PodsReplaced", Level::kInfo, replaced, "be replaced");
+  if (t.replaced_at != 0 && !trial.lost_node.empty()) {
+    // Conditions have whole seconds.
+    int64_t missing_ns = (t.replaced_at + 1) * std::nano::den - trial.record.lost_ns;
+    note("PodsMoved", Level::kInfo, replaced,
+         "move to another node, and be missing " + for_how_long(missing_ns));
+  } else {
+    note("PodsReplaced", Level::kInfo, replaced, "be replaced");
+  }
   if (workload.kind == &pod_kind() && trial.written.contains(workload)) return;
   note("PodsDeleted", Level::kInfo, t.deleted - replaced, "be deleted");
   note("PodsCreated", Level::kInfo, t.started, "start");

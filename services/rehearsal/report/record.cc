@@ -32,7 +32,7 @@ bool lacks_room(const Object& pod) {
 }
 
 void add_slice(const Object& slice, int64_t time_ns, int sign, Record* record) {
-  int ready = ready_endpoints(slice);
+  int ready = record->backends_in(slice);
   auto service = ready > 0 ? slice.label("kubernetes.io/service-name") : std::nullopt;
   if (!service) return;
   auto& steps = record->backends[{&schema::builtin_kind("", "services"), std::string(slice.ns()),
@@ -54,9 +54,22 @@ void add_problem(const Object& previous, const Object& now, int64_t time_ns, Rec
 }  // namespace
 
 int ready_endpoints(const Object& slice) {
+  return Record().backends_in(slice);
+}
+
+void Record::lose(const std::string& node, const std::vector<Object>& slices, int64_t time_ns) {
+  for (const Object& slice : slices) add_slice(slice, time_ns, -1, this);
+  lost_node = node;
+  lost_ns = time_ns;
+  for (const Object& slice : slices) add_slice(slice, time_ns, 1, this);
+}
+
+int Record::backends_in(const Object& slice) const {
   if (!slice) return 0;
   int out = 0;
   for (const auto* endpoint : Elements(slice.as<discovery::v1::EndpointSlice>()->endpoints())) {
+    // The store's own endpoints have no node.
+    if (!lost_node.empty() && text_of(endpoint->node_name()) == lost_node) continue;
     if (get(endpoint->conditions(), &discovery::v1::EndpointConditions::ready).value_or(true))
       ++out;
   }

@@ -43,12 +43,18 @@ struct Record {
   void add(const kit::EventView& event, const Object& previous);
   // Returns the spans of one kind, in the order of their keys.
   std::vector<const Span*> of(const schema::KindInfo& kind) const;
+  // From now on, endpoints on that node are no backends, although a Service keeps its last ones.
+  void lose(const std::string& node, const std::vector<Object>& slices, int64_t time_ns);
+  // Returns the number of ready endpoints of a slice that aren't on that node.
+  int backends_in(const Object& slice) const;
 
   // By key and uid. Without Events, Leases, EndpointSlices and Problems.
   std::map<std::pair<ObjectKey, std::string>, Span> spans;
   std::map<ObjectKey, std::vector<BackendStep>> backends;  // by Service
   std::map<ObjectKey, ProblemHistory> problems;            // by the Problem's key
   Revision revision;                                       // of the last event
+  std::string lost_node;
+  int64_t lost_ns = 0;
   bool changed_permissions = false;
   bool met_scarcity = false;  // a Pod has fitted on no node, at least for a moment
 };

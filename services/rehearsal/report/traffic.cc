@@ -247,7 +247,7 @@ void note_backends(Trial& trial) {
     int ready = 0;
     for (const Object& slice :
          trial.list(slices, service.ns, "kubernetes.io/service-name=" + service.name))
-      ready += ready_endpoints(slice);
+      ready += trial.record.backends_in(slice);
     Gap gap = gap_in(steps, ready);
     if (!gap.lasts && gap.longest_ns == 0) continue;
     std::string routes = routes_to(trial, service);

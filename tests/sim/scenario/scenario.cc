@@ -28,7 +28,10 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"statefulset", {P::kSetup, {}, {"replicas", "cpu"}}},
       {"daemonset", {P::kSetup, {}, {"cpu"}}},
       {"service", {P::kSetup, {}, {}}},
+      {"replace-early", {P::kSetup, {}, {}}},
       {"cronjob", {P::kSetup, {"deadline"}, {}}},
+      {"databases", {P::kSetup, {"every"}, {}}},
+      {"moves", {P::kWorkload, {"every"}, {}}},
       {"jobs", {P::kWorkload, {"every"}, {"completions", "parallelism"}}},
       {"label", {P::kWorkload, {"every"}, {}}},
       {"roll", {P::kWorkload, {"every"}, {"bad"}}},
@@ -250,6 +253,9 @@ Status take(Step step, Scenario* out) {
   if (Status s = check_step(step, found->second); !s) return s;
   if (step.word == "machines" && out->cluster.members < 2)
     return at(step.line, "machines needs a cluster with several members");
+  out->cluster.volumes |= step.word == "databases";
+  if (step.word == "moves" && (!out->cluster.volumes || out->cluster.nodes < 2))
+    return at(step.line, "moves needs databases and several nodes");
   auto is_subscribed = [&](const RouteSpec& r) {
     return r.name == step.name() && r.to == RouteSpec::To::kSubscription;
   };

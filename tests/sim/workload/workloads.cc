@@ -3,6 +3,8 @@
 #include <boost/json/serialize.hpp>
 #include <set>
 
+#include "tests/sim/checkers/replacement_rules.h"
+#include "tests/sim/workload/moves.h"
 #include "tests/sim/workload/user.h"
 #include "tests/sim/workload/variety.h"
 
@@ -37,6 +39,26 @@ class Deployer : public User {
     again_ = ports_.clock.after(std::chrono::seconds(1), [this] { act(); });
   }
   std::unique_ptr<bus::Timer> again_;
+};
+
+// Turns on the early replacement of Pods as a machine does, and checks it.
+class EarlyReplacer : public User {
+ public:
+  EarlyReplacer(Stage& stage, const Step& step)
+      : User(stage, "user-settings", step, "supervisor"),
+        rules_(stage.cluster, stage.chronicle, stage.story) {
+    act();
+  }
+
+ private:
+  void act() override {
+    create("kubus.io", "clustersettings", "",
+           {{"metadata", {{"name", "cluster"}}}, {"spec", {{"replacePodsEarly", true}}}},
+           [this](const Result<Object>& made) {
+             if (!made) stage_.story.wrong("replacements", made.error().message);
+           });
+  }
+  ReplacementRules rules_;
 };
 
 // Sets new images, sometimes one that doesn't exist; the last one does.
@@ -266,6 +288,8 @@ class Registrar : public User {
 }  // namespace
 
 std::unique_ptr<User> make_setup(Stage& stage, const Step& step) {
+  if (step.word == "replace-early") return std::make_unique<EarlyReplacer>(stage, step);
+  if (step.word == "databases") return make_databases(stage, step);
   if (step.word == "cronjob") return make_cron_job_user(stage, step);
   return std::make_unique<Deployer>(stage, step);
 }
@@ -285,6 +309,7 @@ std::vector<std::unique_ptr<User>> make_users(Stage& stage, const Step& step) {
   if (step.word == "secrets") out = make_keepers(stage, step);
   if (step.word == "sources") out.push_back(make_source_user(stage, step));
   if (step.word == "machines") out.push_back(make_machine_administrator(stage, step));
+  if (step.word == "moves") out.push_back(make_mover(stage, step));
   if (step.word == "rekey") out.push_back(make_locksmith(stage, step));
   if (step.word == "backup") out.push_back(make_saver(stage, step));
   if (step.word == "webhook" || step.word == "policy" || step.word == "definition")

@@ -5,6 +5,7 @@
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/pods/replacement.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -175,6 +176,8 @@ DemandPtr Demands::of(const Object& pod, const PodGroup& group, Names& names,
   const PodSpec* spec = pod.as<core::v1::Pod>()->spec();
   demand->load = load_of(pod, names);
   if (spec) NeedsCompiler(*spec, names).run(demand.get());
+  // The original may only be cut off, and still serve.
+  if (!pods::original_of(pod).empty()) demand->preempts = false;
   add_inter_pod_rules(spec, group, pod_groups, demand.get());
   signature_.clear();
   signature_.add(static_cast<const Needs&>(*demand));
