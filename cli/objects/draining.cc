@@ -6,6 +6,7 @@
 
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
+#include "cli/volumes/moving.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/kinds/pods/eviction.h"
 
@@ -63,8 +64,7 @@ Status evict(Session& session, const Object& pod, int64_t grace, const Deadline&
 
 }  // namespace
 
-void declare_drain_options(Options* options) {
-  options->flag("ignore-daemonsets", "Leave the Pods of DaemonSets running");
+void declare_eviction_options(Options* options) {
   options->flag("force", "Also evict Pods without a controller, which nothing replaces");
   options->flag("delete-emptydir-data",
                 "Also evict Pods with emptyDir volumes, whose data is lost");
@@ -72,15 +72,26 @@ void declare_drain_options(Options* options) {
       ->number("grace-period", "SECONDS", "Time for containers to stop; -1: as each Pod specifies",
                -1)
       .range(-1, INT32_MAX);
+}
+
+void declare_drain_options(Options* options) {
+  options->flag("ignore-daemonsets", "Leave the Pods of DaemonSets running");
+  declare_eviction_options(options);
   options->text("pod-selector", "SELECTOR", "Evict only Pods with these labels");
   add_timeout_option(options, "0");
 }
 
 Status drain_node(Session& session, const std::string& node, const OptionValues& options,
-                  const Deadline& deadline) {
+                  const Deadline& deadline, bool volumes) {
   if (Status s = set_unschedulable(session, node, true); !s) return s;
   auto pods = to_evict(session, node, options);
   if (!pods) return pods.error();
+  if (volumes) {
+    if (Status s = move_claims(session, node, options, deadline); !s) return s;
+    pods = to_evict(session, node, options);
+    if (!pods) return pods.error();
+  }
+  warn_of_stranded(session, node, *pods);
   int64_t grace = options.number("grace-period");
   for (const Object& pod : *pods) {
     std::printf("evicting pod %s/%s\n", std::string(pod.ns()).c_str(),

@@ -14,6 +14,7 @@
 #include "cli/output/style.h"
 #include "cli/plan/asking.h"
 #include "cli/plan/helm_upgrade.h"
+#include "cli/volumes/moving.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
 #include "services/history/undo/undo.h"
@@ -39,6 +40,7 @@ void declare(Options* options) {
   options->flag("ignore-daemonsets", "With drain: leave the Pods of DaemonSets running");
   options->flag("force", "With drain: also evict Pods without a controller");
   options->flag("delete-emptydir-data", "With drain: also evict Pods with emptyDir volumes");
+  options->flag("volumes", "With drain: move the local claims, and show their sizes and the room");
   options->text("pod-selector", "SELECTOR", "With drain: evict only Pods with these labels");
   options->text("output,o", "FORMAT", "text, json or markdown", "text");
 }
@@ -71,8 +73,11 @@ Status check_options(const Invocation& call, std::string_view form) {
                                   {"each", "lose"},
                                   {"ignore-daemonsets", "drain"},
                                   {"force", "drain"},
+                                  {"volumes", "drain"},
                                   {"delete-emptydir-data", "drain"},
                                   {"pod-selector", "drain"}};
+  if (call.options.flag("volumes") && call.options.given("pod-selector"))
+    return Error(Code::kBadRequest, "--volumes can't be combined with --pod-selector");
   for (const Use& use : kUses) {
     if (form == use.form || form == use.other_form || !call.options.given(use.option)) continue;
     if (form == kCompose && use.option == "filename") continue;
@@ -249,10 +254,18 @@ Status run(const Invocation& typed) {
   if (form == "undo" && question->revision == 0)
     added = find_last_change(**session, call, &*question);
   if (!added) return added;
+  auto claims =
+      call.options.flag("volumes") ? measure_claims(**session, question->node) : NodeClaims();
+  if (!claims) return claims.error();
+  question->drain.moves = claims->moves;
   std::string json;
   auto answer = is_release ? plan_release(**session, call, *manifests, &json)
                            : ask_for_plan(**session, call, *question, &json);
   if (!answer) return answer.error();
+  if (!claims->moves.empty()) {
+    add_sizes(*claims, &*answer);
+    json = boost::json::serialize(plan::answer_json(*answer));
+  }
   name_sources(*manifests, &*answer);
   print(call, *answer, json);
   typed.exit_code = exit_code_of(call, *answer);

@@ -25,6 +25,7 @@
   X(oldimages)               \
   X(volumes)                 \
   X(volumeattachments)       \
+  X(volumemoves)             \
   X(autoscaler)              \
   X(tokens)                  \
   X(certificates)            \

@@ -1,12 +1,17 @@
 // The part of StreamService that serves past logs, usage and requests.
 #include <fmt/format.h>
+#include <filesystem>
 
 #include <map>
 
 #include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/stream/stream_service.h"
+#include "agents/kubelet/volumes/disk_use.h"
+#include "bus/kit/reports.h"
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/storage/moves.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -32,6 +37,23 @@ Result<std::string> log_at(const std::vector<RunLog>& logs, const wire::StreamCo
 
 }  // namespace
 
+// Returns the table Usage with the room for moves, and perhaps the sizes of the volumes. Blocks.
+static std::string measure_volumes(const std::string& state_dir, bool with_sizes) {
+  namespace fs = std::filesystem;
+  std::error_code code;
+  std::string all = state_dir + "/volumes";
+  boost::json::object out;
+  fs::space_info disk = fs::space(fs::exists(all, code) ? all : state_dir, code);
+  if (!code) out["room"] = disk.available;
+  for (fs::directory_iterator at(all, code), end; with_sizes && !code && at != end;
+       at.increment(code))
+    make_array(out, "volumes")
+        .push_back(boost::json::object{{"name", at->path().filename().string()},
+                                       {"bytes", size_below(at->path()).bytes}});
+  Buffer table = kit::encode_report(kit::Report::kUsage, out);
+  return {table.begin(), table.end()};
+}
+
 void StreamService::serve_kept(const Command& c, Opened opened) {
   auto query = kept::Query::from(c->connect->command);
   if (!query) return opened->end({Error(Code::kBadRequest, "the query is malformed")});
@@ -45,6 +67,14 @@ void StreamService::serve_kept(const Command& c, Opened opened) {
     client->write(stream::Channel::kOut, *text);
     client->end({});
   };
+  bool sizes = c->connect->container == moves::kAskSizes;
+  if (query->of_node && (sizes || c->connect->container == moves::kAskRoom)) {
+    auto text = std::make_shared<std::string>();
+    return ports_.workers.run(
+        "volume-sizes",
+        [text, sizes, dir = identity_.state_dir] { *text = measure_volumes(dir, sizes); },
+        lifetime_.bind([send, text] { send(*text); }));
+  }
   if (c->operation == kept::kUsage)
     return keeper_->read_usage(c->namespace_, *query, c->connect->since, send);
   keeper_->read_requests(

@@ -143,23 +143,4 @@ backups::Job job_for(backups::Job::Action action, const LocalClaim& local) {
           .bytes = storage::capacity_of(local.volume).units()};
 }
 
-boost::json::object moved_volume(const Object& volume, const Object& node, bool adopt) {
-  namespace json = boost::json;
-  json::object out = codec::to_value(volume.kind(), volume.bytes()).as_object();
-  out.erase("status");
-  json::object& meta = make_object(out, "metadata");
-  for (const char* key : {"uid", "resourceVersion", "creationTimestamp", "managedFields"})
-    meta.erase(key);
-  bool own = adopt || is_provisioned_locally(volume);
-  if (adopt) make_object(meta, "annotations")[storage::kProvisionedBy] = storage::kLocalProvisioner;
-  if (own || volume.label(storage::kHostname))
-    make_object(meta, "labels")[storage::kHostname] = node.name();
-  if (own) make_object(meta, "annotations")[storage::kDirectoryCreated] = "yes";
-  json::object& spec = make_object(out, "spec");
-  spec["nodeAffinity"] = storage::affinity_to(node);
-  if (auto directory = node.annotation(storage::kVolumesDirectory); own && directory)
-    make_object(spec, "local")["path"] = std::string(*directory).append("/").append(volume.name());
-  return out;
-}
-
 }  // namespace kubus::machine

@@ -9,6 +9,7 @@
 #include "agents/machine/backups/manifest.h"
 #include "schemas/lib/object.h"
 #include "services/common/kinds/backups/job.h"
+#include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::machine {
 
@@ -51,8 +52,6 @@ BackupPlan plan_backup(const ClusterStorage& storage);
 // Returns a Job for the directory of the claim's volume. The caller adds what the action needs.
 backups::Job job_for(backups::Job::Action action, const LocalClaim& local);
 
-// Returns a local volume as it must be created again to be on that node, still bound to its claim.
-// `adopt`: also one of the type `local` becomes a directory of kubus.io/local there.
-boost::json::object moved_volume(const Object& volume, const Object& node, bool adopt = false);
+using storage::moved_volume;
 
 }  // namespace kubus::machine

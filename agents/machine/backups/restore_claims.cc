@@ -40,6 +40,8 @@ class ClaimRestorer {
       return Error(Code::kInvalid, why);
     auto known = cluster_.node_of(*claim);
     std::string present = known ? *known : saved.node;
+    if (known && !options_.lost.empty() && cluster_.nodes.contains(present))
+      return Error(Code::kConflict, "it has its files on " + present + " by now");
     // With a=b and b=c, a repeated command must not move the claims of a on to c.
     bool arrived = options_.nodes.contains(saved.node) && new_node_for(saved.node) == present;
     std::string node = arrived ? present : new_node_for(present);
@@ -61,7 +63,8 @@ class ClaimRestorer {
     if (moves) job.path = moved.at("spec").at("local").at("path").as_string();
     job.password = key_.password(saved.repository);
     job.snapshot = saved.snapshot;
-    job.replace = options_.replace;
+    // An interrupted attempt may have left its files there.
+    job.replace = options_.replace || (job.own && !options_.lost.empty());
     job.partial = options_.partial;
     job.own |= options_.trial;
     NodeJob files(session_, dialer_, node);
@@ -181,8 +184,7 @@ class ClaimRestorer {
     request.operations.push_back(std::move(create->operations[0]));
     // The taint that Kubus has added by itself would keep the claim's Pods from their files.
     const Object& target = cluster_.nodes.at(node);
-    if (target.annotation(control_plane::kTainted) == "true" &&
-        control_plane::effect_of_taint(target) == "NoSchedule") {
+    if (control_plane::has_own_taint(target)) {
       boost::json::object patch;
       make_object(patch, "spec")["taints"] = control_plane::taints_with(target, "PreferNoSchedule");
       request.operations.push_back(std::move(

@@ -98,8 +98,10 @@ class ClaimPlanner {
   Plan lose(const char* reason, std::string message) const {
     if (storage::phase_of(claim_) == "Lost") return {};
     json::object status{{"phase", "Lost"}, {"accessModes", nullptr}, {"capacity", nullptr}};
-    return {.writes = {patch_status(claim_, std::move(status))},
-            .report = Report{reason, std::move(message), true}};
+    Write write = patch_status(claim_, std::move(status));
+    // The cache shows a moved volume as gone for a moment. The switch also changes the claim.
+    write.revision = claim_.revision();
+    return {.writes = {std::move(write)}, .report = Report{reason, std::move(message), true}};
   }
 
   // The node of a local volume adapts its quota when it sees the new capacity; NFS volumes have

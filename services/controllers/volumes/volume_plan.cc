@@ -7,6 +7,7 @@
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/controllers/values.h"
@@ -122,9 +123,11 @@ class VolumePlanner {
       stamped = released;
       status["lastPhaseTransitionTime"] = time_text(released);
     }
-    std::string message = fmt::format(
-        "its files are kept until {}: `kubus undo` of the claim's deletion attaches them again",
-        time_text(stamped + v_.keep_seconds));
+    std::string message =
+        fmt::format("its files are kept until {}: {}", time_text(stamped + v_.keep_seconds),
+                    volume_.annotation(moves::kOldFilesOf)
+                        ? "they are the claim's files from before its move"
+                        : "`kubus undo` of the claim's deletion attaches them again");
     if (status_message() != message) status["message"] = message;
     VolumePlan out = status.empty() ? VolumePlan() : only(patch_status(volume_, std::move(status)));
     out.kept_for = until - v_.now;

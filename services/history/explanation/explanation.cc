@@ -18,6 +18,8 @@
 #include "services/history/explanation/changes.h"
 #include "services/history/explanation/clues.h"
 #include "services/history/explanation/gitops.h"
+#include "services/history/explanation/lost_files.h"
+#include "services/history/explanation/moves.h"
 #include "services/history/explanation/operators.h"
 #include "services/history/explanation/request_cause.h"
 #include "services/history/explanation/request_findings.h"
@@ -216,6 +218,7 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (finding.reason == kNotReady) return find_custom_cause(reader, problem, out);
   if (finding.reason == kScalingLimited || finding.reason == kScalingFailed)
     return find_scaling_cause(reader, problem, out);
+  if (auto moving = find_move_cause(reader, problem, out)) return *moving;
   if (auto waiting = find_waiting_cause(reader, problem, out)) return *waiting;
   Repair repair = find_cause(reader, problem, out);
   blame_schedulable(reader, out, &repair);
@@ -230,6 +233,12 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
 }
 
 void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
+  using enum diagnosis::Reason;
+  bool lacks_node = finding.reason == kUnschedulable || finding.reason == kNodeLost ||
+                    finding.reason == kNodeNotReady;
+  if (lacks_node && finding.pod && blame_lost_files(reader, finding.pod, out)) return;
+  if (lacks_node && finding.subject.kind->builtin_resource() == "nodes")
+    note_only_copies(reader, finding.subject.name, out);
   bool deletes = finding.reason == diagnosis::Reason::kDeletionStuck;
   if (deletes) finding.message = obstacle_of_deletion(reader, finding);
   auto descend = [&](const Finding& root) {
@@ -369,6 +378,13 @@ Explanation of_healthy(Reader& reader, const Object& object) {
   out.subject = object.key();
   out.summary = "No problem";
   out.now_ns = reader.now_ns();
+  if (object.kind().builtin_resource() == "persistentvolumeclaims" &&
+      blame_lost_files(reader, object, &out)) {
+    out.state = Explanation::State::kProblem;
+    out.reason = diagnosis::name_of(diagnosis::Reason::kNodeLost);
+    out.summary = "Its files have left the cluster";
+    return out;
+  }
   auto early = reader.diagnose(out.subject, false);
   if (early && early->reason != diagnosis::Reason::kDeletionStuck) {
     out.summary = "No problem yet";
@@ -496,6 +512,7 @@ Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const
   } else {
     out = of_healthy(reader, found->front());
   }
+  if (key.kind->builtin_resource() == "nodes") note_only_copies(reader, key.name, &out);
   if (auto cut = missing_majority(reader, key))
     out.remaining += (out.remaining.empty() ? "" : ". ") + cut->summary;
   if (!reader.status()) return reader.status().error();

@@ -4,6 +4,7 @@
 #include "services/common/kinds/policy/policy.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/changed_settings.h"
+#include "services/history/explanation/moves.h"
 #include "services/history/explanation/operators.h"
 #include "services/history/explanation/proofs.h"
 #include "services/history/explanation/stuck.h"
@@ -221,6 +222,8 @@ void describe_hold(Reader& reader, const Object& object, Explanation* out) {
       {"services", describe_balancer},
       {"subscriptions", describe_subscription},
       {"ingresses", describe_class},
+      {"volumemoves", describe_move},
+      {"persistentvolumeclaims", describe_move},
       {"poddisruptionbudgets", describe_budget}};
   std::string_view own = object.kind().builtin_resource();
   // A Deployment keeps its old ReplicaSets at zero.

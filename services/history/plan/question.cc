@@ -1,6 +1,7 @@
 #include "services/history/plan/question.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -8,6 +9,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/history/plan/members.h"
@@ -80,6 +82,11 @@ DrainOptions read_drain_options(Members& members) {
                    members.text("podSelector", kMaxSelectorBytes)};
   if (auto labels = selectors::LabelSelector::parse(out.pod_selector); !labels)
     members.fail("podSelector", printable(labels.error().message));
+  members.each("moves", [&](Members& one) {
+    if (out.moves.size() == kMaxOperations) return members.fail("moves", "has too many entries");
+    out.moves.push_back({one.text("namespace"), one.text("claim"), split(one.text("to"), ',')});
+    one.refuse_others("a move");
+  });
   return out;
 }
 
@@ -185,6 +192,12 @@ boost::json::object question_json(const Question& question) {
   out["force"] = question.drain.force;
   out["deleteEmptydirData"] = question.drain.delete_emptydir_data;
   out["podSelector"] = question.drain.pod_selector;
+  for (const ClaimMove& move : question.drain.moves) {
+    make_array(out, "moves")
+        .push_back(boost::json::object{{"namespace", move.ns},
+                                       {"claim", move.claim},
+                                       {"to", fmt::format("{}", fmt::join(move.to, ","))}});
+  }
   return out;
 }
 

@@ -41,10 +41,17 @@ struct Operation {
   boost::json::value admitted;
 };
 
+// A claim, and the nodes that may get it in the order of preference.
+struct ClaimMove {
+  std::string ns, claim;
+  std::vector<std::string> to;
+};
+
 // As the options of `kubus drain`.
 struct DrainOptions {
   bool ignore_daemonsets = false, force = false, delete_emptydir_data = false;
   std::string pod_selector;
+  std::vector<ClaimMove> moves = {};  // before the evictions
 };
 
 struct Question {

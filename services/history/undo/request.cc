@@ -162,6 +162,8 @@ class DefaultAuthors {
     return program_.empty() ? by_person(e) : is_authored(e) && has_author(e, program_);
   }
   bool made_undoable(const kit::EventView& e) const {
+    // Whoever wants to take back a move must not get the change before it.
+    if (e.builtin_resource() == "volumemoves") return made(e);
     return made(e) && !is_push(e) && !is_record(e.builtin_resource()) &&
            !kept::is_purges_object(e.builtin_resource(), text_of(e->namespace_()),
                                    text_of(e->name()));

@@ -17,6 +17,7 @@
 #include "schemas/lib/patch/rollback.h"
 #include "schemas/lib/token/account.h"
 #include "services/common/kinds/kept/purges.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/history/inquiry/events.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/revert.h"
@@ -303,11 +304,18 @@ void set_patch(const json::value& now, const json::value& target, UndoStep* step
   for (FieldChange& change : step->changes) change.before = change.after = std::nullopt;
 }
 
+static bool is_part_of_move(const kit::EventView& e) {
+  auto volume = e.builtin_resource() == "persistentvolumes" ? e.object() : std::nullopt;
+  return e.builtin_resource() == "volumemoves" || text_of(e->manager()) == moves::kSwitchManager ||
+         (volume && volume->annotation(moves::kMovedTo));
+}
+
 std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   std::string_view resource = e.builtin_resource(), subresource = text_of(e->subresource());
   bool derived = is_record(resource) || resource == "endpoints" || resource == "endpointslices";
   if (is_push(e)) return "a pushed image stays; `kubus image remove` removes it";
   if (resource == "revocations") return "a revocation is permanent";
+  if (is_part_of_move(e)) return "no undo moves files; use `kubus volume move`";
   // People can write Leases and Events, too.
   if (direct ? is_record(resource) && resource != "leases" && resource != "events" : derived)
     return "controllers maintain it";
@@ -362,7 +370,7 @@ bool is_record(std::string_view resource) {
   return resource == "events" || resource == "leases" || resource == "problems" ||
          resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
          resource == "loadbalanceraddresses" || resource == "customkinds" || resource == "guards" ||
-         resource == "revocations" || resource == "logins";
+         resource == "revocations" || resource == "logins" || resource == "volumemoves";
 }
 
 bool is_push(const kit::EventView& e) {

@@ -9,6 +9,7 @@
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/settings/cluster_settings.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/data_loss.h"
@@ -105,6 +106,7 @@ void note_volumes(Trial& trial) {
   }
   for (const Span* span : trial.record.of(volumes)) {
     if (!span->is_removed() || covered.contains(span->first.name())) continue;
+    if (span->last.annotation(moves::kMovedTo)) continue;
     if (span->was_expiring() && !trial.written.contains(span->first.key())) continue;
     trial.note("VolumeDeleted", Level::kWarning, span->first.key(),
                fmt::format("{} {} be deleted{}.", trial.name(span->first.key()), kWould,

@@ -18,6 +18,7 @@
 #include "services/common/kinds/pods/last_output.h"
 #include "services/common/kinds/queues/names.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/store/auth/certificates.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/auth/outside.h"
@@ -220,6 +221,7 @@ class FixedRoles final : public Authorizer {
     std::string_view r = a.kind->builtin_resource();
     if (r == "pods") return may_pods(a, node, view);
     if (r == "persistentvolumes") return may_volumes(a, node, view);
+    if (r == "volumemoves") return may_moves(a, node, view);
     if (r == "nodes") {
       bool own = a.name == node || (a.verb == Verb::List && a.selected_node == node);
       return own && a.verb != Verb::Delete && a.verb != Verb::DeleteCollection &&
@@ -253,6 +255,17 @@ class FixedRoles final : public Authorizer {
     const auto* claim = spec ? spec->claim_ref() : nullptr;
     return a.verb == Verb::Get && claim &&
            view.refers(node, kClaims, text_of(claim->namespace_()), text_of(claim->name()));
+  }
+
+  // Source and target read their move. check_moves() limits what the source can change.
+  static bool may_moves(const Access& a, std::string_view node, const View& view) {
+    if (a.verb == Verb::List) return a.selected_node == node;
+    bool reports = a.verb == Verb::Patch && a.subresource == "status";
+    if (a.name.empty() || (a.verb != Verb::Get && !reports)) return false;
+    Stored stored = view.find(*a.kind, a.ns, a.name);
+    if (!stored) return true;
+    moves::Move move(stored.object(*a.kind));
+    return move.source == node || (move.target == node && !reports);
   }
 
   static bool may_pods(const Access& a, std::string_view node, const View& view) {

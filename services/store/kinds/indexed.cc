@@ -20,6 +20,8 @@ bool core(const schema::KindInfo& kind, std::string_view resource) {
 std::string_view node_of(const schema::KindInfo& kind, std::string_view name,
                          const json::object& object) {
   if (core(kind, "nodes")) return name;
+  if (kind.builtin_resource() == "volumemoves")
+    return text_in(object_in(object, "status"), "source");
   if (core(kind, "persistentvolumes"))
     return text_in(object_in(object_in(object, "metadata"), "labels"), "kubernetes.io/hostname");
   return core(kind, "pods") ? text_in(object_in(object, "spec"), "nodeName") : std::string_view();

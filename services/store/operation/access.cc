@@ -10,6 +10,7 @@
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/store/auth/credentials.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/provider_names.h"
@@ -126,7 +127,7 @@ Status check_form(const Scope& s) {
   if (!s.subresource.empty() && (verb.target == wire::Target::kLane || verb.verb == Verb::History))
     return Error(Code::kBadRequest, "the verb " + std::string(verb.name) + " has no subresources");
   if (s.kind == nullptr) return {};
-  if (connects_to_kept(s) || connects_for_backup(s)) return {};
+  if (connects_to_kept(s) || connects_for_backup(s) || connects_for_move(s)) return {};
   if (is_gone(s)) return no_such_resource(s.kind->group, s.kind->resource);
   if (Status st = check_verb(s); !st) return st;
   if (!s.kind->namespaced && !s.ns.empty())
@@ -172,6 +173,11 @@ bool connects_to_kept(const Scope& s) {
 bool connects_for_backup(const Scope& s) {
   return s.op.verb() == Verb::Connect && s.kind != nullptr &&
          s.kind->builtin_resource() == "nodes" && s.subresource == backups::kStream && s.ns.empty();
+}
+
+bool connects_for_move(const Scope& s) {
+  return s.op.verb() == Verb::Connect && schema::same_kind(s.kind, &moves::kind()) &&
+         s.subresource == moves::kStream;
 }
 
 bool explainer_reads_figures(const Scope& s) {
@@ -220,6 +226,9 @@ Status authorize(const Scope& s) {
   }
   if (connects_to_kept(s)) return authorize_kept(s, s.ns);
   if (connects_for_backup(s)) return authorize_backup_stream(s);
+  if (connects_for_move(s))
+    return s.env.authorizer.authorize(
+        {s.caller.actor, s.caller.identity, Verb::Patch, s.kind, s.ns, s.name, "status"}, s.view());
   // These are checked for each event found.
   if (s.op.verb() == Verb::Trace || !filtered_lane(s.op).empty()) return {};
   const wire::Lane* lane = lane_in(s.op);

@@ -79,6 +79,8 @@ std::string selected_node(const schema::KindInfo& kind, std::string_view field_s
   }
   auto fields = FieldSelector::parse(field_selector);
   if (!fields) return "";
+  if (kind.builtin_resource() == "volumemoves")
+    return std::string(value_of(*fields, "status.source"));
   return std::string(
       value_of(*fields, kind.builtin_resource() == "nodes" ? "metadata.name" : "spec.nodeName"));
 }

@@ -20,15 +20,17 @@ inline constexpr uint32_t kOldChangesFormat = 8;
 inline constexpr uint32_t kGuardsFormat = 9;
 // Any of them once it has a Revocation or a Login, which older programs wouldn't heed.
 inline constexpr uint32_t kCredentialsFormat = 10;
-// Any of them once it has the ClusterSettings or a PushedImage, which older programs don't know.
+// Any of them once it has the ClusterSettings, a PushedImage or a VolumeMove, which older programs
+// don't know.
 inline constexpr uint32_t kSettingsFormat = 11;
 inline constexpr uint32_t kNewestFormat = kSettingsFormat;
 
 // Returns the format that records of the kind with this number need; 0: any.
 constexpr uint32_t format_of_kind(uint16_t number) {
   constexpr uint16_t kFirstExtension = 170, kGuard = 191, kRevocation = 192, kLogin = 193,
-                     kSettings = 194, kPushedImage = 195;
-  if (number == kSettings || number == kPushedImage) return kSettingsFormat;
+                     kSettings = 194, kPushedImage = 195, kVolumeMove = 196;
+  if (number == kSettings || number == kPushedImage || number == kVolumeMove)
+    return kSettingsFormat;
   if (number == kRevocation || number == kLogin) return kCredentialsFormat;
   if (number == kGuard) return kGuardsFormat;
   return number >= kFirstExtension ? kKindsFormat : 0;

@@ -10,12 +10,14 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/requests/names.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/common/net/bytestream/keys.h"
 #include "services/store/admission/phases.h"
 #include "services/store/errors/errors.h"
 #include "services/store/operation/access.h"
 #include "services/store/verbs/proxy_target.h"
 #include "services/store/verbs/verbs.h"
+#include "services/store/write/moves.h"
 
 namespace kubus::store {
 namespace {
@@ -266,12 +268,16 @@ Step run_connect(Scope& s) {
   auto options = std::make_unique<wire::ConnectT>();
   wanted.UnPackTo(options.get());
   if (connects_to_kept(s)) return connect_to_kept(s, std::move(options));
-  if (connects_for_backup(s)) {
+  if (connects_for_backup(s) || connects_for_move(s)) {
     wire::StreamCommandT command;
     command.operation = s.subresource;
     command.name = command.uid = s.name;
     command.connect = std::move(options);
-    return issue_ticket(s, s.name, std::move(command));
+    if (connects_for_backup(s)) return issue_ticket(s, s.name, std::move(command));
+    auto move = move_of_caller(s);
+    if (!move) return move.error();
+    command.uid = move->uid();
+    return issue_ticket(s, moves::Move(*move).target, std::move(command));
   }
   // The gateway connects as itself to reach a webhook, which would otherwise wait for itself.
   bool dials = s.caller.identity == nullptr && s.caller.actor == "gateway";

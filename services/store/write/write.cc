@@ -12,6 +12,7 @@
 #include "services/store/operation/audit.h"
 #include "services/store/write/image_use.h"
 #include "services/store/write/kind_table.h"
+#include "services/store/write/moves.h"
 #include "services/store/write/new_kinds.h"
 #include "services/store/write/private_network.h"
 #include "services/store/write/stages.h"
@@ -101,6 +102,7 @@ Step write_object(Scope& s, Draft* draft) {
       {check_pod_ranges, kIfUpdated},
       {check_subscription, kIfProposed},
       {check_guard, kAlways},
+      {check_moves, kAlways},
       {add_warnings, kIfUpdated},  // also for one that is refused below
 
       // It gets its stored form. An update that takes the last finalizer becomes a removal.

@@ -159,6 +159,7 @@ const std::map<std::string, const char*> kExcluded = {
     {"guards", "they belong to their command"},
     {"revocations", "they are permanent"},
     {"pushedimages", "no undo reverts a push"},
+    {"volumemoves", "no undo reverts or repeats a move"},
     {"logins", "gateways write them"},
     {"clustersettings", "machines create it; tests/e2e/machines/shared_settings.sh has its undo"},
     {"lastoutputs", "kubelets write them"},

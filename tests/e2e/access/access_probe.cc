@@ -27,7 +27,7 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
       "patch events", "update events", "create tokenreviews", "create subjectaccessreviews",
       "apply lastoutputs", "get csidrivers", "list pushedimages",
       // It may learn that one doesn't exist, and this cluster has none.
-      "get volumeattachments"}},
+      "get volumeattachments", "get volumemoves"}},
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
       "follow loadbalanceraddresses"}},

@@ -72,6 +72,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "revocations", "Revocation", false, "revocation", (*Revocation)(nil)},
 	{"kubus.io", "v1", "subscriptions", "Subscription", true, "subscription", (*Subscription)(nil)},
 	{"kubus.io", "v1", "users", "User", false, "user", (*User)(nil)},
+	{"kubus.io", "v1", "volumemoves", "VolumeMove", true, "volumemove", (*VolumeMove)(nil)},
 	{"metrics.k8s.io", "v1beta1", "nodes", "NodeMetrics", false, "nodemetrics", (*NodeMetrics)(nil)},
 	{"metrics.k8s.io", "v1beta1", "pods", "PodMetrics", true, "podmetrics", (*PodMetrics)(nil)},
 	{"networking.k8s.io", "v1", "ingressclasses", "IngressClass", false, "ingressclass", (*IngressClass)(nil)},
@@ -3514,6 +3515,54 @@ type PodMetrics struct {
 
 func (o *PodMetrics) Meta() *ObjectMeta { return &o.Metadata }
 
+type CopyReport struct {
+	Attempt     int32  `json:"attempt,omitempty" fb:"0"`
+	State       string `json:"state,omitempty" fb:"1"`
+	Message     string `json:"message,omitempty" fb:"2"`
+	Bytes       int64  `json:"bytes,omitempty" fb:"3"`
+	CopiedBytes int64  `json:"copiedBytes,omitempty" fb:"4"`
+}
+
+type MovedVolume struct {
+	Claim  string `json:"claim,omitempty" fb:"0"`
+	Name   string `json:"name,omitempty" fb:"1"`
+	UID    string `json:"uid,omitempty" fb:"2"`
+	KeptAs string `json:"keptAs,omitempty" fb:"3"`
+}
+
+type VolumeMove struct {
+	TypeMeta
+	Metadata ObjectMeta       `json:"metadata" fb:"0"`
+	Spec     VolumeMoveSpec   `json:"spec" fb:"1"`
+	Status   VolumeMoveStatus `json:"status" fb:"2"`
+}
+
+func (o *VolumeMove) Meta() *ObjectMeta { return &o.Metadata }
+
+type VolumeMoveSpec struct {
+	Claim              string   `json:"claim,omitempty" fb:"0"`
+	To                 []string `json:"to,omitempty" fb:"1"`
+	Force              bool     `json:"force,omitempty" fb:"2"`
+	DeleteEmptyDirData bool     `json:"deleteEmptyDirData,omitempty" fb:"3"`
+	MaxPauseSeconds    int32    `json:"maxPauseSeconds,omitempty" fb:"4"`
+	GracePeriodSeconds *int32   `json:"gracePeriodSeconds,omitempty" fb:"5"`
+	Handled            bool     `json:"handled,omitempty" fb:"6"`
+}
+
+type VolumeMoveStatus struct {
+	Phase     string        `json:"phase,omitempty" fb:"0"`
+	Reason    string        `json:"reason,omitempty" fb:"1"`
+	Message   string        `json:"message,omitempty" fb:"2"`
+	Source    string        `json:"source,omitempty" fb:"3"`
+	Target    string        `json:"target,omitempty" fb:"4"`
+	Volumes   []MovedVolume `json:"volumes,omitempty" fb:"5"`
+	Attempt   int32         `json:"attempt,omitempty" fb:"6"`
+	Restore   string        `json:"restore,omitempty" fb:"7"`
+	StopTime  *time.Time    `json:"stopTime,omitempty" fb:"8"`
+	PhaseTime *time.Time    `json:"phaseTime,omitempty" fb:"9"`
+	Copy      *CopyReport   `json:"copy,omitempty" fb:"10"`
+}
+
 type HTTPIngressPath struct {
 	Path     string         `json:"path,omitempty" fb:"0"`
 	PathType *string        `json:"pathType,omitempty" fb:"1"`
@@ -4204,6 +4253,7 @@ type ClusterSettingsSpec struct {
 	AcmeCA                     string            `json:"acmeCA,omitempty" fb:"46"`
 	AcmeCheck                  *bool             `json:"acmeCheck,omitempty" fb:"47"`
 	AcmeWeeklyLimit            *int64            `json:"acmeWeeklyLimit,omitempty" fb:"48"`
+	ReplacePodsEarly           bool              `json:"replacePodsEarly,omitempty" fb:"49"`
 }
 
 type ClusterSettingsStatus struct {

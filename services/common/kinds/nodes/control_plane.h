@@ -27,6 +27,11 @@ inline std::string effect_of_taint(const Object& node) {
   return "";
 }
 
+// Whether the taint that Kubus has added by itself keeps Pods off the node.
+inline bool has_own_taint(const Object& node) {
+  return node.annotation(kTainted) == "true" && effect_of_taint(node) == "NoSchedule";
+}
+
 // Returns the node's taints with this effect for that key; "": without that key.
 inline boost::json::array taints_with(const Object& node, std::string_view effect) {
   boost::json::array out;

@@ -46,6 +46,8 @@ class View {
   // Tournament::kExcluded: a filter rejects the node.
   int32_t score(Row row) const;
   const Refusal& refusal();
+  // Returns why that node is rejected, and adds the changes that may help.
+  Reasons reasons_of(Row row, ChangeSet* retry_on) const;
   // Changes after which it may fit on nodes that are rejected now.
   ChangeSet retry_on() const;
 
@@ -89,7 +91,6 @@ class View {
   const Tournament& board() const { return top_ ? *top_ : groups_.front().rows; }
   uint64_t plugin_versions() const;
   uint32_t group_of(Row row) const { return inter_pod_ ? inter_pod_->group_of(row) : 0; }
-  Reasons reasons_of(Row row, ChangeSet* retry_on) const;
   bool would_fit(Row row, const Capacity& capacity, const ExtraUsage& extra_usage) const;
 
   const Snapshot& snapshot_;

@@ -1,2 +1,2 @@
 component(storage
-  DEPS kubus_codec kubus_object kubus_quantity kubus_secrets kubus_selectors kubus_schema_api Boost::json)
+  DEPS kubus_bus_kit kubus_codec kubus_object kubus_quantity kubus_secrets kubus_selectors kubus_schema_api Boost::json)

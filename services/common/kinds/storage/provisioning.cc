@@ -4,8 +4,11 @@
 
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::storage {
@@ -53,6 +56,23 @@ json::object volume_for(const Object& claim, const Object& storage_class,
                     {"storageClassName", storage_class.name()},
                     {"volumeMode", "Filesystem"}};
   return {{"metadata", std::move(meta)}, {"spec", std::move(spec)}};
+}
+
+json::object moved_volume(const Object& volume, const Object& node, bool adopt) {
+  json::object out = codec::to_value(volume.kind(), volume.bytes()).as_object();
+  out.erase("status");
+  json::object& meta = make_object(out, "metadata");
+  for (const char* key : {"uid", "resourceVersion", "creationTimestamp", "managedFields"})
+    meta.erase(key);
+  bool own = adopt || volume.annotation(kProvisionedBy) == kLocalProvisioner;
+  if (adopt) make_object(meta, "annotations")[kProvisionedBy] = kLocalProvisioner;
+  if (own || volume.label(kHostname)) make_object(meta, "labels")[kHostname] = node.name();
+  if (own) make_object(meta, "annotations")[kDirectoryCreated] = "yes";
+  json::object& spec = make_object(out, "spec");
+  spec["nodeAffinity"] = affinity_to(node);
+  if (auto directory = node.annotation(kVolumesDirectory); own && directory)
+    make_object(spec, "local")["path"] = std::string(*directory).append("/").append(volume.name());
+  return out;
 }
 
 }  // namespace kubus::storage

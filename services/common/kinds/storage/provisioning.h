@@ -22,5 +22,8 @@ std::string new_volume_name(const Object& claim);
 // A volume that is reserved for the claim and has no source yet. `finalizer` stands for its data.
 boost::json::object volume_for(const Object& claim, const Object& storage_class,
                                std::string_view finalizer);
+// Returns a local volume as it must be created again to be on that node, still bound to its claim.
+// `adopt`: also one of the type `local` becomes a directory of kubus.io/local there.
+boost::json::object moved_volume(const Object& volume, const Object& node, bool adopt = false);
 
 }  // namespace kubus::storage

@@ -458,6 +458,11 @@ export interface OwnerReference { apiVersion: string; kind: string; name: string
 export interface ContainerMetrics { name: string; usage?: Record<string, string> }
 export interface NodeMetrics { apiVersion: string; kind: string; metadata: ObjectMeta; timestamp?: string; window: string; usage?: Record<string, string> }
 export interface PodMetrics { apiVersion: string; kind: string; metadata: ObjectMeta; timestamp?: string; window: string; containers?: Array<ContainerMetrics> }
+export interface CopyReport { attempt?: number; state?: string; message?: string; bytes?: number; copiedBytes?: number }
+export interface MovedVolume { claim?: string; name?: string; uid?: string; keptAs?: string }
+export interface VolumeMove { apiVersion: string; kind: string; metadata: ObjectMeta; spec: VolumeMoveSpec; status: VolumeMoveStatus }
+export interface VolumeMoveSpec { claim?: string; to?: Array<string>; force?: boolean; deleteEmptyDirData?: boolean; maxPauseSeconds?: number; gracePeriodSeconds?: number; handled?: boolean }
+export interface VolumeMoveStatus { phase?: string; reason?: string; message?: string; source?: string; target?: string; volumes?: Array<MovedVolume>; attempt?: number; restore?: string; stopTime?: string; phaseTime?: string; copy?: CopyReport }
 export interface HTTPIngressPath { path?: string; pathType?: string; backend: IngressBackend }
 export interface HTTPIngressRuleValue { paths?: Array<HTTPIngressPath> }
 export interface IPAddress { apiVersion: string; kind: string; metadata: ObjectMeta; spec: IPAddressSpec }
@@ -552,7 +557,7 @@ export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeNam
 export interface PriorityClass { apiVersion: string; kind: string; metadata: ObjectMeta; value: number; globalDefault?: boolean; description?: string; preemptionPolicy?: string }
 export interface BackupSchedule { destination?: string; everySeconds?: number; keep?: number; volumes?: boolean; claimTimeoutSeconds?: number }
 export interface ClusterSettings { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ClusterSettingsSpec; status: ClusterSettingsStatus }
-export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string; acmeEmail?: string; acmeAgree?: boolean; acmeDomains?: Array<string>; acmeDirectory?: string; acmeCA?: string; acmeCheck?: boolean; acmeWeeklyLimit?: number }
+export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string; acmeEmail?: string; acmeAgree?: boolean; acmeDomains?: Array<string>; acmeDirectory?: string; acmeCA?: string; acmeCheck?: boolean; acmeWeeklyLimit?: number; replacePodsEarly?: boolean }
 export interface ClusterSettingsStatus { machines?: Array<MachineSettings> }
 export interface MachineSettings { name?: string; state?: string; observedGeneration?: number; message?: string; inForce?: Record<string, string>; backupDestination?: string }
 export interface CSIDriver { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSIDriverSpec }
@@ -1039,6 +1044,11 @@ export const layouts = {
   ContainerMetrics: '0:name:string:0 1:usage:%string',
   NodeMetrics: '0:metadata:ObjectMeta:0 1:timestamp:time 2:window:string:0 3:usage:%string',
   PodMetrics: '0:metadata:ObjectMeta:0 1:timestamp:time 2:window:string:0 3:containers:*ContainerMetrics',
+  CopyReport: '0:attempt:i32 1:state:string 2:message:string 3:bytes:i64 4:copiedBytes:i64',
+  MovedVolume: '0:claim:string 1:name:string 2:uid:string 3:keptAs:string',
+  VolumeMove: '0:metadata:ObjectMeta:0 1:spec:VolumeMoveSpec:0 2:status:VolumeMoveStatus:0',
+  VolumeMoveSpec: '0:claim:string 1:to:*string 2:force:bool 3:deleteEmptyDirData:bool 4:maxPauseSeconds:i32 5:gracePeriodSeconds:i32 6:handled:bool',
+  VolumeMoveStatus: '0:phase:string 1:reason:string 2:message:string 3:source:string 4:target:string 5:volumes:*MovedVolume 6:attempt:i32 7:restore:string 8:stopTime:time 9:phaseTime:time 10:copy:CopyReport',
   HTTPIngressPath: '0:path:string 1:pathType:string 2:backend:IngressBackend:0',
   HTTPIngressRuleValue: '0:paths:*HTTPIngressPath',
   IPAddress: '0:metadata:ObjectMeta:0 1:spec:IPAddressSpec:0',
@@ -1133,7 +1143,7 @@ export const layouts = {
   PriorityClass: '0:metadata:ObjectMeta:0 1:value:i32:0 2:globalDefault:bool 3:description:string 4:preemptionPolicy:string',
   BackupSchedule: '0:destination:string 1:everySeconds:i64 2:keep:i64 3:volumes:bool 4:claimTimeoutSeconds:i64',
   ClusterSettings: '0:metadata:ObjectMeta:0 1:spec:ClusterSettingsSpec:0 2:status:ClusterSettingsStatus:0',
-  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string 42:acmeEmail:string 43:acmeAgree:bool 44:acmeDomains:*string 45:acmeDirectory:string 46:acmeCA:string 47:acmeCheck:bool 48:acmeWeeklyLimit:i64',
+  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string 42:acmeEmail:string 43:acmeAgree:bool 44:acmeDomains:*string 45:acmeDirectory:string 46:acmeCA:string 47:acmeCheck:bool 48:acmeWeeklyLimit:i64 49:replacePodsEarly:bool',
   ClusterSettingsStatus: '0:machines:*MachineSettings',
   MachineSettings: '0:name:string 1:state:string 2:observedGeneration:i64 3:message:string 4:inForce:%string 5:backupDestination:string',
   CSIDriver: '0:metadata:ObjectMeta:0 1:spec:CSIDriverSpec:0',
@@ -1274,6 +1284,8 @@ export interface Resources {
   'subscriptions.kubus.io': Subscription;
   'users': User;
   'users.kubus.io': User;
+  'volumemoves': VolumeMove;
+  'volumemoves.kubus.io': VolumeMove;
   'nodes.metrics.k8s.io': NodeMetrics;
   'pods.metrics.k8s.io': PodMetrics;
   'ingressclasses': IngressClass;
@@ -1388,6 +1400,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "revocations", "Revocation", "kubus.io/v1", false, "Revocation", ["revocation"]],
   ["kubus.io", "subscriptions", "Subscription", "kubus.io/v1", true, "Subscription", ["subscription"]],
   ["kubus.io", "users", "User", "kubus.io/v1", false, "User", ["user"]],
+  ["kubus.io", "volumemoves", "VolumeMove", "kubus.io/v1", true, "VolumeMove", ["volumemove"]],
   ["metrics.k8s.io", "nodes", "NodeMetrics", "metrics.k8s.io/v1beta1", false, "NodeMetrics", ["nodemetrics"]],
   ["metrics.k8s.io", "pods", "PodMetrics", "metrics.k8s.io/v1beta1", true, "PodMetrics", ["podmetrics"]],
   ["networking.k8s.io", "ingressclasses", "IngressClass", "networking.k8s.io/v1", false, "IngressClass", ["ingressclass"]],

@@ -8,6 +8,7 @@
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
+#include "services/common/kinds/storage/moves.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -41,6 +42,11 @@ bool VolumeClaims::on_object(const Object& before, const Object& now) {
   bool concerns = true;
   if (resource == "pods") {
     concerns = on_pod(before, now);
+  } else if (resource == "volumemoves") {
+    auto key = split(namespaced_name(any));
+    bool stops = now && moves::Move(now).phase == moves::kStopping;
+    concerns = stops_.erase(key) > 0 || stops;
+    if (stops) stops_[key] = now;
   } else if (!drivers_.on_object(before, now)) {
     storage::Objects& objects = resource == "persistentvolumeclaims" ? claims_
                                 : resource == "persistentvolumes"    ? volumes_
@@ -129,6 +135,10 @@ std::string VolumeClaims::add(const std::string& key, const std::string& owner,
     return "waiting for ephemeral volume controller to create the " + quoted_claim(key);
   if (!found) return quoted_claim(key) + " not found";
   if (found.terminating()) return quoted_claim(key) + " is being deleted";
+  for (const auto& [name, move] : stops_) {
+    if (move.ns() == found.ns() && moves::Move(move).has_claim(found.name()))
+      return quoted_claim(key) + moves::kWaitsForMove + name.second + "\"";
+  }
   const auto* owners = found.meta().owner_references();
   bool owned = owners && std::any_of(owners->begin(), owners->end(),
                                      [&](const auto* o) { return text_of(o->uid()) == owner; });

@@ -78,7 +78,8 @@ class VolumeClaims {
   static Result<std::vector<Choice>> choose(const Resolved& claims, const storage::NodeView& node);
 
   storage::Objects claims_, volumes_, classes_, nodes_;
-  std::map<std::string, std::set<std::string>> users_;         // uids of Pods on nodes, by claim
+  storage::Objects stops_;                              // the VolumeMoves in the phase Stopping
+  std::map<std::string, std::set<std::string>> users_;  // uids of Pods on nodes, by claim
   std::map<std::string, std::multiset<std::string>> on_node_;  // the claims of Pods, by node
   VolumeDrivers drivers_;
   std::map<std::string, Reservation> reservations_;  // by uid of the Pod

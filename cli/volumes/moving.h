@@ -1,0 +1,39 @@
+// Moves of local claims: of one, and of all on a node.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "agents/machine/session/waiting.h"
+#include "cli/command/session.h"
+#include "services/history/plan/answer.h"
+#include "services/history/plan/question.h"
+
+namespace kubus::cli {
+
+// Declares the options that start_move() reads, other than those of a drain.
+void add_pause_option(Options* options);
+// Creates a VolumeMove, unless the claim is on its way to one of these nodes already.
+Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
+                             const OptionValues& options);
+// Prints its progress until it ends. kConflict: it has failed.
+Status await_move(Session& session, const ObjectKey& move, const Deadline& deadline);
+
+// The claims on a node. A size that isn't known has no entry.
+struct NodeClaims {
+  std::vector<plan::ClaimMove> moves;    // the largest first, to the nodes with the most room
+  std::map<std::string, int64_t> bytes;  // by "namespace/claim"
+  std::map<std::string, int64_t> room;   // by node
+};
+Result<NodeClaims> measure_claims(Session& session, const std::string& node);
+// Moves them one after the other, and stops at the first failure.
+Status move_claims(Session& session, const std::string& node, const OptionValues& options,
+                   const Deadline& deadline);
+// Adds sizes and room to a plan's moves. A lack of room is a problem.
+void add_sizes(NodeClaims claims, plan::Answer* answer);
+
+// Warns of each of these Pods that can't run elsewhere without `drain --volumes`.
+void warn_of_stranded(Session& session, const std::string& node, const std::vector<Object>& pods);
+
+}  // namespace kubus::cli

@@ -1,0 +1,276 @@
+#include "services/controllers/volumemoves/survey.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/lookup.h"
+#include "services/common/kinds/nodes/control_plane.h"
+#include "services/common/kinds/placement/view.h"
+#include "services/common/kinds/pods/eviction.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/controllers/pods.h"
+#include "services/controllers/values.h"
+
+namespace kubus::controllers::volumemoves {
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::pair<const char*, const char*> kWorkloads[] = {
+    {"apps", "statefulsets"}, {"apps", "deployments"}, {"batch", "cronjobs"}};
+constexpr size_t kMaxClaims = 64, kMaxPods = 256;  // a transaction has up to 512 operations
+
+const json::object& pod_spec_in(const json::object& spec) {
+  if (spec.contains("jobTemplate")) return pod_spec_in(object_in(spec.at("jobTemplate"), "spec"));
+  return object_in(object_in(spec, "template"), "spec");
+}
+
+Object encoded_like(const Object& original, const json::value& value) {
+  auto bytes = codec::from_value(original.kind(), value, nullptr);
+  return bytes ? Object::trusted(original.kind(), Payload(*std::move(bytes))) : original;
+}
+
+Object after_switch(const Object& node) {
+  if (!control_plane::has_own_taint(node)) return node;
+  json::object value = codec::to_value(node.kind(), node.bytes()).as_object();
+  make_object(value, "spec")["taints"] = control_plane::taints_with(node, "");
+  return encoded_like(node, value);
+}
+
+}  // namespace
+
+std::vector<kit::Informer*> Survey::caches(Informers& informers) {
+  std::vector<kit::Informer*> out{&informers.of("kubus.io", "volumemoves"),
+                                  &informers.of("apps", "replicasets"),
+                                  &informers.of("storage.k8s.io", "storageclasses")};
+  for (const char* name :
+       {"pods", "nodes", "namespaces", "persistentvolumeclaims", "persistentvolumes"})
+    out.push_back(&informers.of("", name));
+  for (auto [group, resource] : kWorkloads) out.push_back(&informers.of(group, resource));
+  return out;
+}
+
+Object Survey::find(std::string_view resource, std::string_view name) const {
+  const kit::Informer& cache = informers_.of("", resource);
+  return cache.find(cache.options().kind->namespaced ? move_.ns() : "", name);
+}
+
+std::vector<Object> Survey::in_namespace(std::string_view group, std::string_view resource) const {
+  const auto& all = informers_.of(group, resource).all();
+  std::vector<Object> out;
+  auto at = all.lower_bound(std::pair(std::string(move_.ns()), std::string()));
+  for (; at != all.end() && at->first.first == move_.ns(); ++at) out.push_back(at->second);
+  return out;
+}
+
+Object Survey::volume_of(std::string_view name) const {
+  Object claim = find("persistentvolumeclaims", name);
+  Object volume = claim ? find("persistentvolumes", storage::volume_of(claim)) : Object();
+  return volume && storage::claim_uid_of(volume) == claim.uid() ? volume : Object();
+}
+
+bool Survey::is_ready(const std::string& name) const {
+  Object node = find("nodes", name);
+  if (!node) return false;
+  // They outlast the condition for a moment, in which no Pod would fit.
+  for (const json::value& taint : control_plane::taints_of(node)) {
+    std::string_view key = text_in(taint, "key");
+    if (key == "node.kubernetes.io/not-ready" || key == "node.kubernetes.io/unreachable")
+      return false;
+  }
+  const auto* status = node.as<core::v1::Node>()->status();
+  return status_of_condition(status, "Ready") == "True" &&
+         status_of_condition(status, "MachineUnreachable") != "True";
+}
+
+std::vector<Object> Survey::pods_of(const moves::Move& move) const {
+  std::vector<Object> out = in_namespace("", "pods");
+  auto is_moved = [&](const storage::PodClaim& used) { return move.has_claim(used.name); };
+  std::erase_if(out, [&](const Object& pod) {
+    return pods::is_finished(pod) || std::ranges::none_of(storage::claims_of(pod), is_moved);
+  });
+  return out;
+}
+
+// Templates count too: a workload without Pods could never start with claims on two nodes.
+std::vector<std::set<std::string>> Survey::claims_used_together() const {
+  std::vector<std::set<std::string>> out;
+  for (const Object& pod : in_namespace("", "pods")) {
+    if (pods::is_finished(pod)) continue;
+    out.emplace_back();
+    for (const storage::PodClaim& used : storage::claims_of(pod)) out.back().insert(used.name);
+  }
+  std::vector<Object> claims = in_namespace("", "persistentvolumeclaims");
+  for (auto [group, resource] : kWorkloads) {
+    for (const Object& workload : in_namespace(group, resource)) {
+      json::object spec = part_of(workload, "spec");
+      std::set<std::string> shared;
+      for (const json::value& volume : array_in(pod_spec_in(spec), "volumes"))
+        shared.insert(string_in(object_in(volume, "persistentVolumeClaim"), "claimName"));
+      std::map<std::string_view, std::set<std::string>> by_ordinal{{"", shared}};
+      for (const json::value& one : array_in(spec, "volumeClaimTemplates")) {
+        auto stem =
+            fmt::format("{}-{}", text_in(object_in(one, "metadata"), "name"), workload.name());
+        for (const Object& claim : claims) {
+          std::string_view name = claim.name();
+          if (name.substr(0, name.rfind('-')) == stem)
+            by_ordinal.try_emplace(name.substr(stem.size()), shared).first->second.emplace(name);
+        }
+      }
+      for (auto& entry : by_ordinal) out.push_back(std::move(entry.second));
+    }
+  }
+  return out;
+}
+
+void Survey::add_volumes(const std::string& claim, moves::Move* move) const {
+  auto add = [&](const std::string& name) {
+    Object volume = volume_of(name);
+    if (move->has_claim(name) || moves::node_of_movable(volume) != move->source) return;
+    move->volumes.push_back({name, std::string(volume.name()), std::string(volume.uid()),
+                             fmt::format("moved-{}-{}", move_.uid(), move->volumes.size())});
+  };
+  add(claim);
+  std::vector<std::set<std::string>> groups = claims_used_together();
+  for (size_t i = 0; i < std::min(move->volumes.size(), kMaxClaims); ++i) {
+    for (const std::set<std::string>& group : groups) {
+      if (group.contains(move->volumes[i].claim)) std::ranges::for_each(group, add);
+    }
+  }
+}
+
+std::string Survey::check_node(const std::string& name) const {
+  Object node = find("nodes", name);
+  if (!node) return "there is no node " + name;
+  if (!node.annotation(moves::kCanMove) || !node.annotation(storage::kVolumesDirectory))
+    return "node " + name + " has no disk, or runs an earlier release and needs `kubus upgrade`";
+  return is_ready(name) ? "" : "node " + name + " isn't ready";
+}
+
+std::string Survey::check_evictions(const moves::Move& move) const {
+  json::object spec = part_of(move_, "spec");
+  pods::DrainRules rules{true, flag_in(spec, "force"), flag_in(spec, "deleteEmptyDirData")};
+  std::vector<Object> all = pods_of(move);
+  if (move.volumes.size() > kMaxClaims || all.size() > kMaxPods)
+    return fmt::format("more than {} claims or {} Pods would move together", kMaxClaims, kMaxPods);
+  for (const Object& pod : all) {
+    if (pod.terminating() || node_of(pod) != move.source) continue;
+    // The store binds none in this phase, so a new Pod has come with its nodeName.
+    bool pinned =
+        move.phase == moves::kStopping && pod.meta().creation_timestamp() > move.stop_time;
+    OwnerRef ref = controller_of(pod);
+    for (const char* resource : {"replicasets", "statefulsets"}) {
+      Object owner = informers_.of("apps", resource).find(pod.ns(), ref.name);
+      pinned |= owner && owner.uid() == ref.uid &&
+                pod_spec_in(part_of(owner, "spec")).contains("nodeName");
+    }
+    auto [action, why] = pods::decide_drain(pod, rules);
+    if (pinned || action == pods::DrainDecision::Action::kKeep)
+      return fmt::format("the owner of pod/{} ties it to {}", pod.name(), move.source);
+    if (!why.empty()) return fmt::format("pod/{} {}", pod.name(), why);
+  }
+  return "";
+}
+
+// Repeats the scheduler's filters on the state after the switch.
+std::string Survey::check_placement(const moves::Move& move) const {
+  Object target = find("nodes", move.target);
+  if (target.field("spec.unschedulable") == "true") return "node " + move.target + " is cordoned";
+  scheduler::Snapshot snapshot;
+  scheduler::Profile profile = scheduler::default_profile();
+  auto show = [&](const Object& object) {
+    for (const scheduler::Profile::Entry& entry : profile.plugins) {
+      if (object && std::ranges::count(entry.plugin->follows(), &object.kind()) > 0)
+        entry.plugin->on_object({}, object);
+    }
+  };
+  auto place = [&](const Object& pod, std::string_view node) {
+    snapshot.place(key_of(pod), node,
+                   scheduler::placed_pod_of(pod, snapshot.names(), snapshot.pod_groups()));
+  };
+  for (const auto& one : informers_.of("storage.k8s.io", "storageclasses").all()) show(one.second);
+  for (const auto& one : informers_.of("", "nodes").all()) snapshot.set_node(one.second);
+  for (const auto& one : informers_.of("", "namespaces").all())
+    snapshot.pod_groups().set_namespace(one.second);
+  scheduler::Row row = snapshot.set_node(after_switch(target)).row;
+  for (const auto& [key, pod] : informers_.of("", "pods").all()) {
+    if (active(pod) && !node_of(pod).empty()) place(pod, node_of(pod));
+  }
+  std::vector<Object> moving = pods_of(move);
+  for (const Object& pod : moving) snapshot.remove_pod(key_of(pod));
+  scheduler::Demands demands(profile.part_compilers());
+  for (const Object& pod : moving) {
+    if (pod.terminating()) continue;
+    json::object next = codec::to_value(pod.kind(), pod.bytes()).as_object();
+    // The next Pod gets new ephemeral volumes.
+    for (json::value& v : make_array(make_object(next, "spec"), "volumes"))
+      v.as_object().erase("ephemeral");
+    for (const storage::PodClaim& used : storage::claims_of(pod)) {
+      Object volume = volume_of(used.name);
+      show(find("persistentvolumeclaims", used.name));
+      show(volume && move.has_claim(used.name)
+               ? encoded_like(volume, storage::moved_volume(volume, target))
+               : volume);
+    }
+    scheduler::PodGroupPtr group = snapshot.pod_groups().find_group(pod);
+    scheduler::View view(
+        snapshot, profile,
+        demands.of(encoded_like(pod, next), *group, snapshot.names(), snapshot.pod_groups()));
+    view.catch_up();
+    if (!view.fits_somewhere()) {
+      scheduler::ChangeSet ignored = scheduler::kNoChange;
+      scheduler::Reasons why = view.reasons_of(row, &ignored);
+      if (why.empty()) why.push_back(view.refusal().message);
+      return fmt::format("pod/{} can't run on {}: {}", pod.name(), move.target,
+                         fmt::join(why, ", "));
+    }
+    place(pod, move.target);
+  }
+  return "";
+}
+
+std::string Survey::check(const moves::Move& move) const {
+  std::string why = check_evictions(move);
+  return why.empty() ? check_placement(move) : why;
+}
+
+std::string Survey::choose(moves::Move* move) const {
+  constexpr size_t kMaxReasons = 3;
+  json::object spec = part_of(move_, "spec");
+  std::string claim = string_in(spec, "claim");
+  if (!find("persistentvolumeclaims", claim)) return "there is no pvc/" + claim;
+  move->source = moves::node_of_movable(volume_of(claim));
+  if (move->source.empty())
+    return "pvc/" + claim + " has no volume of kubus.io/local, or only an ephemeral one";
+  if (std::string why = check_node(move->source); !why.empty()) return why;
+  add_volumes(claim, move);
+  for (const Object& object : in_namespace("kubus.io", "volumemoves")) {
+    moves::Move other(object);
+    for (const moves::Volume& volume : other.volumes) {
+      if (other.is_active() && move->has_claim(volume.claim))
+        return fmt::format("volumemove/{} is moving pvc/{} already", object.name(), volume.claim);
+    }
+  }
+  if (std::string why = check_evictions(*move); !why.empty()) return why;
+  std::vector<std::string> nodes, reasons;
+  for (const json::value& name : array_in(spec, "to")) nodes.emplace_back(name.as_string());
+  std::ranges::stable_partition(nodes, [&](const std::string& name) {
+    Object node = find("nodes", name);
+    return node && control_plane::effect_of_taint(node).empty();
+  });
+  for (const std::string& node : nodes) {
+    move->target = node;
+    std::string why = node == move->source ? "it is on " + node + " already" : check_node(node);
+    if (why.empty()) why = check_placement(*move);
+    if (why.empty()) return "";
+    if (reasons.size() < kMaxReasons) reasons.push_back(why);
+  }
+  return fmt::format("{}", fmt::join(reasons, "; "));
+}
+
+}  // namespace kubus::controllers::volumemoves

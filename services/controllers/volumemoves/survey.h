@@ -1,0 +1,44 @@
+// What a move involves, and what is in its way. Reads only caches.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "services/common/kinds/storage/moves.h"
+#include "services/controllers/controller.h"
+
+namespace kubus::controllers::volumemoves {
+
+class Survey {
+ public:
+  // Returns the caches that it reads.
+  static std::vector<kit::Informer*> caches(Informers& informers);
+  Survey(Informers& informers, Object move) : informers_(informers), move_(std::move(move)) {}
+
+  // Returns an object of the core group, in the move's namespace if its kind has one.
+  Object find(std::string_view resource, std::string_view name) const;
+  bool is_ready(const std::string& node) const;
+  // Returns the unfinished Pods of the claims.
+  std::vector<Object> pods_of(const moves::Move& move) const;
+
+  // These return why the move is refused; "" if it isn't.
+  // Sets the source, the volumes and the target of a new move.
+  std::string choose(moves::Move* move) const;
+  // Whether the Pods may be evicted, and can run on the target.
+  std::string check(const moves::Move& move) const;
+
+ private:
+  std::vector<Object> in_namespace(std::string_view group, std::string_view resource) const;
+  Object volume_of(std::string_view claim) const;
+  std::vector<std::set<std::string>> claims_used_together() const;
+  void add_volumes(const std::string& claim, moves::Move* move) const;
+  std::string check_node(const std::string& name) const;
+  std::string check_evictions(const moves::Move& move) const;
+  std::string check_placement(const moves::Move& move) const;
+
+  Informers& informers_;
+  Object move_;
+};
+
+}  // namespace kubus::controllers::volumemoves
