@@ -4,6 +4,7 @@
 
 #include "agents/kubelet/backups/backup_service.h"
 #include "agents/kubelet/csi/csi_volumes.h"
+#include "agents/kubelet/moves/mover.h"
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
@@ -43,6 +44,12 @@ Identity identity_of(const KubeletOptions& o) {
   return out;
 }
 
+NodeOptions node_options_of(const KubeletOptions& o) {
+  NodeOptions out = o.node;
+  out.moves_volumes = o.move_files != nullptr;
+  return out;
+}
+
 }  // namespace
 
 Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOptions options,
@@ -56,7 +63,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
              .field_selector = "spec.nodeName=" + options_.node.name,
              .node = options_.node.name}),
       recorder_(ports, client_, {.component = "kubelet", .host = options_.node.name}),
-      node_(ports, client_, recorder_, runtime, options_.node),
+      node_(ports, client_, recorder_, runtime, node_options_of(options_)),
       usage_(ports, client_, runtime, options_.node.name, identity_of(options_).labels()),
       keeper_(ports, {client_, runtime, pods_}, identity_of(options_),
               {options_.node.keep_hours, options_.keep_bytes}),
@@ -85,6 +92,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   node_.on_progress([this] { workers_.retry_admissions(); });
   node_.on_progress([this] { token_order_.on_node(node_.view({}).first); });
   protect_state();
+  start_mover();
   recall();
   pods_.start();
   volumes_.start();
@@ -110,6 +118,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
       [this](std::unique_ptr<stream::Stream> opened) { web_pages_->serve(std::move(opened)); },
       &keeper_);
   start_backups();
+  streams_->serve_moves(options_.move_files.get());
 }
 
 Kubelet::~Kubelet() = default;
@@ -150,10 +159,29 @@ void Kubelet::start_backups() {
   backups_ = std::make_unique<BackupService>(
       ports_,
       BackupService::Edges{runtime_, std::move(pods), options_.start_program,
-                           [this](const std::string& uid) { workers_.retry_volumes(uid); }},
+                           [this](const std::string& uid) { workers_.retry_volumes(uid); },
+                           mover_ ? &mover_->marks() : nullptr},
       options_.state_dir);
   streams_->serve_backups(
       [this](std::unique_ptr<stream::Stream> opened) { backups_->serve(std::move(opened)); });
+}
+
+void Kubelet::start_mover() {
+  if (!options_.move_files) return;
+  auto pod_uses = [this](std::string_view ns, const moves::Volume& volume) {
+    return workers_.may_use(ns, volume.claim, options_.state_dir + "/volumes/" + volume.name);
+  };
+  auto backup_uses = [this](std::string_view ns, const moves::Volume& volume) {
+    return backups_ && backups_->uses(ns, volume.claim);
+  };
+  auto wake_pods = [this] {
+    for (const auto& [uid, entry] : entries_) workers_.retry_volumes(uid);
+  };
+  mover_ = std::make_unique<VolumeMover>(
+      ports_, VolumeMover::Edges{client_, *options_.move_files, pod_uses, backup_uses, wake_pods},
+      options_.node.name);
+  workers_.mounts().obey(mover_->marks());
+  volumes_.obey(mover_->marks());
 }
 
 void Kubelet::start_reclaimer() {

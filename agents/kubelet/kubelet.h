@@ -30,7 +30,9 @@ namespace kubus::kubelet {
 
 class BackupService;
 class CsiPlugins;
+class MoveFiles;
 class RuntimeTrial;
+class VolumeMover;
 
 struct KubeletOptions {
   kit::ClientOptions client;
@@ -54,6 +56,7 @@ struct KubeletOptions {
   stream::StartProgram start_program = {};   // null: the node takes no part in backups
   bool trial = false;                        // see Identity
   SysctlOptions sysctls = {};
+  std::shared_ptr<MoveFiles> move_files = {};  // null: the node takes no part in moves
 };
 
 class WebAccess;
@@ -92,6 +95,7 @@ class Kubelet {
   std::vector<Object> all_pods() const;
   void start_reclaimer();
   void start_backups();
+  void start_mover();
   void prepare_runtime();
   void find_pause_image();
   void on_pause_image(Result<std::optional<Image>> found);
@@ -133,6 +137,7 @@ class Kubelet {
   std::unique_ptr<WebPages> web_pages_;
   std::unique_ptr<WebAccess> web_access_;
   std::unique_ptr<BackupService> backups_;
+  std::unique_ptr<VolumeMover> mover_;
   std::unique_ptr<StreamService> streams_;
   std::unique_ptr<bus::Timer> prepare_timer_;
   std::unique_ptr<RuntimeTrial> trial_;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "agents/kubelet/backups/staging.h"
+#include "agents/kubelet/moves/marks.h"
 #include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "services/common/host/os/files.h"
@@ -92,6 +93,12 @@ void BackupService::serve(std::unique_ptr<stream::Stream> client) {
   };
   task->client->listen(std::move(h));
   task->client->open();
+}
+
+bool BackupService::uses(std::string_view ns, const std::string& claim) const {
+  return std::ranges::any_of(tasks_, [&](const TaskPtr& task) {
+    return task->job && task->job->ns == ns && std::ranges::count(task->job->claims, claim) > 0;
+  });
 }
 
 void BackupService::on_input(const TaskPtr& task, std::string_view bytes) {
@@ -185,6 +192,8 @@ void BackupService::release(const TaskPtr& task, std::optional<HookRunner::Failu
 // ---- files ----
 
 Result<std::string> BackupService::directory_of(const backups::Job& job) const {
+  if (Status s = edges_.marks ? edges_.marks->check_free(job.volume) : Status(); !s)
+    return s.error();
   std::string own = job.own ? own_directory(state_dir_, job.volume, job.path) : "";
   std::error_code code;
   std::filesystem::path path =

@@ -21,6 +21,8 @@
 
 namespace kubus::kubelet {
 
+class MoveMarks;
+
 class BackupService {
  public:
   struct Edges {
@@ -29,6 +31,7 @@ class BackupService {
     stream::StartProgram start_program;
     // Called for each Pod that may wait for a directory that now exists.
     std::function<void(const std::string& uid)> on_restored;
+    const MoveMarks* marks = nullptr;
   };
 
   BackupService(bus::Ports ports, Edges edges, std::string state_dir);
@@ -37,6 +40,8 @@ class BackupService {
 
   // Only once `pods.has_listed`.
   void serve(std::unique_ptr<stream::Stream> client);
+  // Returns whether a job for the claim is in progress.
+  bool uses(std::string_view ns, const std::string& claim) const;
 
  private:
   struct Task;

@@ -46,6 +46,7 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
              .stream_key = options.stream_key};
   report_.ipv6_address = options.ipv6_address;
   report_.keep_hours = options.keep_hours;
+  report_.moves_volumes = options.moves_volumes;
   report_.allowed_sysctls = options.allowed_sysctls;
   report_.labels = options.labels;
   report_.taints = options.taints;

@@ -17,6 +17,7 @@
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/os.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/keys.h"
 
@@ -121,6 +122,7 @@ json::object annotations_of(const NodeReport& r) {
   out[stream::kEndpointAnnotation] = r.stream_endpoint;
   if (!r.images_port.empty()) out[pushed::kPortAnnotation] = r.images_port;
   out[stream::kKeyAnnotation] = r.stream_key;
+  if (r.moves_volumes) out[moves::kCanMove] = "yes";
   out[kept::kHoursAnnotation] = std::to_string(r.keep_hours);
   return out;
 }

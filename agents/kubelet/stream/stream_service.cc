@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "agents/kubelet/moves/move_files.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/ip.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/storage/moves.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -88,6 +90,11 @@ void StreamService::serve(const Command& command, Opened opened) {
   if (keeper_ && (command->operation == kept::kLog || command->operation == kept::kUsage ||
                   kept::is_about_requests(command->operation)))
     return serve_kept(command, std::move(opened));
+  if (command->operation == moves::kStream && move_files_) {
+    CopyRequest request{command->namespace_, command->name, command->uid,
+                        command->connect->command};
+    return move_files_->accept(request, command->ticket, std::move(opened));
+  }
   if (!has_listed_())
     return await_lists(command, hold(std::move(opened)), ports_.clock.now() + kListsTime);
   if (command->operation == backups::kStream) {

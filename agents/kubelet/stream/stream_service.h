@@ -24,6 +24,8 @@ struct StreamCommandT;
 
 namespace kubus::kubelet {
 
+class MoveFiles;
+
 class StreamService {
  public:
   // Returns the Pod with that uid; nullopt: it isn't on this node.
@@ -41,6 +43,8 @@ class StreamService {
 
   // Sets what serves the streams of backups; without it they are refused.
   void serve_backups(ServePages serve) { backups_ = std::move(serve); }
+  // The same for the streams of VolumeMoves.
+  void serve_moves(MoveFiles* files) { move_files_ = files; }
   size_t serving() const { return logs_.size() + bridges_.size(); }
 
  private:
@@ -82,6 +86,7 @@ class StreamService {
   FindPod find_;
   HasListed has_listed_;
   ServePages pages_, backups_;
+  MoveFiles* move_files_ = nullptr;
   Keeper* keeper_;  // null: past logs and usage aren't served
   std::list<std::unique_ptr<LogStream>> logs_;
   std::list<std::unique_ptr<stream::Bridge>> bridges_;

@@ -41,6 +41,7 @@ TreeSize size_below(const std::string& dir) {
     if (several && !linked.emplace(info.st_dev, info.st_ino).second) continue;
     out.bytes += info.st_blocks * kStatBlock;
     ++out.inodes;
+    out.has_holes |= S_ISREG(info.st_mode) && info.st_blocks * kStatBlock < info.st_size;
   }
   ::fts_close(tree);
   return out;

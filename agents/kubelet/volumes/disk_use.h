@@ -8,6 +8,7 @@ namespace kubus::kubelet {
 
 struct TreeSize {
   int64_t bytes = 0, inodes = 0;
+  bool has_holes = false;  // a file takes less space than its size
 };
 
 // Returns what everything below `dir` takes, without what is mounted there; nothing if

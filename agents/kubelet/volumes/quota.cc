@@ -1,6 +1,7 @@
 #include "agents/kubelet/volumes/quota.h"
 
 #include <fcntl.h>
+#include <fts.h>
 #include <linux/fs.h>
 #include <linux/quota.h>
 #include <sys/ioctl.h>
@@ -29,12 +30,12 @@ bool set_limit(int fd, uint32_t project, int64_t bytes) {
   return ::syscall(SYS_quotactl_fd, fd, QCMD(Q_SETQUOTA, PRJQUOTA), project, &limits) == 0;
 }
 
-bool set_project(int fd, uint32_t project) {
+bool set_project(int fd, uint32_t project, bool is_directory = true) {
   fsxattr attributes{};
   if (::ioctl(fd, FS_IOC_FSGETXATTR, &attributes) != 0) return false;
   if (attributes.fsx_projid == project) return true;
   attributes.fsx_projid = project;
-  attributes.fsx_xflags |= FS_XFLAG_PROJINHERIT;
+  if (is_directory) attributes.fsx_xflags |= FS_XFLAG_PROJINHERIT;
   return ::ioctl(fd, FS_IOC_FSSETXATTR, &attributes) == 0;
 }
 
@@ -47,6 +48,20 @@ bool limit_size(const std::string& dir, int64_t bytes) {
   bool done = set_limit(fd, project, bytes) && set_project(fd, project);
   ::close(fd);
   return done;
+}
+
+void move_to_own_quota(std::string dir) {
+  char* roots[] = {dir.data(), nullptr};
+  if (!limit_size(dir, 0)) return;
+  FTS* tree = ::fts_open(roots, FTS_PHYSICAL | FTS_XDEV | FTS_NOCHDIR, nullptr);
+  if (!tree) return;
+  while (FTSENT* entry = ::fts_read(tree)) {
+    if (entry->fts_info != FTS_D && entry->fts_info != FTS_F) continue;
+    int fd = ::open(entry->fts_path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    set_project(fd, project_of(dir), entry->fts_info == FTS_D);
+    ::close(fd);
+  }
+  ::fts_close(tree);
 }
 
 }  // namespace kubus::kubelet

@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <filesystem>
 
+#include "agents/kubelet/moves/marks.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -19,6 +20,7 @@ namespace kubus::kubelet {
 namespace {
 
 constexpr bus::Duration kRetryDirectory = std::chrono::seconds(30);
+constexpr bus::Duration kWaitForMove = std::chrono::seconds(5);
 constexpr bus::Duration kWaitForDrop = std::chrono::seconds(15),
                         kRetryDrop = std::chrono::seconds(60);
 // An older volume without a record is from an earlier release, and may have had files.
@@ -79,6 +81,7 @@ void VolumeKeeper::on_volume(const kit::Informer::Change& c) {
     if (c.before) creations_.erase(std::string(c.before.uid()));
     return;
   }
+  if (marks_) marks_->adopt(c.now);
   reconciler_.add(std::string(c.now.name()), c.event ? c.event->revision() : Revision());
   // A volume that is new here may have been expanded while the kubelet was down.
   bool resized = !c.before || storage::capacity_of(c.before) != storage::capacity_of(c.now);
@@ -128,6 +131,7 @@ void VolumeKeeper::reconcile(kit::Pass& pass) {
   if (storage::has_finalizer(volume, storage::kVolumeProtection) ||
       !storage::has_finalizer(volume, storage::kDirectoryFinalizer))
     return;
+  if (marks_ && !marks_->check_free(pass.key())) return pass.again_after(kWaitForMove);
   if (!state_dir_.empty() && !keeps_data(volume)) {
     auto [at, fresh] = deletions_.try_emplace(std::string(volume.uid()), Deletion::kRunning);
     if (fresh || at->second == Deletion::kPostponed) return remove(volume);
@@ -140,6 +144,7 @@ void VolumeKeeper::reconcile(kit::Pass& pass) {
 
 void VolumeKeeper::record_directory(kit::Pass& pass, const Object& volume) {
   if (state_dir_.empty() || volume.annotation(storage::kDirectoryCreated)) return;
+  if (marks_ && !marks_->check_usable(pass.key())) return pass.again_after(kWaitForMove);
   auto source = source_of(volume, state_dir_, "");
   if (!source || source->kind != PersistentSource::Kind::kOwn) return;
   auto [at, fresh] = creations_.try_emplace(std::string(volume.uid()), false);

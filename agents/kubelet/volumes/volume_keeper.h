@@ -18,11 +18,15 @@
 
 namespace kubus::kubelet {
 
+class MoveMarks;
+
 class VolumeKeeper {
  public:
   // `state_dir` "" : the node has no disk, and there are no directories. The others outlive it.
   VolumeKeeper(bus::Ports ports, kit::Client& client, kit::Recorder& recorder,
                const std::string& node, std::string state_dir, const kit::Informer* pods = nullptr);
+  // Before start(). Marked directories are neither created nor deleted.
+  void obey(MoveMarks& marks) { marks_ = &marks; }
   void start();
   // Starts deleting the volume that has been kept longest after its claim, unless a deletion is in
   // progress. Returns false if no space is about to become free: nothing is kept, or the control
@@ -47,6 +51,7 @@ class VolumeKeeper {
   kit::Recorder& recorder_;
   std::string state_dir_;
   const kit::Informer* pods_;  // of this node; null: none has finished
+  MoveMarks* marks_ = nullptr;
   kit::Informer volumes_;
   kit::Reconciler reconciler_;
   std::map<std::string, Deletion> deletions_;  // by uid

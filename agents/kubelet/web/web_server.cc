@@ -37,6 +37,7 @@ void WebServer::adopt(int descriptor) {
 }
 
 void WebServer::handle(const std::shared_ptr<http::Exchange>& exchange) {
+  if (intercept && intercept(*exchange)) return;
   auto respond = [exchange](WebPage page) {
     exchange->respond(page.status, page.type, std::move(page.body));
   };

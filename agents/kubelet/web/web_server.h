@@ -18,6 +18,8 @@ class WebServer {
             WebAccess& access, WebPages& pages);
   // Serves a connection, and owns its descriptor.
   void adopt(int descriptor);
+  // Gets each request first. Returns true for one that it has authorized and answers by itself.
+  std::function<bool(http::Exchange&)> intercept;
 
  private:
   void handle(const std::shared_ptr<http::Exchange>& exchange);

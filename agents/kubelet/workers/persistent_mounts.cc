@@ -6,6 +6,7 @@
 
 #include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/csi/requests.h"
+#include "agents/kubelet/moves/marks.h"
 #include "agents/kubelet/pods/trial.h"
 #include "agents/kubelet/volumes/host_path.h"
 #include "agents/kubelet/volumes/views.h"
@@ -46,6 +47,16 @@ Result<std::string> usable_volume(const Object& pod, const storage::PodClaim& us
     return Error(Code::kInvalid, name + " is being deleted");
   if (!storage::is_bound(claim)) return Error(Code::kUnavailable, name + " isn't bound");
   return storage::volume_of(claim);
+}
+
+Status PersistentMounts::check_marks(const Object& pod) const {
+  if (!marks_) return {};
+  for (const storage::PodClaim& used : storage::claims_of(pod)) {
+    Object claim = references_.lookup(std::string(pod.ns()))({"persistentvolumeclaims", used.name});
+    Status s = claim ? marks_->check_usable(storage::volume_of(claim)) : Status();
+    if (!s) return about_volume(used.volume, s.error());
+  }
+  return {};
 }
 
 void PersistentMounts::mount(const Object& pod, std::function<void(Result<Paths>)> done) {

@@ -27,6 +27,7 @@ Result<std::string> usable_volume(const Object& pod, const storage::PodClaim& us
                                   const Object& claim);
 
 class CsiVolumes;
+class MoveMarks;
 
 class PersistentMounts {
  public:
@@ -38,6 +39,9 @@ class PersistentMounts {
                    CsiVolumes* csi, const Identity& identity)
       : ports_(ports), references_(references), files_(files), csi_(csi), identity_(identity) {}
 
+  void obey(const MoveMarks& marks) { marks_ = &marks; }
+  // Returns why a move keeps the Pod from one of its claims, which must be in `references`.
+  Status check_marks(const Object& pod) const;
   // The Pod's claims must be in `references`. Calls back at once or later; errors name the volume.
   void mount(const Object& pod, std::function<void(Result<Paths>)> done);
   // Only creates the views in the directory of a Pod that may be running already; its files keep
@@ -84,6 +88,7 @@ class PersistentMounts {
   ReferenceCache& references_;
   ForeignFiles& files_;
   CsiVolumes* csi_;
+  const MoveMarks* marks_ = nullptr;
   const Identity& identity_;
   std::map<std::string, std::optional<Mounted>> pods_;  // by uid; nullopt: not all is mounted yet
   std::map<std::string, std::optional<Paths>> claim_paths_;  // by uid; nullopt: not found yet

@@ -172,6 +172,7 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
 }
 
 void PodSupply::mount(const Object& pod, std::function<void(Supplies)> done) {
+  if (Status s = mounts_.check_marks(pod); !s) return done({.mounted = s});
   if (!identity_.on_disk()) return done({});
   mounts_.mount(
       pod,

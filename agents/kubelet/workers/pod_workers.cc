@@ -9,6 +9,7 @@
 #include "agents/kubelet/pods/disk_limits.h"
 #include "agents/kubelet/pods/pod_cgroup.h"
 #include "agents/kubelet/pods/user_namespace.h"
+#include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/numbers.h"
@@ -252,6 +253,20 @@ bool PodWorkers::is_busy(std::string_view uid) const {
   return found->second.waits_for_turn || memory.sandbox_busy ||
          std::any_of(memory.containers.begin(), memory.containers.end(),
                      [](const auto& c) { return c.second.busy; });
+}
+
+bool PodWorkers::may_use(std::string_view ns, const std::string& claim,
+                         const std::string& directory) const {
+  return !all_known_ || !has_listed() || std::ranges::any_of(workers_, [&](const auto& entry) {
+    const auto& [uid, worker] = entry;
+    bool may_start = worker.pod && !worker.desired.finished && !worker.desired.terminating;
+    if (!may_start && !has_processes(uid) && !is_busy(uid)) return false;
+    // Only its views show the claims of a Pod whose object is gone.
+    if (identity_.may_mount ? has_view_of(identity_.pod_dir(uid), directory) : !worker.pod)
+      return true;
+    return worker.pod && worker.pod->ns() == ns &&
+           std::ranges::count(storage::claims_of(*worker.pod), claim, &storage::PodClaim::name) > 0;
+  });
 }
 
 std::string PodWorkers::termination_message_of(const Object& pod,

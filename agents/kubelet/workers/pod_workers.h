@@ -105,6 +105,8 @@ class PodWorkers {
   PersistentMounts& mounts() { return supply_.mounts(); }
   // Returns whether an operation on the Pod is in progress, or waits for those of other Pods.
   bool is_busy(std::string_view uid) const;
+  // Returns whether a container may run with the claim or its directory, now or later.
+  bool may_use(std::string_view ns, const std::string& claim, const std::string& directory) const;
   // Pods that run and have limits of ephemeral storage, without critical ones.
   std::vector<Object> with_disk_limits() const;
   // The logs of all running containers.

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sched.h>
+#include <sys/file.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -32,16 +33,19 @@ struct Spawned {
 };
 
 // Gives this process a view of the directory in which no path leads through a symbolic link.
-bool hide_links(const char* directory) {
+bool hide_links(const char* directory, bool writable) {
+  if (writable && ::flock(::open(directory, O_RDONLY), LOCK_EX) != 0) return false;
   mount_attr all{};
-  all.attr_set = MOUNT_ATTR_RDONLY | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSYMFOLLOW;
+  all.attr_set = (writable ? MOUNT_ATTR_NOEXEC : MOUNT_ATTR_RDONLY) | MOUNT_ATTR_NODEV |
+                 MOUNT_ATTR_NOSYMFOLLOW;
   // Linux before 5.14 can change only the top mount. In a container, flags can't be taken away.
-  constexpr unsigned long kTopFlags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOSYMFOLLOW;
+  unsigned long top_flags = MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOSYMFOLLOW;
+  if (!writable) top_flags |= MS_RDONLY;
   return ::unshare(CLONE_NEWNS) == 0 &&
          ::mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
          ::mount(directory, directory, nullptr, MS_BIND | MS_REC, nullptr) == 0 &&
          (::mount_setattr(AT_FDCWD, directory, AT_RECURSIVE, &all, sizeof(all)) == 0 ||
-          ::mount(nullptr, directory, nullptr, MS_REMOUNT | MS_BIND | kTopFlags, nullptr) == 0);
+          ::mount(nullptr, directory, nullptr, MS_REMOUNT | MS_BIND | top_flags, nullptr) == 0);
 }
 
 // Calls only functions that are safe between fork and exec in a process with threads.
@@ -62,7 +66,8 @@ bool hide_links(const char* directory) {
   ::dup2(options.third_descriptor ? STDERR_FILENO : socket, STDOUT_FILENO);
   ::dup2(socket, kThird);
   ::closefrom(options.third_descriptor ? kThird + 1 : kThird);
-  if (!options.without_links.empty() && !hide_links(options.without_links.c_str())) {
+  if (!options.without_links.empty() &&
+      !hide_links(options.without_links.c_str(), options.writes_there)) {
     (void)write_all(STDERR_FILENO, "the program can't get mounts of its own\n");
   } else if (::chdir(options.directory.c_str()) == 0) {
     ::execve(argv[0], argv, environment);

@@ -28,6 +28,8 @@ struct ProgramOptions {
   // A directory that it can only read, and where it can open no devices and follow no symbolic
   // links. That takes Linux 5.10, and 5.14 for mounts below it. Needs root. "": none.
   std::string without_links = {};
+  // It can write there too. It waits for flock() on the directory, which it and its children hold.
+  bool writes_there = false;
   // Gets the lines of the outputs that aren't the stream, cut at 4 KiB. It must not destroy the
   // stream.
   std::function<void(std::string_view)> on_line = {};

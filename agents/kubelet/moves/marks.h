@@ -1,0 +1,68 @@
+// The marks on directories that aren't, or may no longer be, the valid copy of their volume. They
+// are on the node's disk, so they hold without the control plane and after a restore of its store.
+// services/common/kinds/storage/moves.h has the rules. Loop thread only.
+#pragma once
+
+#include <optional>
+#include <set>
+
+#include "agents/kubelet/moves/move_files.h"
+#include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
+#include "services/common/kinds/storage/moves.h"
+
+namespace kubus::kubelet {
+
+inline constexpr std::string_view kFencedMark = "fenced", kIncomingMark = "incoming",
+                                  kOutdatedMark = "outdated";
+
+struct MoveMark {
+  std::string state;
+  std::string ns, move, uid, restore, target;  // of the move
+  std::string volume_uid, kept_as;
+  int64_t attempt = 0;
+  bool verified = false;  // false: the switch can't have happened
+  bool operator==(const MoveMark&) const = default;
+};
+
+MoveMark new_mark(std::string_view state, const Object& move, const moves::Volume& volume);
+
+class MoveMarks {
+ public:
+  struct Edges {
+    kit::Client& client;
+    MoveFiles& files;
+    // Returns whether work in progress relies on the mark.
+    std::function<bool(const std::string& volume, const MoveMark&)> is_needed;
+    std::function<void()> on_settled;
+  };
+  MoveMarks(bus::Ports ports, Edges edges, std::string node);
+
+  std::optional<MoveMark> find(const std::string& volume) const;
+  Status put(const std::string& volume, const MoveMark& mark);
+  // Returns why nothing may read, change or delete the directory now, except the move `but_uid`.
+  // kInvalid: only a person can change that.
+  Status check_free(const std::string& volume, std::string_view but_uid = "") const;
+  // The same, and refuses a volume whose files have left this node.
+  Status check_usable(const std::string& volume, std::string_view but_uid = "") const;
+  // Removes the mark of a copy that this PersistentVolume of the node makes valid.
+  void adopt(const Object& volume);
+  // Finds out how the marks' moves have ended, and acts on it. Repeats while one is undecided.
+  void settle(bus::Duration delay = {});
+
+ private:
+  void read_outcome(const std::string& volume, const MoveMark& mark);
+  void decide(const std::string& volume, const MoveMark& mark, const std::string& phase,
+              const std::vector<Object>& own_volumes);
+  void finish(const std::string& volume, const Status& files, const std::string& next_mark);
+
+  bus::Ports ports_;
+  Edges edges_;
+  std::string node_;
+  std::optional<std::string> restore_;  // of the cluster, as last read
+  std::set<std::string> changing_;      // directories that are being renamed or deleted
+  std::unique_ptr<bus::Timer> timer_;
+  Lifetime lifetime_;
+};
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,87 @@
+// The port through which a kubelet moves volumes: the directories volumes/NAME, their marks, and
+// the way to other nodes. Adapters: rsync_files.h, and the simulator's. Loop thread only.
+//
+// Callbacks come once, after the call has returned. Errors of a copy: kInvalid ends the move,
+// kInternal does if it repeats, and all others may pass.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "services/common/net/bytestream/ports.h"
+
+namespace kubus::kubelet {
+
+// Follows the name of a directory in the name of its mark.
+inline constexpr const char* kMarkSuffix = ".kubus-mark";
+
+// What the target learns from the store's StreamCommand.
+struct CopyRequest {
+  std::string ns, name, uid;  // of the move
+  std::vector<std::string> words;
+};
+
+// One run over the files of one volume.
+struct CopyPass {
+  std::string volume;
+  bool last = false;  // compares all contents, and fails if a file vanishes
+};
+
+class MoveFiles {
+ public:
+  using Done = std::function<void(Status)>;
+  // Destroying it breaks the work off, without a callback. Its own callback may destroy it.
+  using Work = std::shared_ptr<void>;
+
+  // A source that has connected. Destroying it breaks the pass off: the source gets an error.
+  class Sender {
+   public:
+    virtual ~Sender() = default;
+    // Makes the directory equal to the source's and syncs it, creating it if needed. Also calls
+    // back if the source has gone. `done` may destroy the Sender.
+    virtual void receive(const CopyPass& pass, Done done) = 0;
+    // Gives the source the result of its send(), with or without receive().
+    virtual void answer(Status status) = 0;
+  };
+
+  virtual ~MoveFiles() = default;
+
+  // ---- both nodes ----
+  // The texts of the marks, by the name of the volume.
+  virtual std::map<std::string, std::string> marks() const = 0;
+  // Durable when it returns. "": removes the mark.
+  virtual Status set_mark(const std::string& volume, const std::string& text) = 0;
+  virtual bool has_directory(const std::string& volume) const = 0;
+
+  // ---- the source ----
+  // Finds the disk space of the files. kInvalid: the directory can't be moved.
+  virtual void measure(const std::string& volume, std::function<void(Result<int64_t>)> done) = 0;
+  struct Destination {
+    stream::Ticket ticket;  // the store has sent `request` to `node` for it
+    std::string node;
+    CopyRequest request;
+  };
+  // Leads to a call of the target's `on_sender`. `progress` gets the bytes so far, every 5 seconds.
+  virtual Work send(const Destination& to, const CopyPass& pass,
+                    std::function<void(int64_t)> progress, Done done) = 0;
+  // Renames the directory durably. Succeeds if that has happened already.
+  virtual void retire(const std::string& volume, const std::string& kept_as, Done done) = 0;
+
+  // ---- the target ----
+  // kInvalid: that many more bytes don't fit.
+  virtual Status check_room(int64_t bytes) const = 0;
+  // Deletes the directory durably, if it exists.
+  virtual void discard(const std::string& volume, Done done) = 0;
+  // Gets the byte stream of a ticket. An adapter that uses none calls `on_sender` by itself.
+  virtual void accept(const CopyRequest& /*request*/, const std::string& /*ticket*/,
+                      std::unique_ptr<stream::Stream> /*stream*/) {}
+  // Set while a kubelet has this port in KubeletOptions::move_files. That kubelet also needs
+  // NodeOptions::stream_endpoint and stream_key, or the store gives no tickets for it.
+  std::function<void(const CopyRequest&, std::shared_ptr<Sender>)> on_sender;
+};
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,92 @@
+#include "agents/kubelet/moves/rsync_files.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "agents/kubelet/volumes/disk_use.h"
+#include "agents/kubelet/volumes/quota.h"
+#include "bus/ports/lanes.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
+
+namespace kubus::kubelet {
+
+std::map<std::string, std::string> RsyncFiles::marks() const {
+  std::map<std::string, std::string> out;
+  std::error_code code;
+  for (std::filesystem::directory_iterator at(path_of(""), code), end; !code && at != end;
+       at.increment(code)) {
+    if (at->path().extension() == kMarkSuffix) out[at->path().stem()] = read_or_empty(at->path());
+  }
+  return out;
+}
+
+Status RsyncFiles::set_mark(const std::string& volume, const std::string& text) {
+  std::string path = path_of(volume + kMarkSuffix);
+  if (text.empty() && ::unlink(path.c_str()) != 0 && errno != ENOENT) return errno_error(path);
+  Status s = text.empty() ? Status() : write_file(path, text);
+  return s ? sync_directory(path_of("")) : s;
+}
+
+bool RsyncFiles::has_directory(const std::string& volume) const {
+  return exists(path_of(volume));
+}
+
+void RsyncFiles::measure(const std::string& volume, std::function<void(Result<int64_t>)> done) {
+  auto bytes = std::make_shared<int64_t>();
+  auto job = [bytes, path = path_of(volume)]() -> Status {
+    std::error_code code;
+    if (std::filesystem::is_symlink(path, code) || is_mount_root(path))
+      return Error(Code::kInvalid, path + " is a link or a mount point, which Kubus doesn't move");
+    *bytes = size_below(path).bytes;
+    return {};
+  };
+  on_worker(volume, job, [=](const Status& s) { done(s ? Result<int64_t>(*bytes) : s.error()); });
+}
+
+void RsyncFiles::retire(const std::string& volume, const std::string& kept_as, Done done) {
+  auto job = [from = path_of(volume), to = path_of(kept_as), parent = path_of("")]() -> Status {
+    if (::rename(from.c_str(), to.c_str()) != 0 && errno != ENOENT) return errno_error(from);
+    move_to_own_quota(to);
+    return sync_directory(parent);
+  };
+  on_worker(volume, job, std::move(done));
+}
+
+Status RsyncFiles::check_room(int64_t bytes) const {
+  constexpr int64_t kMebibyte = 1 << 20;
+  std::error_code code;
+  auto disk = std::filesystem::space(path_of(""), code);
+  if (code) return Error(Code::kInternal, path_of("") + ": " + code.message());
+  int64_t reserve = kMebibyte, available = static_cast<int64_t>(disk.available);
+  for (const Threshold& threshold : options_.thresholds) {
+    if (threshold.signal == Signal::kNodeDisk || threshold.signal == Signal::kImageDisk)
+      reserve = std::max(reserve, threshold.of(static_cast<int64_t>(disk.capacity)));
+  }
+  if (bytes <= available - reserve) return {};
+  return Error(
+      Code::kInvalid,
+      fmt::format("the target has no room for {}: {} MiB are free, and {} MiB must stay free",
+                  bytes > 0 ? fmt::format("{} MiB", (bytes - 1) / kMebibyte + 1) : "the files",
+                  available / kMebibyte, reserve / kMebibyte));
+}
+
+void RsyncFiles::discard(const std::string& volume, Done done) {
+  auto job = [path = path_of(volume), parent = path_of("")] {
+    Status s = exists(path) ? remove_outside_mounts(path) : Status();
+    return s ? sync_directory(parent) : s;
+  };
+  on_worker(volume, job, std::move(done));
+}
+
+void RsyncFiles::on_worker(const std::string& volume, std::function<Status()> job, Done done) {
+  auto result = std::make_shared<Status>();
+  ports_.workers.run(
+      bus::hanging_lane("move of " + volume), [result, job = std::move(job)] { *result = job(); },
+      [result, done = std::move(done)] { done(*result); });
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,52 @@
+// MoveFiles on the node's disk, with rsync. README.md describes the connections. Loop thread only.
+#pragma once
+
+#include "agents/kubelet/moves/move_files.h"
+#include "agents/kubelet/node/thresholds.h"
+#include "services/common/net/bytestream/client.h"
+#include "services/common/net/http/http.h"
+
+namespace kubus::kubelet {
+
+class RsyncFiles final : public MoveFiles {
+ public:
+  struct Options {
+    std::string state_dir, ca_file;
+    std::vector<Threshold> thresholds;  // no copy fills the disk beyond them
+  };
+  RsyncFiles(boost::asio::io_context& loop, bus::Ports ports, Options options)
+      : loop_(loop), ports_(ports), options_(std::move(options)) {}
+
+  // Takes a request to the kubelet's port if it has the ticket of a pass that waits for its bytes.
+  bool take(http::Exchange& exchange);
+
+  std::map<std::string, std::string> marks() const override;
+  Status set_mark(const std::string& volume, const std::string& text) override;
+  bool has_directory(const std::string& volume) const override;
+  void measure(const std::string& volume, std::function<void(Result<int64_t>)> done) override;
+  Work send(const Destination& to, const CopyPass& pass, std::function<void(int64_t)> progress,
+            Done done) override;
+  void retire(const std::string& volume, const std::string& kept_as, Done done) override;
+  Status check_room(int64_t bytes) const override;
+  void discard(const std::string& volume, Done done) override;
+  void accept(const CopyRequest& request, const std::string& ticket,
+              std::unique_ptr<stream::Stream> stream) override;
+
+ private:
+  class Outgoing;
+  class Incoming;
+
+  std::string path_of(const std::string& name) const {
+    return options_.state_dir + "/volumes/" + name;
+  }
+  // The jobs of one volume run in order.
+  void on_worker(const std::string& volume, std::function<Status()> job, Done done);
+
+  boost::asio::io_context& loop_;
+  bus::Ports ports_;
+  Options options_;
+  std::unique_ptr<stream::StreamClient> dialer_;  // null until the first pass
+  std::map<std::string, Incoming*> waiting_;      // by ticket
+};
+
+}  // namespace kubus::kubelet
