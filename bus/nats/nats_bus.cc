@@ -651,6 +651,10 @@ void NatsBus::on_refusal(std::function<void(const std::string&)> f) {
   impl_->on_refusal = std::move(f);
 }
 
+bool NatsBus::login_refused() const {
+  return impl_->last_problem == natsStatus_GetText(NATS_CONNECTION_AUTH_FAILED);
+}
+
 bool NatsBus::connected() const {
   return impl_->up;
 }

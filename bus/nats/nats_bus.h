@@ -57,6 +57,8 @@ class NatsBus : public Bus {
   std::unique_ptr<Subscription> watch_state(StateHandler handler) override;
   // Calls `f` with the server's message whenever it refuses a subscription or a publish.
   void on_refusal(std::function<void(const std::string&)> f);
+  // Whether the last attempt to connect has failed because the server refused the credentials.
+  bool login_refused() const;
   bool connected() const override;
   size_t max_payload() const override;
 

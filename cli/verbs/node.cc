@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdio>
 
 #include "agents/machine/interface/local_cluster.h"
@@ -6,6 +7,8 @@
 #include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
 #include "cli/objects/draining.h"
+#include "schemas/lib/base/words.h"
+#include "services/history/inquiry/only_copies.h"
 
 namespace kubus::cli::verb_node {
 namespace {
@@ -29,6 +32,18 @@ Status drain_if_ready(Session& session, const std::string& name, const Invocatio
   return drain_node(session, name, call.options, Deadline(session, *timeout));
 }
 
+void print_restore_command(Session& session, const std::string& name, const Invocation& call) {
+  auto copies = inquiry::only_copies_on(session, name);
+  if (!copies || copies->empty()) return;
+  bool none = std::ranges::all_of(*copies, [](const auto& copy) { return copy.backup.empty(); });
+  std::string state =
+      call.options.given("state") ? " --state " + for_shell(session.layout().dir) : "";
+  std::printf("%s --lost %s%s\n",
+              none ? "if you have a backup of its claims, run: kubus restore BACKUP"
+                   : "to restore its claims on other machines, run: kubus restore",
+              name.c_str(), state.c_str());
+}
+
 Status remove(Session& session, const std::string& name, const Invocation& call) {
   if (Status s = check_can_leave(session.layout(), name); !s) return s;
   if (Status s = announce_data_losses(session, {{{&schema::builtin_kind("", "nodes"), "", name}}});
@@ -43,6 +58,7 @@ Status remove(Session& session, const std::string& name, const Invocation& call)
   if (!node) return node.error();
   if (!*member && !*access && !*node) return Error(Code::kNotFound, "there is no node " + name);
   std::printf("node/%s removed; `kubus down` stops what runs on that machine\n", name.c_str());
+  print_restore_command(session, name, call);
   return {};
 }
 

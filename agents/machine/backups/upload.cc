@@ -13,6 +13,7 @@
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/report.h"
 #include "agents/machine/backups/retention.h"
+#include "agents/machine/backups/verified.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/file_system.h"
@@ -73,6 +74,8 @@ class Upload {
     warn_unless(write_ledger(session_.layout(), what_.destination, ledger_),
                 "the ledger wasn't written");
     warn_unless(report_damage(session_.layout()), "Problems may be out of date");
+    if (what_.volumes || !ledger_.problem.empty())
+      warn_unless(update_record(), "the record of verified backups is out of date");
     if (!failures) return failures.error();
     return Uploaded{destination_.path(name_), *failures, ledger_.problem};
   }
@@ -129,6 +132,7 @@ class Upload {
     if (s) s = write_manifest(*manifest);
     if (s) s = finish_archive();
     if (!s) return s.error();
+    checked_ = {manifest->claims, keys->front()};
     // Without its manifest, nobody knows which snapshots a backup needs.
     bool knows_all = manifests->size() == archives.size();
     (*manifests)[name_] = *manifest;
@@ -170,6 +174,13 @@ class Upload {
     std::erase_if(*files,
                   [&](const auto& file) { return !is_backup_of_cluster(file.first, name_); });
     ledger_.files = *std::move(files);
+  }
+
+  Status update_record() const {
+    auto files = destination_.files();
+    if (!files) return files.error();
+    return record_verified(session_.layout(), destination_.path(name_), checked_, ledger_,
+                           [&](const std::string& archive) { return !files->contains(archive); });
   }
 
   static void warn_unless(const Status& s, const char* consequence) {
@@ -219,6 +230,7 @@ class Upload {
   BackupLedger ledger_;
   int64_t read_until_day_;  // once this backup has read its shares
   Inspection inspection_;
+  CheckedClaims checked_;
   std::vector<std::string> earlier_;             // the files at the destination before this backup
   std::vector<std::string> known_repositories_;  // that exist, or that a backup needs
 };

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <filesystem>
 
 #include "agents/machine/backups/inspection.h"
@@ -11,6 +12,7 @@
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/report.h"
 #include "agents/machine/backups/upload.h"
+#include "agents/machine/backups/verified.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/host/os/programs.h"
@@ -46,6 +48,8 @@ class Verification {
       return Error(Code::kInvalid, "neither the keys nor its Secrets have the key of its files");
     return check_claims(*destination, *manifest, *key);
   }
+
+  const CheckedClaims& checked() const { return checked_; }
 
  private:
   Status without_files(Status objects, const std::string& name) const {
@@ -120,6 +124,7 @@ class Verification {
       else
         failures.push_back(ledger_.damaged[claim.repository] = damage_of_claim(claim, s.error()));
     }
+    checked_ = {manifest.claims, key};
     return failures.empty() ? Status()
                             : Error(Code::kInvalid, fmt::to_string(fmt::join(failures, "; ")));
   }
@@ -127,6 +132,7 @@ class Verification {
   Session& session_;
   const VerifyOptions& options_;
   BackupLedger& ledger_;
+  CheckedClaims checked_;
   bool had_volumes_ = false;
 };
 
@@ -163,7 +169,16 @@ Result<std::string> verify_backup(const Layout& layout, const VerifyOptions& opt
   // Another machine's backup, or a mistyped name, says nothing about this machine's.
   bool is_own = !ledger.files.empty() && is_backup_of_cluster(ledger.files.begin()->first, name);
   const size_t known_damage = ledger.damaged.size();
-  Status result = Verification(*session, options, &ledger).run(*backup);
+  Verification verification(*session, options, &ledger);
+  Status result = verification.run(*backup);
+  auto is_gone = [&](const std::string& archive) {
+    return !result && result.error().code == Code::kNotFound && backup->ends_with(archive);
+  };
+  if (lock_owner(layout.lock()) != 0 && !session->interrupted() &&
+      exists(layout.credentials("controllers"))) {
+    if (Status s = record_verified(layout, *backup, verification.checked(), ledger, is_gone); !s)
+      std::fprintf(stderr, "Warning: the result wasn't recorded: %s\n", s.error().message.c_str());
+  }
   if (!result) result.error().message.insert(0, name + " can't be restored: ");
   if (is_own && !session->interrupted() &&
       (result || ledger.files.contains(name) || ledger.damaged.size() > known_damage)) {

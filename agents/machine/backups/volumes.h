@@ -40,8 +40,9 @@ struct RestoreOptions {
   std::map<std::string, std::string> nodes;  // new ones by old ones; under "": for any
   bool replace = false;                      // also the files of claims that have some
   ClaimProgress progress = {};
-  bool partial = false;  // see backups::Job
-  bool trial = false;    // each volume becomes a directory of this cluster
+  bool partial = false;   // see backups::Job
+  bool trial = false;     // each volume becomes a directory of this cluster
+  std::string lost = {};  // a removed node; claims on nodes of the cluster are refused
 };
 // Returns the manifest beside an archive. kNotFound: there is none.
 Result<BackupManifest> fetch_manifest(const BackupDestination& destination,

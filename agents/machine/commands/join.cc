@@ -4,6 +4,7 @@
 
 #include "agents/machine/commands/cluster/foreground.h"
 #include "agents/machine/commands/cluster/node_options.h"
+#include "agents/machine/commands/cluster/stale_copies.h"
 #include "agents/machine/commands/cluster/starting.h"
 #include "agents/machine/commands/doctor/wireguard.h"
 #include "agents/machine/interface/commands.h"
@@ -57,7 +58,7 @@ Status end_previous_node(const Layout& layout) {
     std::filesystem::remove_all(network, code);
     if (code) return Error(Code::kInternal, "cannot remove " + network + ": " + code.message());
   }
-  return {};
+  return drop_cached_volumes(layout);
 }
 
 // nullopt: the cluster's view of this machine decides.
@@ -219,7 +220,12 @@ Status run(const Command& call) {
   // Again, now that the cluster's address families are known.
   if (Status s = check_ready(*config, layout); !s) return s;
   auto seconds = static_cast<int>(call.options.number("wait"));
+  // A machine of the control plane reaches the store only once it runs.
+  bool checked = config->joined() && set_stale_copies_aside(layout, *config);
   Status started = start_prepared(*config, layout, seconds);
+  if (Status s = checked || !started ? Status() : set_stale_copies_aside(layout, *config); !s)
+    std::fprintf(stderr, "Warning: stale copies of volumes weren't set aside: %s\n",
+                 s.error().message.c_str());
   if (started && seconds > 0 && uses_wireguard(*config)) await_tunnel(layout, *config);
   return started;
 }

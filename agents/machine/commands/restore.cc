@@ -11,6 +11,7 @@
 #include "agents/machine/backups/volumes.h"
 #include "agents/machine/bus_users/ended_keeper.h"
 #include "agents/machine/commands/cluster/backup_arguments.h"
+#include "agents/machine/commands/cluster/lost_claims.h"
 #include "agents/machine/commands/cluster/store_program.h"
 #include "agents/machine/commands/cluster/trial.h"
 #include "agents/machine/interface/commands.h"
@@ -41,13 +42,14 @@ Result<RestoreOptions> claim_options(const Command& call) {
                  "files can be restored only as they were saved: leave out --to");
   if (options.given("claim") && options.text("claim").empty())
     return Error(Code::kBadRequest, "--claim needs a name");
-  RestoreOptions out{.backup = backup_path(call.words[0]),
+  RestoreOptions out{.backup = call.words.empty() ? "" : backup_path(call.words[0]),
                      .ns = options.text("namespace"),
                      .claim = options.text("claim"),
                      .nodes = {},
                      .replace = options.flag("replace"),
                      .progress = print_line,
-                     .partial = options.flag("partial")};
+                     .partial = options.flag("partial"),
+                     .lost = options.text("lost")};
   for (const std::string& pair : options.list("node")) {
     size_t equals = pair.find('=');
     std::string from = equals == std::string::npos ? "" : pair.substr(0, equals);
@@ -123,6 +125,7 @@ Status restore_files(const Command& call) {
   if (Status s = take_keys(call, layout); !s) return s;
   options->trial = is_trial(layout);
   auto session = open_session(call);
+  if (session && !options->lost.empty()) return restore_lost_claims(**session, *options);
   return session ? restore_claims(**session, *options) : session.error();
 }
 
@@ -226,6 +229,16 @@ Status restore_objects(const Command& call) {
 
 Status run(const Command& call, ImportImages import_images) {
   const OptionValues& options = call.options;
+  if (options.given("lost")) {
+    for (const char* other :
+         {"volumes", "claim", "namespace", "replace", "partial", "trial", "allow", "image"}) {
+      if (options.given(other))
+        return Error(Code::kBadRequest, std::string("--lost excludes --") + other);
+    }
+    if (options.text("lost").empty() || call.words.size() > 1)
+      return Error(Code::kBadRequest, "usage: kubus restore [FILE] --lost NODE");
+    return restore_files(call);
+  }
   if (call.words.size() != 1)
     return Error(Code::kBadRequest, "name one file, as in `kubus restore monday.kubus`");
   if (options.flag("volumes") && options.given("claim"))

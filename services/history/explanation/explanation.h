@@ -94,6 +94,7 @@ struct Explanation {
   std::string where;                        // the rules and Pods whose requests fail
   std::vector<std::string> measured;        // sentences about load, processor time and requests
   std::vector<std::string> unchecked;       // "requests that don't pass an Ingress"
+  std::vector<std::string> only_copies;     // for each claim on the node, its last backup
 };
 
 struct Options {

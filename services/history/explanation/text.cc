@@ -293,6 +293,8 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   if (!e.cause)
     rows.push_back({kGrounds, "checked", fmt::format("{}", fmt::join(e.checked, ", "))});
   rows.push_back({kGrounds, "not checked", fmt::format("{}", fmt::join(e.unchecked, "; ")), 4});
+  for (const std::string& copy : e.only_copies)
+    rows.push_back({kGrounds, "only copy", copy, SIZE_MAX});
   rows.push_back({2, "way back", way_back_text(e.way_back), 3, true});
   if (e.way_back.undo != 0) rows.push_back({5, " ", e.way_back.advice, 2, true});
   rows.push_back({6, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
@@ -472,6 +474,7 @@ json::object to_json(const Explanation& e) {
   out["checked"] = texts_json(e.checked);
   put(out, "where", printable(e.where));
   if (!e.measured.empty()) out["measured"] = texts_json(e.measured);
+  if (!e.only_copies.empty()) out["onlyCopies"] = texts_json(e.only_copies);
   if (!e.unchecked.empty()) out["notChecked"] = texts_json(e.unchecked);
   if (e.fault != Fault::kNone) out["fault"] = e.fault == Fault::kMachine ? "machine" : "outside";
   out["otherChanges"] = std::move(others);

@@ -17,6 +17,7 @@
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/only_copies.h"
 
 namespace kubus::inquiry {
 namespace {
@@ -107,6 +108,16 @@ class LossFinder {
     add(std::move(loss), cause);
   }
 
+  void add_only_copies(const ObjectKey& node) {
+    auto copies = only_copies_on(source_, node.name);
+    if (!copies && copies.error().code != Code::kForbidden) failure_ = copies.error();
+    if (!copies) return;
+    for (const OnlyCopy& copy : *copies) {
+      add({copy.claim, DataFate::kStranded, "", node.name}, node);
+      found_.at(copy.claim).backup = copy.sentence;
+    }
+  }
+
   void check_deletion(const ObjectKey& key) {
     const schema::KindInfo& queues = schema::builtin_kind("kubus.io", "queues");
     std::string_view resource = key.kind->builtin_resource();
@@ -131,6 +142,7 @@ class LossFinder {
       for (const Object& volume : list(kind_of_volumes(), "")) {
         if (lies_on(volume, node)) add(loss_of_volume(volume, DataFate::kStranded), key);
       }
+      add_only_copies(key);
     }
   }
 
@@ -252,7 +264,8 @@ std::string DataLoss::text() const {
       "are deleted without a waiting time",
       "leave the cluster with that machine; only a backup can bring them to another",
       "may be deleted; you may not read the volumes, which decide that"};
-  return printable(fmt::format("{}: {} {}", name, files, kFates.at(static_cast<size_t>(fate))));
+  return printable(fmt::format("{}: {} {}{}", name, files, kFates.at(static_cast<size_t>(fate)),
+                               backup.empty() ? "" : ". " + backup));
 }
 
 DataFate fate_after_claim(const Object& volume) {

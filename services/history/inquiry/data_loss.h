@@ -35,6 +35,7 @@ struct DataLoss {
   std::string former_claim = {};         // of a volume without one: "shop/data"
   std::vector<ObjectKey> causes = {};    // of the proposed writes
   std::vector<std::string> limits = {};  // if the holder is the ClusterSettings: its lowered fields
+  std::string backup = {};               // of a stranded claim: see OnlyCopy::sentence
 
   bool destroys() const { return fate != DataFate::kStays; }
   // "pvc/data in shop: its files on n2 are deleted at once"

@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "agents/machine/commands/cluster/readiness.h"
+#include "agents/machine/commands/cluster/stale_copies.h"
 #include "agents/machine/setup/container.h"
 #include "agents/machine/setup/leftovers.h"
 #include "agents/machine/setup/preflight.h"
@@ -67,6 +68,7 @@ Status start_prepared(const ClusterConfig& config, const Layout& layout, int sec
   if (!config.ingress) {
     if (Status s = stop_haproxy(layout); !s) return s;
   }
+  if (Status s = fence_volumes_if_removed(layout, config); !s) return s;
   if (Status s = start_in_background(config, layout); !s) return s;
   return wait_until_ready(layout, config, seconds);
 }

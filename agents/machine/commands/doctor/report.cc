@@ -9,6 +9,7 @@
 
 #include "agents/machine/backups/ledger.h"
 #include "agents/machine/backups/saved_keys.h"
+#include "agents/machine/commands/cluster/stale_copies.h"
 #include "agents/machine/commands/doctor/checks.h"
 #include "agents/machine/commands/doctor/providers.h"
 #include "agents/machine/commands/doctor/webhooks.h"
@@ -95,13 +96,10 @@ void report_volumes(Session& session, const ClusterConfig& config, DoctorReport*
   auto volumes = session.list_all(schema::builtin_kind("", "persistentvolumes"), "", labels, "");
   if (!volumes) return;  // reported by other checks
   std::string dir = session.layout().kubelet() + "/volumes/";
-  std::set<std::string> names;
-  std::error_code code, ignored;
-  for (const auto& entry : std::filesystem::directory_iterator(dir, code)) {
-    if (entry.is_directory(ignored) && entry.path().filename() != "lost+found")
-      names.insert(entry.path().filename());
-  }
-  if (code && code != std::errc::no_such_file_or_directory) return;
+  auto directories = volume_directories(session.layout());
+  if (!directories) return;
+  std::set<std::string>& names = *directories;
+  std::erase_if(names, [](const auto& name) { return name.find(kStaleInfix) != name.npos; });
   storage::DirectorySurvey found = storage::survey_directories(names, volumes->items, config.node);
   Check out{"volumes", {}, fmt::format("{} on this machine", names.size())};
   for (const std::string& name : found.lost) {
@@ -138,6 +136,8 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
     add_to_report(check, &out);
     silent |= check.store_is_silent || (check.subject == "connection" && !check.problems.empty());
   }
+  Check stale{.subject = "volumes", .warnings = stale_copy_warnings(layout, config)};
+  if (!stale.warnings.empty()) add_to_report(stale, &out);
   bool runs = lock_owner(layout.lock()) != 0;
   if (silent && runs) add_to_report(check_answers(layout, config, nullptr), &out);
   if (silent || (!runs && !config.joined())) return out;

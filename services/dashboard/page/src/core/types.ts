@@ -126,6 +126,7 @@ export interface Diagnosis {
   /** The rules and Pods whose requests fail. */
   where?: string;
   measured?: string[];
+  onlyCopies?: string[];
   checked?: string[];
   notChecked?: string[];
   fault?: 'machine' | 'outside';

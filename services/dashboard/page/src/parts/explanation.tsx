@@ -278,6 +278,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
         <Stated label="Measured" text={diagnosis.measured?.join(' ')} />
         <Cause diagnosis={diagnosis} />
         <Stated label="Evidence" text={diagnosis.evidence} />
+        <Stated label="Only copy" text={diagnosis.onlyCopies?.join(' ')} />
         {!diagnosis.cause && <Listed label="Checked" items={diagnosis.checked} />}
         {reversal && (
           <Fact label="Reverted">

@@ -1,0 +1,21 @@
+// Chooses new nodes for claims, by the scheduler's rules for the Pods that use them.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "agents/machine/backups/claims.h"
+#include "services/history/inquiry/source.h"
+
+namespace kubus::machine::commands {
+
+// For each claim its node, or the reason why none fits.
+using ClaimPlaces = std::map<ObjectKey, Result<std::string>>;
+
+// Claims that Pods use together get one node, which also has the other local claims of these Pods.
+// For a claim without a Pod, the template of its Deployment, StatefulSet or CronJob counts.
+Result<ClaimPlaces> choose_claim_places(inquiry::Source& source, const ClusterStorage& cluster,
+                                        const std::set<ObjectKey>& claims);
+
+}  // namespace kubus::machine::commands

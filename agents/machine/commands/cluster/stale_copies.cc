@@ -1,0 +1,109 @@
+#include "agents/machine/commands/cluster/stale_copies.h"
+
+#include <fmt/format.h>
+
+#include <cstdio>
+#include <filesystem>
+
+#include "agents/machine/join/membership.h"
+#include "agents/machine/state/control_plane.h"
+#include "bus/nats/nats_bus.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/directories.h"
+
+namespace kubus::machine::commands {
+namespace {
+
+// Silence proves nothing: Pods must start while the control plane is down.
+bool is_locked_out(const Layout& layout, const ClusterConfig& config) {
+  constexpr std::chrono::seconds kWaitForLogin{3};
+  if (!config.joined()) return !check_not_removed(layout);
+  auto credentials = bus::read_credentials(layout.credentials("kubelet:" + config.node));
+  if (!credentials) return false;
+  auto session = Session::without_cluster(layout);
+  auto connection = session->host().connect(*credentials);
+  bool late = false;
+  auto timer = session->host().ports().clock.after(kWaitForLogin, [&] { late = true; });
+  session->run_until(
+      [&] { return late || connection->connected() || connection->login_refused(); });
+  return connection->login_refused();
+}
+
+std::string cache_of_volumes(const Layout& layout) {
+  return layout.kubelet() + "/known/persistentvolumes";
+}
+
+}  // namespace
+
+Result<std::set<std::string>> volume_directories(const Layout& layout) {
+  std::set<std::string> names;
+  std::error_code code, ignored;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(layout.kubelet() + "/volumes", code)) {
+    if (entry.is_directory(ignored) && entry.path().filename() != "lost+found")
+      names.insert(entry.path().filename());
+  }
+  if (!code || code == std::errc::no_such_file_or_directory) return names;
+  return Error(Code::kInternal, layout.kubelet() + "/volumes: " + code.message());
+}
+
+Status drop_cached_volumes(const Layout& layout) {
+  std::error_code code;
+  std::filesystem::remove_all(cache_of_volumes(layout), code);
+  return code ? Error(Code::kInternal, cache_of_volumes(layout) + ": " + code.message()) : Status();
+}
+
+Status fence_volumes_if_removed(const Layout& layout, const ClusterConfig& config) {
+  if (!exists(cache_of_volumes(layout)) || !is_locked_out(layout, config)) return {};
+  fmt::print("  note       the cluster refuses this machine, so no Pod starts with a claim\n");
+  std::fflush(stdout);
+  return drop_cached_volumes(layout);
+}
+
+Status set_stale_copies_aside(const Layout& layout, const ClusterConfig& config) {
+  auto names = volume_directories(layout);
+  if (!names || names->empty()) return names ? Status() : names.error();
+  const schema::KindInfo& kind = schema::builtin_kind("", "persistentvolumes");
+  auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
+  std::string label = fmt::format("{}={}", storage::kHostname, config.node);
+  auto own = session ? (*session)->list_all(kind, "", label, "") : session.error();
+  if (!own) return own.error();
+  const std::string folder = layout.kubelet() + "/volumes/";
+  const auto survey = storage::survey_directories(*names, own->items, config.node);
+  for (const std::string& name : survey.unowned) {
+    // Other directories were made by hand, for volumes that needn't have the label.
+    if (!name.starts_with("pvc-")) continue;
+    // A node may not read the volume of another.
+    auto volume = (*session)->get({&kind, "", name});
+    if (!volume && volume.error().code == Code::kNotFound) continue;
+    if (!volume && volume.error().code != Code::kForbidden) return volume.error();
+    std::string aside;
+    for (int n = 1; aside.empty() || exists(aside); ++n)
+      aside = fmt::format("{}{}{}{}", folder, name, kStaleInfix, n);
+    if (std::rename((folder + name).c_str(), aside.c_str()) != 0) return errno_error(folder + name);
+    fmt::print("  note       a volume is on another node now; its stale copy stays in {}\n", aside);
+    std::fflush(stdout);
+  }
+  return sync_directory(folder);
+}
+
+std::vector<Finding> stale_copy_warnings(const Layout& layout, const ClusterConfig& config) {
+  std::vector<Finding> out;
+  auto names = volume_directories(layout);
+  if (!names || names->empty()) return out;
+  bool removed = is_locked_out(layout, config);
+  for (const std::string& name : *names) {
+    std::string path = layout.kubelet() + "/volumes/" + name;
+    if (name.find(kStaleInfix) != std::string::npos) {
+      out.push_back(
+          {path + " is a stale copy: its claim has continued on another node",
+           "it may have writes that the backup lacked; take what you need, and delete it"});
+    } else if (removed) {
+      out.push_back({path + " may be a stale copy: the cluster refuses this machine",
+                     "join again; it is then used only if its claim wasn't restored elsewhere"});
+    }
+  }
+  return out;
+}
+
+}  // namespace kubus::machine::commands
