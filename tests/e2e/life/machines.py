@@ -29,6 +29,10 @@ def remove(c: Cluster) -> None:
     machine = c.random.choice(c.workers)
     if machine.name == c.volume[1]:
         restores.claim_to(c, backups.take_stopped(c), other_than(c, machine))
+    dismiss(c, machine)
+
+
+def dismiss(c: Cluster, machine: Machine) -> None:
     credentials.end(c, credentials.node(c, machine, lambda: c.kubus(f"node remove {machine.name} --ignore-daemonsets --timeout 2m")))
     c.workers.remove(machine)
     machine.destroy()

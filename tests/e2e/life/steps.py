@@ -1,5 +1,6 @@
 """The table of all steps. A new command of Kubus needs a function, and a row here."""
 from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple
 
 import backups
@@ -7,6 +8,7 @@ import changes
 import credentials
 import destination
 import machines
+import moves
 import restores
 from cluster import Cluster
 
@@ -27,6 +29,10 @@ def serving(c: Cluster) -> bool:
 
 def backed_up(c: Cluster) -> bool:
     return bool(backups.restorable(c))
+
+
+def on_worker(c: Cluster) -> bool:
+    return serving(c) and c.volume[1] != c.first.name
 
 
 def rotate_ca(c: Cluster) -> None:
@@ -71,6 +77,14 @@ STEPS = {
     "drain": Step(machines.drain, serving, 1),
     "remove-machine": Step(machines.remove, lambda c: serving(c) and c.workers),
     "lose-machine": Step(machines.lose, lambda c: serving(c) and c.workers and backed_up(c)),
+    "move": Step(moves.move, lambda c: serving(c) and c.workers, 4),
+    "move-and-undo": Step(moves.move_and_undo, lambda c: serving(c) and c.workers),
+    "move-and-go-back": Step(moves.move_and_go_back, lambda c: serving(c) and c.workers),
+    "retire": Step(moves.retire, on_worker, 1),
+    "retire-cut": Step(moves.retire_with_power_cut, on_worker),
+    # Only for --do.
+    **{f"retire-cut-{role}-{moment}": Step(partial(moves.retire_with_power_cut, role=role, moment=moment), on_worker, 0)
+       for role in moves.ROLES for moment in moves.MOMENTS},
     "down-up": Step(machines.down_and_up, always, 1),
     "days": Step(machines.days, lambda c: c.days, 3),
     "power-cut": Step(machines.power_cut, always),
