@@ -10,6 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/pods/replacement.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/explanation/acme.h"
@@ -251,8 +252,10 @@ void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
   };
   if (auto root = depth < kMaxRoots ? root_of(reader, finding, out->subject) : std::nullopt) {
     descend(*root);
-    // It names the webhook that leads there.
-    if (finding.reason == diagnosis::Reason::kPodsRefused || deletes || out->message.empty())
+    // It names the webhook that leads there, or the obstacle of an early replacement.
+    bool replaces = finding.pod && !pods::original_of(finding.pod).empty();
+    if (finding.reason == diagnosis::Reason::kPodsRefused || deletes || replaces ||
+        out->message.empty())
       out->message = finding.message;
     return;
   }
@@ -370,6 +373,23 @@ void add_wrong_ports(Reader& reader, const std::string& ns, std::vector<Explanat
   reader.take_missing_rights();  // it is only a suspicion
 }
 
+// No status shows this loss: a claim stays Bound, and a Pod looks well until it is collected.
+std::optional<Explanation> of_lost_files(Reader& reader, const Object& object, Explanation out) {
+  std::string_view resource = object.kind().builtin_resource();
+  std::vector<Object> parts;
+  if (resource == "persistentvolumeclaims" || resource == "pods") parts = {object};
+  if ((resource == "statefulsets" || resource == "deployments") &&
+      !reader.hides_pods_of(object.key()))
+    parts = some_pods_of(reader, object, {});
+  if (std::ranges::none_of(
+          parts, [&](const Object& part) { return blame_lost_files(reader, part, &out); }))
+    return std::nullopt;
+  out.state = Explanation::State::kProblem;
+  out.reason = diagnosis::name_of(diagnosis::Reason::kNodeLost);
+  out.summary = "Its files have left the cluster";
+  return out;
+}
+
 Explanation of_healthy(Reader& reader, const Object& object) {
   if (object.kind().builtin_resource() == "services") {
     if (auto suspicion = of_wrong_port(reader, object)) return *std::move(suspicion);
@@ -378,13 +398,7 @@ Explanation of_healthy(Reader& reader, const Object& object) {
   out.subject = object.key();
   out.summary = "No problem";
   out.now_ns = reader.now_ns();
-  if (object.kind().builtin_resource() == "persistentvolumeclaims" &&
-      blame_lost_files(reader, object, &out)) {
-    out.state = Explanation::State::kProblem;
-    out.reason = diagnosis::name_of(diagnosis::Reason::kNodeLost);
-    out.summary = "Its files have left the cluster";
-    return out;
-  }
+  if (auto lost = of_lost_files(reader, object, out)) return *std::move(lost);
   auto early = reader.diagnose(out.subject, false);
   if (early && early->reason != diagnosis::Reason::kDeletionStuck) {
     out.summary = "No problem yet";

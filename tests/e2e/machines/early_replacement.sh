@@ -11,12 +11,12 @@ source "$here/web.sh"
 start_workers b c
 start_web a b c
 start_solo solo b 30081
-expect "service/solo would have no backends for about 10 seconds" on a sh -c "kubus plan lose b || true"
+expect "service/solo -n default would have no backends for about 10 seconds" on a sh -c "kubus plan lose b || true"
 
 say "b loses power while no other machine takes Pods"
 for host in a c; do on a kubus cordon $host >/dev/null; done
 kill_host b eth0 lan
-eventually 30 "its replacement fits on no node" on a sh -c "kubus why deployment/solo || true"
+eventually 30 "its replacement fits on no node" on a sh -c "kubus why deployment/solo | tr -s ' \\n' ' '"
 lacks Terminating on a kubus get pods -l app=solo
 on a kubus uncordon c >/dev/null
 eventually 20 "from c" ask_solo 30081
