@@ -16,6 +16,7 @@
 #include "tests/sim/cluster/bridge_targets.h"
 #include "tests/sim/cluster/gateway_program.h"
 #include "tests/sim/cluster/members.h"
+#include "tests/sim/cluster/volumes.h"
 
 namespace kubus::sim {
 namespace {
@@ -188,7 +189,8 @@ Process& Cluster::process(const std::string& name) {
 
 void Cluster::equip(Machine& machine) {
   bus::Clock& clock = machine.host.ports().clock;
-  machine.runtime = std::make_unique<kubelet::FakeRuntime>(clock);
+  machine.runtime = spec_.volumes ? make_slow_runtime(*this, machine)
+                                  : std::make_unique<kubelet::FakeRuntime>(clock);
   machine.network = std::make_unique<kubelet::FakeNetwork>(clock);
   for (const char* image : {"web:1", "web:2", "web:3"}) machine.runtime->add_to_registry(image);
   machine.network->answer("/ready", 200);
@@ -278,6 +280,11 @@ std::shared_ptr<void> Cluster::make_kubelet(bus::Ports ports, Machine& machine) 
   options.node.machine.cpus = spec_.cpus;
   options.node.machine.memory_bytes = int64_t(8) << 30;
   options.state_dir = machine.directory;
+  if (spec_.volumes) {
+    options.node.state_dir = "/simulated";  // the real path differs between runs of one seed
+    options.node.stream_endpoint = options.node.stream_key = machine.name;
+    options.move_files = make_move_files(*this, machine, ports);
+  }
   return std::make_shared<kubelet::Kubelet>(ports, *machine.runtime, *machine.network, options);
 }
 

@@ -22,6 +22,10 @@
 #include "services/store/journal/memory.h"
 #include "tests/sim/cluster/process.h"
 
+namespace kubus::kubelet {
+class MoveFiles;
+}
+
 namespace kubus::store {
 class Store;
 struct StoreOptions;
@@ -46,6 +50,7 @@ struct ClusterSpec {
   int nodes = 3, schedulers = 1, controllers = 1, gateways = 1;
   int members = 0;  // of a replicated store; 0: a single one
   int cpus = 4;
+  bool volumes = false;           // whether the machines can move volumes
   std::vector<RouteSpec> routes;  // without any there is no bridge
   // If a `most` below is greater than its value, the seed chooses one up to it.
   // The store compacts revisions that exceed both limits.
@@ -76,6 +81,8 @@ struct Machine {
   bool powered = true, plugged = true;
   // Rules of firewalls that drop probes, and everything between it and the control plane.
   int probe_filters = 0, isolations = 0;
+  std::map<std::string, std::string> marks;      // of moves, on its disk
+  std::weak_ptr<kubelet::MoveFiles> move_files;  // while its kubelet runs
 
   bool works() const { return powered && plugged; }
 };
@@ -120,6 +127,7 @@ class Cluster {
   bus::sim::World world;
   secrets::KeyRing keys;                  // the content of the store's key file
   int clock_jumps = 0, wrong_clocks = 0;  // so far, corrections included; at present
+  std::function<void()> on_containers;    // see make_slow_runtime()
 
  private:
   void choose_from_ranges();

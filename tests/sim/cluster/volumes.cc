@@ -1,0 +1,200 @@
+#include "tests/sim/cluster/volumes.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <list>
+#include <optional>
+
+#include "agents/kubelet/moves/move_files.h"
+#include "services/common/host/os/files.h"
+
+namespace kubus::sim {
+namespace {
+
+using kubelet::CopyPass;
+using kubelet::MoveFiles;
+
+// Calls functions after random delays, unless it is destroyed first. A function may destroy it.
+class Delays {
+ public:
+  explicit Delays(bus::Ports ports) : ports_(ports) {}
+  void add(uint64_t max_ms, std::function<void()> f) {
+    auto at = timers_.emplace(timers_.end());
+    *at = ports_.clock.after(std::chrono::milliseconds(ports_.random.below(max_ms)),
+                             [this, at, f = std::move(f)] {
+                               std::unique_ptr<bus::Timer> running = std::move(*at);
+                               timers_.erase(at);
+                               f();
+                             });
+  }
+
+ private:
+  bus::Ports ports_;
+  std::list<std::unique_ptr<bus::Timer>> timers_;
+};
+
+// The connection of one pass.
+struct CopyLink {
+  Machine &source, &target;
+  std::string volume;
+  bool closed = false;
+  std::optional<Status> answer = {};
+};
+
+// One end of it. It polls with its own process's timers, so a pause or a kill affects only that
+// end.
+class LinkEnd {
+ public:
+  LinkEnd(bus::Ports ports, std::shared_ptr<CopyLink> connection)
+      : link(std::move(connection)), delays(ports) {}
+  ~LinkEnd() { link->closed = true; }
+
+  // Calls `step` while the cables work, until it returns true. Gives up after about 20 s without.
+  void poll(const std::function<bool()>& step, const MoveFiles::Done& done, int silent = 0) {
+    delays.add(200, [=, this] {
+      if (silent == 200) return done(Error(Code::kTimeout, "the other end no longer responds"));
+      if (!link->source.works() || !link->target.works()) return poll(step, done, silent + 1);
+      if (!step()) poll(step, done);
+    });
+  }
+
+  std::shared_ptr<CopyLink> link;
+  Delays delays;
+};
+
+Status link_closed() {
+  return Error(Code::kUnavailable, "the other end has gone");
+}
+
+class SimSender : public MoveFiles::Sender {
+ public:
+  SimSender(bus::Ports ports, std::shared_ptr<CopyLink> link) : end_(ports, std::move(link)) {}
+
+  void receive(const CopyPass& pass, MoveFiles::Done done) override {
+    std::string directory = volume_path(end_.link->target, pass.volume);
+    std::filesystem::create_directories(directory);
+    (void)write_in_place(directory + kDataFile, "a part");
+    auto step = [=, this] {
+      if (end_.link->closed) return done(link_closed()), true;
+      std::string rows =
+          read_or_empty(volume_path(end_.link->source, end_.link->volume) + kDataFile);
+      // The bytes are in buffers now, and arrive even if the source gives up.
+      end_.delays.add(2000, [=] {
+        done(write_in_place(directory + kDataFile, pass.last ? rows : rows + ", not verified"));
+      });
+      return true;
+    };
+    end_.poll(step, done);
+  }
+  void answer(Status status) override { end_.link->answer = std::move(status); }
+
+ private:
+  LinkEnd end_;
+};
+
+class SimMoveFiles : public MoveFiles {
+ public:
+  SimMoveFiles(Cluster& cluster, Machine& machine, bus::Ports ports)
+      : cluster_(cluster), machine_(machine), ports_(ports), delays_(ports) {}
+
+  std::map<std::string, std::string> marks() const override { return machine_.marks; }
+  Status set_mark(const std::string& volume, const std::string& text) override {
+    machine_.marks[volume] = text;
+    if (text.empty()) machine_.marks.erase(volume);
+    return {};
+  }
+  bool has_directory(const std::string& volume) const override { return exists(path(volume)); }
+  Status check_room(int64_t) const override { return {}; }
+
+  void measure(const std::string& volume, std::function<void(Result<int64_t>)> done) override {
+    delays_.add(kDiskMs, [=, this] {
+      done(has_directory(volume) ? Result<int64_t>(4096) : Error(Code::kInvalid, "it is missing"));
+    });
+  }
+
+  Work send(const Destination& to, const CopyPass& pass, std::function<void(int64_t)>,
+            Done done) override {
+    Machine& target = **std::ranges::find(cluster_.machines(), to.node, &Machine::name);
+    auto link = std::make_shared<CopyLink>(CopyLink{machine_, target, pass.volume});
+    auto await_answer = [link, done] {
+      if (!link->answer && !link->closed) return false;
+      return done(link->answer.value_or(link_closed())), true;
+    };
+    auto end = std::make_shared<LinkEnd>(ports_, link);
+    auto connect = [=, source = end.get()] {
+      auto other = std::static_pointer_cast<SimMoveFiles>(link->target.move_files.lock());
+      if (!other) return done(link_closed()), true;
+      other->admit(to.request, link);
+      return source->poll(await_answer, done), true;
+    };
+    end->poll(connect, done);
+    return end;
+  }
+
+  void retire(const std::string& volume, const std::string& kept_as, Done done) override {
+    on_disk(std::move(done), [from = path(volume), to = path(kept_as)] {
+      if (exists(from) && !exists(to)) std::filesystem::rename(from, to);
+    });
+  }
+  void discard(const std::string& volume, Done done) override {
+    on_disk(std::move(done), [at = path(volume)] { std::filesystem::remove_all(at); });
+  }
+
+ private:
+  static constexpr uint64_t kDiskMs = 300;
+
+  std::string path(const std::string& volume) const { return volume_path(machine_, volume); }
+  void admit(const kubelet::CopyRequest& request, const std::shared_ptr<CopyLink>& link) {
+    delays_.add(10, [this, request, sender = std::make_shared<SimSender>(ports_, link)] {
+      if (on_sender) on_sender(request, sender);
+    });
+  }
+  // The kubelet can die before the change, or between the change and its result.
+  void on_disk(Done done, std::function<void()> change) {
+    delays_.add(kDiskMs, [this, done = std::move(done), change = std::move(change)] {
+      change();
+      delays_.add(kDiskMs, [done] { done({}); });
+    });
+  }
+
+  Cluster& cluster_;
+  Machine& machine_;
+  bus::Ports ports_;
+  Delays delays_;
+};
+
+class SlowRuntime : public kubelet::FakeRuntime {
+ public:
+  SlowRuntime(Cluster& cluster, bus::Ports ports)
+      : FakeRuntime(ports.clock), cluster_(cluster), delays_(ports) {}
+
+  void start_container(const std::string& id, Done<void> done) override {
+    FakeRuntime::start_container(id, std::move(done));
+    if (cluster_.on_containers) cluster_.on_containers();
+  }
+  void stop_container(const std::string& id, const std::string& signal, int64_t grace_seconds,
+                      Done<void> done) override {
+    delays_.add(3000, [=, this] {
+      if (cluster_.on_containers) cluster_.on_containers();
+      FakeRuntime::stop_container(id, signal, grace_seconds, done);
+    });
+  }
+
+ private:
+  Cluster& cluster_;
+  Delays delays_;
+};
+
+}  // namespace
+
+std::shared_ptr<MoveFiles> make_move_files(Cluster& cluster, Machine& machine, bus::Ports ports) {
+  auto out = std::make_shared<SimMoveFiles>(cluster, machine, ports);
+  machine.move_files = out;
+  return out;
+}
+
+std::unique_ptr<kubelet::FakeRuntime> make_slow_runtime(Cluster& cluster, Machine& machine) {
+  return std::make_unique<SlowRuntime>(cluster, machine.host.ports());
+}
+
+}  // namespace kubus::sim

@@ -1,0 +1,26 @@
+// What machines need for moves of volumes. A volume is a directory of the kubelet with one file.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "tests/sim/cluster/cluster.h"
+
+namespace kubus::sim {
+
+inline constexpr const char* kDataFile = "/rows";
+
+inline std::string volume_path(const Machine& machine, const std::string& volume) {
+  return machine.directory + "/volumes/" + volume;
+}
+
+// Returns the port for one run of the machine's kubelet, in place of rsync. A pass takes up to two
+// seconds, and needs the cables of both machines. Only a complete last pass leaves a usable file.
+std::shared_ptr<kubelet::MoveFiles> make_move_files(Cluster& cluster, Machine& machine,
+                                                    bus::Ports ports);
+
+// Returns a runtime whose containers take up to three seconds to stop. It calls
+// Cluster::on_containers after each start and before each stop.
+std::unique_ptr<kubelet::FakeRuntime> make_slow_runtime(Cluster& cluster, Machine& machine);
+
+}  // namespace kubus::sim
