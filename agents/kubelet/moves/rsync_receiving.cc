@@ -51,7 +51,10 @@ Status prepare_copy(const std::string& path) {
   limit_size(path, 0);
   // Waits for the last process of an earlier pass.
   int lock = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-  Status out = ::flock(lock, LOCK_EX) == 0 ? drop_further_names(path) : errno_error(path);
+  constexpr int kMaxTries = 500, kPauseMicroseconds = 20'000;
+  int tries = 0;
+  while (::flock(lock, LOCK_EX | LOCK_NB) != 0 && ++tries < kMaxTries) ::usleep(kPauseMicroseconds);
+  Status out = tries < kMaxTries ? drop_further_names(path) : errno_error("cannot lock " + path);
   ::close(lock);
   return out;
 }

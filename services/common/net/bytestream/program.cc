@@ -132,6 +132,7 @@ class RunningProgram final : public SocketLink {
     handlers_.reset();
     on_line_ = nullptr;
     if (pid_ != 0) ::kill(pid_, SIGKILL);
+    if (pid_ != 0) ::kill(-pid_, SIGKILL);  // its children
     boost::system::error_code ignored;
     socket_.close(ignored);
     text_.close(ignored);
