@@ -54,8 +54,8 @@ bool meets(const core::v1::NodeSelectorRequirement& r, std::optional<std::string
   if (op == "NotIn") return !in;
   if (op == "Exists") return value.has_value();
   if (op == "DoesNotExist") return !value;
-  auto has = value ? parse_integer<int64_t>(*value) : std::nullopt;
-  auto limit = values.size() == 1 ? parse_integer<int64_t>(values.front()) : std::nullopt;
+  if (!value || values.size() != 1) return false;
+  auto has = parse_integer<int64_t>(*value), limit = parse_integer<int64_t>(values.front());
   if (!has || !limit) return false;
   return op == "Gt" ? *has > *limit : op == "Lt" && *has < *limit;
 }
