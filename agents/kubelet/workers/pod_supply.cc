@@ -178,10 +178,9 @@ void PodSupply::mount(const Object& pod, std::function<void(Supplies)> done) {
       pod,
       lifetime_.bind([this, pod, done = std::move(done)](Result<PersistentMounts::Paths> paths) {
         Supplies out;
-        if (!paths) {
-          out.mounted = paths.error();
-          return done(std::move(out));
-        }
+        // The directory that was found can be the copy of a move that has begun meanwhile.
+        out.mounted = paths ? mounts_.check_marks(pod) : Status(paths.error());
+        if (!out.mounted) return done(std::move(out));
         out.volumes = *std::move(paths);
         unpack_images(pod, std::move(out), done);
       }));
