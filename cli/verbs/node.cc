@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <cstdio>
 
 #include "agents/machine/interface/local_cluster.h"
@@ -7,6 +8,7 @@
 #include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
 #include "cli/objects/draining.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/words.h"
 #include "services/history/inquiry/only_copies.h"
 
@@ -30,6 +32,17 @@ Status drain_if_ready(Session& session, const std::string& name, const Invocatio
   auto node = session.get({&schema::builtin_kind("", "nodes"), "", name});
   if (!node) return node.error().code == Code::kNotFound ? Status() : Status(node.error());
   return drain_node(session, name, call.options, Deadline(session, *timeout));
+}
+
+// Each download of an imported image would wait for the missing machine. The removal has
+// succeeded even if this fails.
+void withdraw_image_offers(Session& session, const std::string& name) {
+  auto images = session.list_all(schema::builtin_kind("kubus.io", "images"), "", "", "");
+  if (!images) return;
+  boost::json::object patch;
+  make_object(make_object(patch, "spec"), "nodes")[name] = nullptr;
+  for (const Object& image : images->items)
+    (void)session.call(kit::merge_patch_request(image.key(), boost::json::serialize(patch), {}));
 }
 
 void print_restore_command(Session& session, const std::string& name, const Invocation& call) {
@@ -57,6 +70,7 @@ Status remove(Session& session, const std::string& name, const Invocation& call)
   auto node = remove_object(session, schema::builtin_kind("", "nodes"), name);
   if (!node) return node.error();
   if (!*member && !*access && !*node) return Error(Code::kNotFound, "there is no node " + name);
+  withdraw_image_offers(session, name);
   std::printf("node/%s removed; `kubus down` stops what runs on that machine\n", name.c_str());
   print_restore_command(session, name, call);
   return {};

@@ -60,7 +60,7 @@ def move_and_go_back(c: Cluster) -> None:
     target = restores.volume_machine(c)
     c.volume = before  # so no loss is accepted
     restores.restore_objects(c, backup)
-    wait_for("outcome 1: nothing says that the files have moved", lambda: f"moved to node {target.name}" in c.kubus(f"why pod/{POD} -n shop", check=False).text, 60)
+    wait_for("outcome 1: nothing says that the files have moved", lambda: f"moved to node {target.name}" in c.kubus(f"get pod {POD} -n shop -o json", quiet=True).out, 60)
     wait_for("the database still runs on the target", lambda: target.run("pgrep", "-x", "postgres", check=False, quiet=True).code)
     directory(c, target).rename(directory(c, source))
     check_runs_on(c, source)
@@ -81,6 +81,8 @@ def replacement(c: Cluster) -> Iterator[tuple[Machine, Machine]]:
     yield source, target
     drain(c, source)
     machines.dismiss(c, source)
+    if any(source.name in image["spec"].get("nodes", {}) for image in c.get("images")["items"]):
+        raise Failure(f"outcome 4: downloads of images still wait for {source.name}")
     check_runs_on(c, target)
     for name in others:
         c.kubus(f"uncordon {name}")
