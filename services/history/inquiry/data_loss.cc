@@ -16,6 +16,7 @@
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/only_copies.h"
 
@@ -295,6 +296,8 @@ DataLoss loss_of_volume(const Object& volume, DataFate fate) {
   // A released volume stands for itself: a new claim may have its claim's name.
   if (size_t slash = claim.find('/'); slash != claim.npos && storage::phase_of(volume) == "Bound")
     out.holder = {&kind_of_claims(), claim.substr(0, slash), claim.substr(slash + 1)};
+  else if (volume.annotation(moves::kOldFilesOf))
+    out.backup = "They are the old copy of the claim " + claim + ", which has moved";
   else if (slash != claim.npos)
     out.former_claim = claim;
   return out;
