@@ -54,9 +54,10 @@ expect "wal-db-0 -n default is on b. Its last verified backup is from" unwrapped
 refuse "kubus node remove b --lost" admin restore --lost b
 unwrapped node remove b --lost >"$work/out"
 for text in "Its last verified backup is from" "It has no verified backup" "run: kubus restore --lost b"; do expect "$text" cat "$work/out"; done
-expect "kubus restore --lost b" unwrapped why pvc/data-db-0
+for subject in pvc/data-db-0 statefulset/db; do expect "kubus restore --lost b" unwrapped why $subject; done
 admin delete pod db-0 --force --grace-period 0 >/dev/null 2>&1
-eventually 30 "kubus restore --lost b" unwrapped why statefulset/db
+eventually 30 "nodes are available" unwrapped why statefulset/db
+expect "kubus restore --lost b" unwrapped why statefulset/db
 
 say "the claims of a Pod go where it can run, also while only its template exists"
 refuse "data-db-0 in default: FAILED: no node fits" admin restore --lost b

@@ -4,6 +4,7 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <optional>
 
 #include "agents/machine/join/membership.h"
 #include "agents/machine/state/control_plane.h"
@@ -18,15 +19,19 @@ namespace {
 bool is_locked_out(const Layout& layout, const ClusterConfig& config) {
   constexpr std::chrono::seconds kWaitForLogin{3};
   if (!config.joined()) return !check_not_removed(layout);
-  auto credentials = bus::read_credentials(layout.credentials("kubelet:" + config.node));
-  if (!credentials) return false;
-  auto session = Session::without_cluster(layout);
-  auto connection = session->host().connect(*credentials);
-  bool late = false;
-  auto timer = session->host().ports().clock.after(kWaitForLogin, [&] { late = true; });
-  session->run_until(
-      [&] { return late || connection->connected() || connection->login_refused(); });
-  return connection->login_refused();
+  std::optional<bool> refused;
+  auto opened = open_as_node(layout, config);
+  if (!opened) return false;
+  Session& session = **opened;
+  const auto& connection = dynamic_cast<bus::NatsBus&>(session.host().ports().bus);
+  // A bus server with an outdated list of users admits the machine, but the store doesn't.
+  session.client().get({&schema::builtin_kind("", "nodes"), "", config.node},
+                       [&](const Result<Object>& node) {
+                         refused = !node && node.error().code == Code::kForbidden;
+                       });
+  auto timer = session.host().ports().clock.after(kWaitForLogin, [&] { refused = false; });
+  session.run_until([&] { return refused.has_value() || connection.login_refused(); });
+  return refused.value_or(false) || connection.login_refused();
 }
 
 std::string cache_of_volumes(const Layout& layout) {
