@@ -32,7 +32,7 @@ spec:
   volumeClaimTemplates: [{metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]
 YAML
 runs_on() { eventually 60 "$1 true." k get pod db-0 -o 'jsonpath={.spec.nodeName} {.status.containerStatuses[0].ready}{.metadata.deletionTimestamp}.'; }
-start_move() { k apply -f - >/dev/null <<<"{apiVersion: kubus.io/v1, kind: VolumeMove, metadata: {name: $1}, spec: {claim: data-db-0, to: [$2]}}"; }
+start_move() { k apply -f - >/dev/null <<<"{apiVersion: kubus.io/v1, kind: VolumeMove, metadata: {name: $1}, spec: {claim: data-db-0, to: [$2], force: true}}"; }
 runs_on b
 volume=$(k get pvc data-db-0 -o 'jsonpath={.spec.volumeName}')
 on_a=$work/a/kubelet/volumes/$volume on_b=$work/b/kubelet/volumes/$volume
@@ -87,7 +87,10 @@ eventually_gone 20 ls "${on_b%/*}/$old"
 [[ ${1:-} == faults ]] || exit 0
 
 say "a stalled copy ends, and the next one succeeds"
-k backup "$work/before.kubus" >/dev/null
+find "$on_b" -mindepth 1 -delete
+echo older >"$on_b/rows"
+k backup --volumes --to "$work/backups" >/dev/null 2>&1
+backup=$(echo "$work"/backups/*.kubus)
 head -c 200M /dev/urandom >"$on_b/large"
 stop_rsync() { processes_of a | xargs ps -o pid=,comm= -p | awk '$2 == "rsync" { print $1 }' | xargs kill -STOP; }
 touch "$on_b/hold"
@@ -99,6 +102,8 @@ eventually 100 "no progress" k get volumemove stalled -o yaml
 eventually 60 fenced cat "$on_b.kubus-mark"
 
 say "the fence holds after a reboot without the control plane"
+controllers=$(pid_on a controllers)
+kill -STOP "$controllers" # they would evict this Pod before the reboot
 k apply -f - >/dev/null <<'YAML'
 apiVersion: v1
 kind: Pod
@@ -108,26 +113,44 @@ spec:
   containers: [{name: c, image: "kubus.local/web:1", command: [sh, -c, "echo >/data/late"], volumeMounts: [{name: data, mountPath: /data}]}]
   volumes: [{name: data, persistentVolumeClaim: {claimName: data-db-0}}]
 YAML
-eventually 30 "is moving to node a" k get pod late -o json
-k down >/dev/null
+eventually 30 "is moving to node a" k get events
+eventually 10 late ls "$work/b/kubelet/known/pods/default"
 kill_host b eth0 rnet
+kill -CONT "$controllers"
+k down >/dev/null
 rm "$on_b/hold" "$work/b/logs/kubelet.log"
 make_host b
 connect b eth0 rnet 192.168.1.2/24
 on b ip route add default via 192.168.1.1
 on b kubus up >/dev/null &
 eventually 60 "is moving to node a" cat "$work/b/logs/kubelet.log"
-k up >/dev/null
-k delete pod late >/dev/null
 [[ ! -e $on_b/late ]]
+k up >/dev/null
 eventually 120 outdated cat "$on_b.kubus-mark"
 runs_on a
 
 say "a restored store doesn't return to the old files"
+echo newer >"$on_a/rows"
 k down >/dev/null
-k restore "$work/before.kubus" --replace >/dev/null
+k restore "$backup" --replace >/dev/null
 k up >/dev/null
-eventually 90 "were moved to node a" k get pod db-0 -o json
-cp -a "$on_a" "$on_b.copy"
-mv "$on_b.copy" "$on_b"
+eventually 90 "were moved to node a" k get events
+why_db() { k why statefulset/db | tr -s ' \n' ' '; }
+eventually 30 "how to get these newer files back" why_db
+refuse "were moved to node a" k restore "$backup" --volumes
+[[ ! -e $on_b ]]
+
+say "the doctor's remedy brings the newer files, and only --replace those of the backup"
+on b kubus doctor >"$work/doctor" || true
+expect "were moved to node a" cat "$work/doctor"
+lacks mkdir cat "$work/doctor"
+remedy=$(grep -o 'rsync -[^`]*' "$work/doctor")
+on b sh -c "${remedy/ADDRESS:STATE/$work/a}"
 runs_on b
+equal newer k exec db-0 -- busybox cat /data/rows
+k scale statefulset/db --replicas 0 >/dev/null
+eventually_gone 30 k get pod db-0
+rm -r "$on_b"
+refuse "--claim data-db-0 -n default --replace" k restore "$backup" --claim data-db-0
+expect "restored on b" k restore "$backup" --claim data-db-0 -n default --replace
+equal $'older\nnewer' cat {"$on_b","$on_a"}/rows
