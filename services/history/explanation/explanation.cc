@@ -11,6 +11,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/pods/replacement.h"
+#include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/explanation/acme.h"
@@ -390,6 +391,47 @@ std::optional<Explanation> of_lost_files(Reader& reader, const Object& object, E
   return out;
 }
 
+// A Pod stays Ready for most of a minute after its machine has died or was removed.
+std::optional<Explanation> of_lost_machine(Reader& reader, const Object& object) {
+  if (reader.options().patient || !diagnosis::is_workload(object.kind()) ||
+      reader.hides_pods_of(object.key()))
+    return std::nullopt;
+  std::vector<Object> live = some_pods_of(reader, object, {});
+  std::erase_if(live, [](const Object& pod) {
+    return pod.terminating() || pod.field("status.phase") != "Running";
+  });
+  const schema::KindInfo& nodes = schema::builtin_kind("", "nodes");
+  diagnosis::SourceView view(reader, reader.options().at, moment_of(reader, true));
+  constexpr size_t kMaxSingleReads = 8;
+  if (live.size() > kMaxSingleReads) view.list(nodes, "");  // find() then answers from the list
+  for (const Object& pod : live) {
+    ObjectKey key{&nodes, "", pod.field("spec.nodeName").value_or("")};
+    if (key.name.empty()) continue;
+    std::optional<Object> node = view.find(key);
+    if (!node) break;  // the nodes can't be read
+    Finding finding;
+    finding.subject = object.key();
+    finding.reason = diagnosis::Reason::kNodeLost;
+    finding.impact = pod.uid() == object.uid() ? "The Pod is on a lost node"
+                     : live.size() == 1        ? "Its Pod is on a lost node"
+                                               : "At least one of its Pods is on a lost node";
+    if (!*node) {
+      Explanation out = headline_of(reader, finding);
+      out.fault = Fault::kMachine;
+      out.evidence = fmt::format("The node {} is no longer in the cluster.", key.name);
+      out.way_back.advice = "wait until the cluster has deleted the Pods of that node";
+      return out;
+    }
+    auto fault = diagnosis::diagnose(view, *node);
+    if (!fault || fault->reason != finding.reason) continue;
+    finding.start = fault->start;
+    finding.pod = pod;
+    finding.related = key;
+    return of_problem(reader, finding);
+  }
+  return std::nullopt;
+}
+
 Explanation of_healthy(Reader& reader, const Object& object) {
   if (object.kind().builtin_resource() == "services") {
     if (auto suspicion = of_wrong_port(reader, object)) return *std::move(suspicion);
@@ -399,6 +441,7 @@ Explanation of_healthy(Reader& reader, const Object& object) {
   out.summary = "No problem";
   out.now_ns = reader.now_ns();
   if (auto lost = of_lost_files(reader, object, out)) return *std::move(lost);
+  if (auto lost = of_lost_machine(reader, object)) return *std::move(lost);
   auto early = reader.diagnose(out.subject, false);
   if (early && early->reason != diagnosis::Reason::kDeletionStuck) {
     out.summary = "No problem yet";

@@ -36,6 +36,15 @@ head -c 1M /dev/urandom >"$data/rows"
 admin backup --volumes --to "$work/backups" >/dev/null 2>&1
 echo later >"$data/later"
 database new data
+admin apply -f - >/dev/null <<'YAML'
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: reader}, spec: {selector: {matchLabels: {app: reader}},
+  template: {metadata: {labels: {app: reader}}, spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: data-new-0}}],
+    containers: [{name: c, image: "kubus.local/web:1", command: [sh, -c, "exec sleep 1000"]}]}}}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: plain, labels: {app: plain}},
+  spec: {nodeName: b, containers: [{name: c, image: "kubus.local/web:1", command: [sh, -c, "exec sleep 1000"]}]}}
+YAML
+for app in reader plain; do eventually 60 1/1 admin get pods -l "app=$app"; done
 
 say "the claims are named, with a backup only if it has them"
 unwrapped plan lose b >"$work/out"
@@ -51,10 +60,22 @@ expect "is on b. You may not read whether it has a backup" unwrapped why node/b 
 say "b loses power, and is removed"
 kill_host b eth0 lan
 expect "wal-db-0 -n default is on b. Its last verified backup is from" unwrapped why node/b
+eventually 30 "The machine doesn't answer" unwrapped why node/b
+# The Pods are still Ready.
+unwrapped why deployment/reader >"$work/out"
+for text in "node/b: The machine doesn't answer" "data-new-0 is on b. It has no verified backup" "kubus node remove b --lost"; do
+  expect "$text" cat "$work/out"
+done
 refuse "kubus node remove b --lost" admin restore --lost b
+refuse "check the name" admin restore --lost zz
+refuse "a kubeconfig isn't enough" admin restore --lost b --state "$work/laptop"
 unwrapped node remove b --lost >"$work/out"
 for text in "Its last verified backup is from" "It has no verified backup" "run: kubus restore --lost b"; do expect "$text" cat "$work/out"; done
 for subject in pvc/data-db-0 statefulset/db; do expect "kubus restore --lost b" unwrapped why $subject; done
+unwrapped why deployment/reader >"$work/out"
+for text in "no longer in the cluster" "data-new-0 is on b" "join b again with its disk"; do expect "$text" cat "$work/out"; done
+expect "The node b is no longer in the cluster" unwrapped why pod/plain
+admin delete deployment reader >/dev/null
 admin delete pod db-0 --force --grace-period 0 >/dev/null 2>&1
 eventually 30 "nodes are available" unwrapped why statefulset/db
 expect "kubus restore --lost b" unwrapped why statefulset/db
