@@ -249,6 +249,14 @@ Status BackupService::check_unused(const Task& task) const {
 
 void BackupService::restore(const TaskPtr& task) {
   const backups::Job& job = *task->job;
+  // Files that have moved to another node count as files that the restore would replace.
+  if (Status s = edges_.marks && !job.replace ? edges_.marks->check_usable(job.volume) : Status();
+      !s) {
+    s.error().message += fmt::format(
+        ". To use the backup's files instead, restore with `--claim {} -n {} --replace`",
+        job.claims.front(), job.ns);
+    return end(task, s);
+  }
   const Staging& staging = task->staging.emplace(task->directory, job.own ? job.bytes : 0);
   if (Status s = staging.check(job.replace); !s) return end(task, s);
   if (Status s = check_unused(*task); !s) return end(task, s);

@@ -96,9 +96,8 @@ Status MoveMarks::check_usable(const std::string& volume, std::string_view but_u
   if (!mark || mark->state != kOutdatedMark || edges_.files.has_directory(volume))
     return check_free(volume, but_uid);
   return Error(Code::kInvalid,
-               fmt::format("the files of {0} were moved to node {1}. Copy kubelet/volumes/{0} from "
-                           "that node's state directory to node {2}, or restore them with "
-                           "`kubus restore BACKUP --volumes`",
+               fmt::format("the files of {0} were moved to node {1}. `kubus doctor` on node {2} "
+                           "shows how to get these newer files back",
                            volume, mark->target, node_));
 }
 

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
 #include <filesystem>
 
 #include "agents/machine/backups/ledger.h"
@@ -88,6 +89,25 @@ std::optional<Check> check_writes(Session& session) {
   return out;
 }
 
+// agents/kubelet/moves/README.md describes the mark that a move leaves.
+Finding finding_of_lost_directory(const std::string& dir, const std::string& name) {
+  const std::string path = dir + name;
+  boost::system::error_code ignored;
+  const boost::json::value mark = boost::json::parse(read_or_empty(path + ".kubus-mark"), ignored);
+  if (string_in(mark, "state") != "outdated") {
+    return {fmt::format("{} has lost its directory", name),
+            fmt::format("move a copy to {0}; to start empty, `mkdir -m 777 {0}`", path)};
+  }
+  const std::string target = string_in(mark, "target");
+  // A Pod starts as soon as the directory exists, so the copy gets its name last.
+  return {fmt::format("the files of {} were moved to node {}", name, target),
+          fmt::format("once their containers on {0} have ended, run this here as root, with the "
+                      "address and the state directory of {0}: "
+                      "`rsync -aHAXS --numeric-ids --delete ADDRESS:STATE/kubelet/volumes/{1}/ "
+                      "{2}.copy && sync -f {2}.copy && mv -T {2}.copy {2}`",
+                      target, name, path)};
+}
+
 // Compares this machine's directories of volumes with the PersistentVolumes.
 void report_volumes(Session& session, const ClusterConfig& config, DoctorReport* report) {
   if (config.node.empty()) return;
@@ -102,11 +122,8 @@ void report_volumes(Session& session, const ClusterConfig& config, DoctorReport*
   std::erase_if(names, [](const auto& name) { return name.find(kStaleInfix) != name.npos; });
   storage::DirectorySurvey found = storage::survey_directories(names, volumes->items, config.node);
   Check out{"volumes", {}, fmt::format("{} on this machine", names.size())};
-  for (const std::string& name : found.lost) {
-    out.problems.push_back(
-        {fmt::format("{} has lost its directory", name),
-         fmt::format("move a copy to {0}{1}; to start empty, `mkdir -m 777 {0}{1}`", dir, name)});
-  }
+  for (const std::string& name : found.lost)
+    out.problems.push_back(finding_of_lost_directory(dir, name));
   // No problem: the policy Retain leaves them on purpose.
   if (!found.unowned.empty()) {
     out.summary += fmt::format("; retained, or newer than a restored backup, in {}: {}", dir,
