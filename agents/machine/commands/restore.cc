@@ -118,6 +118,13 @@ Status restore_files(const Command& call) {
   if (!options) return options.error();
   Layout layout = layout_of(call.options.text("state"));
   if (require_stopped(layout)) {
+    if (!options->lost.empty()) {
+      return Error(
+          Code::kUnavailable,
+          "no cluster runs in " + layout.dir +
+              ". --lost needs the cluster's state directory, and a kubeconfig isn't enough: run it "
+              "as root on the machine of the control plane that takes the backups");
+    }
     return Error(Code::kUnavailable,
                  "files are restored in the running cluster. On new machines, first run `kubus "
                  "restore BACKUP` and `kubus up`, and join the nodes");

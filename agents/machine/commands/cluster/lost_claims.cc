@@ -55,7 +55,11 @@ Status restore_lost_claims(Session& session, const RestoreOptions& options) {
                     "its machine is gone, first run `kubus node remove {0} --lost`",
                     options.lost));
   }
-  if (copies->empty()) options.progress("no claim has its files on " + printable(options.lost), "");
+  if (copies->empty()) {
+    return Error(Code::kNotFound, fmt::format("no claim has its files on a node named {}: check "
+                                              "the name, unless its claims are restored already",
+                                              printable(options.lost)));
+  }
   std::set<ObjectKey> left;
   for (const inquiry::OnlyCopy& copy : *copies) left.insert(copy.claim);
   auto places = choose_claim_places(session, *cluster, left);
