@@ -1,7 +1,7 @@
 #include "cli/command/verb.h"
+#include "cli/drain/draining.h"
+#include "cli/drain/moving.h"
 #include "cli/objects/changes.h"
-#include "cli/objects/draining.h"
-#include "cli/volumes/moving.h"
 
 namespace kubus::cli::verb_drain {
 namespace {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "cli/compose/invocation.h"
+#include "cli/drain/moving.h"
 #include "cli/objects/applying.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/guarding.h"
@@ -14,7 +15,6 @@
 #include "cli/output/style.h"
 #include "cli/plan/asking.h"
 #include "cli/plan/helm_upgrade.h"
-#include "cli/volumes/moving.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
 #include "services/history/undo/undo.h"

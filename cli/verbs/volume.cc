@@ -1,5 +1,5 @@
-#include "cli/objects/draining.h"
-#include "cli/volumes/moving.h"
+#include "cli/drain/draining.h"
+#include "cli/drain/moving.h"
 
 namespace kubus::cli::verb_volume {
 namespace {

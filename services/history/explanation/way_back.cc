@@ -39,7 +39,7 @@ std::string placement_advice(const diagnosis::Finding& finding) {
   if (!labels.empty() && !lacks_room && mentions(finding.message, phrase::kSelector))
     return fmt::format("give a node the labels {}, or change the nodeSelector",
                        fmt::join(labels, ","));
-  if (mentions(finding.message, "volume node affinity conflict"))
+  if (mentions(finding.message, phrase::kVolumeElsewhere))
     return "its volume ties it to a node: make that node available, or move or restore the claim";
   constexpr std::string_view kControlPlane = "node-role.kubernetes.io/control-plane";
   if (mentions(finding.message, kControlPlane) &&

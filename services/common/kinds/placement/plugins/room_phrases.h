@@ -1,10 +1,11 @@
-// The reasons of a node without room, which explanations search for. The rules of
-// schemas/lib/base/phrases.h apply.
+// The reasons of a node without room or without a Pod's volume, which explanations search for. The
+// rules of schemas/lib/base/phrases.h apply.
 #pragma once
 
 namespace kubus::phrase {
 
 inline constexpr const char* kTooManyPods = "Too many pods";
 inline constexpr const char* kInsufficient = "Insufficient ";
+inline constexpr const char* kVolumeElsewhere = "node(s) had volume node affinity conflict";
 
 }  // namespace kubus::phrase

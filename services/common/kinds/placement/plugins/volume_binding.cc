@@ -10,6 +10,7 @@
 #include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/placement/plugins/plugin.h"
+#include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/common/kinds/placement/plugins/volume_claims.h"
 
 namespace kubus::scheduler {
@@ -79,7 +80,7 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
       case VolumeClaims::Verdict::kFits:
         break;
       case VolumeClaims::Verdict::kConflict:
-        return out->push_back("node(s) had volume node affinity conflict");
+        return out->push_back(phrase::kVolumeElsewhere);
       case VolumeClaims::Verdict::kNoVolume:
         return out->push_back("node(s) didn't find available persistent volumes to bind");
       case VolumeClaims::Verdict::kInUse:

@@ -7,8 +7,8 @@
 #include <cstring>
 #include <set>
 
-#include "agents/kubelet/moves/rsync.h"
-#include "agents/kubelet/moves/rsync_files.h"
+#include "agents/kubelet/rsync/rsync.h"
+#include "agents/kubelet/rsync/rsync_files.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/lib/base/lifetime.h"
 #include "services/common/host/os/file_system.h"
@@ -49,14 +49,16 @@ Status prepare_copy(const std::string& path) {
   if (::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) return errno_error(path);
   // The files inherit the project of the quota. Its limit comes with the volume.
   limit_size(path, 0);
-  // Waits for the last process of an earlier pass.
+  return drop_further_names(path);
+}
+
+// Each process of a pass holds the directory's lock.
+bool has_earlier_pass(const std::string& path) {
   int lock = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-  constexpr int kMaxTries = 500, kPauseMicroseconds = 20'000;
-  int tries = 0;
-  while (::flock(lock, LOCK_EX | LOCK_NB) != 0 && ++tries < kMaxTries) ::usleep(kPauseMicroseconds);
-  Status out = tries < kMaxTries ? drop_further_names(path) : errno_error("cannot lock " + path);
+  if (lock < 0) return errno != ENOENT;
+  bool held = ::flock(lock, LOCK_EX | LOCK_NB) != 0;
   ::close(lock);
-  return out;
+  return held;
 }
 
 }  // namespace
@@ -77,11 +79,7 @@ class RsyncFiles::Incoming final : public Sender {
   void receive(const CopyPass& pass, Done done) override {
     pass_ = pass;
     done_ = std::move(done);
-    on_disk(prepare_copy, [this] {
-      files_.waiting_[ticket_] = this;
-      control_->write(Channel::kOut, ".");
-    });
-    watch();
+    prepare();
   }
 
   void connect(http::Exchange& exchange) {
@@ -99,6 +97,19 @@ class RsyncFiles::Incoming final : public Sender {
 
  private:
   using Channel = stream::Channel;
+
+  // The source's limit for a stall bounds the wait.
+  void prepare() {
+    if (has_earlier_pass(files_.path_of(pass_.volume))) {
+      timer_ = files_.ports_.clock.after(std::chrono::milliseconds(20), [this] { prepare(); });
+      return;
+    }
+    on_disk(prepare_copy, [this] {
+      files_.waiting_[ticket_] = this;
+      control_->write(Channel::kOut, ".");
+    });
+    watch();
+  }
 
   Status start_rsync() {
     std::string config = files_.options_.state_dir + "/rsyncd.conf",

@@ -1,4 +1,4 @@
-#include "agents/kubelet/moves/rsync.h"
+#include "agents/kubelet/rsync/rsync.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "cli/volumes/moving.h"
+#include "cli/drain/moving.h"
 
 #include <fmt/format.h>
 

@@ -1,12 +1,12 @@
-#include "cli/objects/draining.h"
+#include "cli/drain/draining.h"
 
 #include <fmt/format.h>
 
 #include <cstdio>
 
+#include "cli/drain/moving.h"
 #include "cli/objects/changes.h"
 #include "cli/objects/command_group.h"
-#include "cli/volumes/moving.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/kinds/pods/eviction.h"
 

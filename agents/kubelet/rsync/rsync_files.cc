@@ -1,4 +1,4 @@
-#include "agents/kubelet/moves/rsync_files.h"
+#include "agents/kubelet/rsync/rsync_files.h"
 
 #include <fmt/format.h>
 #include <unistd.h>

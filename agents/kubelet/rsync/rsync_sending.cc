@@ -1,8 +1,8 @@
 // The source's end of a pass.
 #include <fmt/format.h>
 
-#include "agents/kubelet/moves/rsync.h"
-#include "agents/kubelet/moves/rsync_files.h"
+#include "agents/kubelet/rsync/rsync.h"
+#include "agents/kubelet/rsync/rsync_files.h"
 #include "agents/kubelet/volumes/disk_use.h"
 #include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/numbers.h"
