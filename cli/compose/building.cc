@@ -227,6 +227,18 @@ class ImageChooser {
     return earlier;
   }
 
+  bool is_import_of(const std::string& digest, const Builder& builder) {
+    return imported_content().contents_of(digest).digests.contains("sha256:" + builder.id());
+  }
+
+  // Other projects and manifests may run the build by its name in the file.
+  bool name_needs_import(const Build& build, const Builder& builder) {
+    if (!changes_cluster() || !can_import() || pushed::has_host(build.image)) return false;
+    if (options_.purpose == Purpose::kBuild) return true;
+    auto digest = imported_digest(session_, build.image);
+    return digest && !digest->empty() && !is_import_of(*digest, builder);
+  }
+
   Status import_build(Builder& builder) {
     auto archive = builder.save_with_name();
     return archive ? import_archive(session_, *archive) : Status(archive.error());
@@ -264,8 +276,7 @@ class ImageChooser {
     if (Status s = builder.check_architecture(architecture); !s) return s.error();
     pushed::Reference name{options_.ns, build.service, builder.id().substr(0, kContentTagDigits)};
     bool limits = registry()->architectures().size() > 1 || deployed.architecture == architecture;
-    bool is_imported = can_import() && imported_content().contents_of(import).digests.contains(
-                                           "sha256:" + builder.id());
+    bool is_imported = can_import() && is_import_of(import, builder);
     // An image that the cluster has lost is pushed again.
     if (is_imported || (name.text() == deployed.name && registry()->layers_of(name))) {
       line += "; it is unchanged";
@@ -276,9 +287,12 @@ class ImageChooser {
     }
     print(line);
     if (is_imported) return ChosenImage{};
-    // Other projects and manifests may name it.
-    if (options_.purpose == Purpose::kBuild && build.may_be_pulled && can_import() &&
-        !pushed::has_host(build.image) && architecture == kArchitecture) {
+    if (architecture == kArchitecture && name_needs_import(build, builder)) {
+      if (!import.empty())
+        fmt::print(
+            stderr,
+            "Warning: this build overwrites {}, so an undo or a guard can't bring its code back\n",
+            build.image);
       if (Status s = import_build(builder); !s) return s.error();
     }
     return ChosenImage{name.text(), limits ? architecture : ""};

@@ -203,6 +203,7 @@ TEST_F(ComposeTest, WhatEndsBecomesAJob) {
   EXPECT_EQ(w.at("spec").at("backoffLimit"), 3);
   EXPECT_EQ(pod_of(w).at("restartPolicy"), "OnFailure");
   EXPECT_EQ(only_workload("    restart: no\n").at("kind"), "Job");
+  EXPECT_EQ(only_workload("    restart: on-failure\n    ports: ['81:80']\n").at("kind"), "Job");
   EXPECT_EQ(only_workload("    restart: always\n").at("kind"), "Deployment");
   EXPECT_EQ(only_workload("    deploy: {mode: global}\n").at("kind"), "DaemonSet");
 }

@@ -72,6 +72,12 @@ std::set<std::string> paths_of_pod(const Object& pod) {
   return out;
 }
 
+// Returns the node that `down` has recorded for the workload; "": there is none.
+std::string recorded_node(Session& session, const Place& place, const Workload& workload) {
+  auto record = session.get(record_of_machines(place));
+  return record ? line_at(fields_in(*record), "/data/" + workload.service) : "";
+}
+
 // Returns the nodes that have files of the workload: by its Pods, else by the record of `down`,
 // else by other Pods of the project with the same path.
 Result<std::set<std::string>> nodes_with_files(Session& session, const Place& place,
@@ -90,8 +96,7 @@ Result<std::set<std::string>> nodes_with_files(Session& session, const Place& pl
     if (!node.empty() && (shares || (is_own && has_claim))) (is_own ? own : others).insert(node);
   }
   if (!own.empty()) return own;
-  auto record = session.get(record_of_machines(place));
-  std::string node = record ? line_at(fields_in(*record), "/data/" + workload.service) : "";
+  std::string node = recorded_node(session, place, workload);
   return node.empty() ? others : std::set{node};
 }
 
@@ -113,7 +118,8 @@ Status check_paths(Session& session, const Place& place, const Translation& tran
     bool elsewhere = no_node || nodes->size() > nodes->count(own);
     for (const MachinePath& one : workload.paths) {
       if (is_on_every_machine(one) || !mounted_path(before, one.path).is_null()) continue;
-      if (elsewhere && one.relative)
+      // A service that has run with files on another machine must be able to return to them.
+      if (elsewhere && one.relative && recorded_node(session, place, workload).empty())
         return Error(
             Code::kBadRequest,
             fmt::format("{}: {} is on this computer, and {} would run on another. Use a named "

@@ -244,9 +244,7 @@ json::object workload_of(Service& s, bool must_complete) {
   }
   Restart restart = restart_of(s);
   // A Guard or an undo can bring back the earlier version of a Deployment, but not of a Job.
-  bool listens = restart.policy == "on-failure" && restart.attempts == kForever &&
-                 !s.exposed.empty() && !s.project.earlier_services.contains(s.name);
-  bool serves = listens || !s.domains.empty() || !s.guests.empty();
+  bool serves = !s.domains.empty() || !s.guests.empty();
   bool ends =
       must_complete || (!serves && (restart.policy == "no" || restart.policy == "on-failure"));
   auto may_end = [](const Service& guest) { return restart_of(guest).policy != "always"; };

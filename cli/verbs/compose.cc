@@ -33,6 +33,7 @@ void declare(Options* options) {
   options->flag("atomic", "up: make all changes in one transaction, or none");
   add_guard_options(options);
   options->flag("volumes,v", "down: delete the data too");
+  options->flag("like-up", "config: with Secrets for variables, fixed addresses and pushed builds");
   options->flag("follow", "logs: print new lines until Ctrl-C; also -f SERVICE");
   options->number("tail", "N", "logs: only the last N lines of each container; -1: all", -1)
       .range(-1, INT64_MAX);
@@ -143,10 +144,27 @@ Status build_for(Purpose purpose, const Invocation& call, Session& session,
       call, session, {purpose, place.ns, call.options.text("builder"), always}, translation);
 }
 
+// Returns the manifests that 0.2.0 printed, so that applying them again restarts no Pod.
+Result<compose::Translation> plain_manifests(const Invocation& call, compose::Project project) {
+  for (const compose::Node* services : {project.root.find("services"), &project.inactive}) {
+    for (const auto& service : services->members)
+      project.earlier_services.insert(compose::service_name(service.first));
+  }
+  auto out = named_part(call, project, true);
+  if (!out) return out;
+  // `expose` gave no ports to the Service of a name.
+  for (boost::json::value& object : out->shared) {
+    if (text_in(value_in(object, "spec"), "clusterIP") == "None")
+      object.at("spec").as_object().stable_erase("ports");
+  }
+  return out;
+}
+
 Status config(const Invocation& call, const compose::Project& project) {
-  auto translation = named_part(call, project, true);
+  bool like_up = call.options.flag("like-up");
+  auto translation = like_up ? named_part(call, project, true) : plain_manifests(call, project);
   if (!translation) return translation.error();
-  if (!translation->builds.empty()) {
+  if (like_up && !translation->builds.empty()) {
     auto session = open_session(call);
     if (!session || !build_for(Purpose::kConfig, call, **session, place_of(project, call.options),
                                &*translation))
@@ -342,7 +360,8 @@ extern const Verb kVerb{
     .usage = {"compose [-f FILE] up|down|ps|logs|config|build [SERVICE…] [options]"},
     .details =
         "Each service becomes a Deployment (or a Job, if it ends) with a DNS name, and each "
-        "volume a claim. `compose config` prints them. What can't be translated is reported "
+        "volume a claim. `compose config --like-up` prints them. What can't be translated is "
+        "reported "
         "with its line. `x-kubus-domain: HOST` in a service gives it an address with "
         "HTTPS.\n\n`--atomic`, `--guard` and their exit codes are those of `kubus apply`. `kubus "
         "plan -f compose.yaml` rehearses `up`, and `kubus undo last` reverts it.",

@@ -131,6 +131,18 @@ equal "$before" generations
 expect "and sent" ann compose up --timeout 60 --build
 runs old pushed
 
+say "a build on a machine also reaches those who use its imported name"
+imports() { kubus get images -o 'jsonpath={.items[*].spec.digest}'; }
+before=$(imports)
+echo shared >version
+expect "and sent" kubus compose up --timeout 60 --build
+lacks "$before" imports
+echo 'services: {unnamed: {build: .}}' >other.yaml
+expect "built unnamed" kubus compose build -f other.yaml
+expect kubus.local/shop-unnamed:latest kubus image list
+expect kubus.local/shop-unnamed:latest kubus compose config -f other.yaml
+expect cluster.kubus.local/shop/unnamed: kubus compose config -f other.yaml --like-up
+
 say "an undo also returns to an import that was overwritten"
 echo 'services: {own: {image: kubus.local/own, stop_grace_period: 0s}}' >compose.yaml
 for version in good bad; do

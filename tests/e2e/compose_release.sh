@@ -32,8 +32,15 @@ services:
 configs: {text: {file: text}}
 YAML
 
-say "a plan changes nothing, and an address needs its certificate"
+say "config prints Secrets and fixed addresses only on request"
 release one
+echo 'services: {a: {image: i, env_file: .env, expose: [80]}}' >plain.yaml
+for text in secretKeyRef address-of-a own-host-names compose-format tcp-80; do
+  lacks "$text" ann compose config -f plain.yaml
+  expect "$text" ann compose config -f plain.yaml --like-up
+done
+
+say "a plan changes nothing, and an address needs its certificate"
 refuse "ACME is off" ann plan -f compose.yaml
 refuse "not found" ann get deployment web
 expect "ACME is off" up
@@ -89,6 +96,11 @@ touch enough
 wait "$load"
 lacks FAILED cat answers
 
+say "a service with on-failure and a port is a Job, which no guard covers"
+echo "services: {once: {image: 'kubus.local/web:1', command: [-c, 'true'], restart: on-failure, expose: [80]}}" >job.yaml
+expect "the guard doesn't cover once" up -f compose.yaml -f job.yaml once --guard 5s
+expect once ann get job once
+
 say "folders and ports of machines"
 echo 'services: {web: {volumes: [./data:/data]}}' >folder.yaml
 refuse "is on this computer" up -f compose.yaml -f folder.yaml
@@ -99,6 +111,8 @@ kubus compose up -n team -f compose.yaml -f folder.yaml files >/dev/null
 expect machine-of-notes ann get deployment files -o yaml
 ann compose down -f compose.yaml -f folder.yaml files >/dev/null
 expect files: ann get configmap machines-of-notes -o yaml
+sed -i "s|$work/ann.yaml|./data|" folder.yaml
+expect "is a path of the machine that runs files" up -f compose.yaml -f folder.yaml files
 echo 'services: {front: {image: i, ports: ["80:80"]}}' >port.yaml
 refuse "Kubus serves Ingresses on it" kubus compose up -f port.yaml
 expect "secret/env-web deleted" ann compose down --volumes
