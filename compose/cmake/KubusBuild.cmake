@@ -70,7 +70,9 @@ if(KUBUS_CCACHE)
 endif()
 find_program(KUBUS_MOLD mold)
 if(KUBUS_MOLD AND NOT CMAKE_CROSSCOMPILING) # see compose/bundle/cross.cmake
-  add_link_options(-fuse-ld=mold)
+  # If the code ends just before a page does, mold 1.10 begins the protected data in an unmapped page, and the program can't start.
+  # With separate-code, the data always begins a page.
+  add_link_options(-fuse-ld=mold LINKER:-z,separate-code)
 endif()
 
 find_package(Threads REQUIRED)
