@@ -74,6 +74,7 @@ void blame_schedulable(Reader& reader, Explanation* out, Repair* repair) {
                     fmt::format("It made the cluster taint node/{}, which keeps the Pods off.",
                                 taint.object.name),
                     out);
+  repair->by_hand = "turn the setting schedulable on again";
 }
 
 void blame_balancer_range(Reader& reader, const Object& service, Explanation* out, Repair* repair) {

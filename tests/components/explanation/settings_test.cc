@@ -61,8 +61,7 @@ TEST_F(WhySettings, BlamesTheEndOfSchedulableForTheTaint) {
                 "", "controllers"));
   refuse_new_pod("b", "0/1 nodes are available: 1 node(s) had untolerated taint.");
   expect_blamed(end);
-  why();
-  EXPECT_THAT(text_, HasSubstr("kubus undo " + std::to_string(end)));
+  EXPECT_THAT(why().way_back.advice, HasSubstr("schedulable on again"));
 }
 
 TEST_F(WhySettings, BlamesARangeOnlyIfItLostTheAddress) {
