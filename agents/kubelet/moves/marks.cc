@@ -7,6 +7,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/kinds/backups/restores.h"
+#include "services/common/kinds/storage/last_copy.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -126,12 +127,12 @@ void MoveMarks::settle(bus::Duration delay) {
 
 // In this order: a move that has ended changes no volume, and a restore in between is noticed.
 void MoveMarks::read_outcome(const std::string& volume, const MoveMark& mark) {
-  auto on_volumes = [=, this](const std::string& phase, const Result<kit::Page>& own) {
+  auto on_volumes = [=, this](const std::string& outcome, const Result<kit::Page>& own) {
     if (!own) return;
     auto on_system = [=, this](const Result<Object>& system) {
       if (!system && system.error().code != Code::kNotFound) return;
       restore_ = moves::restore_of(system ? *system : Object());
-      decide(volume, mark, phase, own->items);
+      decide(volume, mark, outcome, own->items);
     };
     edges_.client.get(backups::system_namespace(), lifetime_.bind(on_system));
   };
@@ -142,19 +143,21 @@ void MoveMarks::read_outcome(const std::string& volume, const MoveMark& mark) {
     std::string phase = move && move->uid() == mark.uid ? moves::Move(*move).phase : "";
     if (phase == moves::kStopping || (phase == moves::kCopying && mark.state == kIncomingMark))
       return;
+    bool orphaned = phase == moves::kFailed && moves::Move(*move).reason == moves::kSourceRemoved;
+    std::string outcome = orphaned ? moves::kSourceRemoved : phase;
     edges_.client.list_all(schema::builtin_kind("", "persistentvolumes"), "",
                            fmt::format("{}={}", storage::kHostname, node_), "",
-                           lifetime_.bind(std::bind_front(on_volumes, phase)));
+                           lifetime_.bind(std::bind_front(on_volumes, outcome)));
   };
   edges_.client.get({&moves::kind(), mark.ns, mark.move}, lifetime_.bind(on_move));
 }
 
-void MoveMarks::decide(const std::string& volume, const MoveMark& mark, const std::string& phase,
+void MoveMarks::decide(const std::string& volume, const MoveMark& mark, const std::string& outcome,
                        const std::vector<Object>& own_volumes) {
   auto own = std::ranges::find(own_volumes, volume, &Object::name);
   if (own != own_volumes.end()) adopt(*own);
   if (find(volume) != mark || changing_.contains(volume) || edges_.is_needed(volume, mark)) return;
-  bool switched = phase == moves::kSucceeded ||
+  bool switched = outcome == moves::kSucceeded ||
                   (own != own_volumes.end() && own->annotation(moves::kMovedBy) == mark.uid);
   if (!switched && mark.verified && restore_ != mark.restore) return;
   auto then_mark = [&](const std::string& next) {
@@ -162,6 +165,8 @@ void MoveMarks::decide(const std::string& volume, const MoveMark& mark, const st
     return lifetime_.bind([this, volume, next](const Status& s) { finish(volume, s, next); });
   };
   if (mark.state == kIncomingMark) {
+    if (outcome == moves::kSourceRemoved)
+      return edges_.files.retire(volume, volume + ".stale-" + mark.uid, then_mark(""));
     if (!switched) edges_.files.discard(volume, then_mark(""));
     return;
   }

@@ -52,7 +52,8 @@ class MoveMarks {
 
  private:
   void read_outcome(const std::string& volume, const MoveMark& mark);
-  void decide(const std::string& volume, const MoveMark& mark, const std::string& phase,
+  // `outcome` is the move's phase, or kSourceRemoved.
+  void decide(const std::string& volume, const MoveMark& mark, const std::string& outcome,
               const std::vector<Object>& own_volumes);
   void finish(const std::string& volume, const Status& files, const std::string& next_mark);
 

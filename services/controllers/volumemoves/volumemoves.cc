@@ -6,6 +6,7 @@
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/pods/eviction.h"
+#include "services/common/kinds/storage/last_copy.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/controllers/pods.h"
@@ -60,6 +61,11 @@ class MoveStep {
       return fail("Restored", "the cluster was restored, and no move from before that continues");
     if (object_.terminating()) return fail("Cancelled", "the move was deleted");
     if (!move_.is_active()) return begin();
+    if (!survey_.find("nodes", move_.source))
+      return fail(
+          moves::kSourceRemoved,
+          fmt::format("node {} was removed; `kubus doctor` on {} names what had been copied",
+                      move_.source, move_.target));
     if (std::string gone = missing_object(); !gone.empty())
       return fail("Cancelled", gone + " was deleted or replaced");
     if (move_.copy.state == moves::kFailed) return fail("CopyFailed", move_.copy.message);
@@ -67,9 +73,7 @@ class MoveStep {
   }
 
   std::string missing_object() const {
-    for (const std::string& node : {move_.source, move_.target}) {
-      if (!survey_.find("nodes", node)) return "node " + node;
-    }
+    if (!survey_.find("nodes", move_.target)) return "node " + move_.target;
     for (const moves::Volume& one : move_.volumes) {
       Object claim = survey_.find("persistentvolumeclaims", one.claim);
       Object volume = survey_.find("persistentvolumes", one.name);
@@ -113,7 +117,8 @@ class MoveStep {
 
   void await_stop() {
     int64_t limit = number_in(spec_, "maxPauseSeconds", kMaxPauseSeconds);
-    if (now_ - move_.stop_time > limit)
+    // Without the source, a failure would start no Pod, and delete the only copy in reach.
+    if (now_ - move_.stop_time > limit && survey_.is_ready(move_.source))
       return fail("PauseTooLong", fmt::format("no switch within {} s: {}", limit, move_.message));
     if (!survey_.is_ready(move_.target))
       return retry("NodeNotReady", "node " + move_.target + " isn't ready");

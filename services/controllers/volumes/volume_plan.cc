@@ -116,7 +116,12 @@ class VolumePlanner {
     }
     if (status_message().empty() && v_.now > stamped + kClockJump) released = v_.now;
     int64_t until = released + v_.keep_seconds;
-    if (until <= v_.now) return remove();
+    if (until <= v_.now) {
+      constexpr int64_t kRecheckSeconds = 3600;
+      VolumePlan later;
+      later.kept_for = kRecheckSeconds;
+      return v_.is_last_copy ? later : remove();
+    }
     json::object status;
     // The next process has only the timestamp. One that is too early would cost the files.
     if (released > stamped + kClockJump) {

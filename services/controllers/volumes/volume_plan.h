@@ -13,11 +13,12 @@ struct VolumeView {
   const Object& claim;  // of the name in spec.claimRef; may be empty
   // The store has confirmed that the claim in spec.claimRef doesn't exist any more.
   bool claim_is_gone = false;
-  bool node_exists = true;   // that of the volume's directory
-  int64_t now = 0;           // unix seconds
-  int64_t keep_seconds = 0;  // for which files stay after their claim
-  int64_t released_for = 0;  // seconds, by the monotonic clock
-  int64_t restored_at = 0;   // unix seconds; 0: the cluster was never restored
+  bool node_exists = true;    // that of the volume's directory
+  int64_t now = 0;            // unix seconds
+  int64_t keep_seconds = 0;   // for which files stay after their claim
+  int64_t released_for = 0;   // seconds, by the monotonic clock
+  int64_t restored_at = 0;    // unix seconds; 0: the cluster was never restored
+  bool is_last_copy = false;  // the old files of a move, while the new ones are out of reach
 };
 
 struct VolumePlan : Plan {

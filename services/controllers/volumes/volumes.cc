@@ -10,9 +10,12 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/kit/requests.h"
+#include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/lifetime.h"
+#include "schemas/lib/base/lookup.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/moves.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/volumes/claim_plan.h"
@@ -285,11 +288,17 @@ void Volumes::reconcile_volume(kit::Pass& pass) {
   auto gone = gone_.find(pass.key());
   auto released = released_.find(pass.key());
   auto node = volume.label(storage::kHostname);
+  bool is_last_copy = false;
+  if (Object moved = volumes_.find("", volume.annotation(moves::kOldFilesOf).value_or(""))) {
+    Object holder = nodes_.find("", moved.label(storage::kHostname).value_or(""));
+    is_last_copy =
+        !holder || status_of_condition(holder.as<core::v1::Node>()->status(), "Ready") != "True";
+  }
   VolumePlan plan = plan_volume(
       {volume, claim, gone != gone_.end() && gone->second == storage::claim_uid_of(volume),
        !node || nodes_.find("", *node), ports_.clock.wall_seconds(), keep_.count(),
        released == released_.end() ? 0 : monotonic_seconds() - released->second,
-       backups::restored_at(namespaces_.find("", "kube-system"))});
+       backups::restored_at(namespaces_.find("", "kube-system")), is_last_copy});
   if (plan.kept_for > 0) pass.again_after(std::chrono::seconds(plan.kept_for));
   if (plan.confirm) confirm(volume);
   if (plan.remove) pass.send(removal_of(volume, plan.waiting_seconds), [](const auto&) {});

@@ -1,6 +1,7 @@
 // Tests the phases of a VolumeMove with a complete store. The test writes the source's reports.
 #include <fmt/format.h>
 
+#include "schemas/lib/codec/codec.h"
 #include "tests/components/controllers/world.h"
 
 namespace kubus::controllers::testing {
@@ -63,9 +64,9 @@ struct Moves : ::testing::Test {
   Got bind(const std::string& name, const std::string& node) {
     auto request = w.api.request(wire::Verb::Create, "pods", "default", name);
     request.operations[0]->subresource = "binding";
-    request.operations[0]->object =
-        w.api.encode("bindings", store::testing::parse(R"({"metadata":{"name":")" + name +
-                                                       R"("},"target":{"name":")" + node + "\"}}"));
+    request.operations[0]->object = *codec::from_value(
+        schema::builtin_kind("", "Binding"),
+        {{"metadata", {{"name", name}}}, {"target", {{"kind", "Node"}, {"name", node}}}}, nullptr);
     return w.api.call(std::move(request));
   }
   std::string status(const std::string& field) {
@@ -117,6 +118,34 @@ TEST_F(Moves, APauseHasALimit) {
   must(report("Copied"));
   w.run(std::chrono::seconds(601));
   EXPECT_EQ(status("reason"), "PauseTooLong");
+}
+
+TEST_F(Moves, TheCopyOutlastsADeadSource) {
+  start();
+  must(report("Copied"));
+  set_ready("a", "Unknown");
+  w.run(std::chrono::seconds(601));
+  EXPECT_EQ(status("phase"), "Stopping");
+  must(w.api.remove("nodes", "", "a"));
+  EXPECT_EQ(status("reason"), "SourceRemoved");
+}
+
+TEST_F(Moves, TheOldFilesOutlastADeadTarget) {
+  start();
+  must(report("Copied"));
+  must(report("Verified"));
+  auto expired = [&] {
+    Names all = w.names("persistentvolumes", "");
+    return !w.api.get("persistentvolumes", "", *all.begin())
+                .text("metadata.deletionTimestamp")
+                .empty();
+  };
+  set_ready("b", "Unknown");
+  w.run(std::chrono::hours(25));
+  EXPECT_FALSE(expired());
+  set_ready("b", "True");
+  w.run(std::chrono::hours(1));
+  EXPECT_TRUE(expired());
 }
 
 TEST_F(Moves, NoSwitchFollowsARestore) {

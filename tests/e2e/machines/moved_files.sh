@@ -154,3 +154,18 @@ rm -r "$on_b"
 refuse "--claim data-db-0 -n default --replace" k restore "$backup" --claim data-db-0
 expect "restored on b" k restore "$backup" --claim data-db-0 -n default --replace
 equal $'older\nnewer' cat {"$on_b","$on_a"}/rows
+
+say "the target keeps its copy if the source is lost"
+rm -r "$on_a"
+k scale statefulset/db --replicas 1 >/dev/null
+runs_on b
+touch "$on_b/hold"
+start_move orphaned a
+eventually 60 fenced cat "$on_b.kubus-mark"
+kill_host b eth0 rnet
+eventually 60 NodeNotReady k get volumemove orphaned -o yaml
+k node remove b --lost >/dev/null 2>&1
+eventually_gone 30 ls "$on_a"
+equal older cat "$on_a".stale-*/rows
+k doctor >"$work/doctor" || true
+expect "its move didn't finish" cat "$work/doctor"

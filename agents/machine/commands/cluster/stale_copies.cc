@@ -101,7 +101,8 @@ std::vector<Finding> stale_copy_warnings(const Layout& layout, const ClusterConf
     std::string path = layout.kubelet() + "/volumes/" + name;
     if (name.find(kStaleInfix) != std::string::npos) {
       out.push_back(
-          {path + " is a stale copy: its claim has continued on another node",
+          {path + " is a stale copy: its claim has continued on another node, or its move didn't "
+                  "finish",
            "it may have writes that the backup lacked; take what you need, and delete it"});
     } else if (removed) {
       out.push_back({path + " may be a stale copy: the cluster refuses this machine",
