@@ -116,7 +116,9 @@ YAML
 eventually 30 "is moving to node a" k get events
 eventually 10 late ls "$work/b/kubelet/known/pods/default"
 kill_host b eth0 rnet
-kill -CONT "$controllers"
+# Controllers that saw this Pod would end the move, because it is tied to the source. Only b's disk keeps it.
+k delete pod late --force --grace-period 0 >/dev/null 2>&1
+kill -KILL "$controllers"
 k down >/dev/null
 rm "$on_b/hold" "$work/b/logs/kubelet.log"
 make_host b

@@ -164,6 +164,7 @@ class MoveUser : public User {
     auto works = [](const Object& object) {
       const auto* node = object.as<core::v1::Node>();
       return status_of_condition(node->status(), "Ready") == "True" &&
+             status_of_condition(node->status(), "MachineUnreachable") != "True" &&
              flatbuffers::VectorLength(node->spec()->taints()) == 0;
     };
     return under_way_ == 0 && owed_ == 1 && !unfinished_move("") &&
