@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "bus/full_second.h"
 #include "bus/kit/feed.h"
 #include "bus/kit/work_queue.h"
 #include "bus/list_failure.h"
@@ -23,6 +24,7 @@ using std::chrono::seconds;
 
 constexpr bus::Duration kFirstElectionBackoff = milliseconds(200);
 constexpr bus::Duration kMaxElectionBackoff = seconds(5);
+constexpr bus::Duration kTtlWithoutRival = seconds(60);
 
 struct Seen {
   std::string holder, list_failure;
@@ -47,7 +49,8 @@ Seen read_lease(const Object& object) {
 
 // A candidate follows the Lease. It takes the Lease if there is no holder, or if the holder didn't
 // renew it for its ttl while this candidate was connected. A leader renews the Lease, and resigns
-// if it failed to for a ttl.
+// if it failed to for a ttl. A leader without a rival uses a longer ttl. A candidate that sees that
+// ttl writes its own into the Lease, and both count from that write.
 struct Election::Impl {
   Impl(bus::Ports p, Client& c, ElectionOptions o, std::function<void(const Fence&)> elected,
        std::function<void()> lost)
@@ -81,7 +84,15 @@ struct Election::Impl {
     if (!object || object->revision() <= seen.revision) return;
     seen = read_lease(*object);
     if (leading && (seen.holder != options.identity || seen.epoch != epoch) && !lose()) return;
-    if (!leading) consider();
+    if (!leading) return consider();
+    if (options.expects_no_rival && seen.ttl < kTtlWithoutRival) on_rival();
+  }
+
+  void on_rival() {
+    options.expects_no_rival = false;
+    renewed = ports.clock.now();
+    arm_renewal();
+    if (!asking) renew();
   }
 
   void on_state(bus::BusState state) {
@@ -117,12 +128,14 @@ struct Election::Impl {
 
   void on_renewal_timeout() {
     if (!leading) return;
-    if (ports.clock.now() - renewed >= options.ttl) {
+    bus::Duration age = ports.clock.now() - renewed;
+    if (age >= ttl()) {
       if (lose()) look();
       return;
     }
     arm_renewal();
-    if (!asking) renew();
+    bool due = !options.expects_no_rival || age > kTtlWithoutRival / 3 - options.renew / 2;
+    if (!asking && (due || list_failure() != seen.list_failure)) renew();
   }
 
   void on_renewed(uint64_t of_epoch, bus::Instant asked, const Result<Object>& lease) {
@@ -158,25 +171,43 @@ struct Election::Impl {
     // Another process may use the same identity now, but not the same epoch.
     bool ours = seen.holder == options.identity && (epoch == 0 || seen.epoch == epoch);
     if (seen.holder.empty() || ours) return take();
-    bus::Duration ttl = std::max<bus::Duration>(seen.ttl, options.renew);
+    options.expects_no_rival = false;
+    if (seen.ttl == kTtlWithoutRival && options.ttl < seen.ttl) shorten_ttl();
+    bus::Duration patience = std::max<bus::Duration>(seen.ttl, options.renew);
     auto spread = static_cast<uint64_t>(options.renew.count()) / 4 + 1;
-    silence = ports.clock.after(ttl + bus::Duration(ports.random.below(spread)),
+    silence = ports.clock.after(patience + bus::Duration(ports.random.below(spread)),
                                 [this] { on_silence_timeout(); });
+  }
+
+  bus::Duration ttl() const { return options.expects_no_rival ? kTtlWithoutRival : options.ttl; }
+  int64_t ttl_seconds() const { return std::max<int64_t>(1, ttl() / seconds(1)); }
+
+  // The event of this write starts the shorter wait. If it fails, the longer one applies.
+  void shorten_ttl() {
+    WriteOptions write;
+    write.revision = seen.revision;
+    write.return_object = false;
+    json::object patch{{"spec", json::object{{"leaseDurationSeconds", ttl_seconds()}}}};
+    client.merge_patch(key, json::serialize(patch), write, [](const Result<Object>&) {});
   }
 
   json::object spec(uint64_t transitions) const {
     std::string now = codec::format_micro_time(ports.clock.wall_ns() / 1000);
     return {{"holderIdentity", options.identity},
-            {"leaseDurationSeconds", std::max<int64_t>(1, options.ttl / seconds(1))},
+            {"leaseDurationSeconds", ttl_seconds()},
             {"acquireTime", now},
             {"renewTime", now},
             {"leaseTransitions", static_cast<int64_t>(transitions)}};
   }
 
+  std::string list_failure() const {
+    constexpr size_t kMaxFailureBytes = 256;
+    return repaired_utf8(clipped_to_bytes(client.list_failure(), kMaxFailureBytes));
+  }
+
   // Returns the text of a patch of the Lease. A renewal alone only proves that the process lives.
   std::string with_health(json::object patch) const {
-    constexpr size_t kMaxFailureBytes = 256;
-    std::string failure = repaired_utf8(clipped_to_bytes(client.list_failure(), kMaxFailureBytes));
+    std::string failure = list_failure();
     if (failure != seen.list_failure) {
       json::value& value = patch["metadata"]
                                .emplace_object()["annotations"]
@@ -221,8 +252,10 @@ struct Election::Impl {
   }
 
   void arm_renewal() {
-    bus::Duration left = options.ttl - (ports.clock.now() - renewed);
-    renewal = ports.clock.after(std::clamp(left, bus::Duration(0), options.renew),
+    bus::Duration left = ttl() - (ports.clock.now() - renewed), pause = options.renew;
+    // Renewals that stay close together share a commit of the file system's journal.
+    if (options.expects_no_rival) pause = bus::to_full_second(ports.clock, pause);
+    renewal = ports.clock.after(std::clamp(left, bus::Duration(0), pause),
                                 [this] { on_renewal_timeout(); });
   }
 

@@ -17,6 +17,10 @@ struct ElectionOptions {
   std::string identity;
   bus::Duration ttl = std::chrono::seconds(15);
   bus::Duration renew = std::chrono::seconds(5);
+  // Each renewal costs a write to disk. If set, the leader holds the Lease for a minute at a time,
+  // until another candidate shortens that to its own `ttl`. A leader that misses this write is
+  // fenced out, but may take the rest of its minute to notice.
+  bool expects_no_rival = false;
 };
 
 class Election {

@@ -15,11 +15,12 @@ using std::chrono::seconds;
 
 // A process that competes for leadership.
 struct Candidate {
-  Candidate(testing::Cluster& c, const std::string& name)
+  Candidate(testing::Cluster& c, const std::string& name, bool expects_no_rival = false)
       : host(c.host(name)),
         client(host.ports(), c.client_options("controllers")),
         election(std::make_unique<Election>(
-            host.ports(), client, ElectionOptions{.lease = "l", .identity = name},
+            host.ports(), client,
+            ElectionOptions{.lease = "l", .identity = name, .expects_no_rival = expects_no_rival},
             [this](const Fence& f) { fences.push_back(f); }, [this] { ++lost; })) {}
   bool leads() const { return election && election->leader(); }
 
@@ -76,6 +77,42 @@ TEST(Election, ASilentLeaderIsReplacedAndResigns) {
   EXPECT_TRUE(b.leads());
   EXPECT_FALSE(a.leads());
   EXPECT_EQ(b.fences.size(), 1u);
+}
+
+// Returns the number of writes in that time.
+uint64_t writes_in(testing::Cluster& c, bus::Duration time) {
+  uint64_t before = c.store.revision().value();
+  c.world.run_for(time);
+  return c.store.revision().value() - before;
+}
+
+TEST(Election, ALeaderRenewsRarelyUntilItHasARival) {
+  testing::Cluster c;
+  Candidate a(c, "a", /*expects_no_rival=*/true);
+  c.world.run_for(seconds(2));
+  EXPECT_EQ(writes_in(c, seconds(600)), 30u);
+  c.world.run_for(seconds(16));  // its last renewal is older than the rival's ttl
+  Candidate b(c, "b", /*expects_no_rival=*/true);
+  c.world.run_for(seconds(2));
+  EXPECT_EQ(writes_in(c, seconds(600)), 120u);
+  EXPECT_EQ(a.lost, 0);
+  EXPECT_TRUE(b.fences.empty());
+}
+
+TEST(Election, ARivalWaitsOnlyItsOwnTtlForASilentLeader) {
+  testing::Cluster c;
+  Candidate a(c, "a", /*expects_no_rival=*/true);
+  c.world.run_for(seconds(2));
+  a.host.pause();
+  Candidate b(c, "b", /*expects_no_rival=*/true);
+  c.world.run_for(seconds(14));
+  EXPECT_FALSE(b.leads());
+  c.world.run_for(seconds(4));
+  EXPECT_TRUE(b.leads());
+  a.host.resume();
+  c.world.run_for(seconds(120));
+  EXPECT_FALSE(a.leads());
+  EXPECT_EQ(b.lost, 0);
 }
 
 TEST(Election, SilenceCountsOnlyWhileConnected) {

@@ -41,6 +41,7 @@ int main(int argc, char** argv) {
   struct Candidate {
     std::string identity;
     bus::Duration lease_ttl = std::chrono::seconds(15);
+    bool expects_no_rival = false;
   };
   Candidate candidate = bus::as_candidate(program, Candidate());
   kit::Client client(host.ports(), {ClusterName(program.credentials().cluster),
@@ -48,7 +49,8 @@ int main(int argc, char** argv) {
   std::optional<acme::Issuer> issuer;
   kit::Election election(
       host.ports(), client,
-      {"kubus-acme", candidate.identity, candidate.lease_ttl, candidate.lease_ttl / 3},
+      {"kubus-acme", candidate.identity, candidate.lease_ttl, candidate.lease_ttl / 3,
+       candidate.expects_no_rival},
       [&](const kit::Fence& fence) { issuer.emplace(host.ports(), client, fence, options); },
       [&] {
         issuer.reset();

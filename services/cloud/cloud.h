@@ -31,6 +31,7 @@ struct Options {
   bool on_nodes = false;          // without ranges, load balancers get the nodes' addresses
   QueueOptions queues = {};
   bus::Duration lease_ttl = std::chrono::seconds(15);
+  bool expects_no_rival = false;  // see kit::ElectionOptions
 };
 
 class Cloud {

@@ -84,7 +84,8 @@ Controllers::Controllers(bus::Ports ports, Options options)
       kit::ElectionOptions{.lease = std::string(kLease),
                            .identity = options.identity,
                            .ttl = options.lease_ttl,
-                           .renew = options.lease_ttl / 3},
+                           .renew = options.lease_ttl / 3,
+                           .expects_no_rival = options.expects_no_rival},
       [this](const kit::Fence& fence) { set_fence(fence); }, [this] { set_fence(std::nullopt); });
 }
 

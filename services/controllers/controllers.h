@@ -24,6 +24,7 @@ struct Options {
   kit::ClientOptions client;
   std::string identity;  // of this process in the election
   bus::Duration lease_ttl = std::chrono::seconds(15);
+  bool expects_no_rival = false;  // see kit::ElectionOptions
   Settings settings = {};
   std::vector<std::string_view> names = {};  // of the controllers to run; empty: all
 };

@@ -71,7 +71,8 @@ Scheduler::Scheduler(bus::Ports ports, SchedulerOptions options, Profile profile
           {.lease = std::string(kLease),
            .identity = options.identity,
            .ttl = options.lease_ttl,
-           .renew = options.lease_ttl / 3},
+           .renew = options.lease_ttl / 3,
+           .expects_no_rival = options.expects_no_rival},
           [this](const kit::Fence& fence) { on_elected(fence); }, [this] { on_lost(); }) {
   pods_.on_change([this](const kit::Informer::Change& c) { on_pod(c); });
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });

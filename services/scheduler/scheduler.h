@@ -25,6 +25,7 @@ struct SchedulerOptions {
   // restarted leader with the same identity leads again at once.
   std::string identity;
   bus::Duration lease_ttl = std::chrono::seconds(15);
+  bool expects_no_rival = false;  // see kit::ElectionOptions
 };
 
 class Scheduler {

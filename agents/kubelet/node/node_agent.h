@@ -24,7 +24,7 @@ struct NodeOptions {
   std::string state_dir;                    // "" : none
   std::string cni_conf_dir;  // where a network plugin is expected to write its configuration
   // The interval of Lease renewals; heartbeats are sent every second regardless.
-  bus::Duration renew_every = std::chrono::seconds(10);
+  bus::Duration renew_every = std::chrono::seconds(20);
   std::string ipv6_address = {};     // of the node; "" : none
   int64_t keep_hours = 0;            // for past logs and usage; 0: none are kept
   std::string allowed_sysctls = {};  // separated by commas

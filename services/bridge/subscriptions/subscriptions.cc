@@ -19,7 +19,8 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
           {.lease = "kubus-subscriptions",
            .identity = options.identity,
            .ttl = options.lease_ttl,
-           .renew = options.lease_ttl / 3},
+           .renew = options.lease_ttl / 3,
+           .expects_no_rival = options.expects_no_rival},
           [this](const kit::Fence& fence) {
             elected_ = true;
             shared_.fence = fence;

@@ -17,7 +17,8 @@ namespace kubus::bridge {
 struct SubscriptionsOptions {
   std::string identity;  // of this process in the election
   bus::Duration lease_ttl = std::chrono::seconds(15);
-  std::string source = {};  // of CloudEvents; "": "/kubus/CLUSTER"
+  bool expects_no_rival = false;  // see kit::ElectionOptions
+  std::string source = {};        // of CloudEvents; "": "/kubus/CLUSTER"
 };
 
 class Subscriptions {
