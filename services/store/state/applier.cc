@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/check.h"
+#include "services/store/state/revision_limits.h"
 
 namespace kubus::store {
 namespace {
@@ -19,6 +20,13 @@ constexpr uint64_t kMapDeletesOnly = 90, kMapFull = 97;                 // perce
 
 bool is_full(const EngineUsage& usage) {
   return usage.percent() >= kMapFull || usage.disk_free < kDiskFull;
+}
+
+bool changes_only_leases(const Batch& batch) {
+  return std::ranges::all_of(batch.puts, [](const OverlayPut& put) {
+    return put.space != Keyspace::kJournal ||
+           (!put.erase && decode_record(put.value)->header.kind == lease_kind());
+  });
 }
 
 // Free pages are otherwise kept: writing to a hole is slower.
@@ -49,6 +57,11 @@ Applier::~Applier() {
 void Applier::add(std::shared_ptr<Batch> batch) {
   context_.jumps.add(batch->first.value(), batch->last.value());
   waiting_bytes_ += batch->bytes;
+  if (changes_only_leases(*batch)) {
+    check_room();  // which the next write of the tables would do too late
+  } else {
+    last_beside_leases_ = batch->last.value();
+  }
   waiting_.push_back(std::move(batch));
 }
 
@@ -65,6 +78,10 @@ void Applier::schedule() {
              (audit_.is_urgent && audit_.is_urgent());
   if (due) return start();
   bool requested = re_encrypter_.is_active() || purger_.is_active() || compactor_.has_request();
+  if (changes > 0 && !requested && can_rest()) {
+    if (timer_ == nullptr) recheck_in(options.lease_apply_delay);
+    return;
+  }
   bool aged = compactor_.is_due() || pruner_.due() != 0;
   if (changes == 0 && !requested && !aged) {
     bool deferred = compactor_.is_deferred();
@@ -78,6 +95,13 @@ void Applier::schedule() {
         changes > 0 ? options.apply_delay : std::min(options.apply_delay, kStepPause);
     timer_ = context_.ports.clock.after(delay, [this] { on_timeout(); });
   }
+}
+
+// Returns whether the waiting batches may stay in the journal for long. A renewal of a Lease costs
+// a block there, but dozens of pages in the tables.
+bool Applier::can_rest() const {
+  return last_beside_leases_ <= context_.tables.applied().revision && !audit_waits() &&
+         !compaction_behind_ && !compactor_.is_pressing() && context_.options.keep_kinds.empty();
 }
 
 void Applier::on_timeout() {
@@ -181,6 +205,7 @@ void Applier::on_done(ApplyJob& job) {
       applied.time_ns / kEventsCached.count() != job.applied.time_ns / kEventsCached.count();
   if (job.rewrites || expired) context_.tables.clear_events();
   compactor_.on_done(job);
+  compaction_behind_ = job.compacted.revision != compacted.revision && compactor_.is_due();
   re_encrypter_.on_done(job.re_encryption);
   purger_.on_done(job.purge);
   pruner_.on_done(job.pruning);
@@ -341,8 +366,11 @@ Room Applier::room() const {
 }
 
 void Applier::watch_room() {
+  if (room() != Room::kOk || context_.usage.disk_free < Compactor::kFreeBytes) check_room();
+}
+
+void Applier::check_room() {
   if (room_timer_ || trimming_) return;
-  if (room() == Room::kOk && context_.usage.disk_free >= Compactor::kFreeBytes) return;
   room_timer_ = context_.ports.clock.after(kRoomCheck, [this] {
     room_timer_.reset();
     trimming_ = std::make_shared<ApplyJob>();

@@ -67,6 +67,8 @@ class Applier {
   void watch_room();
 
  private:
+  bool can_rest() const;
+  void check_room();
   void on_timeout();
   void recheck_in(bus::Duration delay);
   void start();
@@ -92,6 +94,8 @@ class Applier {
   std::deque<std::shared_ptr<Batch>> waiting_;   // committed, not in the tables
   std::deque<std::shared_ptr<Batch>> dropping_;  // in the tables, and still in the overlay
   size_t overlay_bytes_ = 0, waiting_bytes_ = 0;
+  uint64_t last_beside_leases_ = 0;  // the end of the last batch that changed another kind
+  bool compaction_behind_ = false;   // the last write compacted, and left more to do
 
   std::shared_ptr<ApplyJob> job_;       // running
   std::shared_ptr<ApplyJob> proposed_;  // being planned, or on its way through a shared journal

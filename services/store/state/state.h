@@ -35,6 +35,8 @@ struct StateOptions {
   size_t apply_changes = 32'768;
   size_t apply_bytes = 32 << 20;
   bus::Duration apply_delay = std::chrono::seconds(1);
+  // The same while only changes of Leases wait, which is all that a cluster at rest writes.
+  bus::Duration lease_apply_delay = std::chrono::minutes(5);
   // saturated() turns true once more bytes wait.
   size_t overlay_bytes = 96 << 20;
   // Changes beyond both limits are compacted. For Leases see revision_limits.h.
