@@ -1,3 +1,4 @@
+add_subdirectory(cni)
 add_subdirectory(dns)
 add_subdirectory(images)
 add_subdirectory(ingress)

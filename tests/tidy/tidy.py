@@ -60,7 +60,7 @@ BANS = [
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
      ["agents/network/wireguard/interface.cc", "agents/network/wireguard/userspace.cc",
       "agents/machine/supervisor/systemd.cc", "agents/machine/daemons/keep_member.cc", "agents/machine/daemons/keep_pulls.cc", "services/common/host/system/kernel.cc",
-      "services/bridge/http", "services/common/net/http", "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/reach/dialer.cc", "agents/machine/state/claims.cc", "services/common/host/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/host/interface", "agents/ingress/haproxy", "tests", "agents/machine/commands/doctor/probes.cc"]),
+      "services/bridge/http", "services/common/net/http", "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/reach/dialer.cc", "agents/machine/state/claims.cc", "services/common/host/os/addresses.cc", "cli/streams/local_ports.cc", "agents/kubelet/cri", "agents/kubelet/probes/edge", "agents/proxy/health", "agents/proxy/nft", "agents/dns/net", "agents/cni/links.cc", "agents/network/netlink", "agents/proxy/balancer", "services/controllers/nodelifecycle/socket_prober", "services/common/host/interface", "agents/ingress/haproxy", "tests", "agents/machine/commands/doctor/probes.cc"]),
     ("nats.h", r'#include [<"](nats/)?nats\.h[>"]', ["bus/nats"]),
     ("lmdb.h", r'#include [<"]lmdb\.h[>"]', ["services/store/engine"]),
     ("raft.h", r'#include [<"]raft\.h[>"]', ["services/store/replication"]),

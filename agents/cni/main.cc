@@ -1,0 +1,141 @@
+// kubus-cni: the usual calls of the CNI plugins "loopback", "bridge" and "portmap", by the name
+// that it is started with. It passes all other calls to the standard plugin of that name.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+#include <optional>
+
+#include "agents/cni/addresses.h"
+#include "agents/cni/bridge_settings.h"
+#include "agents/cni/links.h"
+#include "schemas/lib/base/json_fields.h"
+#include "services/common/host/os/files.h"
+#include "services/common/host/os/programs.h"
+
+namespace kubus::cni {
+namespace {
+
+namespace json = boost::json;
+
+std::string variable(const char* name) {
+  const char* value = std::getenv(name);
+  return value != nullptr ? value : "";
+}
+
+struct Call {
+  bool adds = false;  // otherwise it deletes
+  json::object config;
+  AddressOwner owner{variable("CNI_CONTAINERID"), variable("CNI_IFNAME")};
+  std::string network_namespace = variable("CNI_NETNS");
+};
+
+// The result of a call. That of a deletion is empty.
+using Answer = Result<json::object>;
+
+Answer answer_of(const Status& status, json::object result = {}) {
+  return status ? Answer(std::move(result)) : Answer(status.error());
+}
+
+Answer run_loopback(const Call& call) {
+  if (!call.adds) return json::object();  // the namespace ends next
+  json::array interfaces;
+  interfaces.push_back(json::object{{"name", "lo"}, {"sandbox", call.network_namespace}});
+  return answer_of(
+      bring_up_loopback(call.network_namespace),
+      {{"cniVersion", text_in(call.config, "cniVersion")}, {"interfaces", interfaces}});
+}
+
+json::object bridge_result(const Call& call, const BridgeSettings& settings, const PodLink& link,
+                           const ip::Address& address) {
+  auto mac = [](const LinkEnd& end) { return fmt::format("{:02x}", fmt::join(end.mac, ":")); };
+  json::array interfaces, addresses;
+  interfaces.push_back(json::object{{"name", settings.bridge}});
+  interfaces.push_back(json::object{{"name", link.on_bridge.name}, {"mac", mac(link.on_bridge)}});
+  interfaces.push_back(json::object{
+      {"name", link.in_pod.name}, {"mac", mac(link.in_pod)}, {"sandbox", call.network_namespace}});
+  addresses.push_back(json::object{
+      {"version", "4"},
+      {"interface", interfaces.size() - 1},
+      {"address", fmt::format("{}/{}", ip::text_of(address), ip::bits_of(settings.subnet))},
+      {"gateway", ip::text_of(settings.gateway())}});
+  return {{"cniVersion", "0.4.0"},
+          {"interfaces", interfaces},
+          {"ips", addresses},
+          {"routes", array_in(object_in(call.config, "ipam"), "routes")}};
+}
+
+// The address stays reserved for as long as an interface may have it.
+Status remove_from_bridge(const Call& call, const BridgeSettings& settings) {
+  if (Status s = disconnect_pod(call.owner.interface, call.network_namespace); !s) return s;
+  return release_addresses(settings.address_folder, call.owner);
+}
+
+Answer add_to_bridge(const Call& call, const BridgeSettings& settings) {
+  auto link = choose_link(call.owner.interface);
+  if (!link) return link.error();
+  auto address = reserve_address(settings.address_folder, settings.subnet, call.owner);
+  if (!address) return address.error();
+  Status connected = connect_pod(settings, *link, *address, call.network_namespace);
+  if (!connected) (void)remove_from_bridge(call, settings);
+  return answer_of(connected, bridge_result(call, settings, *link, *address));
+}
+
+// Returns nullopt, before any change, if the call needs the standard plugin.
+std::optional<Answer> try_call(const std::string& plugin, const Call& call) {
+  if (plugin == "loopback" && !call.config.contains("prevResult")) return run_loopback(call);
+  if (plugin == "portmap" &&
+      array_in(object_in(call.config, "runtimeConfig"), "portMappings").empty())
+    return call.adds ? object_in(call.config, "prevResult") : json::object();
+  auto settings = plugin == "bridge" ? usual_bridge_settings(call.config) : std::nullopt;
+  if (!settings) return std::nullopt;
+  if (!call.adds) return answer_of(remove_from_bridge(call, *settings));
+  if (!is_bridge_ready(*settings)) return std::nullopt;  // the first Pod creates it
+  return add_to_bridge(call, *settings);
+}
+
+int print_answer(const Answer& answer) {
+  constexpr int kOtherError = 999;  // as the standard plugins number it
+  json::object out =
+      answer ? *answer : json::object{{"code", kOtherError}, {"msg", answer.error().message}};
+  if (!out.empty()) fmt::print("{}\n", json::serialize(out));
+  return answer ? 0 : 1;
+}
+
+std::string read_standard_input() {
+  std::string text;
+  std::array<char, 4096> piece{};
+  while (size_t count = std::fread(piece.data(), 1, piece.size(), stdin))
+    text.append(piece.data(), count);
+  return text;
+}
+
+int run_plugin(const std::filesystem::path& own) {
+  std::string command = variable("CNI_COMMAND");
+  if (command.empty()) {
+    fmt::print(stderr, "kubus-cni connects Pods to the node's network. containerd starts it.\n");
+    return 2;
+  }
+  std::string input = read_standard_input();
+  boost::system::error_code code;
+  json::value config = json::parse(input, code);
+  if (config.is_object() && (command == "ADD" || command == "DEL")) {
+    Call call{.adds = command == "ADD", .config = std::move(config.get_object())};
+    if (auto answer = try_call(own.filename(), call)) return print_answer(*answer);
+  }
+  auto ended =
+      run_program({own.parent_path() / "standard" / own.filename()}, Capture::kNothing, input);
+  if (!ended) return print_answer(ended.error());
+  return ended->succeeded() ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace kubus::cni
+
+int main(int /*argc*/, char** argv) {
+  return kubus::cni::run_plugin(argv[0]);
+}
