@@ -375,7 +375,7 @@ void Kubelet::on_pause_image(Result<std::optional<Image>> found) {
   if (!options_.tries_runtime) return node_.set_prepared({});
   trial_ = std::make_unique<RuntimeTrial>(
       ports_, runtime_, kernel_checks(options_.node.cni_conf_dir.empty()),
-      [this](Status result) { node_.set_prepared(std::move(result)); });
+      [this](Status result) { node_.set_prepared(std::move(result)); }, options_.tried_handler);
 }
 
 void Kubelet::import_pause_image() {

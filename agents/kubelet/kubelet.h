@@ -42,8 +42,9 @@ struct KubeletOptions {
   ClusterDns dns = {};
   std::string pause_image, pause_archive;  // empty: no import
   bool tries_runtime = false;              // see RuntimeTrial; only with `pause_image`
-  std::string runtime_socket;              // of containerd, for imports and image volumes
-  std::shared_ptr<Gauges> gauges;          // null: no image is removed and no Pod evicted
+  std::string tried_handler = "runc";
+  std::string runtime_socket;      // of containerd, for imports and image volumes
+  std::shared_ptr<Gauges> gauges;  // null: no image is removed and no Pod evicted
   ReclaimOptions reclaim = {};
   std::shared_ptr<DevicePlugins> device_plugins;  // null: none
   LogLimits logs = {};

@@ -245,6 +245,7 @@ void declare_options(kubus::Options* options) {
   options->flag(
       "own-runtime",
       "The runtime is Kubus' containerd: the node is Ready only after a sandbox has started");
+  options->text("own-runtime-handler", "NAME", "The handler of that sandbox", "runc");
   options->flag("trial", "Run no Pod that could reach the machine or volumes elsewhere");
   options->text("key-file", "FILE",
                 "Key that encrypts the node's copies of Secrets and tokens, created if missing "
@@ -317,6 +318,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
     out.kubelet.pause_image = kPauseImage;
     out.kubelet.pause_archive = archive;
     out.kubelet.tries_runtime = given.flag("own-runtime");
+    out.kubelet.tried_handler = given.text("own-runtime-handler");
   }
   return out;
 }

@@ -41,7 +41,7 @@ extern const Verb kVerb{
          {"Nodes",
           "node no-node schedulable node-* pod-* max-pods system-reserved kube-reserved disk-* "
           "kubelet-arg hollow*"},
-         {"Runtime and images", "runtime-* registry-*"},
+         {"Runtime and images", "runtime-* prefer-crun registry-*"},
          {"Retention and audit", "keep-* audit-*"},
          {"Authentication", "oidc-* authentication-config login-* service-account-*"},
          {"Subscriptions, Queues and the event stream",

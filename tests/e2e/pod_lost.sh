@@ -5,9 +5,10 @@
 [[ ${1:-} == inside ]] || exec unshare --mount "$0" inside
 source "$(dirname "$0")/lib.sh"
 
-# The runtime of this cluster's shims. While the file exists, `runc kill` hangs, and so does the shim.
-cp "$(helper_path runc)" "$work/runc"
-cat >"$work/hanging-runc" <<SH
+# The runtimes of this cluster's shims. While the file exists, their `kill` hangs, and so does the shim.
+for runtime in runc crun; do
+  cp "$(helper_path $runtime)" "$work/$runtime"
+  cat >"$work/hanging-$runtime" <<SH
 #!/bin/sh
 for word; do
   [ "\$word" = kill ] || continue
@@ -15,10 +16,11 @@ for word; do
   wait
   break
 done
-exec "$work/runc" "\$@"
+exec "$work/$runtime" "\$@"
 SH
-chmod +x "$work/hanging-runc"
-mount --bind "$work/hanging-runc" "$(helper_path runc)"
+  chmod +x "$work/hanging-$runtime"
+  mount --bind "$work/hanging-$runtime" "$(helper_path $runtime)"
+done
 start_node
 kubus image import "$bin/../images/web.tar" >/dev/null
 

@@ -25,8 +25,12 @@ KernelChecks kernel_checks(bool bridge) {
 }
 
 RuntimeTrial::RuntimeTrial(bus::Ports ports, Runtime& runtime, KernelChecks checks,
-                           std::function<void(Status)> report)
-    : ports_(ports), runtime_(runtime), checks_(std::move(checks)), report_(std::move(report)) {
+                           std::function<void(Status)> report, std::string handler)
+    : ports_(ports),
+      runtime_(runtime),
+      checks_(std::move(checks)),
+      report_(std::move(report)),
+      handler_(std::move(handler)) {
   attempt();
 }
 
@@ -62,10 +66,13 @@ void RuntimeTrial::run_sandbox() {
   // Otherwise the runtime needs /etc/resolv.conf, which ordinary Pods do without.
   config.dns.emplace().servers = {"127.0.0.1"};
   // An administrator's default runtime may refuse the node's network.
-  config.runtime_handler = "runc";
+  config.runtime_handler = handler_;
   runtime_.run_sandbox(config, lifetime_.bind([this](Result<std::string> id) {
     if (id) return remove_sandbox(*id, [this] { report_({}); });
-    check(checks_.cgroups, [this, error = id.error()] { fail(error); });
+    Error error = id.error();
+    if (handler_ == "crun")
+      error.message += "; to use runc, run `kubus up --restart --prefer-crun off`";
+    check(checks_.cgroups, [this, error] { fail(error); });
   }));
 }
 

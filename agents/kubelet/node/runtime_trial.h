@@ -25,9 +25,9 @@ KernelChecks kernel_checks(bool bridge);
 class RuntimeTrial {
  public:
   // Calls `report` after each attempt, and retries until one succeeds. A running Pod counts as a
-  // success. The runtime must have the sandbox's image, and the handler "runc".
+  // success. The runtime must have the sandbox's image, and that handler.
   RuntimeTrial(bus::Ports ports, Runtime& runtime, KernelChecks checks,
-               std::function<void(Status)> report);
+               std::function<void(Status)> report, std::string handler = "runc");
   RuntimeTrial(const RuntimeTrial&) = delete;
 
  private:
@@ -45,6 +45,7 @@ class RuntimeTrial {
   Runtime& runtime_;
   KernelChecks checks_;
   std::function<void(Status)> report_;
+  std::string handler_;
   uint32_t attempts_ = 0;  // the runtime refuses the name and attempt of a sandbox that it has
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;

@@ -97,8 +97,9 @@ std::string with_advice(const std::string& message) {
     return message + "; raise resources.limits.memory";
   if (containerd_error::matches(message, containerd_error::kProgramMissing))
     return message + "; check that the image contains the program in `command`";
-  if (containerd_error::matches(message, containerd_error::kNoPermission) &&
-      containerd_error::matches(message, containerd_error::kExec))
+  if (containerd_error::matches(message, containerd_error::kNotExecutable) ||
+      (containerd_error::matches(message, containerd_error::kNoPermission) &&
+       containerd_error::matches(message, containerd_error::kExec)))
     return message + "; the program in `command` isn't executable";
   return message;
 }

@@ -8,10 +8,10 @@
 #include <algorithm>
 #include <filesystem>
 #include <iterator>
+#include <map>
 #include <string_view>
 
 #include "agents/machine/containerd/drop_ins.h"
-#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/replaced.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/image/sha256.h"
@@ -45,22 +45,13 @@ std::string path_of(const std::string& dir) {
   return dir;
 }
 
-// "containerd github.com/containerd/containerd/v2 v2.1.4 …"
-bool is_containerd_2() {
-  if (!own_bundle().empty()) return true;
-  auto ended = run_program({"containerd", "--version"});
-  if (!ended || !ended->succeeded()) return false;
-  std::vector<std::string_view> words = split_text(ended->output, ' ');
-  return words.size() > 2 && leading_integer<int>(trimmed(words[2], "v")) >= 2;
-}
-
-// The root of a user namespace must be able to enter all directories above the root file system of
-// its container, and the cluster's directory is often below /root. So the state of a containerd
-// that has user namespaces is in /run. An existing state stays where it is: containers may use it.
+// The state lies in /run, where starts of containers and probes cost no writes to disk. Also, the
+// root of a user namespace must be able to enter all directories above the root file system of its
+// container. An existing state stays where it is: containers may use it.
 Status place_state(const std::string& dir) {
   std::string link = dir + "/state";
   std::error_code code;
-  if (!fs::exists(fs::symlink_status(link, code)) && ::geteuid() == 0 && is_containerd_2())
+  if (!fs::exists(fs::symlink_status(link, code)) && ::geteuid() == 0)
     fs::create_directory_symlink("/run/kubus-" + short_hash(path_of(dir)), link, code);
   std::string state = containerd_state(dir);
   fs::create_directories(state, code);
@@ -84,13 +75,36 @@ Status link_plugins() {
                                     code.message());
 }
 
+// Fills DIR/plugins with links to the standard plugins, and to kubus-cni for those that it speeds
+// up. It finds the standard ones behind the link "standard". Each link changes in one step, because
+// Pods may be starting.
+Status link_own_plugins(const std::string& dir) {
+  std::error_code code;
+  std::map<std::string, std::string> links{{"standard", cni_plugins_folder()}};
+  for (const auto& entry : fs::directory_iterator(cni_plugins_folder(), code))
+    links[entry.path().filename()] = entry.path();
+  if (std::string own = find_program("kubus-cni"); !own.empty())
+    links["loopback"] = links["bridge"] = links["portmap"] = own;
+  const fs::path folder = dir + "/plugins", next = folder / ".new";
+  for (const auto& [name, target] : links) {
+    if (fs::read_symlink(folder / name, code) == target) continue;
+    fs::remove(next, code);
+    fs::create_symlink(target, next, code);
+    if (!code) fs::rename(next, folder / name, code);
+    if (code)
+      return Error(Code::kInternal,
+                   fmt::format("can't link {} in {}: {}", target, folder.string(), code.message()));
+  }
+  return {};
+}
+
 std::string cni_settings(bool network) {
   auto setting = [](const char* name, const std::string& value) {
     return std::string(name) + " = \"" + value + "\"\n    ";
   };
   if (!network)
     return setting("bin_dir", kPluginPrograms) + setting("conf_dir", kPluginConfigurations);
-  return setting("bin_dir", cni_plugins_folder()) + setting("conf_dir", "@/cni") +
+  return setting("bin_dir", "@/plugins") + setting("conf_dir", "@/cni") +
          setting("conf_template", "@/network.template");
 }
 
@@ -129,7 +143,7 @@ Result<std::vector<DropIn>> read_drop_ins(const std::string& dir) {
   return out;
 }
 
-std::string config_text(const std::string& dir, bool network) {
+std::string config_text(const std::string& dir, bool network, const std::string& handler) {
   constexpr const char* kText = R"(version = 2
 root = "@/root"
 state = "@STATE"
@@ -166,19 +180,23 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
     config_path = "@/registries"
   [plugins."io.containerd.grpc.v1.cri".cni]
     @CNI
+  # A sandbox records its program, so running Pods keep theirs when this changes.
+  [plugins."io.containerd.grpc.v1.cri".containerd]
+    default_runtime_name = "@HANDLER"
   [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
     runtime_type = "io.containerd.runc.v2"
     [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc.options]
       Root = "@/runc"
-  # For a RuntimeClass with this handler; works if the program is installed.
+  # It works if the program is installed.
   [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.crun]
     runtime_type = "io.containerd.runc.v2"
     [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.crun.options]
       BinaryName = "crun"
-      Root = "@/crun"
+      Root = "@STATE/crun"
 )";
   std::string text =
       replaced(replaced(kText, "@CNI", cni_settings(network)), "@STATE", containerd_state(dir));
+  text = replaced(text, "@HANDLER", handler);
   return replaced(
              replaced(replaced(text, "@SOCKET", containerd_socket(dir)), "@PAUSE", kPauseImage),
              "@", dir) +
@@ -202,12 +220,13 @@ std::string with_host_port_conditions(const std::string& text, const PodNetwork&
 }
 
 // containerd renders the template only if it has no network yet. All Pods of a bridge need the same
-// MTU.
+// MTU, and Pods that started with "ipMasq" need it for the removal of their rules.
 Status update_rendered_network(const std::string& dir, const PodNetwork& network) {
   std::string path = dir + "/cni/10-containerd-net.conflist";
   std::string rendered = read_or_empty(path);
-  bool other_mtu = rendered.find(mtu_setting(network.mtu)) == std::string::npos;
-  if (other_mtu && ::if_nametoindex(bridge_name(dir).c_str()) == 0) {
+  bool outdated = rendered.find(mtu_setting(network.mtu)) == std::string::npos ||
+                  rendered.find("\"ipMasq\"") != std::string::npos;
+  if (outdated && ::if_nametoindex(bridge_name(dir).c_str()) == 0) {
     std::error_code code;
     fs::remove(path, code);
     return {};
@@ -217,7 +236,9 @@ Status update_rendered_network(const std::string& dir, const PodNetwork& network
 }
 
 // containerd fills in the node's ranges when the kubelet sends them. The network has the bridge's
-// name, which identifies its rules and addresses when they are removed.
+// name, which identifies its rules and addresses when they are removed. The proxy masquerades all
+// Pods with one rule: "ipMasq" would run iptables a dozen times for each. kubus-cni is fast only
+// for exactly these fields (agents/cni/bridge_settings.cc).
 std::string network_template(const std::string& dir, const PodNetwork& network) {
   constexpr const char* kText = R"({
   "cniVersion": "0.4.0",
@@ -228,7 +249,6 @@ std::string network_template(const std::string& dir, const PodNetwork& network) 
       "bridge": "@BRIDGE",
       @MTU
       "isGateway": true,
-      "ipMasq": true,
       "hairpinMode": true,
       "ipam": {
         "type": "host-local",
@@ -272,9 +292,19 @@ std::vector<std::string> containerd_command(const std::string& dir) {
   return {"containerd", "--config", dir + "/config.toml", "--log-level", "warn"};
 }
 
-Status prepare_containerd(const std::string& dir, const PodNetwork& network) {
+std::string default_handler(const std::string& dir) {
+  for (const std::string& line : read_lines(dir + "/config.toml")) {
+    std::string_view rest = line;
+    if (trimmed(take_until(&rest, '='), " ") == "default_runtime_name")
+      return std::string(trimmed(rest, " \"'"));
+  }
+  return "runc";
+}
+
+Status prepare_containerd(const std::string& dir, const PodNetwork& network,
+                          const std::string& handler) {
   std::error_code code;
-  for (const char* sub : {"/root", "/cni", "/opt", "/runc", "/crun", "/config.d"}) {
+  for (const char* sub : {"/root", "/cni", "/plugins", "/opt", "/runc", "/config.d"}) {
     fs::create_directories(dir + sub, code);
     if (code) return Error(Code::kInternal, "can't create " + dir + sub + ": " + code.message());
   }
@@ -286,12 +316,12 @@ Status prepare_containerd(const std::string& dir, const PodNetwork& network) {
   std::string path = path_of(dir);
   auto drop_ins = read_drop_ins(dir + "/config.d");
   if (!drop_ins) return drop_ins.error();
-  auto config = merge_drop_ins(config_text(path, network.built_in), *drop_ins);
+  auto config = merge_drop_ins(config_text(path, network.built_in, handler), *drop_ins);
   if (!config) return config.error();
   if (Status s = update_rendered_network(dir, network); !s) return s;
-  Status ready = network.built_in
-                     ? write_in_place(dir + "/network.template", network_template(path, network))
-                     : link_plugins();
+  Status ready = network.built_in ? link_own_plugins(dir) : link_plugins();
+  if (ready && network.built_in)
+    ready = write_in_place(dir + "/network.template", network_template(path, network));
   return ready ? write_in_place(dir + "/config.toml", *config) : ready;
 }
 

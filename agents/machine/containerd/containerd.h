@@ -28,7 +28,11 @@ struct PodNetwork {
 // Writes config.toml below `dir`, replacing an earlier one. For the built-in network, also its CNI
 // template; it comes up when the kubelet reports the addresses of its node's Pods. Otherwise
 // containerd waits for the configuration of another plugin; the usual ones are linked for it.
-Status prepare_containerd(const std::string& dir, const PodNetwork& network = {});
+// `handler` runs the Pods without a RuntimeClass, unless a drop-in file names another.
+Status prepare_containerd(const std::string& dir, const PodNetwork& network = {},
+                          const std::string& handler = "runc");
+// Returns the handler that config.toml has for these Pods.
+std::string default_handler(const std::string& dir);
 
 // The CNI plugins of the bundle, or those of Debian.
 std::string cni_plugins_folder();

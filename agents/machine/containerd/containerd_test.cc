@@ -18,13 +18,19 @@ std::string read(const std::string& path) {
   return std::string(std::istreambuf_iterator<char>(in), {});
 }
 
+// Root has the state in /run.
+void remove_with_state(const std::string& dir) {
+  std::filesystem::remove_all(containerd_state(dir));
+  std::filesystem::remove_all(dir);
+}
+
 TEST(Containerd, ConfigurationStaysBelowItsDirectory) {
   std::string pattern = testing::TempDir() + "containerd-XXXXXX";
   std::string dir = ::mkdtemp(pattern.data());
   ASSERT_TRUE(prepare_containerd(dir).ok());
   std::string config = read(dir + "/config.toml"), network = read(dir + "/network.template");
   for (const std::string& part :
-       {"root = \"" + dir + "/root\"", "state = \"" + dir + "/state\"",
+       {"root = \"" + dir + "/root\"", "state = \"" + containerd_state(dir) + "\"",
         "Root = \"" + dir + "/runc\"", "\"" + containerd_socket(dir) + "\"",
         std::string("sandbox_image = \"kubus.local/pause:1\""),
         std::string("nri.v1.nri\"]\n  disable = true"),
@@ -35,7 +41,7 @@ TEST(Containerd, ConfigurationStaysBelowItsDirectory) {
   EXPECT_EQ(config.find('@'), std::string::npos);
   EXPECT_EQ(network.find('@'), std::string::npos);
   EXPECT_NE(network.find(".PodCIDRRanges"), std::string::npos);
-  std::filesystem::remove_all(dir);
+  remove_with_state(dir);
 }
 
 TEST(Containerd, AddsDropInFilesAndInstalledRuntimes) {
@@ -61,7 +67,19 @@ TEST(Containerd, AddsDropInFilesAndInstalledRuntimes) {
   std::ofstream(dir + "/config.d/4.toml") << "[debug";
   EXPECT_FALSE(prepare_containerd(dir));
   EXPECT_EQ(read(dir + "/config.toml"), config);
-  std::filesystem::remove_all(dir);
+  remove_with_state(dir);
+}
+
+TEST(Containerd, ADropInFileOverridesTheDefaultHandler) {
+  std::string pattern = testing::TempDir() + "containerd-XXXXXX";
+  std::string dir = ::mkdtemp(pattern.data());
+  ASSERT_TRUE(prepare_containerd(dir, {}, "crun"));
+  EXPECT_EQ(default_handler(dir), "crun");
+  std::ofstream(dir + "/config.d/own.toml")
+      << "[plugins.\"io.containerd.grpc.v1.cri\".containerd]\ndefault_runtime_name = 'runsc'";
+  ASSERT_TRUE(prepare_containerd(dir, {}, "crun"));
+  EXPECT_EQ(default_handler(dir), "runsc");
+  remove_with_state(dir);
 }
 
 std::string merged_with(const std::string& drop_in) {
@@ -118,6 +136,7 @@ TEST(Containerd, KeepsItsNamesBehindALink) {
   std::string copy = base + "/copy";
   std::filesystem::copy(dir, copy, std::filesystem::copy_options::recursive);
   EXPECT_NE(bridge_name(copy), bridge) << "another cluster";
+  remove_with_state(dir);
   std::filesystem::remove_all(base);
 }
 
@@ -160,7 +179,18 @@ TEST(Containerd, RendersTheNetworkAgainForAnotherMtu) {
   EXPECT_NE(read(rendered).find(R"("conditionsV6": ["!", "-d", "fd96::/112"])"), std::string::npos);
   ASSERT_TRUE(prepare_containerd(dir, {.mtu = 1400}));
   EXPECT_FALSE(std::filesystem::exists(rendered));
-  std::filesystem::remove_all(dir);
+  remove_with_state(dir);
+}
+
+TEST(Containerd, DropsTheMasqueradingOfEachPodOnceNoBridgeExists) {
+  std::string pattern = ::testing::TempDir() + "masquerade-XXXXXX";
+  std::string dir = ::mkdtemp(pattern.data()), rendered = dir + "/cni/10-containerd-net.conflist";
+  ASSERT_TRUE(prepare_containerd(dir));
+  EXPECT_EQ(read(dir + "/network.template").find("ipMasq"), std::string::npos);
+  std::ofstream(rendered) << R"({"plugins": [{"mtu": 1500, "ipMasq": true}]})";
+  ASSERT_TRUE(prepare_containerd(dir));
+  EXPECT_FALSE(std::filesystem::exists(rendered));
+  remove_with_state(dir);
 }
 
 }  // namespace

@@ -305,6 +305,8 @@ ChildSpec kubelet_of(const ClusterConfig& c, const Layout& layout) {
     kubelet.insert(kubelet.end(),
                    {"--own-runtime", "--registries-dir", layout.containerd() + "/registries",
                     "--imported-host-file", imported_host_file(layout)});
+  if (c.runtime_endpoint.empty() && agents::default_handler(layout.containerd()) == "crun")
+    kubelet.insert(kubelet.end(), {"--own-runtime-handler", "crun"});
   if (c.low_ports) kubelet.emplace_back("--low-ports");
   if (c.disk_limits_by_size) kubelet.emplace_back("--disk-limits-by-size");
   if (is_trial(layout)) kubelet.emplace_back("--trial");

@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "agents/machine/containerd/containerd.h"
+#include "agents/machine/containerd/oci_runtimes.h"
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/certificates.h"
 #include "agents/machine/setup/components.h"
@@ -89,8 +90,10 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
     if (Status s = write_providers(config, layout); !s) return s;
   }
   if (!config.node.empty() && config.runtime_endpoint.empty()) {
+    bool crun = config.prefer_crun && agents::check_crun(agents::read_runtime_facts()).ok();
     Status s = agents::prepare_containerd(
-        layout.containerd(), {config.network != "none", pod_mtu(config), config.service_cidr});
+        layout.containerd(), {config.network != "none", pod_mtu(config), config.service_cidr},
+        crun ? "crun" : "runc");
     if (s) s = write_registries(config, layout.containerd() + "/registries");
     if (!s) return s;
   }

@@ -4,10 +4,10 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include <array>
 #include <cstdlib>
 #include <sstream>
 
+#include "agents/machine/containerd/oci_runtimes.h"
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/usual_ports.h"
 #include "bus/nats/tickets.h"
@@ -109,16 +109,9 @@ SystemFindings check_kernel(const ClusterConfig& config, const std::string& root
 }
 
 std::optional<Finding> check_runc_version(std::string_view version) {
-  using Release = std::array<int, 3>;
-  constexpr std::string_view kStart = "runc version ";
-  if (!version.starts_with(kStart)) return std::nullopt;
-  version.remove_prefix(kStart.size());
-  std::string_view name = take_until(&version, '\n'), rest = name;
-  Release release{};
-  for (int& number : release) number = leading_integer<int>(take_until(&rest, '.'));
-  bool fixed =
-      release >= Release{1, 3, 3} || (release >= Release{1, 2, 8} && release < Release{1, 3, 0});
-  if (fixed || release[0] == 0) return std::nullopt;
+  if (!agents::runc_lacks_fixes(version)) return std::nullopt;
+  version.remove_prefix(std::string_view("runc version ").size());
+  std::string_view name = take_until(&version, '\n');
   return Finding{fmt::format("runc {} lets containers escape to the machine (CVE-2025-31133, "
                              "CVE-2025-52565, CVE-2025-52881), unless its package has their fixes",
                              printable(name)),

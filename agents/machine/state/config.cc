@@ -67,7 +67,7 @@ void set_defaults_of_new_node(bool any_address, ClusterConfig* config) {
   constexpr int64_t kNewKeepLogHours = 24;
   config->keep_log_hours = kNewKeepLogHours;
   config->firewalld_policies = config->low_ports = config->disk_limits_by_size = true;
-  config->free_dns_port = true;
+  config->free_dns_port = config->prefer_crun = true;
   config->ingress_on_all_addresses = any_address;
 }
 

@@ -46,6 +46,7 @@ struct ClusterConfig {
   bool ingress_on_all_addresses = false;
   std::string ingress_trusted_proxies;  // address ranges, separated by commas
   std::string runtime_endpoint;  // CRI socket of an existing runtime; "": a private containerd
+  bool prefer_crun = false;      // that containerd then uses it in place of runc, if it can
   // Of this machine's node and the simulated ones. Each item has the form of the option's value.
   int max_pods = 110;
   std::vector<std::string> system_reserved, kube_reserved, node_labels, node_taints;

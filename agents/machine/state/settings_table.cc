@@ -406,6 +406,9 @@ std::vector<Setting> node_object() { return {
   {"free-dns-port", "freeDNSPort", field<&C::free_dns_port>(), kNode, kWithRestart, "on|off",
    "Whether the cluster's DNS listens on port 4253, so that other programs can have port 53 "
    "(default for a new node: on)", 0, 0, {"on", "off"}},
+  {"prefer-crun", "preferCrun", field<&C::prefer_crun>(), kNode, kWithRestart, "on|off",
+   "Whether new Pods run with crun, which is faster than runc, where the machine allows it; "
+   "running Pods keep their runtime (default for a new node: on)", 0, 0, {"on", "off"}},
   {"disk-limits-by-size", "diskLimitsBySize", field<&C::disk_limits_by_size>(), kNode, kWithRestart,
    "on|off",
    "Whether Pods are evicted only below 5 % or about 10 GiB of free space, after a warning; off: "

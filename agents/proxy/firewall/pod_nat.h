@@ -1,7 +1,7 @@
 // The address translation of Pods on the node's bridge: masquerading, and hostPorts.
 //
-// The CNI plugins write such rules only when a Pod starts. These come after theirs, and take over
-// when a firewall has removed those.
+// The plugin portmap writes the rules of hostPorts only when a Pod starts. These come after its
+// rules, and take over when a firewall has removed those.
 #pragma once
 
 #include <optional>

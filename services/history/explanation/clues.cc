@@ -57,6 +57,7 @@ Symptom symptom_of_setup(const diagnosis::Finding& finding) {
   if (message.empty() || message == diagnosis::kNotStarted || message == diagnosis::kBeingCreated)
     return Symptom::kWaiting;
   if (finding.missing || has_any(message, containerd_error::kExec) ||
+      has_any(message, containerd_error::kNotExecutable) ||
       has_any(message, containerd_error::kMemoryTooLow))
     return Symptom::kOther;
   return has_any(message, kRuntimeWords) || has_any(message, kDiskWords) ? Symptom::kMachine

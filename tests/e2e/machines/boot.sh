@@ -9,7 +9,7 @@ cgroups() {
   while IFS=: read -r _ controllers path; do
     point=/sys/fs/cgroup/${controllers#name=}
     [[ -n $controllers || ! -d $point/unified ]] || point+=unified
-    echo "$point $point$path/lab-${work##*.}"
+    ! mountpoint -q "$point" || echo "$point $point$path/lab-${work##*.}"
   done </proc/self/cgroup
 }
 cgroups >"$work/cgroups"

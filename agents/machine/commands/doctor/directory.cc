@@ -6,6 +6,8 @@
 #include "agents/machine/backups/ledger.h"
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/commands/doctor/checks.h"
+#include "agents/machine/containerd/containerd.h"
+#include "agents/machine/containerd/oci_runtimes.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/rotation/steps.h"
 #include "agents/machine/setup/certificates.h"
@@ -71,18 +73,28 @@ Check check_processes(const Layout& layout, const ClusterConfig& config) {
   return out;
 }
 
-// The supervisor may have a mount namespace of its own.
-Check check_own_system(const Layout& layout, const ClusterConfig& config) {
+// Adds the checks "system" and, for a node with its own containerd, "runtime".
+void check_own_system(const Layout& layout, const ClusterConfig& config, std::vector<Check>* out) {
+  // The supervisor may have a mount namespace of its own.
   std::string root = fmt::format("/proc/{}/root", lock_owner(layout.lock()));
-  SystemFindings found = check_system(config, exists(root + "/sys") ? root : "");
-  if (!config.node.empty() && config.runtime_endpoint.empty()) {
-    auto runc = output_of_program({find_program("runc"), "--version"});
-    if (auto old = check_runc_version(runc ? *runc : "")) found.warnings.push_back(*old);
+  if (!exists(root + "/sys")) root.clear();
+  SystemFindings found = check_system(config, root);
+  out->push_back({.subject = "system",
+                  .problems = std::move(found.obstacles),
+                  .summary = os_release_value("PRETTY_NAME"),
+                  .warnings = std::move(found.warnings)});
+  if (config.node.empty() || !config.runtime_endpoint.empty()) return;
+  agents::RuntimeFacts facts = agents::read_runtime_facts(root);
+  std::string handler = agents::default_handler(layout.containerd());
+  if (auto old = check_runc_version(facts.runc)) {
+    if (handler == "crun") old->what += "; crun before 1.28 has similar flaws";
+    out->back().warnings.push_back(*old);
   }
-  return {.subject = "system",
-          .problems = std::move(found.obstacles),
-          .summary = os_release_value("PRETTY_NAME"),
-          .warnings = std::move(found.warnings)};
+  std::string summary = "new Pods run with " + printable(handler);
+  Status crun = agents::check_crun(facts);
+  if (handler == "runc" && config.prefer_crun && !crun)
+    summary += ", because " + crun.error().message;
+  out->push_back({.subject = "runtime", .summary = std::move(summary)});
 }
 
 // The store refuses writes below 128 MiB, and nodes evict Pods below 10 %.
@@ -204,8 +216,10 @@ bool is_stopped(pid_t pid) {
 }
 
 std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& config, int64_t now) {
-  std::vector<Check> out{check_processes(layout, config), check_own_system(layout, config),
-                         check_disk(layout, config), check_certificates(layout, config, now)};
+  std::vector<Check> out{check_processes(layout, config)};
+  check_own_system(layout, config, &out);
+  out.push_back(check_disk(layout, config));
+  out.push_back(check_certificates(layout, config, now));
   out.push_back(config.joined() ? check_connection(layout, config, now)
                                 : check_backups(layout, now));
   return out;

@@ -1,4 +1,4 @@
-// The errors that containerd, with its ctr and runc, distinguishes only by their words.
+// The errors that containerd, with its ctr, runc and crun, distinguishes only by their words.
 #pragma once
 
 #include <algorithm>
@@ -16,11 +16,14 @@ inline constexpr const char* kPullDenied[] = {
 inline constexpr const char* kRegistryUntrusted[] = {"x509:"};
 inline constexpr const char* kRegistryUnreachable[] = {"dial tcp", "refused", "no such host",
                                                        "timeout"};
-inline constexpr const char* kMemoryTooLow[] = {"unable to set memory limit",
-                                                "memory limit too low"};
+inline constexpr const char* kMemoryTooLow[] = {
+    "unable to set memory limit", "memory limit too low", "memory limit could be too low"};
 inline constexpr const char* kProgramMissing[] = {"no such file or directory",
                                                   "executable file not found"};
-inline constexpr const char* kExec[] = {"exec:"};
+inline constexpr const char* kExec[] = {"exec:", "executable file", "open executable"};
+// crun's wordings. runc reports kExec with kNoPermission.
+inline constexpr const char* kNotExecutable[] = {"open executable", "it is not executable",
+                                                 "is not a regular file"};
 inline constexpr const char* kNoPermission[] = {"permission denied"};
 inline constexpr const char* kForwarding[] = {"error forwarding port"};
 inline constexpr const char* kConnectionEnded[] = {"connection refused", "connection reset by peer",
