@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 import urllib.request
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import NoReturn
 
@@ -43,6 +43,14 @@ def require_current_etcd() -> None:
         raise SystemExit("the comparison needs etcd {}.{} or later; `tests/tools etcd` builds it".format(*OLDEST_ETCD))
 
 
+def save_credentials(kubeconfig: pathlib.Path, folder: pathlib.Path) -> str:
+    """Writes ca.crt, admin.crt and admin.key, and returns the server's URL."""
+    config: dict[str, str] = dict(re.findall(r'([\w-]+): *"?([^\s"]+)', kubeconfig.read_text()))
+    for file, field in (("ca.crt", "certificate-authority"), ("admin.crt", "client-certificate"), ("admin.key", "client-key")):
+        (folder / file).write_bytes(base64.b64decode(config[f"{field}-data"]))
+    return config["server"]
+
+
 def start_kubus(stack: contextlib.ExitStack, folder: pathlib.Path, *options: object) -> ControlPlane:
     """`options`: more options of `kubus up`."""
     state = folder / "state"
@@ -52,18 +60,18 @@ def start_kubus(stack: contextlib.ExitStack, folder: pathlib.Path, *options: obj
     output(BIN / "kubus", "up", "--no-node", "--name", f"peer{os.getpid()}", "--state", state, "--address", "127.0.0.1",
            "--wait", START_PATIENCE_S, *options)
     start_s = time.monotonic() - began
-    config = dict(re.findall(r'([\w-]+): *"?([^\s"]+)', (state / "kubeconfig").read_text()))
-    for file, field in (("ca.crt", "certificate-authority"), ("admin.crt", "client-certificate"), ("admin.key", "client-key")):
-        (folder / file).write_bytes(base64.b64decode(config[f"{field}-data"]))
+    server = save_credentials(state / "kubeconfig", folder)
 
     def pids() -> dict[str, int]:
         status = json.loads((state / "run/status.json").read_text())
         return {"supervisor": status["pid"]} | {c["name"]: c["pid"] for c in status["components"] if c["pid"]}
 
-    return ControlPlane(config["server"], pids, state / "store", start_s)
+    return ControlPlane(server, pids, state / "store", start_s)
 
 
-def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, *controller_options: str) -> ControlPlane:
+def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, *controller_options: str,
+                     agents: Sequence[list[str]] = ()) -> ControlPlane:
+    """`agents`: the commands of a node's programs, which start as soon as the API answers. A second call continues with the folder's state."""
     server, etcd = "https://127.0.0.1:6443", "http://127.0.0.1:2379"
     started: dict[str, subprocess.Popen[bytes]] = {}
 
@@ -84,6 +92,8 @@ def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, *control
             time.sleep(0.1)
 
     for name, subject in (("admin", "/O=system:masters/CN=admin"), ("ca", "/CN=server")):
+        if (folder / f"{name}.crt").exists():
+            continue
         output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1", "-subj", subject,
                "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", f"{name}.key", "-out", f"{name}.crt", cwd=folder)
     (folder / "kubeconfig").write_text(json.dumps({
@@ -106,6 +116,8 @@ def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, *control
     client = ("--kubeconfig=kubeconfig", "--leader-elect=false", "--kube-api-qps=5000", "--kube-api-burst=5000")
     start("kube-scheduler", *client, *serving, "--secure-port=10259")
     start("kube-controller-manager", *client, "--secure-port=0", "--service-account-private-key-file=ca.key", *controller_options)
+    for agent in agents:
+        start(*agent)
     wait_for("https://127.0.0.1:10259/readyz")
     wait_for(f"{server}/api/v1/namespaces/default/serviceaccounts/default")  # the controllers run
     return ControlPlane(server, lambda: {name: p.pid for name, p in started.items() if p.poll() is None}, folder / "etcd", start_s)

@@ -1,0 +1,116 @@
+"""Gives the same Pods to a Kubus node and to a Kubernetes node, one after the other and in alternating order. Needs root.
+tests/bench/node/README.md defines the work and the figures.
+
+Prints each round's figures to standard error, and their medians as one line of JSON.
+"""
+import argparse
+import contextlib
+import json
+import os
+import pathlib
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+
+from tests.bench import planes
+from tests.bench.node.work import Figures
+
+# Each is Kubernetes' figure over Kubus' figure.
+RATIOS = {"pod_start_ratio": "pod_start_ms", "burst_ratio": "burst_s", "rollout_ratio": "rollout_s", "delete_ratio": "delete_s",
+          "memory_ratio": "memory_mb", "reboot_ratio": "reboot_s"}
+
+
+def pod_cgroups() -> set[pathlib.Path]:
+    root = pathlib.Path("/sys/fs/cgroup")
+    tops = [top for name in ("k8s.io", "kubepods") for top in (root / name, *root.glob(f"*/{name}"))]
+    return {pathlib.Path(folder) for top in tops for folder, _, _ in os.walk(top)}
+
+
+def boot(folder: pathlib.Path, side: str, work: str, *options: object) -> Figures:
+    """Runs a machine until its work is done. Its end is like a power cut: the kernel kills all its processes at once."""
+    before = pod_cgroups()
+    try:
+        # The shell is the first process, and reaps the orphans.
+        done = subprocess.run(["unshare", "--net", "--mount", "--uts", "--pid", "--kill-child", "--mount-proc", "bash", "-c", '"$@"; exit', "init",
+                               sys.executable, "-B", "-P", "-m", "tests.bench.node.machine", folder, side, work, *map(str, options)],
+                              stdout=subprocess.PIPE)
+    finally:
+        for left in sorted(pod_cgroups() - before, reverse=True):
+            with contextlib.suppress(OSError):
+                left.rmdir()
+    if done.returncode:
+        raise SystemExit(f"the work '{work}' failed on {side}")
+    figures: Figures = json.loads(done.stdout)
+    return figures
+
+
+@contextlib.contextmanager
+def new_folder() -> Iterator[pathlib.Path]:
+    (planes.ROOT / "build").mkdir(exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=planes.ROOT / "build") as name:
+        yield pathlib.Path(name)
+
+
+def measure_pods(side: str) -> Figures:
+    with new_folder() as folder:
+        return boot(folder, side, "pods") | boot(folder, side, "reboot")
+
+
+def measure_rest(seconds: float) -> Figures:
+    """The machine has a device of its own, so that the count includes the journal of ext4, and nothing of other programs."""
+    with new_folder() as folder:
+        image, disk = folder / "image", folder / "disk"
+        disk.mkdir()
+        planes.output("mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0", image, "32G")
+        planes.output("mount", "-o", "loop", image, disk)
+        try:
+            return boot(disk, "kubus", "rest", seconds)
+        finally:
+            planes.output("umount", "--lazy", disk)
+
+
+def measure_round(number: int, args: argparse.Namespace) -> Figures:
+    out: Figures = {}
+    if "pods" in args.work:
+        for side in args.on[::-1] if number % 2 else args.on:
+            out |= {f"{side}.{name}": value for name, value in measure_pods(side).items()}
+    for peer, prefix in (("kubernetes", ""), ("kubernetes-tuned", "tuned.")):
+        if "pods" in args.work and {"kubus", peer} <= set(args.on):
+            out |= {prefix + ratio: out[f"{peer}.{name}"] / out[f"kubus.{name}"] for ratio, name in RATIOS.items()}
+    if "rest" in args.work:
+        out |= measure_rest(args.rest_seconds)
+    return {f"node.{name}": float(f"{value:.3g}") for name, value in out.items()}
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="tests/bench/node/run", description=__doc__)
+    parser.add_argument("--rounds", type=int, default=3, help="default: %(default)s")
+    parser.add_argument("--work", nargs="+", choices=("pods", "rest"), default=["pods", "rest"], help="default: both")
+    parser.add_argument("--on", nargs="+", choices=("kubus", "kubernetes", "kubernetes-tuned"), default=["kubus", "kubernetes"],
+                        help="default: kubus kubernetes; kubernetes-tuned has the runtime and the network plugin of Kubus")
+    parser.add_argument("--rest-seconds", type=float, default=600, help="how long the writes at rest are counted; default: %(default)s")
+    args = parser.parse_args()
+    if args.rounds < 1 or not args.rest_seconds > 0:
+        parser.error("--rounds and --rest-seconds must be positive")
+    if os.geteuid() != 0:
+        parser.error("only root can run Pods")
+    return args
+
+
+def main() -> None:
+    args = parse_arguments()
+    if "pods" in args.work and args.on != ["kubus"]:
+        planes.install("kubernetes")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # ends the machine too
+    rounds = []
+    for number in range(args.rounds):
+        rounds.append(measure_round(number, args))
+        print(f"round {number + 1}: {json.dumps(rounds[-1])}", file=sys.stderr)
+    print(json.dumps({name: statistics.median(one[name] for one in rounds) for name in rounds[0]}))
+
+
+if __name__ == "__main__":
+    main()

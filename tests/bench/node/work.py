@@ -1,0 +1,181 @@
+"""The work that a node gets, through the Kubernetes API on this machine's port 6443."""
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import re
+import ssl
+import statistics
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+ADDRESS = "192.0.2.10"
+PODS, SERVICES = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/services"
+DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
+SERVE = "trap 'exit 0' TERM; echo $HOSTNAME >/www/index.html; httpd -f -p 8080 -h /www & wait"
+SINGLE_STARTS, BURST_PODS, REBOOT_PODS, QUIET_PODS = 10, 100, 50, 10
+PATIENCE_S = 300
+
+Figures = dict[str, float]
+Json = dict[str, Any]
+
+
+class Node:
+    """A client that follows the Pods of the namespace default."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder = folder
+        self.tls = ssl.create_default_context(cafile=folder / "ca.crt")
+        self.tls.load_cert_chain(folder / "admin.crt", folder / "admin.key")
+        self.pods: dict[str, Json] = {}
+        self.ready: dict[str, Json] = {}  # without those that are terminating
+        self.changed = threading.Condition()
+        threading.Thread(target=self.watch, daemon=True).start()
+
+    def send(self, method: str, path: str, body: Json | None = None) -> http.client.HTTPResponse:
+        connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=self.tls)
+        connection.request(method, path, body and json.dumps(body),
+                           {"Content-Type": "application/merge-patch+json" if method == "PATCH" else "application/json"})
+        answer = connection.getresponse()
+        if answer.status >= 300:
+            raise SystemExit(f"{method} {path}: {answer.read().decode()}")
+        return answer
+
+    def watch(self) -> None:
+        version = ""
+        while True:  # Kubernetes ends a watch that falls behind
+            for line in self.send("GET", f"{PODS}?watch=1&resourceVersion={version}"):
+                event = json.loads(line)
+                pod = event["object"]
+                name, version = pod["metadata"]["name"], pod["metadata"]["resourceVersion"]
+                conditions = {c["type"]: c["status"] for c in pod.get("status", {}).get("conditions", [])}
+                with self.changed:
+                    self.pods[name] = self.ready[name] = pod
+                    if event["type"] == "DELETED" or "deletionTimestamp" in pod["metadata"] or conditions.get("Ready") != "True":
+                        del self.ready[name]
+                    if event["type"] == "DELETED":
+                        del self.pods[name]
+                    self.changed.notify()
+
+    def wait(self, condition: Callable[[], object]) -> None:
+        with self.changed:
+            if not self.changed.wait_for(condition, PATIENCE_S):
+                raise SystemExit(f"timed out with {len(self.ready)} of {len(self.pods)} Pods ready")
+
+    def seconds(self, method: str, path: str, body: Json | None, done: Callable[[], object]) -> float:
+        """Returns the time from the request until the Pods satisfy `done`."""
+        began = time.monotonic()
+        self.send(method, path, body).read()
+        self.wait(done)
+        return time.monotonic() - began
+
+
+def fetch(address: str, port: int) -> str:
+    """Returns the name of the Pod that answers there; "" if none does."""
+    with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(http.client.HTTPConnection(address, port, 0.2)) as connection:
+        connection.request("GET", "/")
+        answer = connection.getresponse()
+        return answer.read().decode().strip() if answer.status == 200 else ""
+    return ""
+
+
+def await_answer(address: str, port: int = 80) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while not fetch(address, port):
+        if time.monotonic() > deadline:
+            raise SystemExit(f"{address}:{port} doesn't answer")
+        time.sleep(0.02)
+
+
+def pod_spec(**more: object) -> Json:
+    return {"containers": [{"name": "c", "image": "kubus.local/web:1", "command": ["sh", "-c", SERVE], **more}]}
+
+
+def create_deployment(node: Node, replicas: int) -> float:
+    """Returns the time until its Pods are ready."""
+    labels = {"app": "web"}
+    template = {"metadata": {"labels": labels}, "spec": pod_spec(readinessProbe={"httpGet": {"port": 8080}})}
+    body = {"metadata": {"name": "web"}, "spec": {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}}
+    return node.seconds("POST", DEPLOYMENTS, body, lambda: len(node.ready) == replicas)
+
+
+def create_service(node: Node) -> str:
+    """Returns its address."""
+    body = {"metadata": {"name": "web"}, "spec": {"selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}}
+    return str(json.load(node.send("POST", SERVICES, body))["spec"]["clusterIP"])
+
+
+def memory_mb() -> float:
+    """Returns the proportional set size of the machine's processes, without the Pods, which have other networks, and this client."""
+    total, network = 0, os.readlink("/proc/self/ns/net")
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with contextlib.suppress(OSError):
+            if int(pid) not in (1, os.getpid()) and os.readlink(f"/proc/{pid}/ns/net") == network:
+                total += sum(map(int, re.findall(r"^Pss: +(\d+)", pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text(), re.MULTILINE)))
+    return total / 1024
+
+
+def run_pods(node: Node) -> Figures:
+    """Leaves the Pods for the reboot running."""
+    starts, ends = [], []
+    for number in range(1 + SINGLE_STARTS):  # the first also waits for the node
+        starts.append(node.seconds("POST", PODS, {"metadata": {"name": f"one{number}"}, "spec": pod_spec()}, lambda: node.ready))
+        await_answer(node.ready[f"one{number}"]["status"]["podIP"], 8080)
+        ends.append(node.seconds("DELETE", f"{PODS}/one{number}", None, lambda: not node.pods))
+    out = {"pod_start_ms": statistics.median(starts[1:]) * 1000, "pod_delete_ms": statistics.median(ends[1:]) * 1000}
+    service = create_service(node)
+    out["burst_s"] = create_deployment(node, BURST_PODS)
+    await_answer(service)
+    time.sleep(25)  # both sides return the memory of the burst
+    out["memory_mb"] = memory_mb()
+    out["rollout_s"] = node.seconds("PATCH", f"{DEPLOYMENTS}/web", {"spec": {"template": {"metadata": {"labels": {"v": "2"}}}}},
+                                    lambda: len(node.pods) == BURST_PODS == sum("v" in p["metadata"]["labels"] for p in node.ready.values()))
+    await_answer(service)
+    out["delete_s"] = node.seconds("DELETE", f"{DEPLOYMENTS}/web", None, lambda: not node.pods)
+    create_deployment(node, REBOOT_PODS)
+    os.sync()
+    return out
+
+
+def await_return(node: Node, began: float) -> Figures:
+    """Waits until each Pod has answered with its own name, and the Service answers."""
+    answered: set[str] = set()
+    # The status from before the power cut also says Ready, but has no restart.
+    def restarted() -> dict[str, str]:
+        return {name: pod["status"]["podIP"] for name, pod in node.ready.items()
+                if name not in answered and pod["status"]["containerStatuses"][0]["restartCount"] > 0}
+
+    while len(answered) < REBOOT_PODS:
+        node.wait(restarted)
+        with node.changed:
+            due = restarted()
+        answered |= {name for name, address in due.items() if fetch(address, 8080) == name}
+        if time.monotonic() - began > PATIENCE_S:
+            raise SystemExit(f"only {len(answered)} Pods answer after the reboot")
+    await_answer(json.load(node.send("GET", f"{SERVICES}/web"))["spec"]["clusterIP"])
+    return {"reboot_s": time.monotonic() - began}
+
+
+def count_writes(node: Node, seconds: float) -> Figures:
+    """Counts what reaches the device of the node's folder while an Ingress and its Pods get no requests."""
+    create_service(node)
+    backend = {"service": {"name": "web", "port": {"number": 80}}}
+    node.send("POST", "/apis/networking.k8s.io/v1/namespaces/default/ingresses", {"metadata": {"name": "web"}, "spec": {"defaultBackend": backend}})
+    create_deployment(node, QUIET_PODS)
+    await_answer(ADDRESS)
+    time.sleep(60)  # the writes of the start end
+    device = node.folder.stat().st_dev
+
+    def counters() -> list[int]:
+        os.sync()
+        return [int(word) for word in pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat").read_text().split()]
+
+    before = counters()
+    time.sleep(seconds)
+    change = [new - old for old, new in zip(before, counters())]
+    await_answer(ADDRESS)
+    sectors, flushes = change[6], change[15]
+    return {"idle_gb_per_day": sectors * 512 / seconds * 86400 / 1e9, "idle_flushes_per_s": flushes / seconds}
