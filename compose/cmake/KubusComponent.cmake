@@ -125,6 +125,29 @@ function(contain_program PROGRAM MAIN LIBRARY)
   add_custom_target(${PROGRAM} DEPENDS kubus-components)
 endfunction()
 
+# Each object file has a copy of the templates and inline functions that it didn't inline, and the linker keeps the first. If that is
+# from a folder with optimize_less() or optimize_least(), all others run the slow copy. So this names the fully optimized libraries
+# first. Call it once all libraries of the program are defined.
+function(prefer_optimized_code PROGRAM)
+  set(open ${PROGRAM})
+  while(open)
+    list(POP_FRONT open target)
+    if(NOT TARGET "${target}" OR target IN_LIST seen)
+      continue()
+    endif()
+    list(APPEND seen ${target})
+    foreach(property LINK_LIBRARIES INTERFACE_LINK_LIBRARIES)
+      get_property(more TARGET ${target} PROPERTY ${property})
+      list(APPEND open ${more})
+    endforeach()
+    get_property(type TARGET ${target} PROPERTY TYPE)
+    get_property(options TARGET ${target} PROPERTY COMPILE_OPTIONS)
+    if(type STREQUAL STATIC_LIBRARY AND target MATCHES "^kubus_" AND NOT options MATCHES "(^|;)-O")
+      target_link_options(${PROGRAM} PRIVATE $<TARGET_FILE:${target}>)
+    endif()
+  endwhile()
+endfunction()
+
 # Sets the three variables to the sources, tests and main.cc of the current folder, as component() describes them.
 function(find_component_sources SRCS TESTS MAIN EXCEPT)
   file(GLOB_RECURSE found CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
