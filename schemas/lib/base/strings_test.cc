@@ -94,6 +94,18 @@ TEST(Utf8Text, IsCutBetweenCharacters) {
   EXPECT_EQ(utf8_prefix("a" + std::string(20, '\x80'), 10).size(), 10u);
 }
 
+TEST(Utf8Text, AnInvalidByteIsFoundAtEachPlace) {
+  for (size_t size = 1; size <= 80; ++size) {
+    ASSERT_TRUE(valid_utf8(std::string(size, 'a')));
+    for (size_t at = 0; at < size; ++at) {
+      std::string text(size, 'a');
+      text[at] = '\xe9';
+      ASSERT_FALSE(valid_utf8(text)) << at << " of " << size;
+      ASSERT_EQ(repaired_utf8(text)[at], '?') << at << " of " << size;
+    }
+  }
+}
+
 TEST(Utf8Text, RepairKeepsTheSizeAndAllCharacters) {
   EXPECT_EQ(repaired_utf8("aé€😀"), "aé€😀");
   EXPECT_EQ(repaired_utf8("caf\xe9/é"), "caf?/é");

@@ -24,6 +24,30 @@ size_t utf8_length(std::string_view text) {
   return wrong ? 0 : length;
 }
 
+// Nearly all text is ASCII, so this reads whole words, of which the last two may overlap.
+bool is_ascii(std::string_view text) {
+  uint64_t all = 0;
+  auto add_word = [&](size_t offset) {
+    uint64_t word = 0;
+    std::memcpy(&word, text.data() + offset, sizeof word);
+    all |= word;
+  };
+  size_t i = 0;
+  if (text.size() < sizeof all) {
+    for (char byte : text) all |= static_cast<unsigned char>(byte);
+  } else {
+    for (; i + 4 * sizeof all <= text.size(); i += 4 * sizeof all) {
+      add_word(i);
+      add_word(i + sizeof all);
+      add_word(i + 2 * sizeof all);
+      add_word(i + 3 * sizeof all);
+    }
+    for (; i + sizeof all < text.size(); i += sizeof all) add_word(i);
+    add_word(text.size() - sizeof all);
+  }
+  return (all & 0x8080808080808080u) == 0;
+}
+
 // Returns the offset of the first invalid byte at or after `i`; the text's size if there is none.
 size_t find_invalid(std::string_view text, size_t i) {
   while (i < text.size()) {
@@ -45,7 +69,7 @@ size_t find_invalid(std::string_view text, size_t i) {
 }  // namespace
 
 bool valid_utf8(std::string_view text) {
-  return find_invalid(text, 0) == text.size();
+  return is_ascii(text) || find_invalid(text, 0) == text.size();
 }
 
 size_t count_code_points(std::string_view text) {
@@ -77,6 +101,7 @@ std::string clipped_to_bytes(std::string_view text, size_t max_bytes) {
 
 void repair_utf8(std::span<char> text) {
   std::string_view view(text.data(), text.size());
+  if (is_ascii(view)) return;
   for (size_t i = find_invalid(view, 0); i < view.size(); i = find_invalid(view, i)) text[i] = '?';
 }
 

@@ -36,7 +36,7 @@ uint64_t Compactor::history_bytes() const {
 }
 
 uint64_t Compactor::old_bytes() const {
-  if (format_in(context_.tables.snapshot()) < kOldChangesFormat) return 0;
+  if (context_.tables.format() < kOldChangesFormat) return 0;
   return context_.usage.tables[static_cast<size_t>(Keyspace::kMeta)];
 }
 
@@ -190,7 +190,7 @@ KeepingStep Compactor::plan_keeping(uint64_t batch_bytes) const {
   }
   if (!keeps_changes()) return step;
   step.before_ns = settled_time() - options.keep_changes->count();
-  bool readable = format_in(context_.tables.snapshot()) >= kOldChangesFormat || !members_read_ ||
+  bool readable = context_.tables.format() >= kOldChangesFormat || !members_read_ ||
                   members_read_(kOldChangesFormat);
   // With the last bytes of a disk, compaction must only free space.
   step.keeps = readable && smallest_room() >= history_bytes() + old_bytes() + kLastBytes;

@@ -1,5 +1,7 @@
 #include "services/store/state/tables.h"
 
+#include "services/store/state/upgrade.h"
+
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
 
@@ -19,6 +21,7 @@ Status Tables::load(const Engine& engine) {
   auto snapshot = engine.snapshot();
   if (!snapshot.ok()) return snapshot.error();
   snapshot_ = *std::move(snapshot);
+  format_ = format_in(*snapshot_);
   if (auto v = snapshot_->get(Keyspace::kMeta, as_bytes(kMetaApplied)))
     applied_ = decode_applied(*v);
   if (auto v = snapshot_->get(Keyspace::kMeta, as_bytes(kMetaCompacted)))
@@ -29,6 +32,7 @@ Status Tables::load(const Engine& engine) {
 void Tables::advance(std::shared_ptr<const Snapshot> snapshot, const Applied& applied,
                      const Applied& compacted) {
   snapshot_ = std::move(snapshot);
+  format_ = format_in(*snapshot_);
   applied_ = applied;
   compacted_ = compacted;
 }

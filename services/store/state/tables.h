@@ -29,6 +29,7 @@ class Tables {
                const Applied& compacted);
 
   const Snapshot& snapshot() const { return *snapshot_; }
+  uint32_t format() const { return format_; }
   const Applied& applied() const { return applied_; }
   const Applied& compacted() const { return compacted_; }
   Overlay& overlay() { return overlay_; }
@@ -58,6 +59,7 @@ class Tables {
  private:
   std::shared_ptr<const Snapshot> snapshot_;
   Applied applied_, compacted_;  // as the snapshot has them
+  uint32_t format_ = 0;          // the same
   Overlay overlay_;
   FindOpenLane open_lane_;  // not set: no batch is open
   mutable EventCache events_;
