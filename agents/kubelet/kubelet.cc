@@ -39,6 +39,7 @@ Identity identity_of(const KubeletOptions& o) {
   out.log_root = o.log_root;
   out.images = o.images;
   out.trial = o.trial;
+  out.old_crun = o.old_crun;
   out.sysctls = o.sysctls;
   out.max_pods = o.node.machine.max_pods;
   return out;

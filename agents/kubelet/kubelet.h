@@ -55,6 +55,7 @@ struct KubeletOptions {
   ImageOptions images = {};
   uint64_t keep_bytes = KeepLimits().bytes;  // for past logs and usage
   stream::StartProgram start_program = {};   // null: the node takes no part in backups
+  bool old_crun = false;                     // see Identity
   bool trial = false;                        // see Identity
   SysctlOptions sysctls = {};
   std::shared_ptr<MoveFiles> move_files = {};  // null: the node takes no part in moves

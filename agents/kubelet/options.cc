@@ -246,6 +246,9 @@ void declare_options(kubus::Options* options) {
       "own-runtime",
       "The runtime is Kubus' containerd: the node is Ready only after a sandbox has started");
   options->text("own-runtime-handler", "NAME", "The handler of that sandbox", "runc");
+  options->flag(
+      "old-crun",
+      "The default handler is crun before 1.21: give runc the Pods that it would run differently");
   options->flag("trial", "Run no Pod that could reach the machine or volumes elsewhere");
   options->text("key-file", "FILE",
                 "Key that encrypts the node's copies of Secrets and tokens, created if missing "
@@ -308,6 +311,7 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   if (!out.kubelet.log_root.empty() && !out.kubelet.log_root.starts_with('/'))
     return Error(Code::kBadRequest, "--log-root must be an absolute path");
   out.kubelet.may_mount = true;
+  out.kubelet.old_crun = given.flag("old-crun");
   out.kubelet.trial = given.flag("trial");
   out.kubelet.key_file = given.text("key-file");
   out.kubelet.runtime_socket = out.endpoint.substr(kUnix.size());

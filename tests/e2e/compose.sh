@@ -128,10 +128,10 @@ refuse "not found" kubus get deployment a -n some
 for object in deployment/b deployment/base service/b pvc/both; do expect "${object#*/}" kubus get "$object" -n some; done
 
 say "up names the cause"
-refuse "executable file not found" up typo
+refuse "not found in \$PATH" up typo
 # failure SERVICE
 failure() { ! kubus compose up --timeout 2 "$1"; }
-eventually 30 "executable file not found" failure loops
+eventually 30 "not found in \$PATH" failure loops
 eventually 30 "its healthcheck failed: no answer" failure sick
 expect "namespace/some deleted" kubus compose down --volumes
 cd "$work/shop"

@@ -14,11 +14,11 @@ socketserver.TCPServer(("", 9000), Mirror).serve_forever()' &
 on a kubus up --address 10.77.0.1 >/dev/null
 on a kubus image import "$bin/../images/web.tar" >/dev/null
 
-# run NAME [FIELDS OF THE CONTAINER]
+# [image=IMAGE] run NAME [FIELDS OF THE CONTAINER]
 run() {
   on a kubus apply -f - >/dev/null <<YAML
 {apiVersion: v1, kind: Pod, metadata: {name: $1, labels: {app: $1}}, spec: {terminationGracePeriodSeconds: 1, containers: [
-  {name: c, image: "kubus.local/web:1", ${2:-"command: [sh, -c, 'echo $1 >/www/index.html; httpd -p 80 -h /www; until test -e /tmp/end; do sleep 0.1; done']"}}]}}
+  {name: c, image: "${image:-kubus.local/web:1}", ${2:-"command: [sh, -c, 'echo $1 >/www/index.html; httpd -p 80 -h /www; until test -e /tmp/end; do sleep 0.1; done']"}}]}}
 YAML
 }
 status_of() { on a kubus get pod "$1" -o json | jq -r ".status | $2"; }
@@ -54,6 +54,16 @@ run first && started first
 equal crun runtime_of first
 { on a kubus doctor || true; } | expect "new Pods run with crun" cat
 advises crun
+
+say "Pods get the same HOME and devices as with runc"
+echo "root:x:0:0::/root:/bin/sh" >"$work/passwd"
+"$bin/kubus-image" --name kubus.local/passwd:1 --add /bin/busybox=/bin/busybox --add @busybox=/bin/sh --add "$work/passwd=/etc/passwd" -o "$work/passwd.tar"
+on a kubus image import "$work/passwd.tar" >/dev/null
+image=kubus.local/passwd:1 run home "securityContext: {runAsUser: 1234}, command: [sh, -c, 'echo \"home is (\$HOME)\"; busybox sleep 99']"
+run tun "securityContext: {capabilities: {add: [NET_ADMIN]}}, command: [sh, -c, 'busybox mknod /dev/tun c 10 200 && true </dev/tun && echo opened; sleep 99']"
+eventually 60 "home is (/)" on a kubus logs home
+[[ ! -c /dev/net/tun ]] || eventually 60 opened on a kubus logs tun
+on a kubus delete pod home tun >/dev/null
 
 say "the second Pod needs no standard plugin, and gets the same network as the first"
 on a mount -t tmpfs none "$work/a/containerd/plugins/standard/"

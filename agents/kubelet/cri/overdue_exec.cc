@@ -18,7 +18,7 @@ namespace kubus::kubelet {
 namespace {
 
 struct ProcessFacts {
-  int parent = 0, session = 0;
+  int parent = 0;
   uint64_t started = 0;
 };
 using ProcessTable = std::map<int, ProcessFacts>;
@@ -28,7 +28,7 @@ std::string process_file(int pid, const char* name) {
 }
 
 ProcessTable read_processes() {
-  constexpr size_t kParent = 2, kSession = 4, kStarted = 20;  // counted from the name's end
+  constexpr size_t kParent = 2, kStarted = 20;  // counted from the name's end
   ProcessTable out;
   std::error_code code;
   for (std::filesystem::directory_iterator at("/proc", code), end; !code && at != end;
@@ -38,17 +38,17 @@ ProcessTable read_processes() {
     text.erase(0, text.rfind(')'));
     std::vector<std::string_view> fields = split_text(text, ' ');
     if (!pid || fields.size() <= kStarted) continue;
-    out[*pid] = {leading_integer<int>(fields[kParent]), leading_integer<int>(fields[kSession]),
+    out[*pid] = {leading_integer<int>(fields[kParent]),
                  leading_integer<uint64_t>(fields[kStarted])};
   }
   return out;
 }
 
-// The runtime doesn't tell the process. It leads a session, has its parent outside the container,
+// The runtime doesn't tell the process. It has its parent outside the container,
 // and has the command's arguments. Its program is another one if a script's interpreter has taken
 // over.
 bool is_command(int pid, const ProcessFacts& facts, const OverdueExec& exec) {
-  if (facts.session != pid || facts.started < exec.requested) return false;
+  if (facts.started < exec.requested) return false;
   auto is_inside = [&](int process) {
     return process_file(process, "cgroup").find(exec.container) != std::string::npos;
   };

@@ -38,6 +38,7 @@ struct Identity {
   int max_pods = 0;
   // Pods get nothing of the machine or of other servers: see refusal_in_trial().
   bool trial = false;
+  bool old_crun = false;  // it is the default handler: see old_crun.h
   SysctlOptions sysctls = {};
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.

@@ -8,6 +8,7 @@
 #include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/images.h"
+#include "agents/kubelet/pods/old_crun.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "bus/kit/aside.h"
@@ -249,6 +250,8 @@ void PodSupply::find_import(const std::string& image, std::function<void(bool)> 
 void PodSupply::find_handler(const Object& pod, std::function<void(Result<std::string>)> done) {
   const auto* spec = pod.as<core::v1::Pod>()->spec();
   RefKey key{"runtimeclasses", string_of(spec ? spec->runtime_class_name() : nullptr)};
+  if (key.name.empty() && identity_.old_crun)
+    return choose_beside_old_crun(pod, runtime_, lifetime_.bind(std::move(done)));
   if (key.name.empty()) return done(std::string());
   read_now(key, [key, done = std::move(done)](const Result<Object>& found) {
     if (!found) return done(found.error());

@@ -22,7 +22,7 @@ pod sized "sleep 1000" "resources: {requests: {cpu: 100m, memory: 16Mi}, limits:
 pod free "sleep 1000" "" "$class"
 running sized free
 id=$(value pod/sized '.status.containerStatuses[0].containerID | ltrimstr("containerd://")')
-expect '"running"' "$handler" --root "$KUBUS_STATE/containerd/$handler/k8s.io" state "$id"
+expect '"running"' "$handler" --root "$KUBUS_STATE/containerd/${handler/crun/state/crun}/k8s.io" state "$id"
 systemctl daemon-reload # systemd writes its own cgroups again
 equal "20000 100000" setting sized cpu.max
 equal 4 setting sized cpu.weight
