@@ -143,6 +143,12 @@ Result<std::vector<DropIn>> read_drop_ins(const std::string& dir) {
   return out;
 }
 
+bool configures_runc(const DropIn& file) {
+  std::string plain = file.text;
+  std::erase_if(plain, [](char c) { return c == '"' || c == '\'' || c == ' '; });
+  return plain.find("runtimes.runc") != std::string::npos;
+}
+
 std::string config_text(const std::string& dir, bool network, const std::string& handler) {
   constexpr const char* kText = R"(version = 2
 root = "@/root"
@@ -219,26 +225,33 @@ std::string with_host_port_conditions(const std::string& text, const PodNetwork&
                   fmt::format(R"("portmap",{} "capabilities")", conditions));
 }
 
+// The proxy masquerades all Pods with one rule. "ipMasq" runs iptables a dozen times for each.
+std::string with_masquerading(const std::string& text, const PodNetwork& network) {
+  const std::string gateway = R"("isGateway": true,)", each_pod = "\n      \"ipMasq\": true,";
+  std::string without = replaced(text, each_pod, "");
+  return network.without_nftables ? replaced(without, gateway, gateway + each_pod) : without;
+}
+
 // containerd renders the template only if it has no network yet. All Pods of a bridge need the same
-// MTU, and Pods that started with "ipMasq" need it for the removal of their rules.
+// MTU, and Pods that started with "ipMasq" need it for the removal of their rules. Other changes
+// happen in place: without the file, no Pod starts until the control plane answers.
 Status update_rendered_network(const std::string& dir, const PodNetwork& network) {
   std::string path = dir + "/cni/10-containerd-net.conflist";
   std::string rendered = read_or_empty(path);
-  bool outdated = rendered.find(mtu_setting(network.mtu)) == std::string::npos ||
-                  rendered.find("\"ipMasq\"") != std::string::npos;
-  if (outdated && ::if_nametoindex(bridge_name(dir).c_str()) == 0) {
+  bool has_bridge = ::if_nametoindex(bridge_name(dir).c_str()) != 0;
+  if (!has_bridge && rendered.find(mtu_setting(network.mtu)) == std::string::npos) {
     std::error_code code;
     fs::remove(path, code);
     return {};
   }
   std::string wanted = with_host_port_conditions(rendered, network);
+  if (!has_bridge) wanted = with_masquerading(wanted, network);
   return wanted == rendered ? Status() : write_atomically(path, wanted);
 }
 
 // containerd fills in the node's ranges when the kubelet sends them. The network has the bridge's
-// name, which identifies its rules and addresses when they are removed. The proxy masquerades all
-// Pods with one rule: "ipMasq" would run iptables a dozen times for each. kubus-cni is fast only
-// for exactly these fields (agents/cni/bridge_settings.cc).
+// name, which identifies its rules and addresses when they are removed. kubus-cni is fast only for
+// exactly these fields (agents/cni/bridge_settings.cc).
 std::string network_template(const std::string& dir, const PodNetwork& network) {
   constexpr const char* kText = R"({
   "cniVersion": "0.4.0",
@@ -263,6 +276,7 @@ std::string network_template(const std::string& dir, const PodNetwork& network) 
 )";
   std::string text =
       with_host_port_conditions(replaced(kText, "@MTU", mtu_setting(network.mtu)), network);
+  text = with_masquerading(text, network);
   return replaced(replaced(text, "@BRIDGE", bridge_name(dir)), "@", dir);
 }
 
@@ -316,7 +330,10 @@ Status prepare_containerd(const std::string& dir, const PodNetwork& network,
   std::string path = path_of(dir);
   auto drop_ins = read_drop_ins(dir + "/config.d");
   if (!drop_ins) return drop_ins.error();
-  auto config = merge_drop_ins(config_text(path, network.built_in, handler), *drop_ins);
+  // An administrator's settings for runc, such as a wrapper, must keep applying to all Pods.
+  bool keeps_runc = std::ranges::any_of(*drop_ins, configures_runc);
+  auto config =
+      merge_drop_ins(config_text(path, network.built_in, keeps_runc ? "runc" : handler), *drop_ins);
   if (!config) return config.error();
   if (Status s = update_rendered_network(dir, network); !s) return s;
   Status ready = network.built_in ? link_own_plugins(dir) : link_plugins();

@@ -23,12 +23,14 @@ struct PodNetwork {
   bool built_in = true;
   int mtu = kEthernetMtu;           // it changes only while the Pods' bridge doesn't exist
   std::string service_ranges = {};  // one for each family, separated by a comma
+  bool without_nftables = false;    // the kernel may lack it, and so the proxy's masquerading
 };
 
 // Writes config.toml below `dir`, replacing an earlier one. For the built-in network, also its CNI
 // template; it comes up when the kubelet reports the addresses of its node's Pods. Otherwise
 // containerd waits for the configuration of another plugin; the usual ones are linked for it.
-// `handler` runs the Pods without a RuntimeClass, unless a drop-in file names another.
+// `handler` runs the Pods without a RuntimeClass, unless a drop-in file names another or configures
+// runc.
 Status prepare_containerd(const std::string& dir, const PodNetwork& network = {},
                           const std::string& handler = "runc");
 // Returns the handler that config.toml has for these Pods.

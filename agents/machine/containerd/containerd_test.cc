@@ -79,6 +79,10 @@ TEST(Containerd, ADropInFileOverridesTheDefaultHandler) {
       << "[plugins.\"io.containerd.grpc.v1.cri\".containerd]\ndefault_runtime_name = 'runsc'";
   ASSERT_TRUE(prepare_containerd(dir, {}, "crun"));
   EXPECT_EQ(default_handler(dir), "runsc");
+  std::ofstream(dir + "/config.d/own.toml") << "[plugins.\"io.containerd.grpc.v1.cri\".containerd."
+                                               "runtimes.'runc'.options]\nBinaryName = 'x'";
+  ASSERT_TRUE(prepare_containerd(dir, {}, "crun"));
+  EXPECT_EQ(default_handler(dir), "runc");
   remove_with_state(dir);
 }
 
@@ -185,11 +189,12 @@ TEST(Containerd, RendersTheNetworkAgainForAnotherMtu) {
 TEST(Containerd, DropsTheMasqueradingOfEachPodOnceNoBridgeExists) {
   std::string pattern = ::testing::TempDir() + "masquerade-XXXXXX";
   std::string dir = ::mkdtemp(pattern.data()), rendered = dir + "/cni/10-containerd-net.conflist";
+  ASSERT_TRUE(prepare_containerd(dir, {.without_nftables = true}));
+  std::filesystem::copy_file(dir + "/network.template", rendered);
+  EXPECT_NE(read(rendered).find("ipMasq"), std::string::npos);
   ASSERT_TRUE(prepare_containerd(dir));
-  EXPECT_EQ(read(dir + "/network.template").find("ipMasq"), std::string::npos);
-  std::ofstream(rendered) << R"({"plugins": [{"mtu": 1500, "ipMasq": true}]})";
-  ASSERT_TRUE(prepare_containerd(dir));
-  EXPECT_FALSE(std::filesystem::exists(rendered));
+  EXPECT_EQ(read(rendered).find("ipMasq"), std::string::npos);
+  EXPECT_EQ(read(rendered), read(dir + "/network.template"));
   remove_with_state(dir);
 }
 

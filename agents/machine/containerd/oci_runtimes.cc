@@ -38,6 +38,10 @@ RuntimeFacts read_runtime_facts(const std::string& root) {
           .split_cgroups = !second_hierarchy.empty()};
 }
 
+bool is_crun_old() {
+  return runtime_release(version_output("crun")) < RuntimeRelease{1, 21, 0};
+}
+
 bool runc_lacks_fixes(std::string_view version) {
   RuntimeRelease release = runtime_release(version);
   if (!version.starts_with("runc version ") || release[0] == 0) return false;

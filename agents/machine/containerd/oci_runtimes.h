@@ -20,6 +20,10 @@ RuntimeFacts read_runtime_facts(const std::string& root = "");
 // Returns kUnavailable with the reason if runc must remain the default.
 Status check_crun(const RuntimeFacts& facts);
 
+// Returns whether the installed crun runs some Pods differently from runc. The kubelet gives those
+// to runc (agents/kubelet/pods/old_crun.h).
+bool is_crun_old();
+
 // `version`: the output of `runc --version`. Returns whether that release is known to lack the
 // fixes for the container escapes of November 2025.
 bool runc_lacks_fixes(std::string_view version);

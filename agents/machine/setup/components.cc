@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "agents/machine/containerd/containerd.h"
+#include "agents/machine/containerd/oci_runtimes.h"
 #include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/setup/queue_server.h"
@@ -305,8 +306,10 @@ ChildSpec kubelet_of(const ClusterConfig& c, const Layout& layout) {
     kubelet.insert(kubelet.end(),
                    {"--own-runtime", "--registries-dir", layout.containerd() + "/registries",
                     "--imported-host-file", imported_host_file(layout)});
-  if (c.runtime_endpoint.empty() && agents::default_handler(layout.containerd()) == "crun")
+  if (c.runtime_endpoint.empty() && agents::default_handler(layout.containerd()) == "crun") {
     kubelet.insert(kubelet.end(), {"--own-runtime-handler", "crun"});
+    if (agents::is_crun_old()) kubelet.emplace_back("--old-crun");
+  }
   if (c.low_ports) kubelet.emplace_back("--low-ports");
   if (c.disk_limits_by_size) kubelet.emplace_back("--disk-limits-by-size");
   if (is_trial(layout)) kubelet.emplace_back("--trial");

@@ -91,9 +91,10 @@ Status prepare(const ClusterConfig& config, const Layout& layout, int64_t now) {
   }
   if (!config.node.empty() && config.runtime_endpoint.empty()) {
     bool crun = config.prefer_crun && agents::check_crun(agents::read_runtime_facts()).ok();
-    Status s = agents::prepare_containerd(
-        layout.containerd(), {config.network != "none", pod_mtu(config), config.service_cidr},
-        crun ? "crun" : "runc");
+    Status s = agents::prepare_containerd(layout.containerd(),
+                                          {config.network != "none", pod_mtu(config),
+                                           config.service_cidr, config.proxy_mode != "nftables"},
+                                          crun ? "crun" : "runc");
     if (s) s = write_registries(config, layout.containerd() + "/registries");
     if (!s) return s;
   }

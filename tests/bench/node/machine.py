@@ -1,7 +1,7 @@
 """One boot of a machine, inside its new namespaces: starts Kubus or Kubernetes, does one work, and prints the figures as JSON.
 It stops nothing, and the folder is its disk.
 
-usage: machine.py FOLDER kubus|kubernetes|kubernetes-tuned pods|reboot|rest [SECONDS]
+usage: machine.py FOLDER kubus|kubus-runc|kubernetes|kubernetes-tuned pods|reboot|rest [SECONDS]
 """
 import contextlib
 import json
@@ -89,8 +89,8 @@ def main() -> None:
     os.chdir(folder)
     output("sh", "-ec", SETUP + ("" if side == "kubernetes" else ONE_HIERARCHY))
     began, stack = time.monotonic(), contextlib.ExitStack()
-    if side == "kubus":
-        start_kubus(folder, name != "reboot", *(("--ingress", "on") if name == "rest" else ()))
+    if side.startswith("kubus"):
+        start_kubus(folder, name != "reboot", *(("--prefer-crun", "off") if side == "kubus-runc" else ()))
     else:
         start_kubernetes(stack, folder, name != "reboot", side == "kubernetes-tuned")
     node = work.Node(folder)

@@ -89,8 +89,8 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/bench/node/run", description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="default: %(default)s")
     parser.add_argument("--work", nargs="+", choices=("pods", "rest"), default=["pods", "rest"], help="default: both")
-    parser.add_argument("--on", nargs="+", choices=("kubus", "kubernetes", "kubernetes-tuned"), default=["kubus", "kubernetes"],
-                        help="default: kubus kubernetes; kubernetes-tuned has the runtime and the network plugin of Kubus")
+    parser.add_argument("--on", nargs="+", choices=("kubus", "kubus-runc", "kubernetes", "kubernetes-tuned"), default=["kubus", "kubernetes"],
+                        help="default: kubus kubernetes; kubus-runc has no crun, and kubernetes-tuned has the runtime and the network plugin of Kubus")
     parser.add_argument("--rest-seconds", type=float, default=600, help="how long the writes at rest are counted; default: %(default)s")
     args = parser.parse_args()
     if args.rounds < 1 or not args.rest_seconds > 0:
@@ -102,7 +102,7 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> None:
     args = parse_arguments()
-    if "pods" in args.work and args.on != ["kubus"]:
+    if "pods" in args.work and any(side.startswith("kubernetes") for side in args.on):
         planes.install("kubernetes")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # ends the machine too
     rounds = []

@@ -103,7 +103,7 @@ Result<ClusterConfig> restore_objects(const Layout& layout, const std::string& a
   c.node = "trial-" + layout.id();
   c.listen = c.address = trial_address(layout);
   c.network = ClusterConfig().network;
-  c.schedulable = c.low_ports = c.free_dns_port = c.prefer_crun = c.disk_limits_by_size = true;
+  c.schedulable = c.low_ports = c.free_dns_port = c.disk_limits_by_size = true;
   c.hollow = c.hollow_windows = 0;
   c.stream = false;
   c.load_balancer_range = c.cloud_provider = "";

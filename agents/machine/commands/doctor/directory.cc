@@ -95,6 +95,10 @@ void check_own_system(const Layout& layout, const ClusterConfig& config, std::ve
   if (handler == "runc" && config.prefer_crun && !crun)
     summary += ", because " + crun.error().message;
   out->push_back({.subject = "runtime", .summary = std::move(summary)});
+  if (handler == "crun" && !crun) {
+    out->back().warnings.push_back({"new Pods run with crun, although " + crun.error().message,
+                                    "run `kubus up --restart`, and then replace the running Pods"});
+  }
 }
 
 // The store refuses writes below 128 MiB, and nodes evict Pods below 10 %.
