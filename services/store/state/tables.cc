@@ -1,9 +1,8 @@
 #include "services/store/state/tables.h"
 
-#include "services/store/state/upgrade.h"
-
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
+#include "services/store/state/upgrade.h"
 
 namespace kubus::store {
 
