@@ -45,6 +45,9 @@ kubus down --force >/dev/null
 jq 'del(.subscriptionSource)' "$KUBUS_STATE/config.json" >"$work/config.json"
 cp "$work/config.json" "$KUBUS_STATE"
 up
+# The edit reaches the store a moment later, and the backup must have it.
+stored_source() { kubus get clustersettings -o json | jq -r '"(\(.items[0].spec.subscriptionSource // ""))"'; }
+eventually 20 "()" stored_source
 move earlier
 send c
 equal /kubus/default echo "$source"
