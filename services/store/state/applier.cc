@@ -22,6 +22,14 @@ bool is_full(const EngineUsage& usage) {
   return usage.percent() >= kMapFull || usage.disk_free < kDiskFull;
 }
 
+// Returns the time until values may have become old enough, also if nothing is written meanwhile.
+bus::Duration recheck_delay(const StateOptions& options) {
+  bus::Duration delay = kRecheck;
+  for (const auto& [kind, keep] : options.keep_kinds)
+    delay = std::min(delay, std::max(keep, kRetry));
+  return delay;
+}
+
 bool changes_only_leases(const Batch& batch) {
   return std::ranges::all_of(batch.puts, [](const OverlayPut& put) {
     return put.space != Keyspace::kJournal ||
@@ -86,7 +94,7 @@ void Applier::schedule() {
   if (changes == 0 && !requested && !aged) {
     bool deferred = compactor_.is_deferred();
     if ((deferred || !options.keep_kinds.empty()) && timer_ == nullptr)
-      recheck_in(deferred ? Compactor::kDeferral : kRecheck);
+      recheck_in(deferred ? Compactor::kDeferral : recheck_delay(options));
     return;
   }
   if (timer_ == nullptr || (rechecking_ && (changes > 0 || requested))) {
@@ -98,10 +106,15 @@ void Applier::schedule() {
 }
 
 // Returns whether the waiting batches may stay in the journal for long. A renewal of a Lease costs
-// a block there, but dozens of pages in the tables.
+// a block there, but dozens of pages in the tables. Compaction waits with them, but the history may
+// exceed its number of revisions only by a thousandth.
 bool Applier::can_rest() const {
-  return last_beside_leases_ <= context_.tables.applied().revision && !audit_waits() &&
-         !compaction_behind_ && !compactor_.is_pressing() && context_.options.keep_kinds.empty();
+  const StateOptions& options = context_.options;
+  uint64_t applied = context_.tables.applied().revision;
+  if (last_beside_leases_ > applied || audit_waits() || !options.keep_kinds.empty()) return false;
+  if (compaction_behind_ || compactor_.is_pressing()) return false;
+  uint64_t waiting = context_.jumps.count(applied, context_.committed.revision.value());
+  return waiting < options.keep_revisions / 1000 || !compactor_.is_due();
 }
 
 void Applier::on_timeout() {
@@ -215,7 +228,7 @@ void Applier::on_done(ApplyJob& job) {
     context_.journal->shared()->release_table_write(job.number);
   }
   if (!job.audit.empty() && audit_.on_written) audit_.on_written({});
-  if (idle) recheck_in(kRecheck);  // the rest is too recent to be compacted
+  if (idle) recheck_in(recheck_delay(context_.options));  // the rest is too recent to be compacted
   schedule();
   finish_flushes();
   if (wants_relief_ && overlay_bytes_ <= context_.options.overlay_bytes && on_relief_) {

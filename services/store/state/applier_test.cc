@@ -42,10 +42,23 @@ TEST_F(ApplierTest, LeasesThatWaitSurviveACrash) {
 }
 
 TEST_F(ApplierTest, AFullHistoryIsCompactedAsRarely) {
+  constexpr size_t kKept = 32'000;
+  options_.keep_revisions = kKept;
+  options_.keep_time = std::chrono::seconds(1);
+  reopen();
+  std::vector<Edit> edits(kKept, modify("map", "2"));
+  edits.front() = add("map", "1");
+  commit(edits);
+  apply();
+  EXPECT_LE(table_writes_in(100), 6u) << "each five minutes one write, and its compaction";
+  EXPECT_GT(state_->stats().compacted, 50u);
+}
+
+TEST_F(ApplierTest, LeasesDoNotStretchAShortHistory) {
   options_.keep_revisions = 5;
   options_.keep_time = std::chrono::seconds(1);
   reopen();
-  EXPECT_LE(table_writes_in(100), 4u);
+  EXPECT_GE(table_writes_in(100), 90u);
   EXPECT_GT(state_->stats().compacted, 50u);
 }
 
