@@ -89,7 +89,10 @@ std::string gist_of(std::string message) {
     return message.substr(0, message.find(phrase::kPreemption));
   size_t first = message.find(": ");
   if (message.size() <= kMaxBytes || first > kMaxBytes / 2) return message;
-  size_t rest = message.find(": ", message.size() - (kMaxBytes - first));
+  // Advice that follows the last link must not displace the reason.
+  size_t end = std::min(message.find("; ", message.rfind(": ")), message.size());
+  if (end <= kMaxBytes) return message;
+  size_t rest = message.find(": ", end - (kMaxBytes - first));
   if (rest == std::string::npos || rest <= first) return message;
   return message.replace(first, rest - first, ": …");
 }
