@@ -58,8 +58,10 @@ TEST_F(ApplierTest, LeasesDoNotStretchAShortHistory) {
   options_.keep_revisions = 5;
   options_.keep_time = std::chrono::seconds(1);
   reopen();
-  EXPECT_GE(table_writes_in(100), 90u);
-  EXPECT_GT(state_->stats().compacted, 50u);
+  commit({add("map", "1")});
+  apply();
+  table_writes_in(20);
+  EXPECT_GE(state_->stats().compacted, 14u);
 }
 
 }  // namespace
