@@ -37,7 +37,7 @@ class Node:
 
     def send(self, method: str, path: str, body: Json | None = None) -> http.client.HTTPResponse:
         connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=self.tls)
-        connection.request(method, path, body and json.dumps(body),
+        connection.request(method, path, None if body is None else json.dumps(body),
                            {"Content-Type": "application/merge-patch+json" if method == "PATCH" else "application/json"})
         answer = connection.getresponse()
         if answer.status >= 300:
