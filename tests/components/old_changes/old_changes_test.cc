@@ -406,7 +406,7 @@ TEST_F(Old, renewals_are_patches_except_for_clients_that_cannot_read_them) {
   renew();
   compact();
   for (int i = 0; i < 20; ++i) renew();
-  w.world.run_for(2s);
+  w.world.run_for(StateOptions().lease_apply_delay + 2s);  // the tables have the patches
   for (bool force : {false, true}) {
     wire::RequestT r = w.request(Verb::Archive, "leases", "", "");
     r.operations[0]->group = r.operations[0]->resource = "";
