@@ -1,6 +1,7 @@
 // Questions about the history that programs on the bus ask a gateway. Components use the tables of
-// schemas/bus/questions.fbs, and outside programs JSON (docs/bus.md). An answer has the form of its
-// question, but gateways of 0.2.0 know only JSON: the answer to the search shows which form to use.
+// schemas/bus/questions.fbs, and outside programs JSON (docs/reference/bus.md). An answer has the
+// form of its question, but gateways of 0.2.0 know only JSON: the answer to the search shows which
+// form to use.
 #pragma once
 
 #include <string>

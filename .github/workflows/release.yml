@@ -19,6 +19,6 @@ jobs:
           persist-credentials: false
       - run: sudo compose/release
       # The names don't match, and the step fails, if the tag isn't the project's version.
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file docs/release-notes.md build/archive/kubus-"${GITHUB_REF_NAME#v}"-* build/archive/SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file docs/reference/release-notes.md build/archive/kubus-"${GITHUB_REF_NAME#v}"-* build/archive/SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}

@@ -1,5 +1,5 @@
 // Follows the changes of a command, or those since a revision, up to their verdict. Only reads.
-// docs/pipelines.md states the rules. Blocks.
+// docs/reference/pipelines.md states the rules. Blocks.
 #pragma once
 
 #include <cstdio>

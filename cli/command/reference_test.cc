@@ -12,10 +12,10 @@ namespace {
 
 TEST(Reference, TheCommittedPageIsUpToDate) {
   Page page = markdown_reference();
-  auto committed = read_file(std::string(KUBUS_SOURCE) + "/docs/" + page.file);
+  auto committed = read_file(std::string(KUBUS_SOURCE) + "/docs/reference/" + page.file);
   EXPECT_TRUE(committed && *committed == page.text)
-      << "docs/cli.md is missing or out of date; in the checkout's root, run "
-         "`build/release/bin/kubus generate docs docs`";
+      << "docs/reference/cli.md is missing or out of date; in the checkout's root, run "
+         "`build/release/bin/kubus generate docs docs/reference`";
 }
 
 TEST(Reference, EveryVerbIsDocumented) {

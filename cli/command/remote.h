@@ -1,4 +1,5 @@
-// Chooses a verb's cluster: this machine's, or one from a kubeconfig. docs/remote.md has the rules.
+// Chooses a verb's cluster: this machine's, or one from a kubeconfig. docs/reference/remote.md has
+// the rules.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-# A web server that reads its port from a ConfigMap: the application of docs/tutorial.md.
+# A web server that reads its port from a ConfigMap: the application of docs/start/tutorial.md.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,5 +1,5 @@
 # Add this to the manifests of an application, and replace "shop" by its name. A sync then fails unless `kubus check` finds it good
-# (docs/pipelines.md). The creation of the account shows the check where the sync starts and who makes it. The account stays
+# (docs/reference/pipelines.md). The creation of the account shows the check where the sync starts and who makes it. The account stays
 # after a failure, so a retry judges the same changes again.
 apiVersion: v1
 kind: ServiceAccount

@@ -1,4 +1,4 @@
-# Copy this into a chart's folder templates/. The upgrade then fails if `kubus check` finds it bad (docs/pipelines.md).
+# Copy this into a chart's folder templates/. The upgrade then fails if `kubus check` finds it bad (docs/reference/pipelines.md).
 # Helm creates the account again before each upgrade, which shows the check where the upgrade starts and who makes it.
 apiVersion: v1
 kind: ServiceAccount

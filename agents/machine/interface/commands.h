@@ -1,4 +1,5 @@
-// The commands that act on this machine's cluster. docs/cli.md describes their options and output.
+// The commands that act on this machine's cluster. docs/reference/cli.md describes their options
+// and output.
 #pragma once
 
 #include "agents/machine/session/session.h"

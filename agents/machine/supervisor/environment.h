@@ -11,8 +11,8 @@ using Variables = std::map<std::string, std::string>;
 
 // Returns the variables of this process.
 Variables own_variables();
-// Returns the variables that docs/configuration.md lists. The others belong to a login, and what
-// they name can disappear with it.
+// Returns the variables that docs/reference/configuration.md lists. The others belong to a login,
+// and what they name can disappear with it.
 Variables without_login(const Variables& all);
 // Returns the variables without those that systemd sets for one start of a service.
 Variables without_invocation(Variables all);

@@ -1,4 +1,4 @@
-# A page of notes with its database. docs/deploy.md brings it to an HTTPS address.
+# A page of notes with its database. docs/guides/deploy.md brings it to an HTTPS address.
 name: notes
 services:
   web:

@@ -1,4 +1,5 @@
-// Requests to an outside provider over the bus, as docs/cloud.md describes them. Loop thread only.
+// Requests to an outside provider over the bus, as docs/reference/cloud.md describes them. Loop
+// thread only.
 #pragma once
 
 #include <boost/json/object.hpp>

@@ -1,5 +1,5 @@
-// Deletes the pushed images that nothing has needed for the waiting time. docs/images.md has the
-// rules. Loop thread only.
+// Deletes the pushed images that nothing has needed for the waiting time. docs/reference/images.md
+// has the rules. Loop thread only.
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <map>

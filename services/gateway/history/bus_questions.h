@@ -1,5 +1,5 @@
 // Serves routes of the history to programs on the bus, with the rights of the actor in the subject.
-// See docs/bus.md. Loop thread only.
+// See docs/reference/bus.md. Loop thread only.
 #pragma once
 
 #include <memory>

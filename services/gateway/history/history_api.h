@@ -1,4 +1,5 @@
-// The history over HTTPS: every path below /history. See docs/history-api.md. Loop thread only.
+// The history over HTTPS: every path below /history. See docs/reference/history-api.md. Loop thread
+// only.
 #pragma once
 
 #include <memory>

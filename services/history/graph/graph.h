@@ -26,7 +26,7 @@ struct Change {
 };
 
 struct Graph {
-  boost::json::object json;  // see docs/history-api.md
+  boost::json::object json;  // see docs/reference/history-api.md
   // The latest changes from outside the cluster to the workload and the objects around it, newest
   // first.
   std::vector<Change> changes;

@@ -1,4 +1,4 @@
-// The overview and the timeline of docs/history-api.md, from an outline. Pure.
+// The overview and the timeline of docs/reference/history-api.md, from an outline. Pure.
 #pragma once
 
 #include <boost/json/object.hpp>

@@ -11,7 +11,7 @@ namespace kubus::outline {
 
 inline constexpr uint64_t kMaxListed = 2000, kMaxRows = 500, kMaxBuckets = 1000;
 
-// The members are the parameters of docs/history-api.md.
+// The members are the parameters of docs/reference/history-api.md.
 struct Question {
   bool timeline = false;  // else the overview
   uint64_t since = 0,

@@ -41,7 +41,7 @@ inline constexpr std::string_view kRetained = "Retained";
 
 struct Consequence {
   enum class Level : uint8_t { kProblem, kWarning, kInfo, kGood };
-  std::string type;  // "ProblemOpens", "PodsMoved", …: docs/history-api.md lists them
+  std::string type;  // "ProblemOpens", "PodsMoved", …: docs/reference/history-api.md lists them
   Level level = Level::kInfo;
   bool certain = true;  // false: it depends on a random choice of the scheduler
   ObjectName object;

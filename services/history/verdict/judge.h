@@ -1,5 +1,5 @@
-// The verdict on a change, from the objects and the requests before and after it. docs/verdicts.md
-// states the rules. Times are Unix seconds. Pure.
+// The verdict on a change, from the objects and the requests before and after it.
+// docs/reference/verdicts.md states the rules. Times are Unix seconds. Pure.
 #pragma once
 
 #include <map>

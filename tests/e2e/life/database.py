@@ -41,7 +41,7 @@ def build_image() -> Path:
 
 def manifests(release: str = "0", claim: str = CLAIM, crashes: bool = False, with_database: bool = True) -> str:
     """Returns the application's objects. The StatefulSet is the manual's recipe, with the other fields added."""
-    recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/backups.md").read_text(), re.S | re.M)[0]
+    recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/backups.md").read_text(), re.S | re.M)[0]
     container = {
         "name": "postgres", "image": "kubus.local/postgres:1", "imagePullPolicy": "Never", "command": ["false" if crashes else "/start"],
         "env": [{"name": "PGDATA", "value": "/data/postgres"}, {"name": "RELEASE", "value": release},

@@ -1,5 +1,5 @@
 // The drill: restores a backup as a trial, a cluster of one node that has its own files, CA and
-// network. See docs/backups.md for what it doesn't run.
+// network. See docs/reference/backups.md for what it doesn't run.
 #pragma once
 
 #include <string>

@@ -14,7 +14,7 @@ inline constexpr const char* kFailure = "kubus.io/acme-failure";  // "FAULT: mes
 inline constexpr const char* kFailedAt = "kubus.io/acme-failed-at";
 inline constexpr const char* kExpiresAt = "kubus.io/acme-expires-at";  // only for a renewal
 
-// docs/certificates.md explains them.
+// docs/reference/certificates.md explains them.
 namespace fault {
 inline constexpr const char *kOff = "Off", *kInvalid = "Invalid", *kNotAllowed = "NotAllowed",
                             *kHostTaken = "HostTaken", *kWeeklyLimit = "WeeklyLimit",

@@ -1,5 +1,5 @@
 // Decides when the requests of a route are clearly worse than in its recent past, and when they
-// have returned to it. docs/requests.md states the method. Pure; times are Unix seconds.
+// have returned to it. docs/reference/requests.md states the method. Pure; times are Unix seconds.
 #pragma once
 
 #include <map>
