@@ -136,10 +136,11 @@ class Bundle:
         self.write(share / "kubus.service", unit.replace("/usr/bin/kubus", "/opt/kubus/bin/kubus").replace("man:kubus(1)", "file:/opt/kubus/docs"), "kubus")
         for name in ("README.md", "SECURITY.md", "LICENSE", "docs", "compose/examples"):
             self.copy(SOURCE / name, share / name, "kubus")
+        self.copy(self.options.manual, share / "manual", "kubus")
         for schema in (SOURCE / "schemas").rglob("*.fbs"):
             if "lib" not in schema.relative_to(SOURCE).parts:
                 self.copy(schema, share / schema.relative_to(SOURCE), "kubus")
-        for name in ("README.md", "SECURITY.md", "LICENSE", "PARTS.md", "licenses", "docs", "compose", "compose/examples", "schemas"):
+        for name in ("README.md", "SECURITY.md", "LICENSE", "PARTS.md", "licenses", "docs", "manual", "compose", "compose/examples", "schemas"):
             (self.tree / Path(name).name).symlink_to((share / name).relative_to(self.tree))
         for page in share.rglob("*.md"):
             page.write_text(without_dead_links(page, share))
@@ -163,7 +164,7 @@ class Bundle:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    for name in ("--build", "--sysroot", "--go"):
+    for name in ("--build", "--sysroot", "--go", "--manual"):
         parser.add_argument(name, type=Path, required=True)
     for name in ("--version", "--triplet", "--compiler"):
         parser.add_argument(name, required=True)

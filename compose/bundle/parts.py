@@ -8,11 +8,14 @@ INTRODUCTION = """# The parts of Kubus {version}
 
 Kubus itself is under the licence [Apache-2.0](LICENSE). It comes with the parts below, which are unchanged except for the paths by which programs find their libraries.
 lego is built without its providers for DNS and S3, and rclone without some backends and commands.
+The manual has scripts and styles of Sphinx and Furo, adapted to work without a web server and to search for numbers.
 The folder `licenses` has the terms and authors of each. The table names only the main licence.
 
 | Part | Version | Licence | Source |
 |---|---|---|---|
 """
+# The packages whose templates, scripts and styles compose/site copies.
+IN_MANUAL = ["furo", "libjs-jquery", "libjs-sphinxdoc", "libjs-underscore", "node-normalize.css", "python3-pygments", "sphinx-basic-ng"]
 
 
 class PartsError(Exception):
@@ -77,9 +80,9 @@ class Origins:
         self.noted[target] = part
 
     def note_compiled_in(self, packages_txt: Path) -> None:
-        """Adds the libraries of the build, because headers, static libraries and scripts leave no files of their own."""
+        """Adds the libraries of the build and of the manual, because headers, static libraries and scripts leave no files of their own."""
         builder = debian_packages(Path("/"))
-        for alternatives in re.findall(r"^(?:build|archive) (\S+-dev|node-\S+)", packages_txt.read_text(), re.MULTILINE):
+        for alternatives in re.findall(r"^(?:build|archive) (\S+-dev|node-\S+)", packages_txt.read_text(), re.MULTILINE) + IN_MANUAL:
             for name in set(alternatives.split("|")) - {"libgtest-dev", "libgmock-dev"}:
                 if name in self.packages:
                     self.add_package(name, self.sysroot, self.packages[name])

@@ -7,11 +7,12 @@ source "$here/../lib.sh"
 source "$here/lab.sh"
 
 assemble() {
-  "$here/../../../compose/bundle/assemble.py" --version 0 --build "$bin/.." --sysroot / --triplet "$(gcc -dumpmachine)" --compiler gcc --go "$work/go" "$work/a.kubus"
+  "$here/../../../compose/bundle/assemble.py" --version 0 --build "$bin/.." --sysroot / --triplet "$(gcc -dumpmachine)" --compiler gcc --go "$work/go" \
+    --manual "$work/manual" "$work/a.kubus"
 }
 add_go_program() { echo "$1 example.com/$1 v1 $here/../../.." >>"$work/go/modules"; }
 
-mkdir "$work/go"
+mkdir "$work/go" "$work/manual"
 for program in nats-server containerd containerd-shim-runc-v2 ctr runc; do ln -s "$(PATH=$PATH:/usr/sbin command -v $program)" "$work/go"; done
 ln -s /usr/lib/cni/{bridge,host-local,loopback,portmap} "$work/go"
 for part in nats-server containerd runc cni-plugins unlisted; do add_go_program $part; done
