@@ -1,4 +1,5 @@
-# Publishes what compose/release builds, for a tag such as v0.2.0, after the tests have passed.
+# Signs and publishes what compose/release builds, for a tag such as v0.3.0, after the tests have passed.
+# In the repository's settings, Pages needs the source "GitHub Actions", and the environment github-pages must allow the tags v*.
 name: release
 on:
   push:
@@ -12,13 +13,49 @@ jobs:
     needs: test
     permissions:
       contents: write
+      id-token: write
+      attestations: write
+      artifact-metadata: write
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - run: compose/release-notes "${GITHUB_REF_NAME#v}" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" >"$RUNNER_TEMP/notes.md"
       - run: sudo compose/release
-      # The names don't match, and the step fails, if the tag isn't the project's version.
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file docs/reference/release-notes.md build/archive/kubus-"${GITHUB_REF_NAME#v}"-* build/archive/SHA256SUMS
+      # Nothing is signed if the tag isn't the project's version.
+      - run: ls build/archive/kubus-"${GITHUB_REF_NAME#v}"-*
+      - id: sign
+        uses: actions/attest@v4
+        with:
+          subject-path: |
+            build/archive/kubus-*
+            build/archive/SHA256SUMS
+            build/archive/manual/**
+      - uses: actions/upload-pages-artifact@v5
+        with:
+          path: build/archive/manual
+      # Verifies each file with the command of SECURITY.md before it publishes any.
+      - run: |
+          cp "$BUNDLE" kubus.sigstore.json
+          files=(build/archive/kubus-* build/archive/SHA256SUMS)
+          for file in "${files[@]}"; do
+            gh attestation verify "$file" --bundle kubus.sigstore.json --repo "$GITHUB_REPOSITORY" \
+              --signer-workflow "$GITHUB_REPOSITORY/.github/workflows/release.yml" --source-ref "$GITHUB_REF"
+          done
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file "$RUNNER_TEMP/notes.md" "${files[@]}" kubus.sigstore.json
         env:
+          BUNDLE: ${{ steps.sign.outputs.bundle-path }}
           GH_TOKEN: ${{ github.token }}
+  site:
+    needs: release
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    runs-on: ubuntu-latest
+    steps:
+      - id: deploy
+        uses: actions/deploy-pages@v5
