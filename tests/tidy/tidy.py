@@ -13,6 +13,7 @@ import tempfile
 sys.dont_write_bytecode = True
 from bus_json import check_bus_json  # noqa: E402
 from callbacks import check_callbacks  # noqa: E402
+from manual import check_manual  # noqa: E402
 
 MOST_FILE_LINES = 800
 CLANG_FORMAT = 14  # Debian 12's; others lay some lines out differently
@@ -257,6 +258,7 @@ def check_tree(root):
             check_callbacks(name, text, findings)
     check_cycles(root, findings)
     check_links(root, findings)
+    check_manual(root, findings)
     check_bus_json(root, findings)
     check_versions(root, findings)
     for component in sorted({component_of(p.relative_to(root).as_posix()) for p in sources(root)}):
@@ -318,6 +320,10 @@ def self_test():
         "services/a/y/y.h": '#include "services/a/z/z.h"\n',
         "services/a/z/z.h": '#include "services/a/x/x.h"\n',
     }
+    # Each of these exceeds one limit by a word, and reaches another.
+    cases["a long guide"] = {"docs/guides/a.md": "a " * 801, "docs/guides/b.md": "a " * 800}
+    cases["a long start"] = {"docs/start/a.md": "a " * 25_001, "docs/reference/a.md": "a " * 45_998, "docs/reference/cli.md": "a"}
+    cases["a long manual"] = {"docs/start/a.md": "a " * 25_000, "docs/reference/a.md": "a " * 46_000}
     cases["a version"] = {"CMakeLists.txt": "project(kubus VERSION 1.0.1)\n"} | {
         name: f'name = "kubus"\nversion = "1.0.{int(name != VERSIONED[0])}"\n' for name in VERSIONED}
     for name, files in cases.items():
