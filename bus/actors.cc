@@ -145,4 +145,9 @@ std::string_view node_of_agent(std::string_view actor) {
   return info && info->place == Place::kNode ? actor.substr(info->name.size() + 1) : "";
 }
 
+std::string shown_name(std::string_view author) {
+  bool is_administrator = author == "admin" || author.starts_with("admin's guard/");
+  return (is_administrator ? "kubus-" : "") + std::string(author);
+}
+
 }  // namespace kubus::bus

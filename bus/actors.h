@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -63,5 +64,10 @@ const ActorInfo* find_actor(std::string_view actor);
 bool is_person(std::string_view actor);
 // Returns "n1" for "kubelet:n1", and "" unless the actor is an agent of a node.
 std::string_view node_of_agent(std::string_view actor);
+
+// Returns an author's name for text that people read. The administrator is the actor "admin" on the
+// bus and the user "kubus-admin" in a kubeconfig. Fields for programs keep both; text has the
+// second.
+std::string shown_name(std::string_view author);
 
 }  // namespace kubus::bus

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 
+#include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/nearest.h"
@@ -94,6 +95,7 @@ bool labels_match(const selectors::LabelSelector& selector, const EventView& eve
 bool actor_matches(const std::vector<std::string>& actors, const wire::Event& e) {
   std::string_view user = text_of(e.user());
   if (holds(actors, text_of(e.actor())) || (!user.empty() && holds(actors, user))) return true;
+  if (user.empty() && holds(actors, bus::shown_name(text_of(e.actor())))) return true;
   return user.starts_with("system:serviceaccount:") &&
          holds(actors, user.substr(user.find(':') + 1));
 }

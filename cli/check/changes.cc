@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/strings.h"
@@ -15,8 +16,7 @@ namespace {
 
 // The administrator has one name on the bus, and another in the kubeconfig that Helm uses.
 bool is_by(const kit::EventView& event, const std::string& author) {
-  if (author != "admin" && author != "kubus-admin") return has_author(event, author);
-  return has_author(event, "admin") || has_author(event, "kubus-admin");
+  return has_author(event, bus::shown_name(author));
 }
 
 bool touches(const kit::EventView& event, const std::string& field) {
@@ -84,7 +84,8 @@ void add_own(const kit::EventView& event, const Scope& scope, Changes* changes) 
 void add_later(const kit::EventView& event, const Scope& scope, Changes* changes) {
   ObjectKey key = verdict::key_of_change(event);
   bool same_author = is_by(event, scope.author);
-  if (!same_author && is_within(event, scope.ns)) changes->other_authors.insert(author_name(event));
+  if (!same_author && is_within(event, scope.ns))
+    changes->other_authors.insert(bus::shown_name(author_name(event)));
   // Operators fill in the Secrets and ConfigMaps that a release creates for them.
   bool replaces = touches(event, "spec.template.spec") ||
                   (verdict::can_restart(*key.kind) && deletes(event)) ||

@@ -8,6 +8,7 @@
 #include <ratio>
 #include <span>
 
+#include "bus/actors.h"
 #include "cli/check/checked_command.h"
 #include "cli/streams/pod_streams.h"
 #include "schemas/bus/event_generated.h"
@@ -98,7 +99,7 @@ class Check {
       return std::optional(finish(
           Ending::kUnproven, fmt::format("{} has changed {} again, so the release is no longer in "
                                          "force",
-                                         author_name(event), name_of(key))));
+                                         bus::shown_name(author_name(event)), name_of(key))));
     }
     kept::Gauges gauges(session_, fetch_for(session_));
     bool over = trial_->facts().subjects.empty() || now() >= until_.value_or(changed_ + task_.time);
@@ -139,8 +140,8 @@ class Check {
     reported_ = now();
     if (!trial_) return;
     if (command_failed()) allow_for_rollback();
-    say_once(
-        fmt::format("{} changed {}", printable(task_.scope.author), short_list(report_.changed)));
+    say_once(fmt::format("{} changed {}", printable(bus::shown_name(task_.scope.author)),
+                         short_list(report_.changed)));
     if (report_.watched.empty()) return;
     say_once(fmt::format("watching {}{}", short_list(report_.watched),
                          command_failed() ? "" : " for " + duration_text(task_.time)));
@@ -231,10 +232,10 @@ class Check {
 
   Report without_changes() {
     const Scope& scope = task_.scope;
-    std::string text =
-        printable(fmt::format("{} changed nothing{}{} that you may read", scope.author,
-                              scope.release.empty() ? "" : " of " + scope.release,
-                              scope.ns.empty() ? "" : " in " + scope.ns));
+    std::string text = printable(fmt::format("{} changed nothing{}{} that you may read",
+                                             bus::shown_name(scope.author),
+                                             scope.release.empty() ? "" : " of " + scope.release,
+                                             scope.ns.empty() ? "" : " in " + scope.ns));
     if (!changes_.other_authors.empty())
       text +=
           fmt::format("; --by takes the changes of {}", fmt::join(changes_.other_authors, " or "));

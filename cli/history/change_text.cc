@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 
 #include <fmt/ranges.h>
+#include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -69,7 +70,8 @@ std::string short_source(std::string_view source) {
 }
 
 std::string sentence_of(const kit::EventView& event, std::string_view ns) {
-  return fmt::format("{} {} {}", author_name(event), action_of(event).first, typed_name(event, ns));
+  return fmt::format("{} {} {}", bus::shown_name(author_name(event)), action_of(event).first,
+                     typed_name(event, ns));
 }
 
 std::string ChangeText::headline(const kit::EventView& event, int64_t now_ns,
@@ -81,7 +83,8 @@ std::string ChangeText::headline(const kit::EventView& event, int64_t now_ns,
   const std::pair<Color, std::string> parts[] = {
       {Color::kNone, fmt::format("{:>6}  ", event->revision())},
       {Color::kDim, short_time(event->time(), now_ns)},
-      {by_person(event) ? Color::kBold : Color::kNone, fmt::format("  {} ", author_name(event))},
+      {by_person(event) ? Color::kBold : Color::kNone,
+       fmt::format("  {} ", bus::shown_name(author_name(event)))},
       {color, action},
       {Color::kNone, fmt::format(" {}{}", typed_name(event, ns_), values)},
       {Color::kDim, remark.empty() ? "" : fmt::format("  {}", remark)}};

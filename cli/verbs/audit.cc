@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "bus/actors.h"
 #include "bus/kit/feed.h"
 #include "bus/kit/requests.h"
 #include "cli/command/session.h"
@@ -64,7 +65,8 @@ struct Filter {
     auto is = [](const std::string& expected, const flatbuffers::String* s) {
       return expected.empty() || string_of(s) == expected;
     };
-    bool who = user.empty() || is(user, t.user()) || is(user, t.actor());
+    bool who = user.empty() || is(user, t.user()) || is(user, t.actor()) ||
+               (text_of(t.user()).empty() && user == bus::shown_name(text_of(t.actor())));
     return who && is(kind, t.resource()) && is(ns, t.namespace_()) && is(name, t.name());
   }
 };
@@ -206,7 +208,7 @@ class AuditLog {
  private:
   static std::string who(const flatbuffers::String* actor, const flatbuffers::String* user,
                          const flatbuffers::String* source) {
-    std::string out = string_of(user).empty() ? string_of(actor) : string_of(user);
+    std::string out = string_of(user).empty() ? bus::shown_name(text_of(actor)) : string_of(user);
     if (!string_of(source).empty()) out += " from " + string_of(source);
     return out;
   }

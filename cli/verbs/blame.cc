@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <map>
 
+#include "bus/actors.h"
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
@@ -33,8 +34,9 @@ std::string why(const kit::EventView& e) {
 }
 
 std::string author_of_field(const FieldOrigin& origin) {
-  if (origin.mutated_by().empty()) return author_name(origin.event);
-  return fmt::format("{} for {}", printable(origin.mutated_by()), author_name(origin.event));
+  if (origin.mutated_by().empty()) return bus::shown_name(author_name(origin.event));
+  return fmt::format("{} for {}", printable(origin.mutated_by()),
+                     bus::shown_name(author_name(origin.event)));
 }
 
 void print_table(const std::vector<FieldOrigin>& origins, int64_t now_ns) {

@@ -40,7 +40,7 @@ expect '"password": "[purged]"' kubus get configmap db --at "$twelfth" -o json
 
 # Who changed what, from where, and whose requests were refused.
 audit() { kubus audit --since -1h "$@"; }
-expect "allowed  admin from $(hostname) kubus  purge configmaps/default/db: data.password of 12 versions" audit
+expect "allowed  kubus-admin from $(hostname) kubus  purge configmaps/default/db: data.password of 12 versions" audit
 expect "data.n: \"13\" → \"14\"" audit --kind configmap --name db --diff
 port=$(sed -n 's/.*server: https:\/\/[^:]*:\([0-9]*\).*/\1/p' "$KUBUS_STATE/kubeconfig" | head -1)
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$work/eve.key" -subj /CN=eve -out "$work/eve.csr" 2>/dev/null
@@ -73,7 +73,7 @@ kubus delete configmap db >/dev/null
 then_gone() { ! kubus get configmap db --at "$twelfth" -o json 2>&1; }
 eventually 20 "they are kept for 2s" then_gone
 expect "changed configmap/db  (values pruned)" kubus history configmap/db
-expect "allowed  admin from $(hostname) kubus  modified configmaps/default/db" audit --kind configmap --name db
+expect "allowed  kubus-admin from $(hostname) kubus  modified configmaps/default/db" audit --kind configmap --name db
 refuse "were pruned" kubus blame configmap/db --at "$twelfth"
 kubus down >/dev/null
 expect consistent kubus store check

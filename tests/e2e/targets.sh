@@ -95,7 +95,7 @@ eventually 60 'Problem: `deployment/web` in `shop` (Crashing)' cat "$got/chat"
 eventually 30 '["web shop"]' alerts
 kubus scale deployment/web -n shop --replicas 2 >/dev/null
 eventually 30 '"changes": [{"path": "spec.replicas", "before": 1, "after": 2}]' cat "$got/hook"
-eventually 30 "INFO | admin scaled deployment/web in shop from 1 to 2 replicas | shop | path=spec.replicas | before=1 | after=2" cat "$got/v1"
+eventually 30 "INFO | kubus-admin scaled deployment/web in shop from 1 to 2 replicas | shop | path=spec.replicas | before=1 | after=2" cat "$got/v1"
 eventually 30 '"all": [{"path": "spec.replicas", "before": 1, "after": 2}]' cat "$got/json"
 eventually 30 "message kubus.default.subscription.shop.changes.apps.deployments.shop.web" cat "$got/nats"
 kubus annotate deployment web -n shop 'note=<!channel> "*now*"' >/dev/null

@@ -35,7 +35,13 @@ refuse "" grep -e word-1 -e d29yZC0 "$work/plan"
 has_version 2
 expect "undone at revision" kubus undo deployment/web -n shop --yes
 has_version 1
-expect "admin undid revision" kubus undo last
+expect "kubus-admin undid revision" kubus undo last
+
+say "the administrator has one name in text and filters, and programs still get the actor"
+expect "kubus-admin changed configmap/settings" kubus events configmaps -n shop --actor kubus-admin
+expect "kubus-admin from" kubus audit --user kubus-admin --kind configmap
+expect kubus-admin kubus blame configmap/settings -n shop
+equal admin jq -r .author <(kubus undo last -o json)
 
 say "so is one kubectl apply"
 shop 3 | k apply -f - >/dev/null 2>&1

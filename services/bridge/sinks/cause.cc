@@ -6,6 +6,7 @@
 #include <array>
 #include <boost/json.hpp>
 
+#include "bus/actors.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/utf8.h"
@@ -81,7 +82,8 @@ std::string way_back_in(const json::value& diagnosis) {
 
 // "Likely cause: ann changed configmap/api (PORT)"
 Sentence& write_cause(const json::object& cause, const std::string& ns, Sentence& out) {
-  out.words(flag_in(cause, "proven") ? "Cause: " : "Likely cause: ").value(text_in(cause, "who"));
+  out.words(flag_in(cause, "proven") ? "Cause: " : "Likely cause: ")
+      .value(bus::shown_name(text_in(cause, "who")));
   out.words(" ").prose(text_in(cause, "type")).words(" ");
   out.value(
       typed_name_of(text_in(cause, "apiVersion"), text_in(cause, "kind"), text_in(cause, "name")));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
@@ -131,7 +132,7 @@ class Investigation {
     Attempt last = last_attempt_of(problem_.finding, reader_.now_ns() / kSecond);
     bool unread = later_->read_once && last.started != 0 &&
                   later_->change.time_ns / kSecond > std::max(last.started, last.retried);
-    note("It failed already before {}'s later change{}.", later_->change.author,
+    note("It failed already before {}'s later change{}.", bus::shown_name(later_->change.author),
          unread ? ", which it reads at its next start" : "");
   }
 
@@ -638,7 +639,7 @@ class Investigation {
     } else if (witness_) {
       note("The Pod worked before with the same inputs.");
     } else if (creation_) {
-      note("It is as {} created it at {}.", creation_->author,
+      note("It is as {} created it at {}.", bus::shown_name(creation_->author),
            inquiry::short_time(creation_->time_ns, reader_.now_ns()));
     } else {
       note("The history doesn't reach back to a time when it worked.");
@@ -726,7 +727,7 @@ Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out) {
   } else if (own->by_cluster) {
     if (auto outside = outside_cause_of(reader, own->revision)) {
       out->cause = outside;
-      out->notes.push_back(fmt::format("Then {} deleted it.", own->author));
+      out->notes.push_back(fmt::format("Then {} deleted it.", bus::shown_name(own->author)));
     }
   }
   if (!outer && owner) {

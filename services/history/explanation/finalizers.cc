@@ -1,6 +1,7 @@
 // What is behind a deletion that doesn't end.
 #include <fmt/ranges.h>
 
+#include "bus/actors.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/kinds/admission/policy_phrases.h"
@@ -134,8 +135,8 @@ Repair blame_finalizer(Reader& reader, const Object& object, Explanation* out) {
   if (!added || added->by_cluster) return {};
   Repair repair;
   if (added->type == Change::Type::kCreated) {
-    out->notes.push_back(
-        fmt::format("It has had the finalizer since {} created it.", added->author));
+    out->notes.push_back(fmt::format("It has had the finalizer since {} created it.",
+                                     bus::shown_name(added->author)));
   } else if (added->by_person) {
     convict(*added, Certainty::kInferred,
             "This change added the finalizer, and no controller has removed it.", out);
@@ -152,7 +153,7 @@ Repair blame_finalizer(Reader& reader, const Object& object, Explanation* out) {
     out->notes.push_back(fact);
     repair.root = reader.diagnose(all[0], true);
   } else {
-    out->notes.push_back(fmt::format("{} added the finalizer.", added->author));
+    out->notes.push_back(fmt::format("{} added the finalizer.", bus::shown_name(added->author)));
   }
   return repair;
 }

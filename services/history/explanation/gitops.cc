@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
@@ -275,7 +276,7 @@ std::string trace_delivery(Reader& reader, Change* change) {
   Delivery& delivery = change->delivery.emplace(sync->delivery);
   std::string way = "in Git: revert the change";
   if (sync->edit) {
-    way = fmt::format("revert {}'s change of {} (revision {})", sync->edit->author,
+    way = fmt::format("revert {}'s change of {} (revision {})", bus::shown_name(sync->edit->author),
                       delivery.application, sync->edit->revision);
   } else if (delivery.commit.empty()) {
     way += ", whose commit is unknown";

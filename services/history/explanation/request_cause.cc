@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "bus/actors.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/history/explanation/acts.h"
@@ -166,7 +167,7 @@ class RequestInquiry {
       for (const Weighed& other : suspects_) {
         repairs |= takes_back(one.change, other.change);
         if (takes_back(other.change, one.change))
-          one.change.advice = other.change.author + " has reverted it";
+          one.change.advice = bus::shown_name(other.change.author) + " has reverted it";
       }
       if (repairs && one.change.advice.empty())
         one.change.advice = "it is a revert: an undo would bring back what was rejected";
@@ -435,7 +436,7 @@ class RequestInquiry {
           }))
         repair_.then.clear();
       repair_.by_hand =
-          fmt::format("{} has reverted it; {}", reversal->change.author,
+          fmt::format("{} has reverted it; {}", bus::shown_name(reversal->change.author),
                       seems_over_            ? "nothing more is needed if requests stay good"
                       : repair_.then.empty() ? "wait until that has taken effect everywhere"
                                              : "now run " + repair_.then);

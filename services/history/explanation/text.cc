@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "bus/actors.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -161,8 +162,8 @@ std::string trigger_text(const Change& trigger, const std::string& ns) {
   }
   // The name of a Guard has its writer's in front.
   if (trigger.author.find("'s guard/") != std::string::npos)
-    return fmt::format("It took effect with the {} by {}.", what, trigger.author);
-  return fmt::format("It took effect with {}'s {}.", trigger.author, what);
+    return fmt::format("It took effect with the {} by {}.", what, bus::shown_name(trigger.author));
+  return fmt::format("It took effect with {}'s {}.", bus::shown_name(trigger.author), what);
 }
 
 // A part of the answer. Each gets one line in the order of `rank`; then they share the rest.
@@ -289,7 +290,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   rows.push_back({2, "synced by", delivery_text(e.cause ? e.cause : e.last_change)});
   if (e.reversal) {
     rows.push_back({2, "reverted",
-                    fmt::format("by {} at {}", e.reversal->author,
+                    fmt::format("by {} at {}", bus::shown_name(e.reversal->author),
                                 inquiry::short_time(e.reversal->time_ns, e.now_ns))});
   }
   add_others(e, &rows);
@@ -383,7 +384,7 @@ std::string name_in(const ObjectKey& key, const std::string& ns) {
 
 std::string short_text(const Change& change, const std::string& ns, int64_t now_ns) {
   static constexpr const char* kVerbs[] = {"created", "changed", "deleted"};
-  return fmt::format("{} {} {} at {}", change.author,
+  return fmt::format("{} {} {} at {}", bus::shown_name(change.author),
                      change.act && change.revision == 0 ? "ran a command in"
                                                         : kVerbs[static_cast<size_t>(change.type)],
                      name_in(change.object, ns), inquiry::short_time(change.time_ns, now_ns));

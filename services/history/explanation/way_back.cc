@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "bus/actors.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
@@ -344,7 +345,8 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
     if (second.passed) {
       undone = &*out->trigger;
       std::string remark =
-          joined(fmt::format("It reverts {}'s change.", undone->author), " ", second.remark);
+          joined(fmt::format("It reverts {}'s change.", bus::shown_name(undone->author)), " ",
+                 second.remark);
       if (trial.alternative) remark += fmt::format(" Or {}.", trial.remark);
       trial = {true, remark};
     }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
@@ -102,7 +103,7 @@ class SentenceWriter {
   }
   Sentence& subject() { return name(typed_name(event_)); }
   Sentence& did(std::string_view verb) {
-    out_.value(author_name(event_)).words(" ").words(verb).words(" ");
+    out_.value(bus::shown_name(author_name(event_))).words(" ").words(verb).words(" ");
     return subject();
   }
   bool is(std::string_view words) {
@@ -174,7 +175,8 @@ class SentenceWriter {
     if (resource_ != "guards" || text_of(event_->subresource()) != "status") return false;
     json::value status = part("status");
     if (text_in(status, "message").empty()) return false;
-    subject().words(" of ").value(text_in(kubus::object_in(status, "writer"), "name"));
+    subject().words(" of ").value(
+        bus::shown_name(text_in(kubus::object_in(status, "writer"), "name")));
     out_.words(": ").prose(text_in(status, "message"));
     return true;
   }

@@ -33,10 +33,11 @@ GitOpsTool gitops_tool_of(const kit::EventView& event);
 std::string_view tool_name(GitOpsTool tool);
 
 // Returns "bob", "admin", "scheduler", "kubelet:n1", "serviceaccount:shop:deployer" or
-// "user:shipper": the user if there is one, otherwise the actor.
+// "user:shipper": the user if there is one, otherwise the actor. Sentences need bus::shown_name()
+// of it.
 std::string author_name(std::string_view actor, std::string_view user);
 std::string author_name(const kit::EventView& event);
-// Whether `name` is that name, or the user's full name.
+// Whether `name` is that name, its shown form, or the user's full name.
 bool has_author(const kit::EventView& event, std::string_view name);
 
 // Returns "deployment/shop", which the CLI and kubectl accept. The namespace isn't part of it.

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
@@ -38,14 +39,16 @@ const kit::EventView& asked_change(const UndoPlan& plan) {
 std::string headline(const UndoPlan& plan, int64_t now_ns) {
   const kit::EventView& asked = asked_change(plan);
   if (plan.scope == UndoScope::kAuthor && plan.request.size() > 1) {
-    return fmt::format("{} made {} changes from {} to {} (revisions {} to {}).", author_name(asked),
-                       plan.request.size(), short_time(plan.request.front()->time(), now_ns),
+    return fmt::format("{} made {} changes from {} to {} (revisions {} to {}).",
+                       bus::shown_name(author_name(asked)), plan.request.size(),
+                       short_time(plan.request.front()->time(), now_ns),
                        short_time(asked->time(), now_ns), plan.request.front()->revision(),
                        plan.revision);
   }
   std::vector<uint64_t> causes = causes_of(asked);
   if (text_of(asked->manager()) == patch::kUndoManager && !causes.empty()) {
-    return fmt::format("{} undid revision {} at {} (revision {}).", author_name(asked), causes[0],
+    return fmt::format("{} undid revision {} at {} (revision {}).",
+                       bus::shown_name(author_name(asked)), causes[0],
                        short_time(asked->time(), now_ns), plan.revision);
   }
   // The deletion of a Namespace outweighs the rest of a command.
@@ -61,8 +64,8 @@ std::string headline(const UndoPlan& plan, int64_t now_ns) {
   if (objects.size() > 1)
     more =
         fmt::format(", with {} more object{}", objects.size() - 1, objects.size() > 2 ? "s" : "");
-  return fmt::format("{} {} {} at {} (revision {}{}).", author_name(e), did, typed_name(e),
-                     short_time(e->time(), now_ns), plan.revision, more);
+  return fmt::format("{} {} {} at {} (revision {}{}).", bus::shown_name(author_name(e)), did,
+                     typed_name(e), short_time(e->time(), now_ns), plan.revision, more);
 }
 
 // Returns a warning for each tool that keeps its own record of what the plan changes, and one for

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "bus/actors.h"
 #include "bus/kit/request_group.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
@@ -186,8 +187,8 @@ Result<uint64_t> unless_record_of_helm(const kit::EventView& e) {
                fmt::format("the last change is {0}'s Helm command for the release {1}, which undo "
                            "can't revert as a whole; use `helm rollback {1} -n {2}`, or undo one "
                            "object with `kubus undo KIND/NAME`",
-                           author_name(e), printable(name.substr(0, name.rfind(".v"))),
-                           text_of(e->namespace_())));
+                           bus::shown_name(author_name(e)),
+                           printable(name.substr(0, name.rfind(".v"))), text_of(e->namespace_())));
 }
 
 // Returns the latest change of these authors in a span of old changes, if there is one. They lie

@@ -1,7 +1,7 @@
 // The causes of many problems, for marks in lists.
 import { useRef } from 'react';
 import { getHistory, toApiError } from './api';
-import { safe } from './format';
+import { safe, shownName } from './format';
 import { paramsOf, refOf } from './kinds';
 import { isAuthored } from './markers';
 import type { Subject } from './overview';
@@ -24,7 +24,7 @@ const PAUSE_MS = 2000;
 export const causeLabel = ({ certainty }: Diagnosis) => (certainty === 'recorded' ? 'Cause' : 'Likely cause');
 
 export const describeChange = ({ author, type, object }: Change) =>
-  safe(`${author} ${type} ${object.kind} ${object.name}`);
+  safe(`${shownName(author)} ${type} ${object.kind} ${object.name}`);
 
 /** Reads the first MAX_CAUSES diagnoses in turn, starting after `restMs`. Those of the past are read only once. */
 export function useCauses(all: Asked[], restMs = 0): { causes: Causes; failed: boolean } {

@@ -1,6 +1,7 @@
 // Changes by people and programs, from the markers of /timeline. Unlike /events, that route doesn't scan the history.
 
 import { getEvents, getHistory, token } from './api';
+import { shownName } from './format';
 import type { Subject } from './overview';
 import type { HistoryEvent } from './types';
 
@@ -41,7 +42,7 @@ export function eventOf({ revision, time, author, type, object, byPerson = true 
 }
 
 export function describe({ author, type, object }: Marker): string {
-  return `${author} ${VERBS[type]} ${object.kind.toLowerCase()}/${object.name}`;
+  return `${shownName(author)} ${VERBS[type]} ${object.kind.toLowerCase()}/${object.name}`;
 }
 
 /** Returns the change before or after a revision. Without a revision, the change before is the latest. */

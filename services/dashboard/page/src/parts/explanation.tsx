@@ -1,7 +1,7 @@
 import './explanation.css';
 import { Fragment, type ReactNode } from 'react';
 import { causeLabel } from '../core/causes';
-import { asSentence, count, formatValue, safe, sentence, withoutColours } from '../core/format';
+import { asSentence, count, formatValue, safe, sentence, shownName, withoutColours } from '../core/format';
 import { paramsOf } from '../core/kinds';
 import { PHRASE } from '../core/phrases';
 import { isDown, reasonWords } from '../core/problem';
@@ -68,7 +68,7 @@ function ChangeOf({ change, home }: { change: Change; home: string }) {
   return (
     <>
       <p>
-        <strong>{safe(change.author)}</strong> {change.type}{' '}
+        <strong>{safe(shownName(change.author))}</strong> {change.type}{' '}
         <ObjectLink object={change.object} withNamespace={change.object.namespace !== home} />{' '}
         <span className="muted">
           at <Time time={change.time} />
@@ -95,7 +95,7 @@ function triggerText({ author, type, object, changes }: Change): string {
   let what = `${type === 'deleted' ? 'deletion' : 'change'} of ${object.kind} ${object.name}`;
   if (changes.some((change) => change.path.endsWith('/restartedAt]'))) what = 'restart';
   if (replicas !== undefined) what = `scaling to ${formatValue(replicas)}`;
-  return `It took effect with ${author}'s ${what}.`;
+  return `It took effect with ${shownName(author)}'s ${what}.`;
 }
 
 function Cause({ diagnosis }: { diagnosis: Diagnosis }) {
@@ -132,7 +132,10 @@ function OtherChanges({ diagnosis: { otherChanges, cause, subject }, resolved }:
           <ChangeOf change={change} home={subject.namespace} />
           {change.undo && !resolved ? (
             <p className="explanation-undo">
-              <UndoButton revision={change.undo} what={`${change.author}'s change to ${change.object.name}`} />
+              <UndoButton
+                revision={change.undo}
+                what={`${shownName(change.author)}'s change to ${change.object.name}`}
+              />
               <code className="muted">kubus undo {change.undo}</code>
             </p>
           ) : null}
@@ -283,7 +286,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
         {reversal && (
           <Fact label="Reverted">
             <p>
-              by <strong>{safe(reversal.author)}</strong> at <Time time={reversal.time} />
+              by <strong>{safe(shownName(reversal.author))}</strong> at <Time time={reversal.time} />
             </p>
           </Fact>
         )}

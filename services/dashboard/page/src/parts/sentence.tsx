@@ -1,17 +1,17 @@
-import { safe } from '../core/format';
+import { safe, shownName } from '../core/format';
 import { VERBS } from '../core/markers';
 import { PHRASE } from '../core/phrases';
 import type { HistoryEvent } from '../core/types';
 
 export function sentenceOf(event: HistoryEvent): string {
   const kind = event.kind?.toLowerCase() ?? event.resource;
-  return safe(event.sentence ?? `${event.author} ${VERBS[event.type]} ${kind}/${event.name}`);
+  return safe(event.sentence ?? `${shownName(event.author)} ${VERBS[event.type]} ${kind}/${event.name}`);
 }
 
 /** The server's sentence for an event, with a person's name and the object's name emphasized. `brief` omits its fields. */
 export function Sentence({ event, brief }: { event: HistoryEvent; brief?: boolean }) {
   const text = sentenceOf(event);
-  const author = text.startsWith(`${safe(event.author)} `) ? safe(event.author) : '';
+  const author = text.startsWith(`${safe(shownName(event.author))} `) ? safe(shownName(event.author)) : '';
   const rest = text.slice(author.length);
   const [, before = rest, word] = /^([^/]*\/)([^\s]*[^\s:,])/.exec(rest) ?? [];
   // Names of some kinds can have spaces.

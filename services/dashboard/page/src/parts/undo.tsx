@@ -1,7 +1,7 @@
 import './explanation.css';
 import { type ReactNode, useState } from 'react';
 import { type ApiError, getEvents, postJson, toApiError } from '../core/api';
-import { count, safe, shortPath } from '../core/format';
+import { count, safe, shortPath, shownName } from '../core/format';
 import { connection } from '../core/live';
 import { useMoment } from '../core/moment';
 import { PHRASE } from '../core/phrases';
@@ -279,11 +279,11 @@ async function readPreview(revision: number, signal: AbortSignal): Promise<{ pla
 
 function titleOf(revision: number, plan?: Plan, event?: HistoryEvent): string {
   if (!plan) return `Undo revision ${revision}`;
-  if (coversSeveral(plan)) return safe(`Undo ${plan.author}'s entire command`);
+  if (coversSeveral(plan)) return safe(`Undo ${shownName(plan.author)}'s entire command`);
   const what = event && { added: 'creation of', modified: 'change to', deleted: 'deletion of' }[event.type];
   // One command may have changed several objects.
   const object = event && plan.steps.length === 1 ? `${what} ${event.name}` : 'change';
-  return safe(`Undo ${plan.author}'s ${object}`);
+  return safe(`Undo ${shownName(plan.author)}'s ${object}`);
 }
 
 function confirmationOf(plan: Plan, restarts: boolean): string {

@@ -138,12 +138,6 @@ export function AccountDialog() {
           You act as <strong>{safe(who?.username ?? 'an unknown user')}</strong>, by{' '}
           {gateway ? "this browser's login" : 'the kubeconfig of kubus ui'}.
         </p>
-        {who?.username === 'kubus-admin' && (
-          <p className="muted">
-            Changes that you make here or with kubectl appear under this name. Those made with kubus on the server
-            appear as <strong>admin</strong>.
-          </p>
-        )}
         {who?.groups && <p className="muted">Groups: {safe(who.groups.join(', '))}</p>}
         {!everywhere && <p className="muted">Namespaces that you may read: {safe(namespaces.join(', ')) || 'none'}</p>}
       </div>

@@ -1,6 +1,6 @@
 import './event_detail.css';
 import { type ReactNode, useEffect, useRef, useState } from 'react';
-import { count, formatDuration, safe, toMs } from '../core/format';
+import { count, formatDuration, safe, shownName, toMs } from '../core/format';
 import { isOld } from '../core/live';
 import { goTo, useMoment } from '../core/moment';
 import { PHRASE } from '../core/phrases';
@@ -43,11 +43,11 @@ export function useTrace(revision: number | undefined): Query<Trace> {
   return query;
 }
 
-/** The start of an author's name: one letter would confuse ann and admin. */
+/** The start of an author's name: one letter would confuse ann and alex. */
 export function Avatar({ name, program }: { name: string; program?: boolean }) {
   return (
     <span className={program ? 'event-avatar program' : 'event-avatar'} aria-hidden="true">
-      {safe([...(program ? name.replace(/^.*[:/ ]/, '') : name)].slice(0, 2).join('') || '?')}
+      {safe([...(program ? name.replace(/^.*[:/ ]/, '') : shownName(name))].slice(0, 2).join('') || '?')}
     </span>
   );
 }

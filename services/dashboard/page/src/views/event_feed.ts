@@ -1,4 +1,5 @@
 import { type ApiError, type Page, type Params, toApiError } from '../core/api';
+import { shownName } from '../core/format';
 import { Store } from '../core/store';
 import type { HistoryEvent } from '../core/types';
 
@@ -37,9 +38,9 @@ export function matches(event: HistoryEvent, filter: Filter): boolean {
   const home = event.resource === 'namespaces' && !event.group ? event.name : event.namespace;
   if (namespace && home !== namespace && (home || !kind)) return false;
   if (kind && kind !== (event.group ? `${event.resource}.${event.group}` : event.resource)) return false;
-  if (actor && actor !== event.actor && actor !== event.user) return false;
+  if (actor && actor !== event.actor && actor !== (event.user ?? shownName(event.actor))) return false;
   if (!search) return true;
-  const text = `${event.sentence} ${event.namespace} ${event.author}`.toLowerCase();
+  const text = `${event.sentence} ${event.namespace} ${shownName(event.author)}`.toLowerCase();
   return search
     .toLowerCase()
     .split(' ')

@@ -1,7 +1,7 @@
 import './events.css';
 import { type KeyboardEvent, useEffect, useMemo, useRef, useState } from 'react';
 import { readPage } from '../core/api';
-import { count, formatNumber, safe } from '../core/format';
+import { count, formatNumber, safe, shownName } from '../core/format';
 import { useLiveEvents } from '../core/live';
 import { goTo, useMoment } from '../core/moment';
 import { isProblem, useRead } from '../core/query';
@@ -91,7 +91,9 @@ function AuthorSelect({ feed }: { feed: Feed }) {
   const [seen, setSeen] = useState<string[]>([]);
   const collect = () => {
     const events = feed.state.get().events ?? [];
-    setSeen([...new Set([...seen, ...events.map((event) => event.user ?? event.actor)])].sort().slice(0, 200));
+    setSeen(
+      [...new Set([...seen, ...events.map((event) => event.user ?? shownName(event.actor))])].sort().slice(0, 200),
+    );
   };
   return (
     <select

@@ -1,5 +1,5 @@
 import { useMemo } from 'react';
-import { safe } from '../core/format';
+import { safe, shownName } from '../core/format';
 import { findKind, isRoute, paramsOf } from '../core/kinds';
 import { goTo, revisionOf, useMoment } from '../core/moment';
 import { useQuery, useRead } from '../core/query';
@@ -76,12 +76,12 @@ function Absence({ deletion, creation }: Absent) {
     <Empty icon="clock" title={deletion ? 'This object was deleted' : "This object doesn't exist yet"}>
       {deletion && (
         <p>
-          {safe(deletion.author)} deleted it at <Time time={deletion.time} />.
+          {safe(shownName(deletion.author))} deleted it at <Time time={deletion.time} />.
         </p>
       )}
       {creation && (
         <p>
-          {safe(creation.author)} creates it {deletion && 'again '}at <Time time={creation.time} />.
+          {safe(shownName(creation.author))} creates it {deletion && 'again '}at <Time time={creation.time} />.
         </p>
       )}
       <div className="toolbar object-choices">

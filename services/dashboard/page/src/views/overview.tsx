@@ -2,7 +2,7 @@ import './overview.css';
 import { useCallback, useEffect, useLayoutEffect, useState } from 'react';
 import { getHistory } from '../core/api';
 import { type Causes, useCauses } from '../core/causes';
-import { count, formatNumber, safe } from '../core/format';
+import { count, formatNumber, safe, shownName } from '../core/format';
 import { paramsOf, refOf } from '../core/kinds';
 import { describe, forgetEvents, knownEvent, type Marker, readEvent } from '../core/markers';
 import { useMoment } from '../core/moment';
@@ -262,11 +262,11 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
   const several = useHasSiblings(event);
   const secret = object.resource === 'secrets' && change.type === 'modified';
   // Other verbs, such as "scaled", say it all.
-  const fields = event?.sentence?.startsWith(`${author} ${PHRASE.changed} `) ? event.changes : undefined;
+  const fields = event?.sentence?.startsWith(`${shownName(author)} ${PHRASE.changed} `) ? event.changes : undefined;
   return (
     <li className="overview-change">
       <span className="overview-avatar" aria-hidden="true">
-        {safe([...author][0] ?? '')}
+        {safe([...shownName(author)][0] ?? '')}
       </span>
       <div className="grow">
         <Link to={['timeline']} params={{ marker: revision }} className="overview-sentence" title="Show what followed">
@@ -288,7 +288,7 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
       <UndoButton
         revision={revision}
         all={several}
-        what={several ? `${author}'s entire command` : `${author}'s change to ${object.name}`}
+        what={several ? `${shownName(author)}'s entire command` : `${shownName(author)}'s change to ${object.name}`}
       />
     </li>
   );

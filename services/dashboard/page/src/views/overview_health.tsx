@@ -1,5 +1,5 @@
 import { type Causes, causeLabel, describeChange } from '../core/causes';
-import { count, formatNumber, safe } from '../core/format';
+import { count, formatNumber, safe, shownName } from '../core/format';
 import type { Counts, Group, Member, Overview } from '../core/overview';
 import { reasonWords } from '../core/problem';
 import { setParams, useParam } from '../core/router';
@@ -66,7 +66,7 @@ function WorkloadRow({ workload, diagnosis }: { workload: Member; diagnosis?: Di
             title={describeChange(diagnosis.cause)}
           >
             <span className="badge cause">{causeLabel(diagnosis)}</span>{' '}
-            {safe(`${diagnosis.cause.author} ${diagnosis.cause.type} ${diagnosis.cause.object.name}`)}
+            {safe(`${shownName(diagnosis.cause.author)} ${diagnosis.cause.type} ${diagnosis.cause.object.name}`)}
           </Link>
         )}
       </span>

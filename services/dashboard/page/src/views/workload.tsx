@@ -1,5 +1,5 @@
 import { useRef } from 'react';
-import { count, formatNumber, safe } from '../core/format';
+import { count, formatNumber, safe, shownName } from '../core/format';
 import { isCustom, kinds, paramsOf, refOf } from '../core/kinds';
 import { goTo, useMoment } from '../core/moment';
 import { useQuery } from '../core/query';
@@ -98,12 +98,12 @@ export function Absent({ graph }: { graph: Graph }) {
       <Empty icon="clock" title={title}>
         {deleted && (
           <p>
-            {safe(deleted.author)} deleted it at <Time time={deleted.time} />.
+            {safe(shownName(deleted.author))} deleted it at <Time time={deleted.time} />.
           </p>
         )}
         {created && (
           <p>
-            {safe(created.author)} created it {deleted && 'again'} at <Time time={created.time} />.
+            {safe(shownName(created.author))} created it {deleted && 'again'} at <Time time={created.time} />.
           </p>
         )}
         {!deleted && !created && <p>The history has no record of it.</p>}

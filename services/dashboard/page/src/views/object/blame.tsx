@@ -1,5 +1,5 @@
 import { useMemo } from 'react';
-import { safe } from '../../core/format';
+import { safe, shownName } from '../../core/format';
 import { setParams } from '../../core/router';
 import { Icon } from '../../parts/icon';
 import { Age } from '../../parts/text';
@@ -12,11 +12,11 @@ function Author({ origin }: { origin: Origin }) {
     <button
       type="button"
       className={origin.byPerson ? 'object-author person' : 'object-author'}
-      title={`Show this change by ${safe(origin.author)} (revision ${origin.revision})`}
+      title={`Show this change by ${safe(shownName(origin.author))} (revision ${origin.revision})`}
       onClick={() => setParams({ change: origin.revision, tab: 'change' }, { push: true })}
     >
       {origin.byPerson && !origin.mutatedBy && <Icon name="person" size={12} />}
-      <span className="clip grow">{safe(origin.mutatedBy ?? origin.author)}</span>
+      <span className="clip grow">{safe(origin.mutatedBy ?? shownName(origin.author))}</span>
       <Age time={origin.time} />
     </button>
   );
@@ -43,7 +43,7 @@ export function Blame({ found, lines }: { found: Existing; lines: Line[] }) {
     <>
       {newest && rows.length <= MAX_DRAWN_LINES && (
         <p className="object-bar muted">
-          The lines that {safe(newest.author)} set <Age time={newest.time} ago /> are highlighted.{' '}
+          The lines that {safe(shownName(newest.author))} set <Age time={newest.time} ago /> are highlighted.{' '}
           <button type="button" className="link" onClick={jump}>
             Jump to them
           </button>

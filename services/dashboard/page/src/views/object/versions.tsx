@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { count, safe } from '../../core/format';
+import { count, safe, shownName } from '../../core/format';
 import { useMoment } from '../../core/moment';
 import { useRead } from '../../core/query';
 import { setParams } from '../../core/router';
@@ -16,7 +16,8 @@ const PAGE = 100;
 
 export function VersionSummary({ version }: { version: HistoryEvent }) {
   const text = withoutName(sentenceOf(version), safe(version.name));
-  const person = version.byPerson && text.startsWith(safe(version.author)) ? safe(version.author) : '';
+  const person =
+    version.byPerson && text.startsWith(safe(shownName(version.author))) ? safe(shownName(version.author)) : '';
   return (
     <span className="object-deed">
       <strong>{person}</strong>

@@ -1,7 +1,7 @@
 // The panels that come from the history: the rollout, recent changes and the output of failed containers.
 
 import { useState } from 'react';
-import { count, formatNumber, safe, withoutColours } from '../../core/format';
+import { count, formatNumber, safe, shownName, withoutColours } from '../../core/format';
 import { isOld } from '../../core/live';
 import { goTo } from '../../core/moment';
 import { Icon } from '../../parts/icon';
@@ -85,7 +85,7 @@ function Revision({ revision: one }: { revision: RolloutRevision }) {
           </code>
         ))}
         <span className="muted">
-          {one.started && `${safe(one.started.author)}, `}
+          {one.started && `${safe(shownName(one.started.author))}, `}
           {one.started ? <MomentButton {...one.started} /> : <Age time={one.created} ago />}
         </span>
       </div>
