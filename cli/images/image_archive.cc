@@ -45,7 +45,7 @@ Result<ImageFiles> saved_image(const std::string& root, const json::value& entry
   for (size_t i = 0; i < names.size(); ++i) {
     std::string path = unpacked_file(root, bare_text(names[i]));
     if (path.empty())
-      return Error(Code::kBadRequest, "the archive lacks " + printable(bare_text(names[i])));
+      return Error(Code::kBadRequest, "the image file lacks " + printable(bare_text(names[i])));
     bool is_layer = i + 1 < names.size();
     std::string compression = compression_of_layer(path), digest;
     // The cluster verifies what it receives, so a digest that the archive states isn't computed.

@@ -8,7 +8,7 @@ namespace kubus::cli::verb_bridge {
 namespace {
 
 void declare(Options* options) {
-  options->text("config", "FILE", "Routes, a YAML file").require();
+  options->text("config", "FILE", "The rules of the bridge, a YAML file").require();
   options->flag("check", "Only check the config");
 }
 

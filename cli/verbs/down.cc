@@ -21,7 +21,7 @@ extern const Verb kVerb{
     .summary = "Stop the cluster and its Pods; its data stays",
     .usage = {"down [options]"},
     .details =
-        "All Pods get their preStop hooks, SIGTERM and their grace periods at the same time, while "
+        "Pods get their preStop hooks, SIGTERM and their grace periods, critical ones last, while "
         "the cluster still runs. After the next `kubus up` their containers run again, whatever "
         "their restart policy.",
     .examples = {{"kubus down"}, {"kubus down --force"}, {"kubus down --state /srv/test"}},

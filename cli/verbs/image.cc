@@ -406,7 +406,7 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "image",
     .group = VerbGroup::kContainers,
-    .summary = "Import images from archives, for all nodes of the cluster",
+    .summary = "Import image files, for all nodes of the cluster",
     .usage = {"image import FILE… [-n NAMESPACE]", "image import --cli",
               "image list [-n NAMESPACE]", "image remove NAME… [--force]"},
     .details =

@@ -163,7 +163,7 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "logs",
     .group = VerbGroup::kContainers,
-    .summary = "Print the logs of a container, or the access log of a route",
+    .summary = "Print the logs of a container, or the access log of an Ingress",
     .usage = {"logs POD|KIND/NAME [options]", "logs -l SELECTOR [options]",
               "logs --unmatched [options]"},
     .examples = {{"kubus logs -f web"},

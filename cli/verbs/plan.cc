@@ -287,8 +287,9 @@ extern const Verb kVerb{
         "need the permissions for the change itself; for `lose`, those for a drain.\n\n"
         "It takes the options of `kubus apply`. With --guard it also rehearses the guard's "
         "restarts, but watches and reverts nothing.\n\n"
-        "Exits with 3 if a Problem would or may open and last or get worse, a route would stop "
-        "working, a workload's next Pod would be refused or a drain would be blocked. Exits with 1 "
+        "Exits with 3 if a Problem would or may open and last or get worse, an Ingress or "
+        "HTTPRoute would stop working, a workload's next Pod would be refused or a drain would be "
+        "blocked. Exits with 1 "
         "if the change would be refused or the plan fails.",
     .examples = {{"kubus plan -f shop/"},
                  {"kubus plan -f compose.yaml", "rehearse `kubus compose up`"},

@@ -25,7 +25,7 @@ void declare(Options* options) {
   options->flag("partial", "With --claim: if some files can't be restored, take the others");
   options->flag("trial", "Run the backup as a trial, which has no effect outside itself");
   options->list("allow", "RANGE", "With --trial: IPv4 addresses outside that Pods may reach");
-  options->list("image", "FILE", "With --trial: import this archive of images");
+  options->list("image", "FILE", "With --trial: import this image file");
 }
 
 }  // namespace

@@ -118,7 +118,7 @@ extern const Verb kVerb{
     .summary = "Collect logs, settings and recent history in a file, without credentials",
     .usage = {"support-bundle FILE"},
     .details =
-        "The file is a compressed tar archive with the report of `kubus doctor`, the settings "
+        "The file is a compressed tar file with the report of `kubus doctor`, the settings "
         "and logs of this machine's components and, if the control plane runs here, all objects "
         "and the last 20,000 changes, masked as by `kubus export --redact`.",
     .examples =

@@ -198,7 +198,7 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "top",
     .group = VerbGroup::kNodes,
-    .summary = "Show the usage of nodes or Pods, or the requests of routes",
+    .summary = "Show the usage of nodes or Pods, or the requests of Ingresses",
     .usage = {"top nodes|pods|ingresses|httproutes [NAME…] [options]"},
     .examples = {{"kubus top nodes"},
                  {"kubus top pods -A"},

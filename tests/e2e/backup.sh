@@ -69,7 +69,7 @@ refuse "kubus down" kubus restore "$work/x.kubus" --replace
 down
 refuse "has a state" kubus restore "$work/x.kubus"
 refuse "is after its last" kubus restore "$work/x.kubus" --to 999999 --replace
-refuse "is not an archive" kubus restore "$0" --replace
+refuse "is neither a backup nor an export" kubus restore "$0" --replace
 head -c $(($(stat -c %s "$work/x.kubus") / 2)) "$work/x.kubus" >"$work/cut.kubus"
 refuse "$work/cut.kubus" kubus restore "$work/cut.kubus" --replace
 cp "$work/x.kubus" "$work/altered.kubus"

@@ -102,7 +102,7 @@ say "an archive can't name files outside itself"
 ln -s "$PWD/Dockerfile" layer.tar
 echo '[{"Config": "manifest.json", "Layers": ["layer.tar"]}]' >manifest.json
 tar -cf ../bad.tar manifest.json layer.tar
-refuse "the archive lacks layer.tar" ann image import ../bad.tar
+refuse "the image file lacks layer.tar" ann image import ../bad.tar
 tar -cf ../bad.tar Dockerfile
 refuse "neither an OCI layout" ann image import ../bad.tar
 

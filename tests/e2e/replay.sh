@@ -59,7 +59,7 @@ diff <(kubus events -o line --file "$work/late.kubus") \
 refuse "compacted" kubus get cm a --at "$long_ago" --file "$work/late.kubus"
 head -c $(($(stat -c %s "$work/x.kubus") / 2)) "$work/x.kubus" >"$work/cut.kubus"
 refuse "truncated" kubus get cm --file "$work/cut.kubus"
-refuse "is not an archive" kubus get cm --file "$0"
+refuse "is neither a backup nor an export" kubus get cm --file "$0"
 refuse "cannot read" kubus get cm --file "$work/none.kubus"
 [[ -z $(find "$work" -maxdepth 1 -name 'kubus-replay-*') ]] || { say "FAILED: directories are left"; exit 1; }
 

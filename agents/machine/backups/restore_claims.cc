@@ -227,7 +227,7 @@ Result<BackupManifest> fetch_manifest(const BackupDestination& destination,
   if (!file) {
     return Error(
         Code::kNotFound,
-        fmt::format("can't read {}, which `kubus backup --volumes` writes beside the archive",
+        fmt::format("can't read {}, which `kubus backup --volumes` writes beside the backup",
                     destination.path(name)));
   }
   auto manifest = parse_manifest(read_or_empty(*file));

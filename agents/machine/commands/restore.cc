@@ -162,7 +162,7 @@ Status check_name(const Layout& layout, const archive::FileHeader& header) {
   if (!config && config.error().code != Code::kNotFound) return config.error();
   if (config && config->name != header.cluster) {
     return Error(Code::kConflict, layout.dir + " belongs to cluster \"" + config->name +
-                                      "\", the archive to \"" + header.cluster + "\"");
+                                      "\", the backup to \"" + header.cluster + "\"");
   }
   return {};
 }
@@ -174,7 +174,7 @@ void print_next_steps(const Layout& layout, const archive::FileHeader& header,
     std::printf("start the cluster with `kubus up --name %s --state %s`\n", header.cluster.c_str(),
                 layout.dir.c_str());
     if (header.settings.empty())
-      std::printf("this archive has no settings: give `up` the options that the cluster had\n");
+      std::printf("this backup has no settings: give `up` the options that the cluster had\n");
   }
   // The file of a new machine is a copy, and that of a member may be from before an outage.
   if (is_new || is_replicated(layout)) {

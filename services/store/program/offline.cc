@@ -46,7 +46,7 @@ Status run_restore(const OptionValues& given) {
     std::printf("%s: %" PRIu64 " versions of them are empty now\n",
                 l.header.with_secrets
                     ? "no key decrypts some Secrets, Users or machines' credentials"
-                    : "the archive has no contents of Secrets",
+                    : "the export has no contents of Secrets",
                 l.left_out);
   }
   if (!l.lost.empty()) {
@@ -58,7 +58,7 @@ Status run_restore(const OptionValues& given) {
         "%s\n",
         kinds.c_str());
   }
-  if (l.header.redacted) std::printf("the archive is redacted: masked values stay masked\n");
+  if (l.header.redacted) std::printf("the export is redacted: masked values stay masked\n");
   return {};
 }
 

@@ -1,5 +1,6 @@
 // Decides when the requests of a route are clearly worse than in its recent past, and when they
-// have returned to it. docs/reference/requests.md states the method. Pure; times are Unix seconds.
+// have returned to it. services/controllers/problems/README.md states the method. Pure; times are
+// Unix seconds.
 #pragma once
 
 #include <map>

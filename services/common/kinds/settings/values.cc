@@ -46,7 +46,7 @@ Result<PortRange> parse_port_range(std::string_view text) {
   return out;
 }
 
-// The table of ports in docs/reference/operations.md, with room for "the next free one".
+// The ports of docs/concepts/ports.md and the local ones, with room for "the next free one".
 bool is_known_port(int64_t port) {
   constexpr PortRange kKnown[] = {
       {0, 1023}, {4222, 4253}, {6443, 6452}, {8472, 8472}, {10250, 10279}};

@@ -148,7 +148,7 @@ TEST_F(ArchiveFile, AMissingRevisionIsDetected) {
 
 TEST_F(ArchiveFile, OtherFilesAreRefused) {
   set_bytes("apiVersion: v1\nkind: Pod\n");
-  EXPECT_NE(read().find("is not an archive"), std::string::npos);
+  EXPECT_NE(read().find("is neither a backup nor an export"), std::string::npos);
   EXPECT_FALSE(FileReader::open(directory / "none"));
 }
 

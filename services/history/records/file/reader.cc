@@ -26,7 +26,7 @@ class Reader final : public FileReader {
     Buffer magic(sizeof(kMagic));
     Status read = get(magic.data(), magic.size());
     if (!read || std::memcmp(magic.data(), kMagic, sizeof(kMagic)) != 0)
-      return Error(Code::kInvalid, path_ + " is not an archive");
+      return Error(Code::kInvalid, path_ + " is neither a backup nor an export");
     digest_.add(magic);
     auto block = read_block();
     if (!block) return block.error();
@@ -106,8 +106,8 @@ class Reader final : public FileReader {
     uint16_t size = 0;
     if (!take_raw(&body, &format)) return bad("the header is too short");
     if (format == 0 || format > kFileFormat)
-      return bad("the archive has format " + std::to_string(format) +
-                 "; this program reads up to " + std::to_string(kFileFormat));
+      return bad("the file has format " + std::to_string(format) + "; this program reads up to " +
+                 std::to_string(kFileFormat));
     bool whole = take_raw(&body, &flags) && take_raw(&body, &base) && take_raw(&body, &to) &&
                  take_raw(&body, &from) && take_raw(&body, &header_.time_ns) &&
                  take_raw(&body, &header_.chain) && take_raw(&body, &size) && body.size() == size;
