@@ -13,6 +13,7 @@ from typing import TypeVar
 
 HERE = Path(__file__).resolve().parent
 DAY = 86400
+IN_OWN_NAMESPACES = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc"]
 T = TypeVar("T")
 
 
@@ -48,6 +49,12 @@ def cgroups(name: str) -> dict[Path, Path]:
     return found
 
 
+def remove_cgroups(name: str) -> None:
+    for top in cgroups(name).values():
+        for folder, _, _ in os.walk(top, topdown=False):
+            wait_for(f"{folder} isn't empty", lambda folder=folder: not os.rmdir(folder), 30)  # type: ignore[misc, func-returns-value]
+
+
 @dataclass
 class Result:
     code: int
@@ -56,6 +63,8 @@ class Result:
 
 
 class Lab:
+    command_seconds = 240
+
     def __init__(self, work: Path, programs: Path, days_behind: int, transcript: Path):
         self.work, self.programs, self.days_behind = work, programs, days_behind
         self.disk = work / "disk"  # on each machine, its own disk
@@ -87,6 +96,11 @@ class Lab:
         # The library's variant without a lock is safe for threads as long as it reads the offset only once.
         return {"LD_PRELOAD": f"{deadlines} {glob.glob('/usr/lib/*/faketime/libfaketime.so.1')[0]}", "FAKETIME": f"-{self.days_behind}d", "FAKETIME_CACHE_DURATION": "1000000",
                 "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}
+
+    def variables(self) -> dict[str, object]:
+        """Returns the entire environment of a command on a machine."""
+        return {"PATH": f"{self.programs}:{os.environ['PATH']}", "HOME": self.disk, "KUBUS_STATE": self.disk / "state",
+                "KUBECONFIG": self.disk / "state/kubeconfig", "KUBUS_SERVICE": "off", **self.clock_variables()}
 
     def note(self, text: str) -> None:
         self.transcript.write(f"[{time.monotonic() - self.began:6.1f}] {text.rstrip()}\n")
@@ -132,15 +146,13 @@ class Machine:
     def run(self, *words: object, check: bool = True, stdin: str = "", quiet: bool = False) -> Result:
         """Runs a command on the machine. `quiet` omits it from the transcript, for commands that only poll."""
         lab, command = self.lab, [str(word) for word in words]
-        variables = {"PATH": f"{lab.programs}:{os.environ['PATH']}", "HOME": lab.disk, "KUBUS_STATE": lab.disk / "state",
-                     "KUBECONFIG": lab.disk / "state/kubeconfig", "KUBUS_SERVICE": "off", **lab.clock_variables()}
         title = f"{self.name}$ {' '.join(command)}"
         if not quiet:
             lab.note(title)
         # Files, because a daemon that inherits a pipe would keep it open.
         with tempfile.TemporaryFile("w+", errors="replace") as out, tempfile.TemporaryFile("w+", errors="replace") as err:
             code = subprocess.run(["nsenter", "--target", str(self.init), "--net", "--mount", "--uts", "--ipc", "--pid", "timeout", "--foreground",
-                                   "--kill-after=10", "240", "env", "-i", *(f"{key}={value}" for key, value in variables.items()), *command],
+                                   "--kill-after=10", str(lab.command_seconds), "env", "-i", *(f"{key}={value}" for key, value in lab.variables().items()), *command],
                                   input=stdin, text=True, stdout=out, stderr=err).returncode
             out.seek(0)
             err.seek(0)

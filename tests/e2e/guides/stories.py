@@ -1,0 +1,211 @@
+"""The stories in which the guides run. Each does only what a page says in prose, and checks the outcome from outside."""
+import os
+import shutil
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from lab import Machine, host, wait_for
+from page import Page
+from world import HERE, ROOT, World, check, copy, sh
+
+NOTES = "https://notes.example.com"
+STATE = ".kubus/default"
+
+
+def tutorial(w: World) -> None:
+    m1 = w.install(w.machine())
+    sh(m1, "kubus up")
+    with Page("start/tutorial", w.named) as page:
+        page.through(3)
+        wait_for("no Problem opens", lambda: "Crashing" in sh(m1, "kubus get problems -A"))
+        page.through(7)
+        check("80B0" not in sh(m1, "kubus get configmap/api-config -n tutorial -o yaml"), "the mistake stays")
+        page.through(8)
+    w.check_rest(m1)
+
+
+def pipeline(w: World) -> None:
+    m1, runner = w.install(w.machine()), w.install(w.machine("runner"))
+    sh(m1, "kubus up")
+    with Page("guides/pipeline", w.named) as page:
+        page.through(1)
+        copy(m1, "ci.yaml", runner)
+        page.through(4)
+        good = sh(m1, spec := "kubus get deployment/shop -n shop -o jsonpath={.spec}")
+        check('"replicas":2' in good, "the good release isn't in force")
+        page.through(6)
+    check(sh(m1, spec) == good, "a bad release is in force")
+    w.check_rest(m1)
+
+
+def deploy(w: World) -> None:
+    m1, laptop = w.machine(), w.machine("laptop")
+    w.point("notes.example.com", m1.address)
+    with Page("start/install", w.named) as page:
+        page.through(2)
+    with Page("guides/deploy", w.named) as page:
+        page.through(1)
+        copy(m1, "ann.yaml", laptop)
+        page.through(3)
+        w.fetch(NOTES, b"text=first")
+        with w.visitors(NOTES) as failures:
+            page.through(4)
+            w.await_page(NOTES, "<h1>Our notes")
+            page.through(5)
+            w.await_page(NOTES, "<h1>Notes")
+            check(not failures, f"a release or its undo has failed requests: {failures}")
+            page.through(6)
+    w.await_page(NOTES, "<li>first")
+    w.check_rest(m1)
+
+
+def production(w: World) -> list[Machine]:
+    """Returns m1 to m6. The first three are the cluster, with the database on m2 and the note "saved" in the backups."""
+    machines = [w.machine() for _ in range(6)]
+    m1, m2, laptop = machines[0], machines[1], w.machine("laptop")
+    w.point("notes.example.com", "10.77.0.100")
+    with Page("guides/production", w.named) as page:
+        check(page.through(3).count("follower") == 2, "the control plane lacks members")
+        copy(m1, "ann.yaml", laptop)
+        sh(m1, "kubus cordon m1 m3")
+        release = Page("guides/deploy", w.named)
+        release.waiting = [block for block in release.waiting if block.step >= 2]
+        release.through(3)
+        sh(m1, "kubus uncordon m1 m3")
+        w.fetch(NOTES, b"text=saved")
+        w.configure_rclone(m1, m2)
+        page.through(6)
+    return machines
+
+
+def replacement(w: World) -> None:
+    m1, m2, _, m4, *_ = production(w)
+    w.install(m4)
+    backups = sorted(w.nas.rglob("*.kubus"))
+    with Page("guides/restore-drill", w.named) as page:
+        page.through(2)
+        check(" saved\n" in page.through(3), "the trial lacks the note")
+        page.through(4)
+    check(sorted(w.nas.rglob("*.kubus")) == backups, "the drill has changed the backups")
+    with Page("guides/replace-a-machine", w.named) as page:
+        page.through(1)
+        page.next_block()
+        w.fetch(NOTES, b"text=unsaved")
+        check("only copy" not in page.through(2), "files stay on m2")
+        page.through(3)
+        m2.destroy()
+        w.configure_rclone(m4)
+        page.through(4)
+    w.await_page(NOTES, "<li>unsaved")
+    w.check_rest(m1)
+
+
+def death(w: World) -> None:
+    m1, m2, *_ = production(w)
+    m2.destroy()
+    wait_for("the chat has no alert", lambda: "node/m2" in (w.work / "internet/requests.log").read_text(), 180)
+    with Page("guides/dead-machine", w.named) as page:
+        page.through(3)
+    w.await_page(NOTES, "<li>saved")
+    w.check_rest(m1)
+
+
+def leak(w: World, m1: Machine, *others: Machine) -> None:
+    laptop = w.install(w.named["laptop"])
+    copy(m1, f"{STATE}/kubeconfig", laptop, "stolen.yaml")
+    sh(laptop, "export KUBECONFIG=stolen.yaml; kubus user create intruder --role cluster-admin >user.yaml; kubectl create token default >account")
+    sh(m1, "kubus token create")
+    # The thief doesn't verify the server, so only the cluster's refusal counts.
+    attempts = [f"kubectl auth whoami --insecure-skip-tls-verify --kubeconfig {credential} 2>&1 || true"
+                for credential in ("stolen.yaml", "user.yaml", "user.yaml --token $(cat account)")]
+    check(all("Username" in sh(laptop, attempt) for attempt in attempts), "the thief has no access to lose")
+    with Page("guides/after-a-leak", w.named) as page, w.visitors(NOTES) as failures:
+        check("users.kubus.io/intruder" in page.through(2), "the audit lacks the thief's user")
+        page.next_block()
+        for member in others:
+            for file in ("routes-ca.crt", "routes-ca.key"):
+                copy(m1, f"{STATE}/pki/{file}", member)
+        page.through(4)
+        copy(m1, f"{STATE}/pki/ca.crt", laptop, "ca.crt")
+        page.through(6)
+    w.note(f"failed requests: {failures}")
+    check(all("You must be logged in" in sh(laptop, attempt) for attempt in attempts), "the thief still has access")
+    check("bootstrap-token" not in sh(m1, "kubus get secrets -n kube-system"), "a machine can still join")
+
+
+def disaster(w: World) -> None:
+    """The restore follows a leak, so it needs the keys that were replaced."""
+    *old, m4, m5, _ = production(w)
+    leak(w, *old)
+    for machine in old:
+        machine.destroy()
+    with Page("guides/all-machines-lost", w.named) as page:
+        page.through(4)
+        w.await_page(NOTES, "<li>saved")
+        copy(m4, ".config/rclone/rclone.conf", m5)
+        page.through(5)
+    sh(w.named["laptop"], "kubectl --kubeconfig ann.yaml get pods")
+    w.check_rest(m4)
+
+
+def offline(w: World) -> None:
+    m1, _ = w.machine(), w.machine("laptop")
+    sh(m1, "ip route delete default; ip route add unreachable 10.77.0.254; rm kubus-*")
+    with Page("guides/offline", w.named) as page:
+        page.through(4)
+    sh(m1, "test -s /opt/kubus/manual/index.html")
+    w.check_rest(m1)
+
+
+def start_old_cluster(w: World, machine: Machine) -> None:
+    for tool in ("etcd", "kubectl", "kubelet", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy"):
+        shutil.copy(shutil.which(tool) or tool, machine.disk / "usr/local/bin")
+    shutil.copytree(ROOT / "tests/bench", machine.disk / "root/tests/bench")
+    sh(machine, f"KUBUS_BIN={w.work}/build/bin python3 - {machine.address}", (HERE / "old_cluster.py").read_text())
+
+
+def move(w: World) -> None:
+    m1, m2 = w.install(w.machine()), w.machine()
+    sh(m1, "kubus up; kubus image import /opt/kubus/images/web.tar")
+    start_old_cluster(w, m2)
+    sh(m2, "kubectl --kubeconfig /etc/rancher/k3s/k3s.yaml apply -f -", (HERE / "old_shop.yaml").read_text())
+    w.await_page(f"http://{m2.address}:30080", "m2")
+    with Page("guides/move-from-k3s", w.named) as page:
+        page.next_block()
+        copy(m2, "old.yaml", m1)
+        page.through(3)
+        page.next_block()
+        copy(m2, "files.tar", m1)
+        page.through(5)
+    w.await_page(f"http://{m1.address}", "m2\nm1\n")
+    w.check_rest(m1)
+
+
+def upgrade(w: World) -> None:
+    os.mkdir(released := w.work / "released")
+    host("mount", "--bind", "-o", "ro", ROOT / "build/released-f0d876ce/build", released)
+    m1, m2 = w.machine(), w.machine()
+    (w.work / "tools/kubus").symlink_to(released / "bin/kubus")
+    sh(m1, f"kubus up; kubus image import {released}/images/web.tar")
+    sh(m2, sh(m1, "kubus token create"))
+    sh(m1, f"kubus apply -f {w.work}/examples/shop.yaml; kubus rollout status deployment/shop")
+    before = sh(m1, containers := "kubus get pods -o 'jsonpath={.items[*].status.containerStatuses[*].containerID}'")
+    w.await_page(url := f"http://{m2.address}:30080", "hello")
+    with Page("guides/upgrade", w.named) as page, w.visitors(url) as failures:
+        page.through(3)
+    check(not failures and sh(m1, containers) == before, f"the upgrade has disturbed the application: {failures}")
+    check("0.2.0" not in sh(m1, "kubus get nodes"), "a node isn't upgraded")
+    w.check_rest(m1)
+
+
+@dataclass
+class Story:
+    play: Callable[[World], None]
+    needs_archive: bool = True
+    needs_internet: bool = True
+
+
+STORIES = {story.play.__name__: story for story in (
+    Story(tutorial, needs_archive=False, needs_internet=False), Story(pipeline, needs_archive=False, needs_internet=False),
+    Story(deploy), Story(replacement), Story(death), Story(disaster), Story(offline),
+    Story(move, needs_internet=False), Story(upgrade, needs_internet=False))}
