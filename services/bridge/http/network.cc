@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <utility>
 
 #include "bus/machine_subjects.h"
 #include "schemas/bus/machines_generated.h"
@@ -268,9 +269,11 @@ void ClusterNetwork::on_machines(ByteView list) {
 }
 
 void ClusterNetwork::check_complete() {
-  if (!awaits_machines_ &&
-      std::ranges::all_of(informers_, [](const auto& each) { return each->synced(); }))
-    network_.set_complete();
+  if (awaits_machines_ ||
+      !std::ranges::all_of(informers_, [](const auto& each) { return each->synced(); }))
+    return;
+  network_.set_complete();
+  if (on_complete_) std::exchange(on_complete_, nullptr)();
 }
 
 }  // namespace kubus::bridge

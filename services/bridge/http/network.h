@@ -83,6 +83,8 @@ class ClusterNetwork {
   ClusterNetwork(bus::Ports ports, kit::Client& client, std::vector<ip::Range> allowed,
                  bool replicated);
   const Network& network() const { return network_; }
+  // Calls it once, when the Network becomes complete. Set it before the loop runs.
+  void on_complete(std::function<void()> callback) { on_complete_ = std::move(callback); }
 
  private:
   void on_machines(ByteView list);
@@ -91,6 +93,7 @@ class ClusterNetwork {
   std::vector<ip::Address> machines_;  // of a replicated control plane, which need not be Nodes
   Network network_;
   bool awaits_machines_;
+  std::function<void()> on_complete_;
   std::unique_ptr<bus::Subscription> lists_;
   std::vector<std::unique_ptr<kit::Informer>> informers_;
 };

@@ -33,13 +33,16 @@ int main(int argc, char** argv) {
   };
   bridge::SubscriptionsOptions options;
   options.source = program.values().text("source");
-  bridge::Subscriptions subscriptions(
-      host.ports(), client, bus::as_candidate(program, options),
-      [&](bridge::TargetContext context, const boost::json::value& target,
-          const bridge::SecretData& secret) {
-        context.http = http;
-        context.dashboard = program.values().text("dashboard");
-        return bridge::make_target(std::move(context), target, secret);
-      });
+  auto target_for = [&](bridge::TargetContext context, const boost::json::value& target,
+                        const bridge::SecretData& secret) {
+    context.http = http;
+    context.dashboard = program.values().text("dashboard");
+    return bridge::make_target(std::move(context), target, secret);
+  };
+  // An incomplete Network refuses each delivery, such as the sample of the first Subscription.
+  std::optional<bridge::Subscriptions> subscriptions;
+  network.on_complete([&] {
+    subscriptions.emplace(host.ports(), client, bus::as_candidate(program, options), target_for);
+  });
   return host.run();
 }
