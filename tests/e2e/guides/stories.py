@@ -1,5 +1,6 @@
 """The stories in which the guides run. Each does only what a page says in prose, and checks the outcome from outside."""
 import os
+import re
 import shutil
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -91,6 +92,7 @@ def replacement(w: World) -> None:
         page.through(1)
         page.next_block()
         w.fetch(NOTES, b"text=unsaved")
+        check("only copy" in sh(m1, "kubus why node/m2"), "the page's check for remaining files can't fail")
         check("only copy" not in page.through(2), "files stay on m2")
         page.through(3)
         m2.destroy()
@@ -119,17 +121,19 @@ def leak(w: World, m1: Machine, *others: Machine) -> None:
     attempts = [f"kubectl auth whoami --insecure-skip-tls-verify --kubeconfig {credential} 2>&1 || true"
                 for credential in ("stolen.yaml", "user.yaml", "user.yaml --token $(cat account)")]
     check(all("Username" in sh(laptop, attempt) for attempt in attempts), "the thief has no access to lose")
-    with Page("guides/after-a-leak", w.named) as page, w.visitors(NOTES) as failures:
+    with Page("guides/after-a-leak", w.named) as page:
         check("users.kubus.io/intruder" in page.through(2), "the audit lacks the thief's user")
         page.next_block()
         for member in others:
             for file in ("routes-ca.crt", "routes-ca.key"):
                 copy(m1, f"{STATE}/pki/{file}", member)
-        page.through(4)
+        page.through(3)
+        with w.visitors(NOTES) as failures:
+            page.through(4)
         copy(m1, f"{STATE}/pki/ca.crt", laptop, "ca.crt")
         page.through(6)
-    w.note(f"failed requests: {failures}")
-    check(all("You must be logged in" in sh(laptop, attempt) for attempt in attempts), "the thief still has access")
+    check(not failures, f"the new keys have disturbed the application: {failures}")
+    check(all(re.search("You must be logged in|remote error: tls", sh(laptop, attempt)) for attempt in attempts), "the thief still has access")
     check("bootstrap-token" not in sh(m1, "kubus get secrets -n kube-system"), "a machine can still join")
 
 
