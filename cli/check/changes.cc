@@ -16,7 +16,8 @@ namespace {
 
 // The administrator has one name on the bus, and another in the kubeconfig that Helm uses.
 bool is_by(const kit::EventView& event, const std::string& author) {
-  return has_author(event, bus::shown_name(author));
+  return has_author(event, author) ||
+         bus::shown_name(author_name(event)) == bus::shown_name(author);
 }
 
 bool touches(const kit::EventView& event, const std::string& field) {

@@ -158,7 +158,8 @@ AuditNotice notice_of(const wire::AccessRecord& r) {
                               shown_time(r.time()));
     return out;
   }
-  std::string_view who = text_of(r.on_behalf_of() ? r.on_behalf_of()->user() : r.actor());
+  std::string who =
+      r.on_behalf_of() ? string_of(r.on_behalf_of()->user()) : bus::shown_name(text_of(r.actor()));
   out.message =
       fmt::format("{} records of {} were dropped for lack of room, from {} to {}", r.count(),
                   who.empty()                       ? "accesses"

@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "bus/actors.h"
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
@@ -95,8 +96,8 @@ std::string actor_of(const kit::EventView& event) {
 }
 
 std::string short_line(const kit::EventView& event) {
-  std::string out =
-      verb_of(event->type()) + std::string(" ") + target_of(event) + " by " + actor_of(event);
+  std::string out = verb_of(event->type()) + std::string(" ") + target_of(event) + " by " +
+                    bus::shown_name(actor_of(event));
   std::string changed = changed_of(event.event());
   return changed.empty() ? out : out + "  " + changed;
 }

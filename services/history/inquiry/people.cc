@@ -125,9 +125,7 @@ std::string author_name(const kit::EventView& event) {
 }
 
 bool has_author(const kit::EventView& event, std::string_view name) {
-  if (name.empty()) return false;
-  std::string author = author_name(event);
-  return text_of(event->user()) == name || author == name || bus::shown_name(author) == name;
+  return !name.empty() && (text_of(event->user()) == name || author_name(event) == name);
 }
 
 std::string typed_name(const schema::KindInfo& kind, std::string_view name) {

@@ -37,7 +37,7 @@ std::string_view tool_name(GitOpsTool tool);
 // of it.
 std::string author_name(std::string_view actor, std::string_view user);
 std::string author_name(const kit::EventView& event);
-// Whether `name` is that name, its shown form, or the user's full name.
+// Whether `name` is that name, or the user's full name.
 bool has_author(const kit::EventView& event, std::string_view name);
 
 // Returns "deployment/shop", which the CLI and kubectl accept. The namespace isn't part of it.

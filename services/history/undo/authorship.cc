@@ -5,7 +5,6 @@
 
 #include <set>
 
-#include "bus/actors.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -29,7 +28,7 @@ Result<Events> changes_by(Source& source, const Authorship& asked, Notes* notes)
       // A view would keep its entire page in memory.
       found.push_back(*kit::EventView::from(Payload::copy_of(e.payload().view()), source.kinds()));
     } else if (others.size() < kMaxNamed) {
-      others.insert(bus::shown_name(author_name(e)));
+      others.insert(author_name(e));
     }
     if (found.size() <= kMaxChanges) return {};
     return Error(Code::kBadRequest,
