@@ -82,12 +82,12 @@ def production(w: World) -> list[Machine]:
 def replacement(w: World) -> None:
     m1, m2, _, m4, *_ = production(w)
     w.install(m4)
-    backups = sorted(w.nas.rglob("*.kubus"))
+    backups = w.stored_files()
     with Page("guides/restore-drill", w.named) as page:
         page.through(2)
         check(" saved\n" in page.through(3), "the trial lacks the note")
         page.through(4)
-    check(sorted(w.nas.rglob("*.kubus")) == backups, "the drill has changed the backups")
+    check(w.stored_files() == backups, "the drill has changed the backups")
     with Page("guides/replace-a-machine", w.named) as page:
         page.through(1)
         page.next_block()
@@ -198,7 +198,7 @@ def upgrade(w: World) -> None:
     with Page("guides/upgrade", w.named) as page, w.visitors(url) as failures:
         page.through(3)
     check(not failures and sh(m1, containers) == before, f"the upgrade has disturbed the application: {failures}")
-    check("0.2.0" not in sh(m1, "kubus get nodes"), "a node isn't upgraded")
+    check(sh(m1, "kubus get nodes").count(sh(m1, "kubus --version").split()[1]) == 2 and "0.2.0" not in sh(m1, "kubus --version"), "a node isn't upgraded")
     w.check_rest(m1)
 
 

@@ -63,6 +63,10 @@ class World(Lab):
         for machine in machines:
             sh(machine, f"rclone config create offsite alias remote={self.share}/offsite")
 
+    def stored_files(self) -> dict[Path, int]:
+        """Returns the time of the last change for each file of the remote `offsite`."""
+        return {path: path.stat().st_mtime_ns for path in self.nas.rglob("*") if path.is_file()}
+
     def point(self, name: str, address: str) -> None:
         with (self.work / "hosts").open("a") as hosts:
             hosts.write(f"{address} {name}\n")
