@@ -6,6 +6,7 @@
 #include <set>
 
 #include "agents/ingress/config/choices.h"
+#include "agents/ingress/config/closed_connections.h"
 #include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handling.h"
 #include "agents/ingress/requests/report.h"
@@ -25,6 +26,7 @@ constexpr const char* kNormalizedPathsOf = "@!";
 // As much as nginx takes by default; and room for the headers that haproxy adds.
 constexpr uint64_t kDefaultHeaderBytes = 32 << 10, kAddedHeaderBytes = 2 << 10;
 constexpr int kMaxProxies = 4;  // in a row
+constexpr std::chrono::seconds kResponseTimeout(60);
 
 constexpr const char* kGlobal = R"(  maxconn 20000
   no strict-limits
@@ -39,7 +41,7 @@ constexpr const char* kDefaults = R"(defaults
   timeout http-request 10s
   timeout http-keep-alive 60s
   timeout client 60s
-  timeout server 60s
+  timeout server {}s
   timeout queue 5s
   timeout tunnel 1h
   balance roundrobin
@@ -93,9 +95,10 @@ class Renderer {
     // With a user, haproxy's root is the empty directory.
     text += fmt::format(kRing, kMaxReportBytes, settings_.user.empty() ? kEmptyDirectory : ".",
                         kReportSocket);
-    text += kDefaults;
+    text += fmt::format(kDefaults, kResponseTimeout.count());
     text += frontends();
     text += kLastBackends;
+    text += kAnsweredConnections;
     text += redirect();
     text += render_guard_sections(model_);
     Slots blank;
@@ -112,6 +115,7 @@ class Renderer {
     std::string out = kGlobal;
     uint64_t buffer = std::max(model_.header_bytes, kDefaultHeaderBytes) + kAddedHeaderBytes;
     out += "  tune.bufsize " + std::to_string(buffer) + "\n";
+    out += "  lua-load-per-thread " + add_file(kClosedConnectionScript, ".lua") + "\n";
     if (needs_script(model_))
       out += "  lua-load-per-thread " + add_file(kGuardScript, ".lua") + "\n";
     out += std::string("  stats socket unix@") + kAdminSocket +
@@ -373,11 +377,16 @@ class Renderer {
 
   std::string backends(const Slots& slots) const {
     std::map<std::string, std::string> handling;
-    for (const auto& [backend, how] : model_.handling)
+    std::map<std::string, std::optional<std::chrono::milliseconds>> timeouts;
+    for (const auto& [backend, how] : model_.handling) {
       handling[proxy_name(backend)] = render_handling(proxy_name(backend), how, settings_);
+      timeouts[proxy_name(backend)] = how.timeout;
+    }
     std::string out;
     for (const auto& [backend, servers] : slots) {
-      out += "backend " + backend + "\n" + handling[backend];
+      out += "backend " + backend + "\n" +
+             render_closed_connections(timeouts[backend].value_or(kResponseTimeout)) +
+             handling[backend];
       handling.erase(backend);
       for (size_t i = 0; i < servers.size(); ++i) {
         const Endpoint& e = servers[i];

@@ -72,6 +72,13 @@ struct AnnotationsTest : testing::HaproxyTest {
   std::vector<Object> ingresses;
 };
 
+TEST_F(AnnotationsTest, APodThatClosesWithoutAResponseGives502AlsoToALaterRequest) {
+  serve();
+  // The server closes on /slow. The first request only makes it the client's second.
+  EXPECT_THAT(ask("/ HTTP/1.1\r\nHost: unknown.example\r\n\r\nGET /slow"),
+              AllOf(HasSubstr(" 404 "), HasSubstr(" 502 ")));
+}
+
 TEST_F(AnnotationsTest, SourceRangesHoldForEverySpellingOfAPath) {
   add("/admin", {{"whitelist-source-range", "192.0.2.0/24"}});
   add("/a b+c", {{"denylist-source-range", "127.0.0.1"}});
