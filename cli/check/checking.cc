@@ -167,7 +167,7 @@ class Check {
       say_once("  waiting: " + text);
     if (!due || *until_ - now() < kLookTime) return;
     reported_ = now();
-    say_once(fmt::format("  no harm so far; {} left",
+    say_once(fmt::format("  no verdict yet; {} left",
                          duration_text(std::chrono::round<seconds>(*until_ - now()))));
   }
 

@@ -192,7 +192,7 @@ class GuardFollower {
     bus::Duration left = began_ + std::chrono::seconds(times_.watch) - now();
     if (now() - reported_ < kGuardReportTime || left < std::chrono::seconds(2)) return;
     reported_ = now();
-    say(fmt::format("  {}{} left", message == guards::kWatches ? "no harm so far; " : "",
+    say(fmt::format("  {}{} left", message == guards::kWatches ? "no verdict yet; " : "",
                     duration_text(std::chrono::round<std::chrono::seconds>(left))));
   }
 

@@ -250,8 +250,8 @@ std::string to_text(const Verdict& verdict, std::string_view name) {
   const char* rollouts =
       verdict.untried ? "a workload keeps its old Pods, by a pause or OnDelete" : kRolloutsFinished;
   if (verdict.requests == 0)
-    return fmt::format(
-        "{}, and nothing is worse. No request passed a route, so the Pods have decided", rollouts);
+    return fmt::format("{}, and nothing is worse. No request was counted, so the Pods have decided",
+                       rollouts);
   return fmt::format("{}, nothing is worse, and {} request{} {}{}", rollouts, verdict.requests,
                      verdict.requests == 1 ? " shows" : "s show", kNoRiseOfFailures,
                      verdict.predicate);
