@@ -267,6 +267,10 @@ class ImageChooser {
     auto wanted = architecture_for(build, deployed);
     if (!wanted) return wanted.error();
     const std::string& architecture = *wanted;
+    // A builder would report only the status 403, and only after the build.
+    if (auto readable = registry()->layers_of({options_.ns, build.service, "latest"});
+        changes_cluster() && !readable && readable.error().code == Code::kForbidden)
+      return readable.error();
     std::fprintf(stderr, "building %s with %s\n", build.service.c_str(), program_.c_str());
     bus::Clock& clock = session_.host().ports().clock;
     bus::Instant start = clock.now();

@@ -45,6 +45,7 @@ END
 echo first >version
 expect "and sent 2 of 2 layers" ann compose up --timeout 60
 echo second >version
+refuse '"bob" cannot' kubus compose up --kubeconfig ../bob.yaml
 expect "and sent 1 of 2 layers (1 kB)" ann compose up --timeout 60
 runs web second
 runs worker second
