@@ -219,7 +219,7 @@ void BackupService::save(const TaskPtr& task) {
   // From its parent, so that the snapshot has the directory's own mode and owners.
   words.insert(words.end(), {"--", directory.filename().string()});
   std::string without =
-      excluded->empty() ? "" : fmt::format(", without {}", fmt::join(*excluded, ", "));
+      excluded->empty() ? "" : fmt::format(", without ./{}", fmt::join(*excluded, ", ./"));
   run_restic(task, directory.parent_path(), std::move(words),
              [this, task, without](const Status& status) {
                end(task, status, {task->output.snapshot(), task->output.summary() + without});

@@ -22,6 +22,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 
 namespace kubus::machine::commands {
 namespace verb_backup {
@@ -85,6 +86,24 @@ Result<BackupSchedule> requested_backup(const OptionValues& options) {
   return out;
 }
 
+// A name without a schedule is no error, because the schedule may be added later.
+Status follow_schedule(Session& session, const std::string& name, const std::string& destination) {
+  if (Status s = define_backup_destination(session, name, destination); !s) return s;
+  auto object = session.get(settings::key());
+  if (!object) return object.error();
+  if (!settings::schedule_in(settings::spec_of(*object), name).empty() ||
+      read_backup_schedule(session.layout())) {
+    fmt::print("this machine follows the schedule {}\n", name);
+  } else {
+    fmt::print(
+        stderr,
+        "Warning: no further backup follows, because the cluster has no schedule {}; add "
+        "--every, or take a name from backupSchedules in `kubus get clustersettings -o yaml`\n",
+        name);
+  }
+  return {};
+}
+
 // A schedule begins with a backup, which proves that the destination works.
 Status save_at_destination(Session& session, const OptionValues& options) {
   auto requested = requested_backup(options);
@@ -110,7 +129,7 @@ Status save_at_destination(Session& session, const OptionValues& options) {
   if (!options.given("every")) {
     warn_about_report(catch_up(layout, schedule, last));
     if (!options.given("define")) return {};
-    return define_backup_destination(session, options.text("define"), schedule.destination);
+    return follow_schedule(session, options.text("define"), schedule.destination);
   }
   if (Status s = write_last_backup(layout, last); !s) return s;
   if (Status s = choose_backup_schedule(layout, schedule, options.text("define")); !s) return s;

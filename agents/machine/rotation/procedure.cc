@@ -272,7 +272,8 @@ class RotationProcedure {
     if (s && !session_.run_for(kConnectionsEndWithin)) s = Error(Code::kTimeout, "interrupted");
     if (s) s = enter(kNone);
     if (!s) return s;
-    show_step(fmt::format("the old {} is dropped; copy pki/ again, for restores", key_.name));
+    show_step(fmt::format("the old {} is dropped; restores need `kubus backup --save-keys` again",
+                          key_.name));
     return {};
   }
 

@@ -97,8 +97,11 @@ def replacement(w: World) -> None:
         page.through(3)
         m2.destroy()
         w.configure_rclone(m4)
+        check("has no schedule typo" in sh(m4, "kubus backup --to offsite:kubus --define typo 2>&1"), "a wrong name passes")
         page.through(4)
     w.await_page(NOTES, "<li>unsaved")
+    sh(m1, "kubus exec -n notes deployment/db -- sh -c 'PGPASSWORD=$POSTGRES_PASSWORD createdb -h 127.0.0.1 -U postgres second'")
+    check("pvc/data in notes: FAILED" in sh(m1, "! kubus backup --volumes --to offsite:kubus"), "a backup silently lacks a database")
     w.check_rest(m1)
 
 
@@ -173,7 +176,7 @@ def move(w: World) -> None:
     sh(m1, "kubus up; kubus image import /opt/kubus/images/web.tar")
     start_old_cluster(w, m2)
     sh(m2, "kubectl --kubeconfig /etc/rancher/k3s/k3s.yaml apply -f -", (HERE / "old_shop.yaml").read_text())
-    w.await_page(f"http://{m2.address}:30080", "m2")
+    w.await_page(f"http://{m2.address}:30080", "m2", seconds=240)
     with Page("guides/move-from-k3s", w.named) as page:
         page.next_block()
         copy(m2, "old.yaml", m1)
@@ -181,7 +184,7 @@ def move(w: World) -> None:
         page.next_block()
         copy(m2, "files.tar", m1)
         page.through(5)
-    w.await_page(f"http://{m1.address}", "m2\nm1\n")
+    w.await_page(f"http://{m1.address}", "m2\nm1\n", seconds=60)
     w.check_rest(m1)
 
 

@@ -77,8 +77,8 @@ class World(Lab):
         with opener.open(url, form, timeout=5) as answer:
             return answer.read().decode()
 
-    def await_page(self, url: str, text: str) -> None:
-        wait_for(f"{url} doesn't show \"{text}\"", lambda: text in self.fetch(url), 240)
+    def await_page(self, url: str, text: str, seconds: int = 15) -> None:
+        wait_for(f"{url} doesn't show \"{text}\"", lambda: text in self.fetch(url), seconds)
 
     @contextlib.contextmanager
     def visitors(self, url: str) -> Iterator[list[OSError]]:
