@@ -52,3 +52,12 @@ apiVersion: batch/v1
 kind: CronJob
 metadata: {name: report, namespace: shop}
 spec: {schedule: "0 0 29 2 *", jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "kubus.local/web:1"}]}}}}}
+---
+# The import recognizes the Traefik of k3s by its image.
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: traefik, namespace: kube-system, annotations: {meta.helm.sh/release-name: traefik}}
+spec:
+  replicas: 0
+  selector: {matchLabels: {app: traefik}}
+  template: {metadata: {labels: {app: traefik}}, spec: {containers: [{name: traefik, image: "rancher/mirrored-library-traefik:3"}]}}
