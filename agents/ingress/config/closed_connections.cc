@@ -20,8 +20,9 @@ const char* const kAnsweredConnections = R"(backend answered
 std::string render_closed_connections(std::chrono::milliseconds timeout) {
   // The rules run when a response arrives, the connection closes or the delay ends. The delay ends
   // before the timeout, which closes the connection too, but must give 504.
-  constexpr const char* kRules = R"(.if version_before(3.0)
-  tcp-response inspect-delay {}ms
+  constexpr const char* kRules = R"(  tcp-response inspect-delay {}ms
+  tcp-response content lua.answer_if_closed if !{{ status -m found }} !{{ method GET HEAD OPTIONS PUT DELETE }}
+.if version_before(3.0)
   tcp-response content set-var-fmt(res.connection) %[bc_dst]:%[bc_src_port]
   tcp-response content lua.answer_if_closed if !{{ status -m found }} !{{ var(res.connection),in_table(answered) }}
   http-response track-sc2 var(res.connection) table answered

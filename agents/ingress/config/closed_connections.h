@@ -1,8 +1,8 @@
-// Answers 502 if a Pod closes a new connection without a response. Pure.
+// Answers 502 if a Pod closes its connection without a response. Pure.
 //
-// haproxy does that itself from 3.0 on. Debian 12's does it only for the first request of an
-// HTTP/1 client. It makes other clients repeat the request, and logs nothing, so a Guard would miss
-// the failures. That is right only for a reused connection, which the Pod may have closed as idle.
+// haproxy would make the client repeat the request, and log nothing. That is right only for an
+// idempotent request on a reused connection, which the Pod may have closed as idle. But haproxy
+// does it for a POST too, and before 3.0 even on a new connection, so a Guard would miss an outage.
 #pragma once
 
 #include <chrono>

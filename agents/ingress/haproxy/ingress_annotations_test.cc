@@ -79,6 +79,14 @@ TEST_F(AnnotationsTest, APodThatClosesWithoutAResponseGives502AlsoToALaterReques
               AllOf(HasSubstr(" 404 "), HasSubstr(" 502 ")));
 }
 
+TEST_F(AnnotationsTest, OnlyIdempotentRequestsAreRepeatedIfAReusedConnectionCloses) {
+  serve();
+  const std::string first = "/keep HTTP/1.1\r\nHost: a.example\r\n\r\n";
+  EXPECT_THAT(ask(first + "GET /"), AllOf(HasSubstr(" 204 "), Not(HasSubstr(" 502 "))));
+  for (const char* second : {"POST /", "PATCH /"})
+    EXPECT_THAT(ask(first + second, "Content-Length: 0\r\n"), HasSubstr(" 502 ")) << second;
+}
+
 TEST_F(AnnotationsTest, SourceRangesHoldForEverySpellingOfAPath) {
   add("/admin", {{"whitelist-source-range", "192.0.2.0/24"}});
   add("/a b+c", {{"denylist-source-range", "127.0.0.1"}});

@@ -52,6 +52,13 @@ class Server {
       int client = ::accept(listener, nullptr, nullptr);
       char request[1 << 18];
       ssize_t size = ::read(client, request, sizeof request);
+      // After /keep, it closes the connection at the next request.
+      if (size > 0 && std::string_view(request, size).starts_with("GET /keep ")) {
+        constexpr std::string_view kKept = "HTTP/1.1 204 No Content\r\n\r\n";
+        (void)!::write(client, kKept.data(), kKept.size());
+        (void)!::read(client, request, sizeof request);
+        size = 0;
+      }
       std::string all = answer + (repeats && size > 0 ? "\n" + std::string(request, size) : "");
       if (size > 0 && all.find("GET /slow") == all.npos)
         (void)!::write(client, all.data(), all.size());
