@@ -72,8 +72,8 @@ kubus restore "$work/backup.kubus" --replace >/dev/null
 kubus up >/dev/null
 expect deleted kubus delete secret shop-tls
 eventually 30 "$first" certificate
+rests # until then, haproxy may not have loaded the deletion yet
 eventually 10 401 status_of https://shop.example.test/
 equal 401 status_of https://shop.example.test/login
-rests
 equal 2 pebble_orders
 step "passed"
