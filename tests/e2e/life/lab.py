@@ -44,7 +44,7 @@ def cgroups(name: str) -> dict[Path, Path]:
     for line in Path("/proc/self/cgroup").read_text().splitlines():
         _, controllers, path = line.split(":", 2)
         point = Path("/sys/fs/cgroup", controllers.removeprefix("name=") or "unified")
-        if point.is_dir():
+        if point.resolve().is_mount():
             found[point] = point / path.lstrip("/") / name
     return found
 
