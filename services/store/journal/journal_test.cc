@@ -192,6 +192,24 @@ TEST_F(SegmentTest, recovers_committed_batches) {
   EXPECT_EQ(recovered_, numbers(5, 5));
 }
 
+TEST_F(SegmentTest, a_segment_that_replaces_an_empty_one_is_not_released_with_it) {
+  must_open();
+  append_synced(2);
+  must_open();
+  append_synced(1);
+  journal_.reset();
+  // As after a crash between the naming of a segment and its first frame.
+  damage(segments().back(), 4096, std::string(1024, '\0'));
+  must_open();
+  ASSERT_EQ(recovered_, numbers(1, 2));
+  append_synced(1);
+  journal_->release(Revision(2));
+  workers_.run_all();
+  append_synced(500);  // uses up all released files
+  must_open(2, chains_[2]);
+  EXPECT_EQ(recovered_, numbers(3, 503));
+}
+
 TEST_F(SegmentTest, batches_that_were_not_written_are_lost) {
   must_open();
   append_synced(2);

@@ -203,7 +203,9 @@ Status SegmentFiles::recover_segment(const Segment& segment, bool is_last, Recov
   }
   r->gap_file = segment.path;
   r->gap_offset = offset;
-  closed_.push_back(found);
+  // The next segment replaces an empty last one under the same name. A release of the empty one
+  // would then delete or recycle acknowledged batches.
+  if (!is_last || offset > kSegmentHeader) closed_.push_back(found);
   return is_last ? check_tail(segment, file, header->id, offset) : Status();
 }
 
