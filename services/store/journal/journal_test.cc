@@ -3,6 +3,7 @@
 #include "services/store/journal/journal.h"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -208,6 +209,42 @@ TEST_F(SegmentTest, a_segment_that_replaces_an_empty_one_is_not_released_with_it
   append_synced(500);  // uses up all released files
   must_open(2, chains_[2]);
   EXPECT_EQ(recovered_, numbers(3, 503));
+}
+
+TEST_F(SegmentTest, the_empty_segment_of_an_interrupted_jump_is_removed) {
+  must_open();
+  append_synced(2);
+  next_ = 9'000'000'001;
+  append_synced(1);
+  journal_.reset();
+  std::string empty = segments().back();
+  damage(empty, 4096, std::string(1024, '\0'));
+  must_open();
+  next_ = 8'000'000'001;  // the clock was set back
+  append_synced(1);
+  EXPECT_FALSE(fs::exists(empty));
+  must_open();
+  EXPECT_EQ(recovered_, (std::vector<uint64_t>{1, 2, 8'000'000'001}));
+  EXPECT_FALSE(journal_->lacks_end());
+}
+
+TEST_F(SegmentTest, opens_after_a_crash_during_a_scrub) {
+  must_open();
+  append_synced(30);
+  ASSERT_EQ(segments().size(), 1u);
+  auto scrub_until_killed = [this] {
+    rlimit no_core{}, two_pages{8192, 8192};
+    setrlimit(RLIMIT_CORE, &no_core);
+    setrlimit(RLIMIT_FSIZE, &two_pages);
+    signal(SIGXFSZ, SIG_DFL);
+    journal_->scrub(Revision(30), Revision(30));
+    workers_.run_all();
+  };
+  EXPECT_EXIT(scrub_until_killed(), ::testing::KilledBySignal(SIGXFSZ), "");
+  ASSERT_NO_FATAL_FAILURE(must_open(30, chains_[30]));
+  append_synced(1);
+  must_open(30, chains_[30]);
+  EXPECT_EQ(recovered_, numbers(31, 31));
 }
 
 TEST_F(SegmentTest, batches_that_were_not_written_are_lost) {

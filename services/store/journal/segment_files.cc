@@ -203,9 +203,13 @@ Status SegmentFiles::recover_segment(const Segment& segment, bool is_last, Recov
   }
   r->gap_file = segment.path;
   r->gap_offset = offset;
-  // The next segment replaces an empty last one under the same name. A release of the empty one
-  // would then delete or recycle acknowledged batches.
-  if (!is_last || offset > kSegmentHeader) closed_.push_back(found);
+  // A new segment may take the name of one that never got a frame. A release of the old one would
+  // then delete or recycle acknowledged batches.
+  if (offset == kSegmentHeader && segment.first >= r->expected) {
+    never_used_.push_back(segment.path);
+  } else {
+    closed_.push_back(found);
+  }
   return is_last ? check_tail(segment, file, header->id, offset) : Status();
 }
 
@@ -284,20 +288,33 @@ Status SegmentFiles::roll(Revision first, size_t needed) {
       first, Revision(first.value() - 1), size};
   if (Status s = put_header(fd, spare, first); !s.ok()) return s;
   offset_ = synced_ = kSegmentHeader;
+  // Not during recovery: until now the lock file may have named one of them as the newest.
+  for (const std::string& path : std::exchange(never_used_, {})) {
+    if (path != current_.path) unlink(path.c_str());
+  }
   return {};
+}
+
+// Gives the file a new id, which invalidates all its frames at once. Returns the id when the header
+// is durable.
+std::optional<uint64_t> SegmentFiles::renew_header(int fd, Revision first) {
+  uint64_t id = 0;
+  {
+    std::lock_guard lock(mutex_);
+    id = next_id_++;
+  }
+  Buffer header = encode_segment_header({id, first});
+  if (!write_fully(fd, {piece(header.data(), header.size())}, 0) || fdatasync(fd) != 0)
+    return std::nullopt;
+  return id;
 }
 
 // The header is durable before the file gets its name, and the name is durable before the first
 // frame is acknowledged.
 Status SegmentFiles::put_header(int fd, const std::string& path, Revision first) {
-  {
-    std::lock_guard lock(mutex_);
-    id_ = next_id_++;
-  }
-  Buffer header = encode_segment_header({id_, first});
-  if (!write_fully(fd, {piece(header.data(), header.size())}, 0) || fdatasync(fd) != 0) {
-    return failed("writing", path);
-  }
+  std::optional<uint64_t> id = renew_header(fd, first);
+  if (!id) return failed("writing", path);
+  id_ = *id;
   if (rename(path.c_str(), current_.path.c_str()) != 0 || fsync(directory_) != 0) {
     return failed("naming", current_.path);
   }
@@ -352,11 +369,13 @@ void SegmentFiles::close_segment(Revision scrub) {
   closed_.push_back(current_);
 }
 
-// Zeros the file except for its header, which marks it as empty.
+// Zeros the file except for its header. That is renewed first: after a crash, valid frames behind
+// the zeros would look like damage.
 bool SegmentFiles::zero(const Segment& segment) {
   int fd = ::open(segment.path.c_str(), O_WRONLY | O_CLOEXEC);
   if (fd < 0) return false;
-  bool ok = write_zeros(fd, kSegmentHeader, segment.size) && fdatasync(fd) == 0;
+  bool ok = renew_header(fd, segment.first) && write_zeros(fd, kSegmentHeader, segment.size) &&
+            fdatasync(fd) == 0;
   close(fd);
   return ok;
 }

@@ -51,6 +51,7 @@ class SegmentFiles {
   Status roll(Revision first, size_t needed);
   Revision noted_newest() const;
   void note_newest(Revision first);
+  std::optional<uint64_t> renew_header(int fd, Revision first);
   Status put_header(int fd, const std::string& path, Revision first);
   Result<std::string> take_file(uint64_t size);
   Result<std::string> make_file(uint64_t size);
@@ -69,6 +70,7 @@ class SegmentFiles {
   Segment current_;
   uint64_t id_ = 0, offset_ = 0, synced_ = 0;
   Chain chain_{};
+  std::vector<std::string> never_used_;  // segments that a crash left without a frame
 
   std::mutex creating_;  // held while a file is created; taken before `mutex_`
 
