@@ -4,6 +4,7 @@
 #include <boost/json/monotonic_resource.hpp>
 
 #include "bus/actors.h"
+#include "bus/jumps.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/bus/sources.h"
@@ -317,9 +318,13 @@ bool Executor::run(Incoming incoming) {
 bool Executor::run_request(Incoming incoming) {
   const wire::Request& request = *incoming.request;
   if (refuse_if_late(incoming) || is_for_another(incoming)) return true;
-  Revision needed = needed_revision(request);
+  Revision needed = needed_revision(request), committed = env_.state.committed().revision();
+  // The batch with a jump records a restore. A reader that came before it would take the restored
+  // objects for current ones: a controller would see volumes as expired, or resume an old Guard.
+  Revision written = (tx_ ? tx_->view() : env_.state.latest()).revision();
+  if (written.value() >= committed.value() + bus::kMinJump) needed = std::max(needed, written);
   bool own = incoming.reply_to.empty();
-  if (!own && needed > env_.state.committed().revision()) {
+  if (!own && needed > committed) {
     park(std::move(incoming), needed);
     return true;
   }

@@ -9,6 +9,7 @@
 #include "bus/kit/feed.h"
 #include "bus/kit/informer.h"
 #include "bus/kit/requests.h"
+#include "services/common/kinds/backups/restores.h"
 #include "services/history/records/fetch/fetch.h"
 #include "services/store/check/tables.h"
 #include "services/store/replay/testing/archived.h"
@@ -47,6 +48,11 @@ class JumpTest : public ::testing::Test {
 
   // Returns the first new revision.
   uint64_t restore(const std::string& file, uint64_t to = 0) {
+    start_restored(file, to);
+    w.world.run_for(std::chrono::milliseconds(50));
+    return view().last_jump().value() + 1;
+  }
+  void start_restored(const std::string& file, uint64_t to = 0) {
     w.crash();
     w.world.run_for(std::chrono::seconds(2));
     auto tables = std::make_shared<MemoryTables>();
@@ -58,8 +64,6 @@ class JumpTest : public ::testing::Test {
     w.tables().set_roots(tables->roots());
     w.log().release(Revision(UINT64_MAX));
     w.start();
-    w.world.run_for(std::chrono::milliseconds(50));
-    return view().last_jump().value() + 1;
   }
 
   uint64_t create(const std::string& name) {
@@ -117,6 +121,17 @@ TEST_F(JumpTest, NoRevisionIsUsedTwice) {
     EXPECT_EQ(create("restarted"), first + 3) << "it jumps once";
     EXPECT_EQ(events_after(lost, false).code(), Code::kExpired);
     expect_consistent();
+  }
+}
+
+TEST_F(JumpTest, TheFirstReadShowsThatTheClusterWasRestored) {
+  std::string file = backup();
+  for (int round = 0; round < 20; ++round) {
+    start_restored(file);
+    testing::Got system = w.get("namespaces", "", "kube-system");
+    ASSERT_TRUE(system) << system.message();
+    boost::json::value marks = system.at("metadata.annotations");
+    ASSERT_TRUE(marks.is_object() && marks.as_object().contains(backups::kRestoredAt)) << round;
   }
 }
 
