@@ -192,7 +192,9 @@ def upgrade(w: World) -> None:
     os.mkdir(released := w.work / "released")
     host("mount", "--bind", "-o", "ro", ROOT / "build/released-f0d876ce/build", released)
     m1, m2 = w.machine(), w.machine()
-    (w.work / "tools/kubus").symlink_to(released / "bin/kubus")
+    for machine in (m1, m2):  # an upgrade replaces the programs, so each machine needs its own
+        sh(machine, f"mkdir /opt/earlier; cp -a {released}/bin {released}/images /opt/earlier")
+    (w.work / "tools/kubus").symlink_to("/opt/earlier/bin/kubus")
     sh(m1, f"kubus up; kubus image import {released}/images/web.tar")
     sh(m2, sh(m1, "kubus token create"))
     sh(m1, f"kubus apply -f {w.work}/examples/shop.yaml; kubus rollout status deployment/shop")
@@ -201,7 +203,8 @@ def upgrade(w: World) -> None:
     with Page("guides/upgrade", w.named) as page, w.visitors(url) as failures:
         page.through(3)
     check(not failures and sh(m1, containers) == before, f"the upgrade has disturbed the application: {failures}")
-    check(sh(m1, "kubus get nodes").count(sh(m1, "kubus --version").split()[1]) == 2 and "0.2.0" not in sh(m1, "kubus --version"), "a node isn't upgraded")
+    versions = [row.split()[-1] for row in sh(m1, "kubus version").splitlines() if row.startswith((m1.name, m2.name))]
+    check(versions == 2 * [sh(m1, "/opt/kubus/bin/kubus --version").split()[1]], f"a machine isn't upgraded: {versions}")
     w.check_rest(m1)
 
 
