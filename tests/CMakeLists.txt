@@ -88,7 +88,8 @@ e2e_test(e2e_plan_helm ${CMAKE_CURRENT_SOURCE_DIR}/e2e/plan_helm.sh SKIP)
 e2e_test(e2e_ui_file ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_file.sh)
 e2e_test(e2e_ui_guards ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_guards.sh)
 e2e_test(e2e_dashboard ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run SKIP DOWNLOADS)
-set_tests_properties(e2e_dashboard PROPERTIES TIMEOUT 600) # a browser is slow beside other tests
+e2e_test(e2e_dashboard_basics "${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run;hostile names|tutorial|one namespace" SKIP DOWNLOADS)
+set_tests_properties(e2e_dashboard e2e_dashboard_basics PROPERTIES TIMEOUT 600) # a browser is slow beside other tests
 e2e_test(e2e_login ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/login SKIP DOWNLOADS)
 e2e_test(e2e_client_requests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_requests.sh SKIP DOWNLOADS)
 e2e_test(e2e_memory ${CMAKE_CURRENT_SOURCE_DIR}/e2e/memory.sh SKIP)
@@ -182,6 +183,11 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 
 # These measure time, or load the whole machine.
 set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)
+
+# A run with empty caches has no time for these, so they belong to `tests/run long variations`. They vary what other tests cover.
+set_property(TEST e2e_client_requests e2e_compose_updates e2e_dashboard e2e_operator e2e_plan_helm e2e_why faults_bus_away guides_pipeline
+  machines_bundle machines_cuts machines_early_replacement machines_event_stream machines_moved_files machines_pushed_backups
+  machines_shared_settings machines_tickets APPEND PROPERTY LABELS slow)
 
 extend_timeouts_for_sanitizers()
 check_every_test_is_built()
