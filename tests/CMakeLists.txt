@@ -185,7 +185,7 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 # These measure time, or load the whole machine.
 set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)
 
-# A run with empty caches has no time for these, so they belong to `tests/run long variations`. They vary what other tests cover.
+# A run with empty caches has no time for these, so they belong to `tests/run long variations`.
 set_property(TEST e2e_client_requests e2e_compose_updates e2e_dashboard e2e_operator e2e_plan_helm e2e_why faults_bus_away guides_pipeline
   machines_bundle machines_cuts machines_early_replacement machines_event_stream machines_moved_files machines_pushed_backups
   machines_shared_settings machines_tickets APPEND PROPERTY LABELS slow)
