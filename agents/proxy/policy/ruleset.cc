@@ -163,14 +163,21 @@ void change_elements(const std::string& table, const std::string& set, const Sha
   write_elements("add", table, set, fresh, out);
 }
 
-std::vector<std::string> base_rules(ip::Family family) {
-  std::vector<std::string> out;
-  for (const char* rule :
-       {"ct state established,related accept", "{0} saddr . {0} daddr @own accept",
-        // A Pod that policies select may have one of these addresses.
-        "{0} saddr @starting {0} saddr != @known drop",
-        "{0} daddr @starting {0} daddr != @known drop", "{0} saddr vmap @egress",
-        "{0} daddr vmap @ingress"}) {
+// Open connections pass, but a SYN is always judged. For some seconds after a server has reset a
+// connection, the kernel counts a new one between the same ports as established.
+std::vector<std::string> open_connections() {
+  return {"ct state established tcp flags & (syn | ack) != syn accept",
+          "ct state established meta l4proto != tcp accept", "ct state related accept"};
+}
+
+// Appends the rules that judge a new connection.
+std::vector<std::string> base_rules(ip::Family family,
+                                    std::vector<std::string> out = open_connections()) {
+  for (const char* rule : {"{0} saddr . {0} daddr @own accept",
+                           // A Pod that policies select may have one of these addresses.
+                           "{0} saddr @starting {0} saddr != @known drop",
+                           "{0} daddr @starting {0} daddr != @known drop", "{0} saddr vmap @egress",
+                           "{0} daddr vmap @ingress"}) {
     out.push_back(fmt::format(fmt::runtime(rule), nft_family(family)));
   }
   return out;
@@ -195,17 +202,17 @@ std::vector<std::string> ipv6_guard(const std::string& bridge, const std::string
 // The node reaches its Pods, except through the Ingress controller. IPVS sends what it forwards
 // through the hook "output", too, with the client's address.
 std::vector<std::string> output_rules(const Surroundings& around) {
-  std::vector<std::string> out = base_rules(ip::Family::kV4);
-  out.insert(out.begin() + 1, "fib saddr type local accept");
+  std::vector<std::string> out = open_connections();
   if (around.ingress)
-    out.insert(out.begin() + 1,
-               fmt::format("meta skuid {} ip daddr vmap @ingress", around.ingress->user));
-  return out;
+    out.push_back(fmt::format("meta skuid {} ip daddr vmap @ingress", around.ingress->user));
+  out.emplace_back("fib saddr type local accept");
+  return base_rules(ip::Family::kV4, std::move(out));
 }
 
 // For connections of Pods to the node itself: to the API, the Ingress controller and all else.
 std::vector<std::string> input_rules(ip::Family family, const Surroundings& around) {
-  std::vector<std::string> out{"ct state established,related accept", "iif lo accept"};
+  std::vector<std::string> out = open_connections();
+  out.emplace_back("iif lo accept");
   if (family == ip::Family::kV6) {
     out.emplace_back(kNeighbourDiscovery);
     std::string other = around.ipv6_pods.empty() ? "" : "ip6 saddr != " + around.ipv6_pods + " ";

@@ -418,6 +418,28 @@ TEST_F(PolicyPackets, AChangeBetweenEqualRulesRefusesAndAdmitsNobody) {
   }
 }
 
+TEST_F(PolicyPackets, ThePortOfAResetConnectionOpensNoNewOne) {
+  constexpr int kServerPort = 81, kClientPort = 2000;
+  auto reaches_from_that_port = [&] {
+    listen(*spaces_[0], kServerPort);
+    int client = spaces_[1]->socket(SOCK_STREAM);
+    sockaddr_in own = to("0.0.0.0", kClientPort);
+    EXPECT_EQ(::bind(client, reinterpret_cast<sockaddr*>(&own), sizeof own), 0);
+    bool connected = connects(client, spaces_[0]->address(), kServerPort);
+    ::close(files_.back());  // a listener resets what it hasn't accepted
+    files_.pop_back();
+    pollfd reset{client, POLLIN, 0};
+    EXPECT_EQ(::poll(&reset, 1, kTimeoutMs), connected ? 1 : 0);
+    ::close(client);
+    return connected;
+  };
+  policy("p", R"({"podSelector":{},"ingress":[{}]})");
+  EXPECT_TRUE(reaches_from_that_port());
+  EXPECT_TRUE(reaches_from_that_port());
+  policy("p", R"({"podSelector":{}})");
+  EXPECT_FALSE(reaches_from_that_port());
+}
+
 TEST_F(PolicyPackets, ARemovedTableIsWrittenAgain) {
   policy("p", R"({"podSelector":{}})");
   for (const char* command : {"delete table ip ", "flush chain ip "}) {
