@@ -461,7 +461,9 @@ ChildSpec server_for_others(const std::string& name, const Layout& layout,
           .niceness = kFirst,
           .batched = true,
           .reload_key =
-              to_hex(secrets::sha256(as_bytes(read_or_empty(config)), as_bytes(certificates)))};
+              to_hex(secrets::sha256(as_bytes(read_or_empty(config)), as_bytes(certificates))),
+          // A link whose handshake spans such a reload never learns of new subscriptions.
+          .links_to = reload_breaks_routes() ? "nats-server" : ""};
 }
 
 std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout, bool replicated) {

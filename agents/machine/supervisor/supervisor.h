@@ -35,6 +35,9 @@ struct ChildSpec {
   int hang_seconds = 0;
   std::string down_file = {};        // exists while it has given no sign of life for a few seconds
   bool restarts_on_request = false;  // it is killed and started again at kRestartSignal
+  // The child to which it connects, if a reload would spoil a connection that is being made. For
+  // kLinkingMs after either has started, its reload signal is held back.
+  std::string links_to = {};
 
   // If not, a reload restarts the child.
   bool starts_like(const ChildSpec& other) const {
@@ -42,6 +45,9 @@ struct ChildSpec {
            uses_proxies == other.uses_proxies;
   }
 };
+
+// A bus server tries to connect every second; the rest is for a slow machine.
+constexpr int64_t kLinkingMs = 3000;
 
 // Supervisors of earlier releases ignore it.
 constexpr int kRestartSignal = SIGURG;
@@ -77,13 +83,14 @@ class Supervisor {
     int restarts = 0;
     int64_t started_ms = 0;
     int64_t backoff_ms = 0;
-    int64_t start_at_ms = 0;  // when to start again; meaningful while pid is 0
-    int64_t kill_at_ms = 0;   // stopping: when SIGKILL follows
-    bool removed = false;     // stopped, and not started again
-    bool replaced = false;    // stopped to get new arguments, which is no failure
-    int silent_seconds = 0;   // since its last sign of life
-    int hung_seconds = 0;     // the same, but at most since its start
-    std::string last_end;     // "exit code 1", "signal 9"
+    int64_t start_at_ms = 0;   // when to start again; meaningful while pid is 0
+    int64_t kill_at_ms = 0;    // stopping: when SIGKILL follows
+    int64_t reload_at_ms = 0;  // when it gets its reload signal; 0: none is due
+    bool removed = false;      // stopped, and not started again
+    bool replaced = false;     // stopped to get new arguments, which is no failure
+    int silent_seconds = 0;    // since its last sign of life
+    int hung_seconds = 0;      // the same, but at most since its start
+    std::string last_end;      // "exit code 1", "signal 9"
   };
 
   void start(Child& child);
@@ -94,6 +101,8 @@ class Supervisor {
   void reap();
   void on_end(Child& child, int wait_status);
   void on_reload();
+  int64_t linked_at_ms(const Child& child) const;
+  void reload_due();
   void on_restart_request();
   void stop(Child& child);
   void stop_step();

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <boost/json.hpp>
+#include <chrono>
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
@@ -205,6 +206,32 @@ TEST_F(SupervisorTest, AReloadStartsStopsAndTells) {
   EXPECT_EQ(after.at(0).at("restarts").as_int64(), 0);
   EXPECT_EQ(::kill(gone, 0), -1);
   EXPECT_EQ(stop(), 0);
+}
+
+TEST_F(SupervisorTest, AReloadWaitsForALinkAfterEitherEndHasStarted) {
+  using Clock = std::chrono::steady_clock;
+  std::vector<ChildSpec> children{
+      {.name = "hub", .argv = {"sleep", "1000"}},
+      {.name = "leaf",
+       .argv = {"sh", "-c", "trap 'echo again' HUP; echo ready; while :; do sleep 1 & wait; done"},
+       .reload_signal = SIGHUP,
+       .links_to = "hub"}};
+  auto printed = [&](const std::string& text) {
+    wait_for([&](auto&) { return read_or_empty(dir + "/leaf.log") == text; });
+    return Clock::now();
+  };
+  auto linking = std::chrono::milliseconds(kLinkingMs - 1);  // the supervisor rounds its clock
+  Clock::time_point began = Clock::now();
+  run(children, [=] { return children; });
+  printed("ready\n");
+  ::kill(supervisor, SIGHUP);
+  EXPECT_GE(printed("ready\nagain\n") - began, linking);
+
+  began = Clock::now();
+  ::kill(static_cast<pid_t>(wait_for(runs).at("pid").as_int64()), SIGKILL);
+  wait_for([](auto& hub) { return hub.at("restarts") == 1; });
+  ::kill(supervisor, SIGHUP);
+  EXPECT_GE(printed("ready\nagain\nagain\n") - began, linking);
 }
 
 TEST_F(SupervisorTest, AReplacedProgramIsNoticed) {
