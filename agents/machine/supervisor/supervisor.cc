@@ -235,7 +235,7 @@ void Supervisor::on_end(Child& child, int wait_status) {
                          ? options_.backoff_first_ms
                          : backoff_delay(child.backoff_ms, options_.backoff_most_ms, 1);
   child.start_at_ms = now + child.backoff_ms;
-  child.kill_at_ms = child.reload_at_ms = 0;
+  child.kill_at_ms = child.reload_by_ms = 0;
   if (!stopping_ && !child.removed) {
     std::fprintf(stderr, "%s ended (%s); starting it again in %lld ms\n", child.spec.name.c_str(),
                  child.last_end.c_str(), static_cast<long long>(child.backoff_ms));
@@ -286,8 +286,8 @@ void Supervisor::on_reload() {
     if (child.pid == 0 || signal == 0) continue;
     if (!same || child.spec.links_to.empty()) {
       ::kill(child.pid, signal);
-    } else if (child.reload_at_ms == 0) {  // it is never put off twice: it may end a user's rights
-      child.reload_at_ms = linked_at_ms(child);
+    } else if (child.reload_by_ms == 0) {
+      child.reload_by_ms = now_ms() + 2 * kLinkingMs;
     }
   }
   for (const ChildSpec& spec : specs) {
@@ -297,18 +297,18 @@ void Supervisor::on_reload() {
   write_status();
 }
 
-int64_t Supervisor::linked_at_ms(const Child& child) const {
+int64_t Supervisor::reload_at_ms(const Child& child) const {
   int64_t started = child.started_ms;
   for (const Child& other : children_) {
     if (other.spec.name == child.spec.links_to) started = std::max(started, other.started_ms);
   }
-  return started + kLinkingMs;
+  return std::min(started + kLinkingMs, child.reload_by_ms);
 }
 
 void Supervisor::reload_due() {
   for (Child& child : children_) {
-    if (child.reload_at_ms == 0 || child.reload_at_ms > now_ms()) continue;
-    child.reload_at_ms = 0;
+    if (child.reload_by_ms == 0 || reload_at_ms(child) > now_ms()) continue;
+    child.reload_by_ms = 0;
     ::kill(child.pid, child.spec.reload_signal);
   }
 }
@@ -328,7 +328,7 @@ int Supervisor::next_timeout_ms() const {
   for (const Child& child : children_) {
     if (!stopping_ && child.pid == 0) wait = std::min(wait, child.start_at_ms - now);
     if (!stopping_ && child.spec.hang_seconds != 0) wait = std::min(wait, watch_at_ms_ - now);
-    if (!stopping_ && child.reload_at_ms != 0) wait = std::min(wait, child.reload_at_ms - now);
+    if (!stopping_ && child.reload_by_ms != 0) wait = std::min(wait, reload_at_ms(child) - now);
     if (child.pid != 0 && child.kill_at_ms != 0) wait = std::min(wait, child.kill_at_ms - now);
   }
   return static_cast<int>(std::clamp<int64_t>(wait, 1, kIdle));

@@ -36,7 +36,8 @@ struct ChildSpec {
   std::string down_file = {};        // exists while it has given no sign of life for a few seconds
   bool restarts_on_request = false;  // it is killed and started again at kRestartSignal
   // The child to which it connects, if a reload would spoil a connection that is being made. For
-  // kLinkingMs after either has started, its reload signal is held back.
+  // kLinkingMs after either has started, its reload signal is held back, but never for more than
+  // twice that time: the reload may end a user's rights.
   std::string links_to = {};
 
   // If not, a reload restarts the child.
@@ -85,7 +86,7 @@ class Supervisor {
     int64_t backoff_ms = 0;
     int64_t start_at_ms = 0;   // when to start again; meaningful while pid is 0
     int64_t kill_at_ms = 0;    // stopping: when SIGKILL follows
-    int64_t reload_at_ms = 0;  // when it gets its reload signal; 0: none is due
+    int64_t reload_by_ms = 0;  // the latest time for a held reload signal; 0: none is held
     bool removed = false;      // stopped, and not started again
     bool replaced = false;     // stopped to get new arguments, which is no failure
     int silent_seconds = 0;    // since its last sign of life
@@ -101,7 +102,7 @@ class Supervisor {
   void reap();
   void on_end(Child& child, int wait_status);
   void on_reload();
-  int64_t linked_at_ms(const Child& child) const;
+  int64_t reload_at_ms(const Child& child) const;
   void reload_due();
   void on_restart_request();
   void stop(Child& child);

@@ -227,10 +227,13 @@ TEST_F(SupervisorTest, AReloadWaitsForALinkAfterEitherEndHasStarted) {
   ::kill(supervisor, SIGHUP);
   EXPECT_GE(printed("ready\nagain\n") - began, linking);
 
-  began = Clock::now();
-  ::kill(static_cast<pid_t>(wait_for(runs).at("pid").as_int64()), SIGKILL);
-  wait_for([](auto& hub) { return hub.at("restarts") == 1; });
-  ::kill(supervisor, SIGHUP);
+  // The second start of the hub comes while the signal is held.
+  for (int restarts : {1, 2}) {
+    began = Clock::now();
+    ::kill(static_cast<pid_t>(wait_for(runs).at("pid").as_int64()), SIGKILL);
+    wait_for([&](auto& hub) { return hub.at("restarts") == restarts; });
+    ::kill(supervisor, SIGHUP);
+  }
   EXPECT_GE(printed("ready\nagain\nagain\n") - began, linking);
 }
 
