@@ -186,9 +186,12 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)
 
 # A run with empty caches has no time for these, so they belong to `tests/run long variations`.
-set_property(TEST e2e_client_requests e2e_compose_updates e2e_dashboard e2e_operator e2e_plan_helm e2e_why faults_bus_away guides_pipeline
-  machines_bundle machines_cuts machines_early_replacement machines_event_stream machines_moved_files machines_pushed_backups
-  machines_shared_settings machines_tickets APPEND PROPERTY LABELS slow)
+set_property(TEST e2e_client_requests e2e_compose_updates e2e_dashboard e2e_examples e2e_fast_node e2e_life e2e_login e2e_memory
+  e2e_odd_bytes e2e_operator e2e_plan_helm e2e_provider e2e_why faults_bus_away faults_disk_full faults_pause guides_pipeline
+  machines_bundle machines_certificates machines_cuts machines_drill machines_early_replacement machines_event_stream
+  machines_flatbuffers machines_images machines_lost_claims machines_moved_files machines_pushed_backups machines_revocation
+  machines_rotation machines_shared_settings machines_tickets
+  APPEND PROPERTY LABELS slow)
 
 extend_timeouts_for_sanitizers()
 check_every_test_is_built()

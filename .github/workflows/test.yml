@@ -19,3 +19,4 @@ jobs:
           persist-credentials: false
       # The tests need Debian's packages and root. sudo would drop CI, which makes warnings and skipped tests fail.
       - run: sudo CI=true compose/in-debian .ci/run
+      - run: sudo CI=true compose/in-debian tests/run long variations

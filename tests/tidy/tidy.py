@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Checks what no compiler checks: includes, banned functions, the lengths of files and functions, links in the documentation.
 
-usage: tidy.py ROOT        prints one line a finding, exits 1 if there is any
-       tidy.py --self-test proves that every rule can fail
+usage: tidy.py ROOT [--all] prints one line a finding, exits 1 if there is any
+       tidy.py --self-test  proves that every rule can fail
+
+Without --all, the formatter skips the files that haven't changed since the commit in passed.txt.
 """
 import pathlib
 import re
@@ -277,8 +279,19 @@ def has_formatter():
     return f"version {CLANG_FORMAT}." in version
 
 
+def changed_sources(root: pathlib.Path) -> list[pathlib.Path]:
+    """Returns all sources if git can't tell, or if the style has changed."""
+    run = subprocess.run('git diff --name-only --relative "$(cat tests/tidy/passed.txt)" && git ls-files --others --exclude-standard',
+                         shell=True, capture_output=True, text=True, cwd=root)
+    everything = run.returncode != 0 or ".clang-format" in run.stdout
+    changed = {root / name for name in run.stdout.splitlines()}
+    return [p for p in sources(root) if everything or p in changed]
+
+
 def check_format(root):
-    files = [str(p) for p in sources(root)]
+    files = [str(p) for p in (sources(root) if "--all" in sys.argv else changed_sources(root))]
+    if not files:
+        return []
     run = subprocess.run(["clang-format", "--dry-run", "-Werror", *files], capture_output=True, text=True, cwd=root)
     bad = sorted({line.split(":")[0] for line in run.stderr.splitlines() if "error:" in line})
     if run.returncode != 0 and not bad:
