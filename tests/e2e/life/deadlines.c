@@ -1,4 +1,4 @@
-// Preloaded before libfaketime, to correct two kinds of deadlines. DAYS_BEHIND is set when
+// Preloaded before libfaketime, to correct two kinds of deadlines. SECONDS_BEHIND is set when
 // compiling.
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -18,7 +18,7 @@ long syscall(long number, ...) {
   struct timespec real;
   if (number == SYS_futex && (words[1] & FUTEX_CLOCK_REALTIME) != 0 && words[3] != 0) {
     real = *(const struct timespec*)words[3];
-    real.tv_sec += DAYS_BEHIND * 86400L;
+    real.tv_sec += SECONDS_BEHIND;
     words[3] = (long)&real;
   }
   static long (*next)(long, ...);

@@ -92,7 +92,7 @@ class Lab:
             return {}
         deadlines = self.work / f"deadlines-{self.days_behind}.so"
         if not deadlines.exists():
-            subprocess.run(["cc", "-shared", "-fPIC", f"-DDAYS_BEHIND={self.days_behind}", "-o", deadlines, HERE / "deadlines.c"], check=True)
+            subprocess.run(["cc", "-shared", "-fPIC", f"-DSECONDS_BEHIND={self.days_behind * 86400}", "-o", deadlines, HERE / "deadlines.c"], check=True)
         # The library's variant without a lock is safe for threads as long as it reads the offset only once.
         return {"LD_PRELOAD": f"{deadlines} {glob.glob('/usr/lib/*/faketime/libfaketime.so.1')[0]}", "FAKETIME": f"-{self.days_behind}d", "FAKETIME_CACHE_DURATION": "1000000",
                 "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_FORCE_MONOTONIC_FIX": "0", "NO_FAKE_STAT": "1"}

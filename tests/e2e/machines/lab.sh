@@ -75,8 +75,11 @@ PY
 # shifted OFFSET HOST COMMAND…: runs it there with a clock that is behind, such as by -7d. Go programs keep the real time. Never set one
 # ahead: the kernel's clock ends gRPC's waits, so a kubelet that starts before containerd would try again only after that offset.
 shifted() {
-  local library=(/usr/lib/*/faketime/libfaketimeMT.so.1)
-  on "$2" env LD_PRELOAD="${library[0]}" FAKETIME="$1" FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 NO_FAKE_STAT=1 "${@:3}"
+  local library=(/usr/lib/*/faketime/libfaketimeMT.so.1) deadlines=$work/deadlines$1.so
+  local -A seconds_in=([m]=60 [h]=3600 [d]=86400)
+  [[ -e $deadlines ]] ||
+    cc -shared -fPIC "-DSECONDS_BEHIND=$((${1:1:-1} * ${seconds_in[${1: -1}]}))" -o "$deadlines" "$(dirname "${BASH_SOURCE[0]}")/../life/deadlines.c"
+  on "$2" env LD_PRELOAD="$deadlines ${library[0]}" FAKETIME="$1" FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 NO_FAKE_STAT=1 "${@:3}"
 }
 # processes_of HOST: the ids of those in its network, and of their descendants, which are the containers.
 processes_of() {
