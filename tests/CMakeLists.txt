@@ -186,11 +186,12 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)
 
 # A run with empty caches has no time for these, so they belong to `tests/run long variations`.
-set_property(TEST e2e_client_requests e2e_compose_updates e2e_dashboard e2e_examples e2e_fast_node e2e_life e2e_login e2e_memory
-  e2e_odd_bytes e2e_operator e2e_plan_helm e2e_provider e2e_why faults_bus_away faults_disk_full faults_pause guides_pipeline
-  machines_bundle machines_certificates machines_cuts machines_drill machines_early_replacement machines_event_stream
-  machines_flatbuffers machines_images machines_lost_claims machines_moved_files machines_pushed_backups machines_revocation
-  machines_rotation machines_shared_settings machines_tickets
+set_property(TEST e2e_client_requests e2e_compose_release e2e_compose_updates e2e_dashboard e2e_examples e2e_fast_node e2e_life
+  e2e_login e2e_memory e2e_odd_bytes e2e_old_changes e2e_operator e2e_plan_helm e2e_pod_files e2e_pod_settings e2e_provider e2e_targets
+  e2e_why faults_bus_away faults_disk_full faults_pause guides_pipeline instructions machines_bundle machines_certificates
+  machines_cuts machines_drill machines_dual_stack machines_early_replacement machines_event_stream machines_flatbuffers
+  machines_images machines_lost_claims machines_moved_files machines_ordinary machines_pushed_backups machines_revocation
+  machines_rotation machines_shared_settings machines_stalled machines_tickets
   APPEND PROPERTY LABELS slow)
 
 extend_timeouts_for_sanitizers()
