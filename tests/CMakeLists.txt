@@ -122,6 +122,7 @@ e2e_test(e2e_csi ${CMAKE_CURRENT_SOURCE_DIR}/e2e/csi.sh SKIP)
 e2e_test(e2e_autoscaling ${CMAKE_CURRENT_SOURCE_DIR}/e2e/autoscaling.sh SKIP)
 e2e_test(e2e_pod_files ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_files.sh SKIP)
 e2e_test(e2e_images ${CMAKE_CURRENT_SOURCE_DIR}/e2e/images.sh SKIP)
+e2e_test(e2e_disk_limits ${CMAKE_CURRENT_SOURCE_DIR}/e2e/disk_limits.sh SKIP)
 e2e_test(e2e_node_pressure ${CMAKE_CURRENT_SOURCE_DIR}/e2e/node_pressure.sh SKIP)
 e2e_test(e2e_pod_life ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_life.sh SKIP)
 e2e_test(e2e_foreign_shim ${CMAKE_CURRENT_SOURCE_DIR}/e2e/foreign_shim.sh SKIP)
@@ -186,7 +187,7 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)
 
 # A run with empty caches has no time for these, so they belong to `tests/run long variations`.
-set_property(TEST e2e_client_requests e2e_compose_release e2e_compose_updates e2e_dashboard e2e_examples e2e_fast_node e2e_life
+set_property(TEST e2e_client_requests e2e_compose_release e2e_compose_updates e2e_dashboard e2e_disk_limits e2e_examples e2e_fast_node e2e_life
   e2e_login e2e_memory e2e_odd_bytes e2e_old_changes e2e_operator e2e_plan_helm e2e_pod_files e2e_pod_settings e2e_provider e2e_targets
   e2e_why faults_bus_away faults_disk_full faults_pause guides_pipeline instructions machines_bundle machines_certificates
   machines_cuts machines_drill machines_dual_stack machines_early_replacement machines_event_stream machines_flatbuffers

@@ -5,13 +5,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cmath>
 
 #include "agents/kubelet/hollow_nodes.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
+#include "services/common/host/node/disk_limits.h"
 #include "services/common/host/os/installation.h"
 
 namespace kubus::kubelet {
@@ -150,18 +150,10 @@ Result<bus::Duration> duration_in(const OptionValues& given, const char* name) {
   return Error(Code::kBadRequest, "--" + std::string(name) + " must be a duration such as 5m");
 }
 
-// A share that suits a small disk leaves hundreds of gigabytes of a large one unused. So Pods are
-// evicted below 5 % or about 10 GiB, whichever is less, and images go at three times that.
-int eviction_percent(int64_t disk_bytes) {
-  constexpr double kEnoughBytes = 10.0 * (1 << 30);
-  double percent = 100 * kEnoughBytes / static_cast<double>(std::max<int64_t>(disk_bytes, 1));
-  return static_cast<int>(std::clamp(std::round(percent), 1.0, 5.0));
-}
-
 Result<ReclaimOptions> read_reclaim_options(const OptionValues& given, int64_t disk_bytes) {
   ReclaimOptions out;
   out.warns_early = given.flag("disk-limits-by-size");
-  const int percent = eviction_percent(disk_bytes);
+  const int percent = agents::eviction_percent(disk_bytes);
   std::string hard = given.text("eviction-hard");
   if (out.warns_early && !given.given("eviction-hard")) {
     hard = fmt::format(

@@ -20,6 +20,7 @@
 #include "bus/host/host.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/host/node/disk_limits.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/pki/pki.h"
@@ -101,23 +102,31 @@ void check_own_system(const Layout& layout, const ClusterConfig& config, std::ve
   }
 }
 
-// The store refuses writes below 128 MiB, and nodes evict Pods below 10 %.
+// Returns the share of its disk below which a node with the default thresholds warns or evicts
+// Pods.
+uint64_t least_free_percent(const ClusterConfig& config, uint64_t capacity) {
+  constexpr uint64_t kAsKubernetes = 15;
+  if (!config.disk_limits_by_size) return kAsKubernetes;
+  return 2 * static_cast<uint64_t>(agents::eviction_percent(static_cast<int64_t>(capacity)));
+}
+
+// The store refuses writes below 128 MiB.
 Check check_disk(const Layout& layout, const ClusterConfig& config) {
-  constexpr uint64_t kStoreBytes = 1 << 30, kNodePercent = 15;
+  constexpr uint64_t kStoreBytes = 1 << 30;
   Check out{"disk"};
-  auto check = [&](const std::string& path, uint64_t percent, const char* remedy) {
+  auto check = [&](const std::string& path, bool of_node, const char* remedy) {
     std::error_code code;
     auto space = std::filesystem::space(path, code);
     if (code) return;  // created at the first start
     out.summary = std::to_string(space.available >> 20) + " of " +
                   std::to_string(space.capacity >> 20) + " MiB free";
+    const uint64_t percent = of_node ? least_free_percent(config, space.capacity) : 0;
     if (space.available < std::max(kStoreBytes, space.capacity / 100 * percent))
       out.problems.push_back({path + " has only " + out.summary, remedy});
   };
-  if (!config.node.empty())
-    check(layout.kubelet(), kNodePercent, "free some, or the node will evict Pods");
+  if (!config.node.empty()) check(layout.kubelet(), true, "free some, or the node will evict Pods");
   if (!config.joined())
-    check(layout.store(), 0,
+    check(layout.store(), false,
           "free some, or the store will refuse writes; --keep-mib limits its history");
   return out;
 }
