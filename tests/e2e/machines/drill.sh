@@ -9,7 +9,7 @@ trial() { on a kubus "$1" --state "$work/a-trial" "${@:2}"; }
 trap "end_lab trial down" EXIT
 
 make_lan a outside
-on outside python3 -m http.server 8000 --directory "$lab" 2>"$work/requests" >/dev/null &
+nsenter --net="$lab/outside.net" python3 -m http.server 8000 --directory "$lab" 2>"$work/requests" >/dev/null &
 on a kubus up --address 10.77.0.1 >/dev/null
 on a kubus image import "$web" >/dev/null
 mkdir "$work/host"
