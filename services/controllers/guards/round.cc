@@ -242,6 +242,9 @@ class Round {
     RecentGauges gauges(ports_.cluster, ports_.figures);
     verdict::Look look{time_is_over, &gauges, held, ports_.leading_since,
                        follows_bad_release(ports_.guards, key_)};
+    look.taken = found_.succession.taken;
+    look.returned = !found_.succession.running && !found_.succession.stays;
+    look.undecided = undecided(ports_.guards, key_, found_.watched);
     for (const json::value& rule : array_in(status_, "soundRules"))
       look.sound_rules.emplace(rule.as_string());
     auto out = found_.trial->look(ports_.cluster, look);
@@ -271,8 +274,8 @@ class Round {
       return fail(verdict.outcome == Outcome::kOtherCause ? "OtherCause" : "Unproven",
                   text + ". Nothing shows that a revert would repair it");
     auto never_served = [&](const auto& one) {
-      return found_.succession.reach.contains(one.first) && !one.second.version.empty() &&
-             !one.second.served;
+      return found_.succession.reach.contains(one.first) &&
+             (one.second.overtaken || !one.second.version.empty()) && !one.second.served;
     };
     if (found_.succession.stays &&
         std::ranges::any_of(found_.trial->facts().subjects, never_served))

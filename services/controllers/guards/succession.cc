@@ -8,6 +8,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/controllers/values.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::controllers::guard {
 namespace {
@@ -21,6 +22,17 @@ json::object status_in(const Object& guard) {
 
 uint64_t revision_in(const json::object& status, const char* field) {
   return static_cast<uint64_t>(number_in(status, field));
+}
+
+verdict::PastState state_before(const Object& guard, const json::object& status) {
+  return {Revision(revision_in(status, "firstRevision") - 1),
+          guard.meta().creation_timestamp().value_or(0)};
+}
+
+void keep_earliest(const ObjectKey& key, verdict::PastState state,
+                   std::map<ObjectKey, verdict::PastState>* states) {
+  verdict::PastState& kept = states->try_emplace(key, state).first->second;
+  if (state.revision < kept.revision) kept = state;
 }
 
 // Labels, a restart or other replicas don't make a release.
@@ -85,6 +97,33 @@ bool follows_bad_release(const std::vector<Object>& guards, const ObjectKey& own
   });
 }
 
+std::map<ObjectKey, verdict::PastState> undecided(const std::vector<Object>& guards,
+                                                  const ObjectKey& own,
+                                                  const verdict::WatchList& watched) {
+  std::map<ObjectKey, verdict::PastState> out;
+  // A Guard waits for one other, so only a circle through `own` could name one twice.
+  std::vector<std::string> awaited{own.name};
+  while (!awaited.empty()) {
+    const std::string message = takeover_message(awaited.back());
+    awaited.pop_back();
+    for (const Object& guard : guards) {
+      if (guard.ns() != own.ns || guard.name() == own.name ||
+          guard.field("status.message") != message)
+        continue;
+      awaited.emplace_back(guard.name());
+      const json::object status = status_in(guard);
+      std::set<std::string> names;
+      for (const json::value& one : array_in(status, "watched"))
+        names.insert(string_in(one, "name"));
+      for (const auto& [key, one] : watched) {
+        if (key.ns == own.ns && names.contains(inquiry::typed_name(*key.kind, key.name)))
+          keep_earliest(key, state_before(guard, status), &out);
+      }
+    }
+  }
+  return out;
+}
+
 Result<Succession> Successors::find(inquiry::Source& cluster, const std::vector<Object>& guards,
                                     const ObjectKey& own, const json::object& status,
                                     const inquiry::Events& command,
@@ -112,9 +151,10 @@ Result<Succession> Successors::find(inquiry::Source& cluster, const std::vector<
     };
     if (std::ranges::none_of(*reach, is_own)) continue;
     found_[uid] = guard;
-    reach_.merge(*reach);
+    for (const ObjectKey& key : *reach) keep_earliest(key, state_before(guard, other), &taken_);
   }
-  Succession out{.reach = reach_};
+  Succession out{.taken = taken_};
+  for (const auto& [key, before] : taken_) out.reach.insert(key);
   for (const auto& [uid, guard] : found_) {
     json::object other = status_in(guard);
     std::string_view state = text_in(other, "state");

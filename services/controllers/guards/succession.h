@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/history/verdict/watched.h"
+#include "services/history/verdict/trial.h"
 
 namespace kubus::controllers::guard {
 
@@ -19,7 +19,9 @@ struct Succession {
   std::optional<std::string> running;
   bool stays = false;         // one has left changes
   std::set<ObjectKey> reach;  // what they change or restart
-  int64_t ended_at = 0;       // of the last one, in Unix seconds
+  // For each of these objects, the state before the first such command.
+  std::map<ObjectKey, verdict::PastState> taken;
+  int64_t ended_at = 0;  // of the last one, in Unix seconds
   // Those that have reverted entirely, with their revisions. They count as if they had never run.
   std::map<ObjectKey, std::pair<uint64_t, uint64_t>> reverted;
 };
@@ -28,6 +30,10 @@ struct Succession {
 std::string takeover_message(const std::string& later);
 // Whether a Guard waits for `own` that has found its own release bad.
 bool follows_bad_release(const std::vector<Object>& guards, const ObjectKey& own);
+// Returns Look::undecided for the Guard `own`. A Guard also waits for it through others.
+std::map<ObjectKey, verdict::PastState> undecided(const std::vector<Object>& guards,
+                                                  const ObjectKey& own,
+                                                  const verdict::WatchList& watched);
 
 class Successors {
  public:
@@ -38,7 +44,7 @@ class Successors {
 
  private:
   std::set<std::string> examined_;  // uids
-  std::set<ObjectKey> reach_;
+  std::map<ObjectKey, verdict::PastState> taken_;
   std::map<std::string, Object> found_;  // the last version that was seen, by uid
 };
 

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/diagnosis/pod_template.h"
 #include "services/history/graph/parts.h"
 #include "services/history/inquiry/event_text.h"
 #include "services/history/inquiry/people.h"
@@ -45,17 +46,6 @@ bool sets_template(const kit::EventView& event) {
          });
 }
 
-// Returns the Pod template of a workload, ReplicaSet or ControllerRevision, in a comparable form.
-json::object template_in(const json::object& object) {
-  const json::object& holder = object.contains("data") ? object_in(object, "data") : object;
-  json::object out = object_in(object_in(holder, "spec"), "template");
-  out.erase("$patch");
-  json::object& meta = make_object(out, "metadata");
-  meta.erase("creationTimestamp");
-  make_object(meta, "labels").erase("pod-template-hash");
-  return out;
-}
-
 // The changes of the workload's template, with the result of each; newest first.
 using Starts = std::vector<std::pair<kit::EventView, json::object>>;
 
@@ -81,7 +71,7 @@ Starts starts_of(Reader& reader, const Object& workload, const std::vector<Objec
   Starts out;
   for (const auto& [revision, event] : reader.events(wanted)) {
     if (auto object = event.object())
-      out.emplace(out.begin(), event, template_in(explanation::json_of(*object)));
+      out.emplace(out.begin(), event, diagnosis::template_in(explanation::json_of(*object)));
   }
   return out;
 }
@@ -103,7 +93,7 @@ std::pair<size_t, size_t> pods_of(const Family& family, const Object& version) {
 }
 
 json::object version_json(const Family& family, const Object& version, const Starts& starts) {
-  json::object pod_template = template_in(explanation::json_of(version));
+  json::object pod_template = diagnosis::template_in(explanation::json_of(version));
   json::array images;
   for (const json::value& container : array_in(object_in(pod_template, "spec"), "containers"))
     images.emplace_back(text_in(container, "image"));
@@ -111,7 +101,7 @@ json::object version_json(const Family& family, const Object& version, const Sta
   out["number"] = rollout_number(version);
   out["images"] = std::move(images);
   out["created"] = codec::format_time(diagnosis::creation_of(version));
-  out["current"] = pod_template == template_in(family.value);
+  out["current"] = pod_template == diagnosis::template_in(family.value);
   if (family.pods_known) {
     auto [pods, ready] = pods_of(family, version);
     out["pods"] = pods;

@@ -104,7 +104,7 @@ class ObjectJudge {
     if (ground == nullptr) return waiting();
     // A revert brings back neither room nor a Pod that never served.
     if (!facts_.follows_bad && is_as_before(it_, *finding_) &&
-        (it_.before.serving == 0 || lacks_room(finding_->reason)))
+        ((it_.before.serving == 0 && !it_.served_earlier) || lacks_room(finding_->reason)))
       return {Outcome::kUnproven, key_, reason,
               fmt::format("has the Problem {} as before", reason)};
     return {Outcome::kBad, key_, reason, fmt::format("got the Problem {}, and {}", reason, ground)};

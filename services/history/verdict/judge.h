@@ -23,12 +23,17 @@ struct Subject {
   bool undone = false;      // somebody has set its template back
   std::string version;      // of the Pods that the change has brought
   bool served = false;      // one of these Pods has been ready
+  bool overtaken = false;   // another release came before the first of them
   bool resumed = false;     // another release has changed it up to Facts::resumed_at
   int64_t finished_at = 0;  // when that rollout, or its Job, first finished; 0: not yet
   int64_t moved_at = 0;     // when a Pod of the rollout last was starting or ending
   int64_t grew_at = 0;      // when a Pod last was starting that came after the rollout
   int64_t advanced_at = 0;  // when the rollout last got a Pod or a ready Pod, or was held
   int64_t rebooted_at = 0;  // when a machine last started one of its Pods again
+  Revision version_at;      // of the object when `version` was found
+  Object taken;             // the object as it was when another release took it over
+  // It served before an earlier release whose Guard waits for this one, and can revert further.
+  bool served_earlier = false;
   std::map<std::string, int64_t> new_pods;  // by name, with the time of their creation
 };
 

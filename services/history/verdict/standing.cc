@@ -9,6 +9,7 @@
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/pod_template.h"
 #include "services/history/verdict/watched.h"
 
 namespace kubus::verdict {
@@ -180,6 +181,23 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
         true_since(codec::part_to_value(kind, object.bytes(), "status"), "Complete") != 0;
   }
   return out;
+}
+
+std::string present_version(diagnosis::View& view, const Standing& workload) {
+  auto comparable = [](const Object& one) {
+    return diagnosis::template_in(codec::to_value(one.kind(), one.bytes()).as_object());
+  };
+  const bool deployment = workload.object.kind().builtin_resource() == "deployments";
+  const auto& kind =
+      schema::builtin_kind("apps", deployment ? "replicasets" : "controllerrevisions");
+  const json::object wanted = comparable(workload.object);
+  for (const Object& record : view.dependents(workload.object, kind)) {
+    auto pod = std::ranges::find_if(workload.pods, [&](const PodFacts& one) {
+      return !one.version.empty() && record.name().ends_with(one.version);
+    });
+    if (pod != workload.pods.end() && comparable(record) == wanted) return pod->version;
+  }
+  return "";
 }
 
 }  // namespace kubus::verdict

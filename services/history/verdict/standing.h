@@ -51,4 +51,7 @@ struct Standing {
 // `object` may be empty.
 Standing standing_of(diagnosis::View& view, const Object& object);
 
+// Returns the version of the workload's Pods that have its present template; "": there are none.
+std::string present_version(diagnosis::View& view, const Standing& workload);
+
 }  // namespace kubus::verdict

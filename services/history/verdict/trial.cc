@@ -59,6 +59,91 @@ bool reports_progress(const schema::KindInfo& kind) {
   return diagnosis::is_custom(kind) || kind.builtin_resource() == "clustersettings";
 }
 
+// The result has no object if the history lacks that state.
+Result<Standing> standing_at(inquiry::Source& source, const ObjectKey& key, PastState at,
+                             bool patient) {
+  auto object = object_at(source, key, at.revision);
+  diagnosis::SourceView view(source, at.revision, {.now = at.time, .patient = patient});
+  Standing out = object ? standing_of(view, *object) : Standing();
+  Status read = object ? view.status() : Status(object.error());
+  if (!read && read.error().code != Code::kExpired) return read.error();
+  return out;
+}
+
+// Records the version of the change's Pods, unless such Pods have served all along.
+void note_version(const std::string& version, const Object& workload, Subject* subject) {
+  auto same_template = [&](const PodFacts& one) {
+    return one.phase == Phase::kWorking && one.version == version;
+  };
+  if (version.empty() || std::ranges::any_of(subject->before.pods, same_template)) return;
+  subject->version = version;
+  subject->version_at = workload.revision();
+}
+
+// Records a Pod that has come since the change. Until a takeover, the first one shows the version.
+void note_new_pod(const PodFacts& pod, const Object& workload, Subject* subject) {
+  if (subject->version.empty() && !subject->taken) note_version(pod.version, workload, subject);
+  if (pod.version != subject->version || pod.version.empty()) return;
+  subject->new_pods.try_emplace(pod.name, pod.created);
+  subject->served |= pod.phase == Phase::kWorking;
+}
+
+bool has_new_template(const Subject& subject, const Object& workload) {
+  return !subject.before.object || template_of(subject.before.object) != template_of(workload);
+}
+
+// The change's Pods can come and go between two looks, or before the first look of a new leader.
+// The next Pods are then those of the later release, so only the history knows the change's own.
+Status read_takeover(inquiry::Source& source, const ObjectKey& key, PastState at,
+                     Subject* subject) {
+  auto then = standing_at(source, key, at, true);
+  if (!then || !then->object) return then ? Status() : then.error();
+  // The last look has seen the later release before its caller knew of it.
+  if (subject->version_at > at.revision) {
+    subject->version.clear();
+    subject->new_pods.clear();
+    subject->served = false;
+  }
+  const Standing& before = subject->before;
+  if (has_new_template(*subject, then->object)) {
+    for (const PodFacts& pod : then->pods) {
+      if (pod.phase != Phase::kEnding &&
+          std::ranges::count(before.pods, pod.uid, &PodFacts::uid) == 0)
+        note_new_pod(pod, then->object, subject);
+    }
+    subject->overtaken =
+        then->wanted > 0 && then->updated == 0 && !then->replaced && !then->untried;
+  }
+  subject->taken = then->object;
+  return {};
+}
+
+// Whether a workload that was taken over has the change's template. The revert of a configuration
+// restarts it, which changes the template's annotations.
+bool has_own_template(const Subject& subject, const Look& look) {
+  const boost::json::value own = template_of(subject.taken),
+                           present = template_of(subject.now.object);
+  return look.returned ? value_in(own, "spec") == value_in(present, "spec") : own == present;
+}
+
+// Separates the change of a workload from the releases before and after it.
+Status read_other_releases(inquiry::Source& source, diagnosis::View& present, const Look& look,
+                           Subject* subject) {
+  const ObjectKey key = subject->now.object.key();
+  if (!subject->taken && look.taken.contains(key)) {
+    if (Status s = read_takeover(source, key, look.taken.at(key), subject); !s) return s;
+  }
+  if (subject->taken && (subject->version.empty() || look.returned) &&
+      has_new_template(*subject, subject->taken) && has_own_template(*subject, look))
+    note_version(present_version(present, subject->now), subject->now.object, subject);
+  subject->served_earlier = false;
+  if (!look.undecided.contains(key) || subject->before.serving > 0) return {};
+  auto earlier = standing_at(source, key, look.undecided.at(key), true);
+  if (!earlier) return earlier.error();
+  subject->served_earlier = earlier->serving > 0;
+  return {};
+}
+
 }  // namespace
 
 Trial::Trial(inquiry::Events change, const WatchList& watched) : change_(std::move(change)) {
@@ -131,6 +216,9 @@ Status Trial::read_subjects(inquiry::Source& source, const Look& look) {
     if (!object) return object.error();
     if (Status s = read_before(source, key, &subject); !s) return s;
     subject.now = standing_of(view, *object);
+    if (own && *object && can_restart(*key.kind)) {
+      if (Status s = read_other_releases(source, view, look, &subject); !s) return s;
+    }
     if (!view.status()) return view.status();
     if (*object && own)
       subject.rolls |=
@@ -150,12 +238,10 @@ Status Trial::read_subjects(inquiry::Source& source, const Look& look) {
 Status Trial::read_before(inquiry::Source& source, const ObjectKey& key, Subject* subject) {
   if (read_.contains(key)) return {};
   Revision before(change_.front().revision().value() - 1);
-  auto object = object_at(source, key, before);
-  diagnosis::SourceView view(source, before, {.now = facts_.changed_at, .patient = false});
-  if (object) subject->before = standing_of(view, *object);
+  auto found = standing_at(source, key, {before, facts_.changed_at}, false);
+  if (!found) return found.error();
   // Without the earlier state, every finding is new.
-  Status read = object ? view.status() : Status(object.error());
-  if (!read && read.error().code != Code::kExpired) return read;
+  subject->before = *std::move(found);
   read_.insert(key);
   return {};
 }
@@ -166,7 +252,10 @@ void Trial::note_start(const PodFacts& pod, const Look& look, Subject* subject) 
                  pod.created <= (subject->rolls ? subject->finished_at : facts_.changed_at);
   bool was_off = look.awake_since > facts_.changed_at && pod.created < look.awake_since &&
                  pod.sandbox_at >= look.awake_since - 1;
-  if (has_run || was_off) subject->rebooted_at = std::max(subject->rebooted_at, pod.sandbox_at);
+  // The clock has been set back since, and the pause after that "reboot" could last for days.
+  bool lies_ahead = pod.sandbox_at > facts_.now + kRebootSeconds;
+  if ((has_run || was_off) && !lies_ahead)
+    subject->rebooted_at = std::max(subject->rebooted_at, pod.sandbox_at);
   if (pod.phase == Phase::kStarting &&
       pod.created > std::max(facts_.changed_at, subject->rolls ? subject->finished_at : 0) &&
       facts_.now < pod.created + subject->now.deadline_seconds)
@@ -194,14 +283,7 @@ void Trial::note_progress(const ObjectKey& key, const Look& look, Subject* subje
     if (pod.phase == Phase::kWorking) last_ready = std::max(last_ready, pod.ready_at);
     subject->advanced_at = std::max({subject->advanced_at, pod.created, last_ready});
     if (look.held.contains(key) && pod.phase == Phase::kWorking) subject->advanced_at = facts_.now;
-    auto same_template = [&](const PodFacts& one) {
-      return one.phase == Phase::kWorking && one.version == pod.version;
-    };
-    if (subject->version.empty() && std::ranges::none_of(before.pods, same_template))
-      subject->version = pod.version;
-    if (pod.version != subject->version || pod.version.empty()) continue;
-    subject->new_pods.try_emplace(pod.name, pod.created);
-    subject->served |= pod.phase == Phase::kWorking;
+    note_new_pod(pod, now.object, subject);
   }
   if (last_ready != 0)
     subject->moved_at =

@@ -15,6 +15,11 @@ class Gauges;
 
 namespace kubus::verdict {
 
+struct PastState {
+  Revision revision;
+  int64_t time = 0;
+};
+
 struct Look {
   bool time_is_over = false;
   // Must not answer from an earlier look's cache. Null: there are no figures.
@@ -23,6 +28,11 @@ struct Look {
   int64_t awake_since = 0;   // when the caller started, if the cluster may have been off before
   bool follows_bad = false;  // this and the next: as in Facts
   std::set<std::string> sound_rules = {};
+  // The objects that later releases have changed, each with the state before the first of them.
+  std::map<ObjectKey, PastState> taken = {};
+  bool returned = false;  // all those releases were reverted entirely
+  // The objects that earlier Guards watch while they wait for this one, with the state before them.
+  std::map<ObjectKey, PastState> undecided = {};
 };
 
 class Trial {

@@ -19,11 +19,10 @@ struct GuardedCluster : GuardWorld {
     put({config("web", "good"), app("web", "web:1"), app("other", "other:1")});
     run(3);
   }
-  void start_controllers() {
-    process = std::make_unique<controllers::testing::Process>(
-        host("controllers").ports(), client_options("controllers"),
-        std::vector<std::string_view>{"guard", "gc", "namespaces", "deployment", "replicaset",
-                                      "problems"});
+  void start_controllers(const std::vector<std::string_view>& names = {
+                             "guard", "gc", "namespaces", "deployment", "replicaset", "problems"}) {
+    process = std::make_unique<controllers::testing::Process>(host("controllers").ports(),
+                                                              client_options("controllers"), names);
   }
   void kill_controllers() {
     host("controllers").set_connected(false);

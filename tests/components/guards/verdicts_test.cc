@@ -275,6 +275,105 @@ TEST_F(GuardVerdicts, ALaterBadReleaseReturnsToTheEarlierOneAsAWhole) {
   EXPECT_EQ(mode() + image(), "twoweb:2");
 }
 
+// No look of the first Guard shows a Pod of its release, because the later one follows too soon.
+// The parameter is whether there was such a Pod.
+struct UnseenRelease : GuardVerdicts, ::testing::WithParamInterface<bool> {
+  void release_twice(std::vector<GuardedWrite> later = {}) {
+    put({app("web", "web:1", kRecreate)});
+    if (!GetParam()) kill_controllers();
+    put(guarded({app("web", "web:2", kRecreate)}), "bob");
+    if (GetParam()) run(3);
+    kill_controllers();
+    later.push_back(app("web", "web:3", kRecreate));
+    put_later(std::move(later), "bob");
+    start_controllers({"deployment", "replicaset"});
+    run(3);
+    kill_controllers();
+    start_controllers();
+    run(200);
+  }
+};
+INSTANTIATE_TEST_SUITE_P(HadPod, UnseenRelease, ::testing::Bool());
+
+TEST_P(UnseenRelease, IsNotBlamedForTheLaterOne) {
+  behaviour["web:3"] = "crash";
+  // The revert leaves the claim, so the first Guard keeps what it has found meanwhile.
+  release_twice({claim()});
+  EXPECT_EQ(later_state(), "Reverted");
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+}
+
+TEST_P(UnseenRelease, IsNotApprovedForTheLaterOne) {
+  release_twice();
+  EXPECT_EQ(later_state(), "Kept");
+  EXPECT_EQ(state(), GetParam() ? "Kept NoProblem" : "Failed Superseded") << message();
+}
+
+TEST_P(UnseenRelease, IsRevertedIfBothAreBad) {
+  behaviour = {{"web:2", "crash"}, {"web:3", "crash"}};
+  release_twice();
+  EXPECT_EQ(image(), "web:1") << message();
+}
+
+TEST_F(GuardVerdicts, ALaterCommandThatLeavesTheTemplateHasTheSamePods) {
+  kill_controllers();
+  put(guarded({app("web", "web:2")}), "bob");
+  put_later({app("web", "web:2", R"("minReadySeconds":1,)")}, "bob");
+  start_controllers();
+  run(100);
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+}
+
+TEST_F(GuardVerdicts, TwoBadReleasesDoNotLeaveAnOutage) {
+  behaviour = {{"web:2", "crash"}, {"web:3", "crash"}};
+  put({app("web", "web:1", kRecreate)});
+  put(guarded({app("web", "web:2", kRecreate)}), "bob");
+  run(10);
+  put_later({app("web", "web:3", kRecreate)}, "bob");
+  run(200);
+  EXPECT_EQ(image(), "web:1") << message();
+}
+
+TEST_F(GuardVerdicts, AnOutageThatTheWaitingGuardCannotRepairCausesNoRevert) {
+  put(guarded({app("web", "web:2")}), "bob");
+  behaviour = {{"other:1", "crash"}, {"other:2", "crash"}};
+  run(10);
+  put_later({app("web", "web:3"), app("other", "other:2")}, "bob");
+  run(120);
+  EXPECT_EQ(later_state(), "Failed");
+  EXPECT_EQ(image(), "web:3");
+}
+
+TEST_F(GuardVerdicts, APodFromBeforeTheClockWasSetBackDoesNotDelayTheRevert) {
+  behaviour["web:2"] = "crash";
+  ASSERT_TRUE(patch("pods", "shop", string_in(pods("web")[0].at("metadata"), "name"),
+                    R"({"status":{"conditions":[{"type":"Ready","status":"True"},{"status":"True",
+      "type":"PodReadyToStartContainers","lastTransitionTime":"2099-01-01T00:00:00Z"}]}})",
+                    "status"));
+  kill_controllers();
+  put(guarded({app("web", "web:2")}, kShort), "bob");
+  run(3);
+  start_controllers();
+  run(80);
+  EXPECT_EQ(state(), "Reverted Problem") << message();
+}
+
+TEST_F(GuardVerdicts, ACanaryPassesAfterTheRevertOfALaterConfiguration) {
+  serve_five();
+  behaviour["web:3"] = "crash";
+  put(guarded({config("web", "two"), app("web", "web:2", kFive)}, kCanary), "bob");
+  run(3);
+  put_later({config("web", "three"), app("web", "web:3", kFive)}, "bob");
+  run(3);
+  for (const auto& pod : pods("web")) {
+    if (image_of(pod) == "web:2") put({{"pods", string_in(pod.at("metadata"), "name"), ""}});
+  }
+  run(200);
+  EXPECT_EQ(later_state(), "Reverted");
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+  EXPECT_EQ(count_pods("web:2"), 5);
+}
+
 TEST_F(GuardVerdicts, TwoBadReleasesReturnToTheStateBeforeBoth) {
   behaviour = {{"web:2", "crash"}, {"web:3", "crash"}};
   put(guarded({config("web", "two"), app("web", "web:2")}), "bob");
