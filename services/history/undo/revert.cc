@@ -7,7 +7,9 @@
 #include <set>
 
 #include "schemas/lib/base/field_path.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/member.h"
+#include "services/common/kinds/pods/stamps.h"
 #include "services/history/inquiry/fields.h"
 
 namespace kubus::inquiry {
@@ -158,6 +160,12 @@ Reverted revert(const schema::TypeInfo& type, const json::value& before, const j
   Reverted out;
   // Without the server's fields, so that no struct is copied with an old resourceVersion in it.
   json::value was = user_part_of(before), became = user_part_of(after);
+  for (std::string_view key : pods::kStamps) {
+    const json::value* stamp = member(member(member(&now, "metadata"), "annotations"), key);
+    if (stamp == nullptr) continue;
+    for (json::value* version : {&was, &became})
+      make_object(make_object(version->as_object(), "metadata"), "annotations")[key] = *stamp;
+  }
   Maybe value = Reverter(&out.conflicts).object(&type, &was, &became, &now, "");
   out.value = *std::move(value);
   return out;

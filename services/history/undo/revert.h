@@ -18,7 +18,7 @@ struct Reverted {
 
 // Sets the fields of `now` that differ between `before` and `after` to their value in `before`.
 // Matches list items by the schema's keys; a list without keys is one field. Keeps what server and
-// controllers manage: status, revisions, generation.
+// controllers manage: status, revisions, generation, the store's annotations.
 Reverted revert(const schema::TypeInfo& type, const boost::json::value& before,
                 const boost::json::value& after, const boost::json::value& now);
 

@@ -2,6 +2,7 @@
 
 #include "schemas/lib/base/numbers.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/pods/stamps.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/pod_count.h"
 #include "services/store/kinds/pod_template.h"
@@ -10,8 +11,7 @@
 namespace kubus::store::kinds {
 namespace {
 
-// Counts the templates. Older clients know rollouts by it.
-constexpr std::string_view kTemplateGeneration = "deprecated.daemonset.template.generation";
+using pods::kTemplateGeneration;
 
 int64_t template_generation(const json::object& object) {
   std::string_view text =
