@@ -30,7 +30,6 @@ using verdict::key_of_change;
 using SparedAction = UndoStep::Action;
 
 constexpr std::string_view kChangedSince = "somebody has changed it since",
-                           kHoldsData = "it holds data",
                            kLowersLimit = "a lower limit would delete data",
                            kTakesClaim = "a claim would be deleted with it",
                            kScalesClaims = "scaling it down would delete claims",

@@ -65,6 +65,17 @@ Result<std::set<ObjectKey>> reach_of_guard(inquiry::Source& cluster, const json:
   return watched ? reach_of(*command, *watched) : std::set<ObjectKey>();
 }
 
+// A claim that a command has created stays, but is no part of a release once nothing else does.
+bool is_reverted(const json::object& status) {
+  auto is_claim = [](const json::value& left) {
+    return text_in(left, "note") == kHoldsData &&
+           text_in(left, "name").starts_with("persistentvolumeclaim/");
+  };
+  return text_in(status, "state") == guards::kReverted &&
+         (!text_in(status, "message").starts_with(guards::kRevertedInPart) ||
+          std::ranges::all_of(array_in(status, "left"), is_claim));
+}
+
 }  // namespace
 
 Result<inquiry::Events> command_of(inquiry::Source& source, const json::object& status) {
@@ -160,8 +171,7 @@ Result<Succession> Successors::find(inquiry::Source& cluster, const std::vector<
     std::string_view state = text_in(other, "state");
     if (!guards::has_ended(state) && present.contains(uid)) {
       out.running = guard.ns() == own.ns ? guard.name() : "";
-    } else if (state == guards::kReverted &&
-               !text_in(other, "message").starts_with(guards::kRevertedInPart)) {
+    } else if (is_reverted(other)) {
       out.reverted[guard.key()] = {revision_in(other, "firstRevision"),
                                    revision_in(other, "lastRevision")};
     } else {

@@ -14,6 +14,9 @@ namespace kubus::controllers::guard {
 // Returns the changes that a Guard with this status covers. kExpired: they were compacted.
 Result<inquiry::Events> command_of(inquiry::Source& source, const boost::json::object& status);
 
+// The note on an object that a revert leaves, because its deletion would lose data.
+inline constexpr std::string_view kHoldsData = "it holds data";
+
 struct Succession {
   // Such a Guard runs, so the earlier one waits. This is its name, or "" in another namespace.
   std::optional<std::string> running;
@@ -22,7 +25,8 @@ struct Succession {
   // For each of these objects, the state before the first such command.
   std::map<ObjectKey, verdict::PastState> taken;
   int64_t ended_at = 0;  // of the last one, in Unix seconds
-  // Those that have reverted entirely, with their revisions. They count as if they had never run.
+  // Those that have reverted all but new claims, with their revisions. They count as if they had
+  // never run.
   std::map<ObjectKey, std::pair<uint64_t, uint64_t>> reverted;
 };
 

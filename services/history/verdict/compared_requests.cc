@@ -77,6 +77,9 @@ class Sorter {
     for (const auto& [key, subject] : facts.subjects) {
       for (const auto& [name, created] : subject.new_pods)
         new_pods_[{key.ns, name}] = {key, created};
+      for (const PodFacts& pod : subject.now.pods) {
+        if (subject.resumed && pod.created < facts.changed_at) survivors_.emplace(key.ns, pod.name);
+      }
     }
     for (const requests::Figures& one : facts.figures) {
       for (const auto& [place, tally] : one.rows) add(one, place, tally);
@@ -109,7 +112,9 @@ class Sorter {
       if (!place.pod.empty()) past_of_route[one.route][one.start] += tally;
     } else if (one.start >= settled_) {
       rule.sample[one.start] += tally;
-    } else if (!place.pod.empty() && facts_.resumed_at == 0) {
+    } else if (facts_.resumed_at == 0
+                   ? !place.pod.empty()
+                   : one.start > facts_.resumed_at && survivors_.contains({ns, place.pod})) {
       rule.old[one.start] += tally;
     }
   }
@@ -129,6 +134,8 @@ class Sorter {
   const Facts& facts_;
   int64_t settled_;
   std::map<std::pair<std::string, std::string>, std::pair<ObjectKey, int64_t>> new_pods_;
+  // The old Pods that have outlasted a later release. Other Pods may be that release's.
+  std::set<std::pair<std::string, std::string>> survivors_;
   std::set<std::pair<requests::RouteName, requests::Place>> seen_;
 };
 

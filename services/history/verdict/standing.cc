@@ -51,7 +51,11 @@ void read_last_end(const json::value& status, PodFacts* pod) {
       int64_t ran = ended - codec::parse_time(text_in(end, "startedAt")).value_or(ended);
       if (ended <= pod->ended_at || text_in(end, "reason") == "Unknown") continue;
       pod->ended_at = ended;
-      pod->stable_at = ended + std::min(2 * ran + kRestartSeconds, kLongestSeconds);
+      // A busy node takes long to start it again, and to report that.
+      const json::object& running = object_in(object_in(container, "state"), "running");
+      int64_t back = std::max(
+          {ended, pod->ready_at, codec::parse_time(text_in(running, "startedAt")).value_or(0)});
+      pod->stable_at = back + std::min(2 * ran + kRestartSeconds, kLongestSeconds);
     }
   }
 }

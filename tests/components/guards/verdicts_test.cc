@@ -290,15 +290,19 @@ struct UnseenRelease : GuardVerdicts, ::testing::WithParamInterface<bool> {
     run(3);
     kill_controllers();
     start_controllers();
-    run(200);
+    for (int second = 0; second < 200; ++second) {
+      run();
+      blamed |= !object_in(guard().at("status"), "problem").empty();
+    }
   }
+  bool blamed = false;
 };
 INSTANTIATE_TEST_SUITE_P(HadPod, UnseenRelease, ::testing::Bool());
 
 TEST_P(UnseenRelease, IsNotBlamedForTheLaterOne) {
   behaviour["web:3"] = "crash";
-  // The revert leaves the claim, so the first Guard keeps what it has found meanwhile.
   release_twice({claim()});
+  EXPECT_FALSE(blamed);
   EXPECT_EQ(later_state(), "Reverted");
   EXPECT_EQ(state(), "Kept NoProblem") << message();
 }
@@ -329,9 +333,45 @@ TEST_F(GuardVerdicts, TwoBadReleasesDoNotLeaveAnOutage) {
   put({app("web", "web:1", kRecreate)});
   put(guarded({app("web", "web:2", kRecreate)}), "bob");
   run(10);
-  put_later({app("web", "web:3", kRecreate)}, "bob");
+  put_later({app("web", "web:3", kRecreate), claim()}, "bob");
   run(200);
   EXPECT_EQ(image(), "web:1") << message();
+  EXPECT_TRUE(get("persistentvolumeclaims", "shop", "data"));
+}
+
+TEST_F(GuardVerdicts, AnnotationsThatTheStoreSetsLeaveNoPartOfAChange) {
+  auto report = [](const char* schedule) {
+    return GuardedWrite{"cronjobs", "report",
+                        fmt::format(R"({{"spec":{{"schedule":"{}",
+        "jobTemplate":{{"spec":{{"template":{{"spec":{{"restartPolicy":"Never",
+        "containers":[{{"name":"c","image":"report:1"}}]}}}}}}}}}}}})",
+                                    schedule)};
+  };
+  put({app("agent", "agent:1", "", "daemonsets"), report("@daily")});
+  put(guarded({app("agent", "agent:2", "", "daemonsets"), report("@hourly")},
+              R"({"confirmSeconds":10})"),
+      "bob");
+  run(15);
+  EXPECT_EQ(state(), "Reverted NotConfirmed");
+  EXPECT_THAT(listed("left", "note"), ElementsAre());
+}
+
+TEST_F(GuardVerdicts, APodThatRestartsLateIsWatchedFromItsReturn) {
+  auto now = [&] { return codec::format_time(host("controllers").ports().clock.wall_seconds()); };
+  put(guarded({app("web", "web:2")}, R"({"watchSeconds":30})"), "bob");
+  run(10);
+  const std::string ended = now();
+  run(15);
+  ASSERT_TRUE(patch("pods", "shop", string_in(pods("web")[0].at("metadata"), "name"),
+                    fmt::format(R"({{"status":{{"containerStatuses":[{{"name":"c","ready":true,
+      "restartCount":1,"state":{{"running":{{"startedAt":"{1}"}}}},
+      "lastState":{{"terminated":{{"exitCode":1,"startedAt":"{0}","finishedAt":"{0}"}}}}}}]}}}})",
+                                ended, now()),
+                    "status"));
+  run(10);
+  EXPECT_EQ(message(), "it waits, because deployment/web has a new Pod that has restarted");
+  run(10);
+  EXPECT_EQ(state(), "Kept NoProblem");
 }
 
 TEST_F(GuardVerdicts, AnOutageThatTheWaitingGuardCannotRepairCausesNoRevert) {
@@ -358,20 +398,18 @@ TEST_F(GuardVerdicts, APodFromBeforeTheClockWasSetBackDoesNotDelayTheRevert) {
   EXPECT_EQ(state(), "Reverted Problem") << message();
 }
 
-TEST_F(GuardVerdicts, ACanaryPassesAfterTheRevertOfALaterConfiguration) {
+TEST_F(GuardVerdicts, ACanaryThatStartsWithTheRevertOfALaterConfigurationIsHeld) {
   serve_five();
-  behaviour["web:3"] = "crash";
+  behaviour = {{"web:2", "500"}, {"web:3", "crash"}};
+  kill_controllers();
   put(guarded({config("web", "two"), app("web", "web:2", kFive)}, kCanary), "bob");
-  run(3);
   put_later({config("web", "three"), app("web", "web:3", kFive)}, "bob");
-  run(3);
-  for (const auto& pod : pods("web")) {
-    if (image_of(pod) == "web:2") put({{"pods", string_in(pod.at("metadata"), "name"), ""}});
+  start_controllers();
+  for (int second = 0; second < 150; ++second) {
+    run();
+    ASSERT_LE(count_pods("web:2"), 1) << second;
   }
-  run(200);
-  EXPECT_EQ(later_state(), "Reverted");
-  EXPECT_EQ(state(), "Kept NoProblem") << message();
-  EXPECT_EQ(count_pods("web:2"), 5);
+  EXPECT_EQ(image(), "web:1") << message();
 }
 
 TEST_F(GuardVerdicts, TwoBadReleasesReturnToTheStateBeforeBoth) {
