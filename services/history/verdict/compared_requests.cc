@@ -112,9 +112,7 @@ class Sorter {
       if (!place.pod.empty()) past_of_route[one.route][one.start] += tally;
     } else if (one.start >= settled_) {
       rule.sample[one.start] += tally;
-    } else if (facts_.resumed_at == 0
-                   ? !place.pod.empty()
-                   : one.start > facts_.resumed_at && survivors_.contains({ns, place.pod})) {
+    } else if (facts_.resumed_at == 0 ? !place.pod.empty() : survivors_.contains({ns, place.pod})) {
       rule.old[one.start] += tally;
     }
   }

@@ -82,8 +82,7 @@ class ObjectJudge {
     // One end of a container is no Problem yet, but may be the first of a loop.
     auto is_shaky = [&](const PodFacts& pod) {
       return it_.new_pods.contains(pod.name) && pod.phase != PodFacts::Phase::kEnding &&
-             pod.ended_at > it_.finished_at &&
-             (facts_.now < pod.stable_at || pod.phase != PodFacts::Phase::kWorking);
+             pod.ended_at > it_.finished_at && facts_.now < pod.stable_at;
     };
     if (std::ranges::any_of(it_.now.pods, is_shaky))
       return {waits ? Outcome::kWaiting : Outcome::kUnproven, key_, "",

@@ -53,8 +53,9 @@ void read_last_end(const json::value& status, PodFacts* pod) {
       pod->ended_at = ended;
       // A busy node takes long to start it again, and to report that.
       const json::object& running = object_in(object_in(container, "state"), "running");
-      int64_t back = std::max(
-          {ended, pod->ready_at, codec::parse_time(text_in(running, "startedAt")).value_or(0)});
+      int64_t started =
+          codec::parse_time(text_in(running, "startedAt")).value_or(ended + kLongestSeconds);
+      int64_t back = std::clamp(pod->ready_at, started, started + kRestartSeconds);
       pod->stable_at = back + std::min(2 * ran + kRestartSeconds, kLongestSeconds);
     }
   }

@@ -398,6 +398,22 @@ TEST_F(GuardVerdicts, APodFromBeforeTheClockWasSetBackDoesNotDelayTheRevert) {
   EXPECT_EQ(state(), "Reverted Problem") << message();
 }
 
+TEST_F(GuardVerdicts, ACanaryPassesAfterTheRevertOfALaterConfiguration) {
+  serve_five();
+  behaviour["web:3"] = "crash";
+  put(guarded({config("web", "two"), app("web", "web:2", kFive)}, kCanary), "bob");
+  run(3);
+  put_later({config("web", "three"), app("web", "web:3", kFive)}, "bob");
+  run(3);
+  for (const auto& pod : pods("web")) {
+    if (image_of(pod) == "web:2") put({{"pods", string_in(pod.at("metadata"), "name"), ""}});
+  }
+  run(200);
+  EXPECT_EQ(later_state(), "Reverted");
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+  EXPECT_EQ(count_pods("web:2"), 5);
+}
+
 TEST_F(GuardVerdicts, ACanaryThatStartsWithTheRevertOfALaterConfigurationIsHeld) {
   serve_five();
   behaviour = {{"web:2", "500"}, {"web:3", "crash"}};
