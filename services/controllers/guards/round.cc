@@ -280,7 +280,7 @@ class Round {
     if (found_.succession.stays &&
         std::ranges::any_of(found_.trial->facts().subjects, never_served))
       return end(guards::kFailed, "Superseded",
-                 "a later guarded command has replaced its Pods before one was ready, so nothing "
+                 "a later guarded command has replaced its Pods before one worked, so nothing "
                  "is proven");
     if (!array_in(status_, "left").empty())
       return keep("NoProblem",

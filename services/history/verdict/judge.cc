@@ -51,7 +51,11 @@ class ObjectJudge {
     if (!it_.now.object) return {};
     if (it_.undone) return {Outcome::kUnproven, key_, "", "is back at its earlier template"};
     bool under_way = it_.rolls && it_.finished_at == 0;
-    if (finding_ != nullptr && (under_way || (is_worse(it_) && !began_earlier()))) return failure();
+    // Pods without a probe finish a rollout before they crash. That proves nothing, even if it was
+    // no better before.
+    bool is_down = it_.rolls && it_.now.wanted > 0 && it_.now.serving == 0;
+    if (finding_ != nullptr && (under_way || is_down || (is_worse(it_) && !began_earlier())))
+      return failure();
     if (!under_way) return it_.rolls && facts_.time_is_over ? proof() : Verdict();
     if (!facts_.time_is_over || facts_.now < start_or(it_.advanced_at) + it_.now.deadline_seconds)
       return waiting();
@@ -82,7 +86,8 @@ class ObjectJudge {
     // One end of a container is no Problem yet, but may be the first of a loop.
     auto is_shaky = [&](const PodFacts& pod) {
       return it_.new_pods.contains(pod.name) && pod.phase != PodFacts::Phase::kEnding &&
-             pod.ended_at > it_.finished_at && facts_.now < pod.stable_at;
+             pod.phase != PodFacts::Phase::kFailing && pod.ended_at > it_.finished_at &&
+             facts_.now < pod.stable_at;
     };
     if (std::ranges::any_of(it_.now.pods, is_shaky))
       return {waits ? Outcome::kWaiting : Outcome::kUnproven, key_, "",

@@ -19,12 +19,12 @@ namespace kubus::verdict {
 struct Subject {
   Watched watched;
   Standing before, now;
-  bool rolls = false;       // the change has started a rollout of it
-  bool undone = false;      // somebody has set its template back
-  std::string version;      // of the Pods that the change has brought
-  bool served = false;      // one of these Pods has been ready
-  bool overtaken = false;   // another release came before the first of them
-  bool resumed = false;     // another release has changed it up to Facts::resumed_at
+  bool rolls = false;      // the change has started a rollout of it
+  bool undone = false;     // somebody has set its template back
+  std::string version;     // of the Pods that the change has brought
+  bool served = false;     // one of these Pods has been ready, unless all crashed before a takeover
+  bool overtaken = false;  // another release came before the first of them
+  bool resumed = false;    // another release has changed it up to Facts::resumed_at
   int64_t finished_at = 0;  // when that rollout, or its Job, first finished; 0: not yet
   int64_t moved_at = 0;     // when a Pod of the rollout last was starting or ending
   int64_t grew_at = 0;      // when a Pod last was starting that came after the rollout

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <ratio>
 
 #include "schemas/bus/event_generated.h"
@@ -111,6 +112,14 @@ Status read_takeover(inquiry::Source& source, const ObjectKey& key, PastState at
           std::ranges::count(before.pods, pod.uid, &PodFacts::uid) == 0)
         note_new_pod(pod, then->object, subject);
     }
+    // Without a probe, a Pod is ready for a moment before each crash.
+    auto own = then->pods | std::views::filter([&](const PodFacts& pod) {
+                 return pod.version == subject->version;
+               });
+    auto has_crashed = [](const PodFacts& pod) {
+      return pod.ended_at != 0 && pod.phase != Phase::kWorking;
+    };
+    if (!own.empty() && std::ranges::all_of(own, has_crashed)) subject->served = false;
     subject->overtaken =
         then->wanted > 0 && then->updated == 0 && !then->replaced && !then->untried;
   }

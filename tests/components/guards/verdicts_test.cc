@@ -339,6 +339,44 @@ TEST_F(GuardVerdicts, TwoBadReleasesDoNotLeaveAnOutage) {
   EXPECT_TRUE(get("persistentvolumeclaims", "shop", "data"));
 }
 
+// Without a probe, a Pod is ready until it crashes, and its rollout finishes.
+struct BrieflyReady : GuardVerdicts {
+  void serve_and_crash() {
+    run(4);
+    crash("web");
+    behaviour[image()] = "crash";
+  }
+  void release_twice() {
+    put({app("web", "web:1", kRecreate)});
+    put(guarded({app("web", "web:2", kRecreate)}), "bob");
+    serve_and_crash();
+    run(5);
+    put_later({app("web", "web:3", kRecreate)}, "bob");
+  }
+};
+
+TEST_F(BrieflyReady, AnOutageAsBeforeIsNotApproved) {
+  serve_and_crash();
+  put(guarded({app("web", "web:2")}, kShort), "bob");
+  serve_and_crash();
+  run(80);
+  EXPECT_EQ(state(), "Failed Unproven") << message();
+}
+
+TEST_F(BrieflyReady, TwoReleasesAreBothReverted) {
+  release_twice();
+  serve_and_crash();
+  run(160);
+  EXPECT_EQ(image(), "web:1") << message();
+}
+
+TEST_F(BrieflyReady, AReleaseThatALaterOneRepairsIsNotApproved) {
+  release_twice();
+  run(80);
+  EXPECT_EQ(later_state(), "Kept");
+  EXPECT_EQ(state(), "Failed Superseded") << message();
+}
+
 TEST_F(GuardVerdicts, AnnotationsThatTheStoreSetsLeaveNoPartOfAChange) {
   auto report = [](const char* schedule) {
     return GuardedWrite{"cronjobs", "report",
