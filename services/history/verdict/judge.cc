@@ -51,10 +51,7 @@ class ObjectJudge {
     if (!it_.now.object) return {};
     if (it_.undone) return {Outcome::kUnproven, key_, "", "is back at its earlier template"};
     bool under_way = it_.rolls && it_.finished_at == 0;
-    // Pods without a probe finish a rollout before they crash. That proves nothing, even if it was
-    // no better before.
-    bool is_down = it_.rolls && it_.now.wanted > 0 && it_.now.serving == 0;
-    if (finding_ != nullptr && (under_way || is_down || (is_worse(it_) && !began_earlier())))
+    if (finding_ != nullptr && (under_way || is_down() || (is_worse(it_) && !began_earlier())))
       return failure();
     if (!under_way) return it_.rolls && facts_.time_is_over ? proof() : Verdict();
     if (!facts_.time_is_over || facts_.now < start_or(it_.advanced_at) + it_.now.deadline_seconds)
@@ -65,6 +62,11 @@ class ObjectJudge {
  private:
   int64_t start_or(int64_t time) const {
     return std::max({facts_.changed_at, it_.resumed ? facts_.resumed_at : 0, time});
+  }
+
+  // Pods can finish a rollout and then fail. That is never good, even if it was no better before.
+  bool is_down() const {
+    return it_.rolls && !it_.now.untried && it_.now.wanted > 0 && it_.now.serving == 0;
   }
 
   // These findings appear minutes after their start. The start of others can be any earlier change.
@@ -83,18 +85,19 @@ class ObjectJudge {
         facts_.now < it_.finished_at + least)
       return {Outcome::kWaiting, key_, "", "has only just rolled out"};
     bool waits = facts_.now < facts_.over_at + it_.now.deadline_seconds;
+    Outcome doubt = waits ? Outcome::kWaiting : Outcome::kUnproven;
     // One end of a container is no Problem yet, but may be the first of a loop.
     auto is_shaky = [&](const PodFacts& pod) {
       return it_.new_pods.contains(pod.name) && pod.phase != PodFacts::Phase::kEnding &&
-             pod.phase != PodFacts::Phase::kFailing && pod.ended_at > it_.finished_at &&
-             facts_.now < pod.stable_at;
+             pod.ended_at > it_.finished_at &&
+             (facts_.now < pod.stable_at || pod.phase != PodFacts::Phase::kWorking);
     };
     if (std::ranges::any_of(it_.now.pods, is_shaky))
-      return {waits ? Outcome::kWaiting : Outcome::kUnproven, key_, "",
-              "has a new Pod that has restarted"};
-    if (it_.now.serving >= std::min(it_.before.serving, it_.now.wanted)) return {};
-    return {waits ? Outcome::kWaiting : Outcome::kUnproven, key_, "",
-            "has fewer serving Pods than before"};
+      return {doubt, key_, "", "has a new Pod that has restarted"};
+    if (it_.now.serving < std::min(it_.before.serving, it_.now.wanted))
+      return {doubt, key_, "", "has fewer serving Pods than before"};
+    if (is_down()) return {doubt, key_, "", "has no serving Pod"};
+    return {};
   }
 
   Verdict waiting() const {

@@ -74,9 +74,10 @@ struct GuardedCluster : GuardWorld {
         of.api_version(), of.kind, name, get(resource, "shop", name).text("metadata.uid"));
   }
 
-  // All present Pods of the workload crash from now on.
-  void crash(const std::string& name) {
-    for (const auto& pod : pods(name)) crashing_.insert(uid_of(pod));
+  // The present Pods of the workload crash from now on, except for the first `spared`.
+  void crash(const std::string& name, size_t spared = 0) {
+    const auto all = pods(name);
+    for (size_t i = spared; i < all.size(); ++i) crashing_.insert(uid_of(all[i]));
     report_pods();
   }
   std::vector<boost::json::value> pods(const std::string& app = "") {

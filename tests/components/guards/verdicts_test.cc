@@ -363,6 +363,34 @@ TEST_F(BrieflyReady, AnOutageAsBeforeIsNotApproved) {
   EXPECT_EQ(state(), "Failed Unproven") << message();
 }
 
+TEST_F(BrieflyReady, ARepairWhosePodsMostlyCrashIsNotApproved) {
+  serve_and_crash();
+  const char* three = R"("replicas":3,"progressDeadlineSeconds":60,)";
+  put(guarded({app("web", "web:2", three)}, R"({"watchSeconds":30})"), "bob");
+  run(15);
+  crash("web", 1);
+  run(90);
+  EXPECT_EQ(state(), "Failed Unproven") << message();
+}
+
+TEST_F(BrieflyReady, AFirstReleaseIsApprovedOnlyWhileAPodServes) {
+  put(guarded({config("first", "good"), app("first", "first:1")}, kShort), "bob");
+  run(6);
+  behaviour["first:1"] = "50";
+  run(30);
+  EXPECT_EQ(message(), "it waits, because deployment/first has no serving Pod");
+  run(30);
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+}
+
+TEST_F(BrieflyReady, AnUntriedRepairIsNotBlamedForOldPods) {
+  serve_and_crash();
+  put(guarded({app("web", "web:2", R"("paused":true,)")}, kShort), "bob");
+  run(80);
+  EXPECT_EQ(image(), "web:2");
+  EXPECT_THAT(message(), HasSubstr("a workload keeps its old Pods"));
+}
+
 TEST_F(BrieflyReady, TwoReleasesAreBothReverted) {
   release_twice();
   serve_and_crash();
