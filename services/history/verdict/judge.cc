@@ -66,7 +66,8 @@ class ObjectJudge {
 
   // Pods can finish a rollout and then fail. That is never good, even if it was no better before.
   bool is_down() const {
-    return it_.rolls && !it_.now.untried && it_.now.wanted > 0 && it_.now.serving == 0;
+    bool tried = !it_.now.untried || it_.now.updated > 0;
+    return it_.rolls && tried && it_.now.wanted > 0 && it_.now.serving == 0;
   }
 
   // These findings appear minutes after their start. The start of others can be any earlier change.
@@ -96,7 +97,8 @@ class ObjectJudge {
       return {doubt, key_, "", "has a new Pod that has restarted"};
     if (it_.now.serving < std::min(it_.before.serving, it_.now.wanted))
       return {doubt, key_, "", "has fewer serving Pods than before"};
-    if (is_down()) return {doubt, key_, "", "has no serving Pod"};
+    // With OnDelete, a rollout counts as finished before its first Pod has started.
+    if (is_down() && it_.served) return {doubt, key_, "", "has no serving Pod"};
     return {};
   }
 

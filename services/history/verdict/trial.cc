@@ -71,12 +71,25 @@ Result<Standing> standing_at(inquiry::Source& source, const ObjectKey& key, Past
   return out;
 }
 
+bool has_new_template(const Subject& subject, const Object& workload) {
+  return !subject.before.object || template_of(subject.before.object) != template_of(workload);
+}
+
+// A Deployment that gets a template and more replicas at once first adds Pods of the former one.
+bool is_former_version(const std::string& version, const Object& workload, const Subject& subject) {
+  const Standing& before = subject.before;
+  return before.updated > 0 && !before.pods.empty() &&
+         std::ranges::count(before.pods, version, &PodFacts::version) == std::ssize(before.pods) &&
+         has_new_template(subject, workload);
+}
+
 // Records the version of the change's Pods, unless such Pods have served all along.
 void note_version(const std::string& version, const Object& workload, Subject* subject) {
   auto same_template = [&](const PodFacts& one) {
     return one.phase == Phase::kWorking && one.version == version;
   };
   if (version.empty() || std::ranges::any_of(subject->before.pods, same_template)) return;
+  if (is_former_version(version, workload, *subject)) return;
   subject->version = version;
   subject->version_at = workload.revision();
 }
@@ -87,10 +100,6 @@ void note_new_pod(const PodFacts& pod, const Object& workload, Subject* subject)
   if (pod.version != subject->version || pod.version.empty()) return;
   subject->new_pods.try_emplace(pod.name, pod.created);
   subject->served |= pod.phase == Phase::kWorking;
-}
-
-bool has_new_template(const Subject& subject, const Object& workload) {
-  return !subject.before.object || template_of(subject.before.object) != template_of(workload);
 }
 
 // The change's Pods can come and go between two looks, or before the first look of a new leader.

@@ -366,11 +366,17 @@ TEST_F(BrieflyReady, AnOutageAsBeforeIsNotApproved) {
 TEST_F(BrieflyReady, ARepairWhosePodsMostlyCrashIsNotApproved) {
   serve_and_crash();
   const char* three = R"("replicas":3,"progressDeadlineSeconds":60,)";
-  put(guarded({app("web", "web:2", three)}, R"({"watchSeconds":30})"), "bob");
-  run(15);
-  crash("web", 1);
-  run(90);
-  EXPECT_EQ(state(), "Failed Unproven") << message();
+  // The Pods of both templates come at once, and the image decides the order of their names.
+  for (const char* repair : {"web:2", "web:3", "web:4", "web:5"}) {
+    put(guarded({app("web", repair, three)}, R"({"watchSeconds":30})"), "bob");
+    run(15);
+    crash("web", 1);
+    run(90);
+    EXPECT_EQ(state(), "Failed Unproven") << repair << ": " << message();
+    put({{"guards", "g", ""}, app("web", repair, R"("replicas":1,)")});
+    serve_and_crash();
+    run(5);
+  }
 }
 
 TEST_F(BrieflyReady, AFirstReleaseIsApprovedOnlyWhileAPodServes) {
