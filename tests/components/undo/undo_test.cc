@@ -239,6 +239,14 @@ json::value state_of(const json::value& object) {
   return json::object{{"fields", user_part_of(object)}, {"managers", std::move(managers)}};
 }
 
+// A DaemonSet's count of templates only grows: once for an edit, and once for its undo.
+void count_undone_template(const json::value& edited, json::value* expected) {
+  if (edited.at_pointer("/spec/template") == expected->at_pointer("/spec/template")) return;
+  json::value& count =
+      expected->at_pointer("/metadata/annotations/deprecated.daemonset.template.generation");
+  count = std::to_string(std::stoi(json::value_to<std::string>(count)) + 2);
+}
+
 class EveryKind : public UndoWithStore,
                   public ::testing::WithParamInterface<const schema::KindInfo*> {
  protected:
@@ -275,6 +283,7 @@ class EveryKind : public UndoWithStore,
       EXPECT_TRUE(w.patch(resource, ns, name, R"({"metadata":{"annotations":{"later":null}}})"));
     }
     if (problem.empty()) {
+      if (resource == "daemonsets") count_undone_template(changed.object, &before);
       EXPECT_EQ(user_part_of(current()), user_part_of(before));
       if (!later) {
         EXPECT_EQ(state_of(current()), state_of(before));
