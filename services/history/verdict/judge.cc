@@ -18,6 +18,8 @@ using diagnosis::Reason;
 // in a minute it has started a crashing container four times.
 constexpr int64_t kFlickerSeconds = 10, kPullSeconds = 12, kLastingSeconds = 60;
 
+constexpr const char* kKeepsOldPods = "keeps its old Pods, by a pause or OnDelete";
+
 bool restarts(Reason reason) {
   return diagnosis::is_restart_reason(diagnosis::name_of(reason));
 }
@@ -51,7 +53,9 @@ class ObjectJudge {
     if (!it_.now.object) return {};
     if (it_.undone) return {Outcome::kUnproven, key_, "", "is back at its earlier template"};
     bool under_way = it_.rolls && it_.finished_at == 0;
-    if (finding_ != nullptr && (under_way || is_down() || (is_worse(it_) && !began_earlier())))
+    // Pods can finish a rollout and then fail. That is never good, even if it was no better before.
+    bool collapsed = is_down() && !it_.now.untried;
+    if (finding_ != nullptr && (under_way || collapsed || (is_worse(it_) && !began_earlier())))
       return failure();
     if (!under_way) return it_.rolls && facts_.time_is_over ? proof() : Verdict();
     if (!facts_.time_is_over || facts_.now < start_or(it_.advanced_at) + it_.now.deadline_seconds)
@@ -64,11 +68,7 @@ class ObjectJudge {
     return std::max({facts_.changed_at, it_.resumed ? facts_.resumed_at : 0, time});
   }
 
-  // Pods can finish a rollout and then fail. That is never good, even if it was no better before.
-  bool is_down() const {
-    bool tried = !it_.now.untried || it_.now.updated > 0;
-    return it_.rolls && tried && it_.now.wanted > 0 && it_.now.serving == 0;
-  }
+  bool is_down() const { return it_.rolls && it_.now.wanted > 0 && it_.now.serving == 0; }
 
   // These findings appear minutes after their start. The start of others can be any earlier change.
   bool began_earlier() const {
@@ -97,8 +97,14 @@ class ObjectJudge {
       return {doubt, key_, "", "has a new Pod that has restarted"};
     if (it_.now.serving < std::min(it_.before.serving, it_.now.wanted))
       return {doubt, key_, "", "has fewer serving Pods than before"};
-    // With OnDelete, a rollout counts as finished before its first Pod has started.
-    if (is_down() && it_.served) return {doubt, key_, "", "has no serving Pod"};
+    // Waiting repairs no Pod that only a person replaces. One that crashes can serve for moments.
+    if (it_.now.untried && finding_ != nullptr && (is_down() || restarts(finding_->reason))) {
+      std::string reason(diagnosis::name_of(finding_->reason));
+      return {Outcome::kUnproven, key_, reason,
+              fmt::format("still has the Problem {}, and {}", reason, kKeepsOldPods)};
+    }
+    bool created_paused = it_.now.untried && it_.now.pods.empty();
+    if (is_down() && !created_paused) return {doubt, key_, "", "has no serving Pod"};
     return {};
   }
 
@@ -257,8 +263,8 @@ std::string to_text(const Verdict& verdict, std::string_view name) {
     return fmt::format("{} has a fault with another cause ({})", name, verdict.reason);
   if (verdict.subject) return fmt::format("{} {}", name, verdict.predicate);
   if (verdict.outcome == Outcome::kWaiting) return "its time isn't over";
-  const char* rollouts =
-      verdict.untried ? "a workload keeps its old Pods, by a pause or OnDelete" : kRolloutsFinished;
+  std::string rollouts =
+      verdict.untried ? fmt::format("a workload {}", kKeepsOldPods) : kRolloutsFinished;
   if (verdict.requests == 0)
     return fmt::format("{}, and nothing is worse. No request was counted, so the Pods have decided",
                        rollouts);

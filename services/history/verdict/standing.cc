@@ -103,6 +103,16 @@ int64_t may_be_unavailable(const schema::KindInfo& kind, const json::object& spe
                            pods("maxSurge", true, 0) == 0 ? 1 : 0);
 }
 
+// Whether the present template can reach all Pods only with a person's help. Neither a pause nor
+// OnDelete holds back missing Pods, except that a paused Deployment gets no first ReplicaSet.
+bool waits_for_person(const json::object& workload, const PodNumbers& numbers) {
+  const json::object &spec = object_in(workload, "spec"), &status = object_in(workload, "status");
+  int64_t existing = number_in(status, "replicas", number_in(status, "currentNumberScheduled"));
+  bool has_old_pods = existing > numbers.updated;
+  if (flag_in(spec, "paused")) return has_old_pods || (existing == 0 && numbers.wanted > 0);
+  return has_old_pods && text_in(object_in(spec, "updateStrategy"), "type") == "OnDelete";
+}
+
 void read_rollout(diagnosis::View& view, const json::object& whole, Standing* out) {
   const schema::KindInfo& kind = out->object.kind();
   const json::object& spec = object_in(whole, "spec");
@@ -115,14 +125,12 @@ void read_rollout(diagnosis::View& view, const json::object& whole, Standing* ou
   out->min_ready_seconds = number_in(spec, "minReadySeconds");
   bool seen =
       number_in(object_in(whole, "status"), "observedGeneration") >= out->object.generation();
-  bool by_hand =
-      flag_in(spec, "paused") || text_in(object_in(spec, "updateStrategy"), "type") == "OnDelete";
   bool replaced = numbers.updated >= numbers.to_update && numbers.old == 0;
   out->updated = seen ? numbers.updated : 0;
-  out->untried = by_hand && !replaced;
-  out->replaced = seen && (by_hand || replaced);
-  out->finished =
-      out->replaced && (by_hand || std::min(numbers.available, out->serving) >= numbers.wanted);
+  out->untried = waits_for_person(whole, numbers);
+  out->replaced = seen && (out->untried || replaced);
+  out->finished = out->replaced &&
+                  (out->untried || std::min(numbers.available, out->serving) >= numbers.wanted);
 }
 
 bool operator_has_finished(const Object& object, const json::value& status) {

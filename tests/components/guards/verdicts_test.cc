@@ -389,12 +389,15 @@ TEST_F(BrieflyReady, AFirstReleaseIsApprovedOnlyWhileAPodServes) {
   EXPECT_EQ(state(), "Kept NoProblem") << message();
 }
 
-TEST_F(BrieflyReady, AnUntriedRepairIsNotBlamedForOldPods) {
+TEST_F(BrieflyReady, APausedRepairIsNeitherApprovedNorReverted) {
+  put({app("web", "web:1", kRecreate)});
+  put(guarded({app("web", "web:2", kRecreate)}), "bob");
   serve_and_crash();
-  put(guarded({app("web", "web:2", R"("paused":true,)")}, kShort), "bob");
-  run(80);
-  EXPECT_EQ(image(), "web:2");
-  EXPECT_THAT(message(), HasSubstr("a workload keeps its old Pods"));
+  run(5);
+  put_later({app("web", "web:3", R"("paused":true,"strategy":{"type":"Recreate"},)")}, "bob");
+  run(160);
+  EXPECT_EQ(get("guards", "shop", "later").text("status.reason"), "Unproven");
+  EXPECT_EQ(image(), "web:3") << message();
 }
 
 TEST_F(BrieflyReady, TwoReleasesAreBothReverted) {
@@ -409,6 +412,50 @@ TEST_F(BrieflyReady, AReleaseThatALaterOneRepairsIsNotApproved) {
   run(80);
   EXPECT_EQ(later_state(), "Kept");
   EXPECT_EQ(state(), "Failed Superseded") << message();
+}
+
+TEST_F(GuardVerdicts, ADeploymentThatIsCreatedPausedNeedsNoPod) {
+  put(guarded({config("first", "good"), app("first", "first:1", R"("paused":true,)")}, kShort));
+  run(30);
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+}
+
+struct OnDeleteVerdicts : GuardVerdicts {
+  OnDeleteVerdicts() {
+    kill_controllers();
+    start_controllers({"guard", "statefulset", "problems"});
+    put({config("db", "good")});
+    run(20);
+  }
+  static GuardedWrite database(const char* image) {
+    return app("db", image, R"("replicas":2,"updateStrategy":{"type":"OnDelete"},)",
+               "statefulsets");
+  }
+};
+
+TEST_F(OnDeleteVerdicts, AFirstReleaseWaitsForAllItsPods) {
+  behaviour["db:1"] = "100";
+  put(guarded({database("db:1")}, kShort), "bob");
+  run(150);
+  EXPECT_EQ(message(), "it waits, because statefulset/db is still rolling out");
+  run(80);
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+}
+
+TEST_F(OnDeleteVerdicts, ANewTemplateIsApprovedOnlyIfTheOldPodsWork) {
+  put({database("db:1")});
+  run(5);
+  put(guarded({database("db:2")}, kShort), "bob");
+  run(30);
+  EXPECT_EQ(state(), "Kept NoProblem") << message();
+  for (size_t spared : {1, 0}) {
+    put({{"guards", "g", ""}});
+    crash("db", spared);
+    put(guarded({database(spared == 1 ? "db:3" : "db:4")}, kShort), "bob");
+    run(30);
+    EXPECT_EQ(state(), "Failed Unproven") << spared << ": " << message();
+    EXPECT_THAT(message(), HasSubstr("keeps its old Pods"));
+  }
 }
 
 TEST_F(GuardVerdicts, AnnotationsThatTheStoreSetsLeaveNoPartOfAChange) {
