@@ -97,7 +97,7 @@ class ObjectJudge {
       return {doubt, key_, "", "has a new Pod that has restarted"};
     if (it_.now.serving < std::min(it_.before.serving, it_.now.wanted))
       return {doubt, key_, "", "has fewer serving Pods than before"};
-    // Waiting repairs no Pod that only a person replaces. One that crashes can serve for moments.
+    // No rollout is coming that could repair these Pods. One that crashes can serve for moments.
     if (it_.now.untried && finding_ != nullptr && (is_down() || restarts(finding_->reason))) {
       std::string reason(diagnosis::name_of(finding_->reason));
       return {Outcome::kUnproven, key_, reason,
@@ -118,9 +118,12 @@ class ObjectJudge {
     std::string reason(diagnosis::name_of(finding_->reason));
     const char* ground = ground_of_failure();
     if (ground == nullptr) return waiting();
-    // A revert brings back neither room nor a Pod that never served.
+    // A revert brings back neither room nor a Pod that never served, and without another template
+    // it replaces no Pod.
+    bool same_template = !it_.watched.gets_new_pods && it_.version.empty();
+    bool futile = it_.before.serving == 0 ? !it_.served_earlier : same_template;
     if (!facts_.follows_bad && is_as_before(it_, *finding_) &&
-        ((it_.before.serving == 0 && !it_.served_earlier) || lacks_room(finding_->reason)))
+        (futile || lacks_room(finding_->reason)))
       return {Outcome::kUnproven, key_, reason,
               fmt::format("has the Problem {} as before", reason)};
     return {Outcome::kBad, key_, reason, fmt::format("got the Problem {}, and {}", reason, ground)};

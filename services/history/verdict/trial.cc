@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 #include <ratio>
+#include <utility>
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
@@ -233,7 +234,12 @@ Status Trial::read_subjects(inquiry::Source& source, const Look& look) {
     }
     if (!object) return object.error();
     if (Status s = read_before(source, key, &subject); !s) return s;
-    subject.now = standing_of(view, *object);
+    bool was_untried = std::exchange(subject.now, standing_of(view, *object)).untried;
+    // Somebody has resumed the workload or deleted its old Pods, so its rollout begins only now.
+    if (was_untried && !subject.now.untried) {
+      subject.finished_at = 0;
+      subject.advanced_at = facts_.now;
+    }
     if (own && *object && can_restart(*key.kind)) {
       if (Status s = read_other_releases(source, view, look, &subject); !s) return s;
     }

@@ -427,9 +427,9 @@ struct OnDeleteVerdicts : GuardVerdicts {
     put({config("db", "good")});
     run(20);
   }
-  static GuardedWrite database(const char* image) {
-    return app("db", image, R"("replicas":2,"updateStrategy":{"type":"OnDelete"},)",
-               "statefulsets");
+  static GuardedWrite database(const char* image, int replicas = 2) {
+    auto spec = fmt::format(R"("replicas":{},"updateStrategy":{{"type":"OnDelete"}},)", replicas);
+    return app("db", image, spec.c_str(), "statefulsets");
   }
 };
 
@@ -456,6 +456,28 @@ TEST_F(OnDeleteVerdicts, ANewTemplateIsApprovedOnlyIfTheOldPodsWork) {
     EXPECT_EQ(state(), "Failed Unproven") << spared << ": " << message();
     EXPECT_THAT(message(), HasSubstr("keeps its old Pods"));
   }
+}
+
+TEST_F(OnDeleteVerdicts, PodsThatAPersonReplacesAreJudged) {
+  put({database("db:1")});
+  run(5);
+  crash("db");
+  put(guarded({database("db:2")}, R"({"watchSeconds":40})"), "bob");
+  run(5);
+  put({{"pods", "db-0", ""}, {"pods", "db-1", ""}});
+  run(15);
+  crash("db", 1);
+  run(50);
+  EXPECT_EQ(message(), "it waits, because statefulset/db has a new Pod that has restarted");
+}
+
+TEST_F(OnDeleteVerdicts, ScalingIsNotBlamedForAnOldCrashThatBlocksIt) {
+  put({database("db:1")});
+  run(5);
+  crash("db", 1);
+  put(guarded({database("db:1", 3)}, kShort), "bob");
+  run(80);
+  EXPECT_EQ(state(), "Failed Unproven") << message();
 }
 
 TEST_F(GuardVerdicts, AnnotationsThatTheStoreSetsLeaveNoPartOfAChange) {
