@@ -259,6 +259,13 @@ class WatchFinder {
       watch(key, object, {Reason::kPodsRefused});
     } else if (is_kind(changed, {"nodes"})) {
       watch(key, object, {Reason::kUnschedulable});
+    } else if (near && is_kind(changed, {"pods", "replicasets"}) && can_restart(*key.kind)) {
+      // Their workload replaces them, and the Problem of a successor is the workload's.
+      auto belongs = [&](const json::object& v) {
+        return selector_matches(value_in(object_in(object, "spec"), "selector"),
+                                pod_labels(changed, v));
+      };
+      if (any_version(belongs)) watch(key, object);
     } else if (near && is_kind(changed, {"resourcequotas"})) {
       watch(key, object, {Reason::kQuotaExceeded, Reason::kPodsRefused});
     } else if (near && is_kind(changed, {"limitranges"})) {

@@ -471,6 +471,17 @@ TEST_F(OnDeleteVerdicts, PodsThatAPersonReplacesAreJudged) {
   EXPECT_EQ(message(), "it waits, because statefulset/db has a new Pod that has restarted");
 }
 
+TEST_F(OnDeleteVerdicts, TheDeletionOfAPodIsJudgedByItsSuccessor) {
+  behaviour["db:2"] = "crash";
+  put({database("db:1", 1)});
+  run(5);
+  put({database("db:2", 1)});
+  run(5);
+  put(guarded({{"pods", "db-0", ""}}, kShort), "bob");
+  run(80);
+  EXPECT_EQ(guard().text("status.problem.note"), "Crashing") << message();
+}
+
 TEST_F(OnDeleteVerdicts, ScalingIsNotBlamedForAnOldCrashThatBlocksIt) {
   put({database("db:1")});
   run(5);
