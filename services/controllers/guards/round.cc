@@ -21,6 +21,7 @@
 #include "services/controllers/guards/sparing.h"
 #include "services/controllers/values.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/pod_template.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/transaction.h"
@@ -683,7 +684,7 @@ class Round {
     return send(ports_.cluster, status_request());
   }
 
-  // A StatefulSet waits for a Pod that isn't ready, even if its template has returned. So these are
+  // Some workloads keep a Pod that isn't ready, even if their template has returned. So these are
   // deleted, if the writer may. Returns their uids.
   std::map<ObjectKey, std::string> stuck_pods(const std::vector<UndoStep>& steps) {
     std::map<ObjectKey, std::string> out;
@@ -693,11 +694,10 @@ class Round {
         return step.action == UndoStep::Action::kPatch &&
                (step.key == entry.first || entry.second.configuration.contains(step.key));
       };
-      if (entry.first.kind->builtin_resource() != "statefulsets" ||
-          std::ranges::none_of(steps, returns))
-        continue;
-      for (const verdict::PodFacts& pod :
-           verdict::standing_of(view, view.find(entry.first).value_or(Object())).pods) {
+      if (!can_restart(*entry.first.kind) || std::ranges::none_of(steps, returns)) continue;
+      Object workload = view.find(entry.first).value_or(Object());
+      if (!workload || !diagnosis::keeps_failing_pods(workload)) continue;
+      for (const verdict::PodFacts& pod : verdict::standing_of(view, workload).pods) {
         if (pod.phase != verdict::PodFacts::Phase::kWorking && pod.created >= created_)
           out[{&schema::builtin_kind("", "pods"), entry.first.ns, pod.name}] = pod.uid;
       }

@@ -4,6 +4,8 @@
 #include <boost/json/object.hpp>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/object.h"
 
 namespace kubus::diagnosis {
 
@@ -16,6 +18,15 @@ inline boost::json::object template_in(const boost::json::object& object) {
   meta.erase("creationTimestamp");
   make_object(meta, "labels").erase("pod-template-hash");
   return out;
+}
+
+// Whether the workload's failing Pods can stay when it gets another template, until they are
+// deleted. A StatefulSet waits for them, and the strategy OnDelete replaces none.
+inline bool keeps_failing_pods(const Object& workload) {
+  std::string_view resource = workload.kind().builtin_resource();
+  if (resource != "daemonsets") return resource == "statefulsets";
+  boost::json::value spec = codec::part_to_value(workload.kind(), workload.bytes(), "spec");
+  return text_in(object_in(spec, "updateStrategy"), "type") == "OnDelete";
 }
 
 }  // namespace kubus::diagnosis

@@ -12,6 +12,7 @@
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/pod_template.h"
 #include "services/history/explanation/cause.h"
 #include "services/history/explanation/changes.h"
 #include "services/history/explanation/gitops.h"
@@ -112,7 +113,8 @@ std::string advice_for(const Case& problem) {
 // Returns the command that replaces the failing Pods; "" if nothing would create new ones.
 std::string restart_of(const Case& problem) {
   std::string_view resource = problem.workload.kind().builtin_resource();
-  if (resource == "deployments" || resource == "daemonsets")
+  if ((resource == "deployments" || resource == "daemonsets") &&
+      !diagnosis::keeps_failing_pods(problem.workload))
     return fmt::format("kubus rollout restart {}", name_in(problem.workload.key(), ""));
   if (resource == "pods" || !problem.finding.pod) return "";
   return fmt::format("kubus delete {}", name_in(problem.finding.pod.key(), ""));
@@ -121,10 +123,8 @@ std::string restart_of(const Case& problem) {
 // Returns the command without which the failing Pods would stay as they are after the undo.
 std::string follow_up(const Case& problem, const Repair& repair, const Change& cause) {
   const Object& pod = problem.finding.pod;
-  std::string_view resource = problem.workload.kind().builtin_resource();
   if (!pod) return "";
-  // An ordered StatefulSet waits for its failing Pod before it replaces any.
-  if (resource == "statefulsets" && cause.object == problem.workload.key() &&
+  if (diagnosis::keeps_failing_pods(problem.workload) && cause.object == problem.workload.key() &&
       !cause.fields.empty() && !path_in_pod(cause.fields.front().path).empty())
     return fmt::format("kubus delete {}", name_in(pod.key(), ""));
   // A container that crashes reads its inputs again at each start. Limits are part of the Pod.

@@ -423,7 +423,7 @@ TEST_F(GuardVerdicts, ADeploymentThatIsCreatedPausedNeedsNoPod) {
 struct OnDeleteVerdicts : GuardVerdicts {
   OnDeleteVerdicts() {
     kill_controllers();
-    start_controllers({"guard", "statefulset", "problems"});
+    start_controllers({"guard", "statefulset", "daemonset", "problems"});
     put({config("db", "good")});
     run(20);
   }
@@ -480,6 +480,21 @@ TEST_F(OnDeleteVerdicts, TheDeletionOfAPodIsJudgedByItsSuccessor) {
   put(guarded({{"pods", "db-0", ""}}, kShort), "bob");
   run(80);
   EXPECT_EQ(guard().text("status.problem.note"), "Crashing") << message();
+}
+
+TEST_F(OnDeleteVerdicts, ARevertReplacesTheFailingPodsOfADaemonSet) {
+  const char* by_hand = R"("updateStrategy":{"type":"OnDelete"},)";
+  behaviour["db:2"] = "crash";
+  ASSERT_TRUE(create_node("n1"));
+  ASSERT_TRUE(patch("nodes", "", "n1", R"({"spec":{"taints":null}})"));
+  put({app("db", "db:1", by_hand, "daemonsets")});
+  run(5);
+  put(guarded({app("db", "db:2", by_hand, "daemonsets")}), "bob");
+  run(5);
+  put({{"pods", string_in(pods("db").at(0).at("metadata"), "name"), ""}});
+  run(80);
+  EXPECT_EQ(state(), "Reverted Problem") << message();
+  EXPECT_EQ(count_pods("db:1"), 1);
 }
 
 TEST_F(OnDeleteVerdicts, ScalingIsNotBlamedForAnOldCrashThatBlocksIt) {
