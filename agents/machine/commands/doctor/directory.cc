@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <sys/stat.h>
 
 #include <filesystem>
 
@@ -170,8 +171,12 @@ Check check_schedule(const Layout& layout, int64_t now) {
     return {"backups", {}, "none are scheduled on this machine; " + command + " does that"};
   if (!schedule) return {"backups", {{schedule.error().message, command}}};
   LastBackup last = read_last_backup(layout);
-  std::string state = last.saved_at == 0 ? "none is on record"
+  std::string state = last.saved_at == 0 ? "no scheduled one is on record"
                                          : "last saved at " + codec::format_time(last.saved_at);
+  // The first backup is due when the schedule reaches this machine, and may be as late as any.
+  struct stat file {};
+  if (last.saved_at == 0 && ::stat(layout.backup_schedule().c_str(), &file) == 0)
+    last.saved_at = file.st_mtime - schedule->every.count();
   if (last.error.empty() && now <= overdue_at(*schedule, last)) return {"backups", {}, state};
   return {
       "backups",
