@@ -65,6 +65,9 @@ kill $!
 if wait $!; then exit 1; fi
 expect cleaned cat out
 expect interrupted cat out
+# An answer of the cluster arrives during this cleanup, when its caller has already returned. A sanitizer sees it if it is delivered.
+# shellcheck disable=SC2016 # the inner shell expands them
+ends 1 cleaned --for 1m -- bash -c 'trap "sleep 0.3; echo cleaned; kill \$!; exit" TERM; sleep 100 & kill $PPID; wait'
 
 say "Changes in another namespace alone prove nothing"
 KUBECONFIG=$KUBUS_STATE/kubeconfig ends 1 "not checked: the changes in other" --for 1m -n shop -- kubectl create configmap c -n other
