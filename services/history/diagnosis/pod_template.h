@@ -1,4 +1,4 @@
-// Compares the Pod templates of workloads with those of their versions.
+// The Pod templates of workloads: how to compare them, and which Pods a new one leaves.
 #pragma once
 
 #include <boost/json/object.hpp>
