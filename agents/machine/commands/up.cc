@@ -254,6 +254,8 @@ Status create(const Command& call, const Layout& layout) {
       config->load_balancer_on_nodes = config->cloud_provider.empty();
     if (!has_history && !call.options.given("replace-pods-early"))
       config->replace_pods_early = true;
+    if (!has_history && !call.options.given("move-pods-at-shutdown"))
+      config->move_pods_at_shutdown = true;
     Status s = take_back_api_address(layout, &*config, &claims);
     if (s) s = start(call, layout, *config);
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;

@@ -87,6 +87,8 @@ struct ClusterConfig {
   int64_t keep_volume_hours = 24;      // for the files of deleted claims; 0: they go at once
   int64_t pod_eviction_seconds = 300;  // for which new Pods tolerate a lost node by default
   bool replace_pods_early = false;     // the controllers read it from the ClusterSettings
+  bool move_pods_at_shutdown = false;  // likewise
+  std::string ingress_address;         // that the machines share for visitors; "": none
   // For which a provider's groups count after a person's last login, "12h"; "": the store's
   // default.
   std::string login_groups_time;

@@ -230,6 +230,11 @@ Status accept_api_names(C* c) {
   return accept_items<&C::api_names, settings::check_api_name>(c);
 }
 
+Status accept_ingress_address(C* c) {
+  if (c->ingress_address == "off") c->ingress_address.clear();
+  return {};
+}
+
 Status accept_provider(C* c) {
   std::string& name = c->cloud_provider;
   if (name == "off") name.clear();
@@ -475,6 +480,14 @@ std::vector<Setting> control_plane() { return {
    kWithRestart, "on|off",
    "Whether Pods of rolling Deployments without data get a replacement within seconds after their "
    "machine has died (default: on for a new cluster)", 0, 0, {"on", "off"}},
+  {"move-pods-at-shutdown", "movePodsAtShutdown", field<&C::move_pods_at_shutdown>(), kCluster,
+   kWithRestart, "on|off",
+   "Whether Pods of rolling Deployments without data get ready on other nodes before their machine "
+   "shuts down (default: on for a new cluster)", 0, 0, {"on", "off"}},
+  {"ingress-address", "ingressAddress", field<&C::ingress_address>(), kCluster, kWithRestart,
+   "ADDRESS",
+   "Unused IPv4 address of the local network for visitors. A machine whose Ingress works holds it, "
+   "also without a majority. off: none", 0, 0, {}, accept_ingress_address},
   {"queues-server", "queuesServer", field<&C::queues_server>(), kMachine, kWithRestart, "FILE",
    "nats-server 2.10 or later for Queues (default: nats-server on PATH)", 0, 0, {},
    accept_queues_server},

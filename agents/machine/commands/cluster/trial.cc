@@ -106,7 +106,7 @@ Result<ClusterConfig> restore_objects(const Layout& layout, const std::string& a
   c.schedulable = c.low_ports = c.free_dns_port = c.disk_limits_by_size = true;
   c.hollow = c.hollow_windows = 0;
   c.stream = false;
-  c.load_balancer_range = c.cloud_provider = "";
+  c.load_balancer_range = c.cloud_provider = c.ingress_address = "";
   c.load_balancer_on_nodes = true;
   constexpr int kAllNodesPods = 250;  // as many as a node's range has addresses for
   c.max_pods = kAllNodesPods;

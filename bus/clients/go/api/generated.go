@@ -4254,6 +4254,8 @@ type ClusterSettingsSpec struct {
 	AcmeCheck                  *bool             `json:"acmeCheck,omitempty" fb:"47"`
 	AcmeWeeklyLimit            *int64            `json:"acmeWeeklyLimit,omitempty" fb:"48"`
 	ReplacePodsEarly           bool              `json:"replacePodsEarly,omitempty" fb:"49"`
+	MovePodsAtShutdown         bool              `json:"movePodsAtShutdown,omitempty" fb:"50"`
+	IngressAddress             string            `json:"ingressAddress,omitempty" fb:"51"`
 }
 
 type ClusterSettingsStatus struct {
