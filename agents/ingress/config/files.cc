@@ -9,6 +9,7 @@
 #include "agents/ingress/config/closed_connections.h"
 #include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handling.h"
+#include "agents/ingress/config/health.h"
 #include "agents/ingress/requests/report.h"
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/hex.h"
@@ -131,9 +132,9 @@ class Renderer {
     const std::string tls = " crt-list " + certificates() + " alpn h2,http/1.1";
     std::string out;
     auto add = [&](const std::string& name, const Frontend& f) {
-      out += "frontend " + name + "\n  bind " + settings_.listen_address() + ":" +
-             std::to_string(f.port) + (f.tls ? " ssl " + default_certificate(f.port) + tls : "") +
-             "\n" + fmt::format(kReporting, kMaxReportBytes, kReportFormat) + trust() +
+      out += "frontend " + name + "\n" +
+             binds(f.port, f.tls ? " ssl " + default_certificate(f.port) + tls : "") +
+             kHealthRules + fmt::format(kReporting, kMaxReportBytes, kReportFormat) + trust() +
              challenges(f) + routing(f);
     };
     add("http", {settings_.http_port, false, true});
@@ -141,6 +142,14 @@ class Renderer {
     for (const auto& [port, uses_tls] : model_.listeners)
       add("port" + std::to_string(port), {port, uses_tls, false});
     return out;
+  }
+
+  // "transparent" lets haproxy listen on an address that another machine holds at the moment.
+  std::string binds(uint16_t port, const std::string& options) const {
+    std::string out = fmt::format("  bind {}:{}{}\n", settings_.listen_address(), port, options);
+    if (settings_.all_addresses || settings_.shared_address.empty()) return out;
+    return out +
+           fmt::format("  bind {}:{} transparent{}\n", settings_.shared_address, port, options);
   }
 
   // The first certificate of a frontend is its default. This list keeps it from claiming its names.

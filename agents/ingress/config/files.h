@@ -24,6 +24,7 @@ struct Settings {
   // Networks of proxies in front, whose X-Forwarded headers count; in CIDR notation.
   std::vector<std::string> trusted_proxies;
   bool all_addresses = false;
+  std::string shared_address = {};  // for visitors, which moves between machines; "": none
 
   std::string listen_address() const { return all_addresses ? "0.0.0.0" : address; }
 };

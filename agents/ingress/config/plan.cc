@@ -60,7 +60,9 @@ std::vector<std::string> commands_for(const Slots& before, const Slots& after) {
 }
 
 // The columns of "show servers state", version 1.
-constexpr size_t kBackend = 1, kServer = 3, kAddress = 4, kState = 5, kPort = 18;
+constexpr size_t kBackend = 1, kServer = 3, kAddress = 4, kAdminState = 6, kPort = 18;
+// In kAdminState. A server that is only down, because its Pod is silent, keeps its endpoint.
+constexpr uint16_t kInMaintenance = 1;
 
 void add_server(std::string_view line, Slots* to) {
   std::vector<std::string_view> columns;
@@ -71,7 +73,8 @@ void add_server(std::string_view line, Slots* to) {
   if (server == 0) return;
   std::vector<Endpoint>& servers = (*to)[std::string(columns[kBackend])];
   servers.resize(std::max(servers.size(), server));
-  if (number(kState) != 0) servers[server - 1] = {std::string(columns[kAddress]), number(kPort)};
+  if ((number(kAdminState) & kInMaintenance) == 0)
+    servers[server - 1] = {std::string(columns[kAddress]), number(kPort)};
 }
 
 }  // namespace
