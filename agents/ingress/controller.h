@@ -34,6 +34,11 @@ class Controller {
   Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions options);
   Controller(const Controller&) = delete;
 
+  void set_shared_address(std::string address) {
+    options_.settings.shared_address = std::move(address);
+    arm();
+  }
+
  private:
   void resume();
   void on_resumed(Result<Running> running);

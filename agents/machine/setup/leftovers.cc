@@ -88,6 +88,12 @@ Status stop_node(const ClusterConfig& config, const Layout& layout) {
   return network ? containers : network;
 }
 
+Status leave_ingress(const Layout& layout) {
+  if (!exists(layout.ingress())) return {};
+  return run_remover("kubus-ingress", {"--leave", "--state", layout.ingress()},
+                     "send visitors to other machines");
+}
+
 Status stop_haproxy(const Layout& layout) {
   if (!exists(layout.ingress())) return {};
   return run_remover("kubus-ingress", {"--remove", "--state", layout.ingress()},
