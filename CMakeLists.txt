@@ -2,6 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(kubus VERSION 0.3.0 LANGUAGES C CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/compose/cmake)
+include(KubusBatches)
 include(KubusBuild)
 include(KubusComponent)
 include(KubusSchema)
@@ -16,6 +17,7 @@ add_subdirectory(cli)
 add_subdirectory(compose)
 add_subdirectory(tests)
 add_subdirectory(compose/program)
+write_batches()
 
 # What people build: programs (with the images that a cluster needs), tests, benchmarks.
 get_property(programs GLOBAL PROPERTY KUBUS_PROGRAMS)

@@ -3,7 +3,7 @@
 namespace kubus::bus {
 namespace {
 
-std::string join(std::initializer_list<std::string_view> tokens) {
+std::string escaped(std::initializer_list<std::string_view> tokens) {
   std::string out;
   for (std::string_view t : tokens) out += (out.empty() ? "" : ".") + escape_token(t);
   return out;
@@ -17,17 +17,17 @@ EventStreamSubjects::EventStreamSubjects(ClusterName cluster)
 
 Subject EventStreamSubjects::message(std::string_view group, std::string_view resource,
                                      std::string_view ns, std::string_view name) const {
-  return Subject::received(prefix_ + join({group, resource, ns, name}));
+  return Subject::received(prefix_ + escaped({group, resource, ns, name}));
 }
 
 Pattern EventStreamSubjects::messages_of(const LaneId& lane) const {
   switch (lane.form()) {
     case LaneId::Form::kResource:
-      return Pattern::given(prefix_ + join({lane.group, lane.resource}) + ".>");
+      return Pattern::given(prefix_ + escaped({lane.group, lane.resource}) + ".>");
     case LaneId::Form::kNamespace:
-      return Pattern::given(prefix_ + join({lane.group, lane.resource, lane.ns}) + ".*");
+      return Pattern::given(prefix_ + escaped({lane.group, lane.resource, lane.ns}) + ".*");
     case LaneId::Form::kObject:
-      return Pattern::given(prefix_ + join({lane.group, lane.resource, lane.ns, lane.name}));
+      return Pattern::given(prefix_ + escaped({lane.group, lane.resource, lane.ns, lane.name}));
     default:
       return Pattern::given(prefix_ + ">");
   }

@@ -1,8 +1,6 @@
 flatbuffer_schema(bus OBJECT_API FILES bus/envelope.fbs bus/event.fbs bus/admission.fbs bus/heartbeat.fbs)
 flatbuffer_schema(rehearsal OBJECT_API FILES bus/rehearsal.fbs)
-target_link_libraries(kubus_schema_rehearsal PUBLIC kubus_schema_bus)
 flatbuffer_schema(audit OBJECT_API FILES bus/audit.fbs)
-target_link_libraries(kubus_schema_audit PUBLIC kubus_schema_bus)
 flatbuffer_schema(metrics FILES bus/metrics.fbs)
 flatbuffer_schema(requests FILES bus/requests.fbs)
 flatbuffer_schema(machines FILES bus/machines.fbs bus/rotation.fbs)

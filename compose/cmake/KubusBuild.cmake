@@ -40,15 +40,9 @@ endif()
 # gcc collects its garbage less often, for about 100 MB more.
 add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=524288>)
 
-# Most of a file's compile time is its headers, so several files of a target are compiled as one. Batches are small enough
-# for a changed file to be linked within half a minute. In such a batch gcc takes every file for a header that exports names of
-# an anonymous namespace.
+# See KubusBatches.cmake. In a batch gcc takes every file for a header that exports names of an anonymous namespace.
 option(KUBUS_UNITY "compile several files of a target as one" ON)
-set(CMAKE_UNITY_BUILD ${KUBUS_UNITY})
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
-if(KUBUS_UNITY)
-  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
-endif()
+add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
 # Tests are large files that run for a moment, so they are compiled without optimization.
 set(KUBUS_TEST_OPTIONS -O0 -U_FORTIFY_SOURCE)
 set(KUBUS_TEST_BATCH_SIZE 8)
@@ -133,8 +127,7 @@ endfunction()
 # allocator of their own.
 function(use_tcmalloc PROGRAM)
   if(NOT KUBUS_SANITIZE)
-    target_link_libraries(${PROGRAM} PRIVATE ${KUBUS_TCMALLOC_LIBRARY})
-    target_sources(${PROGRAM} PRIVATE ${CMAKE_SOURCE_DIR}/bus/host/huge_pages.cc ${CMAKE_SOURCE_DIR}/bus/host/free_memory.cc)
+    target_link_libraries(${PROGRAM} PRIVATE kubus_allocator ${KUBUS_TCMALLOC_LIBRARY})
   endif()
 endfunction()
 
@@ -149,6 +142,7 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/empty.cc CONTENT "")
 foreach(target kubus_headers kubus_test_headers)
   add_library(${target} OBJECT ${CMAKE_BINARY_DIR}/gen/empty.cc)
   target_precompile_headers(${target} PRIVATE ${common_headers})
+  set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/remove-output ${CMAKE_CXX_COMPILER_LAUNCHER})
 endforeach()
 target_precompile_headers(kubus_test_headers PRIVATE <gtest/gtest.h> <gmock/gmock.h>)
 target_compile_options(kubus_test_headers PRIVATE ${KUBUS_TEST_OPTIONS})

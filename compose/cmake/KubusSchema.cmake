@@ -1,7 +1,8 @@
 # flatbuffer_schema(NAME FILES a.fbs … [OBJECT_API | READ_ONLY])
 # Generates <build>/gen/schemas/<path>_generated.h for every file (paths relative to schemas/) and the target
 # kubus_schema_<NAME>, which others depend on. OBJECT_API adds the costly object API: for small schemas only.
-# The bodies of the costly functions are compiled once (outline_generated.py), or not at all for schemas that are READ_ONLY in C++.
+# The bodies of the costly functions are compiled once (outline_generated.py), in the library kubus_messages, or not at all for
+# schemas that are READ_ONLY in C++.
 function(flatbuffer_schema NAME)
   cmake_parse_arguments(S "OBJECT_API;READ_ONLY" "" "FILES" ${ARGN})
   set(flags --cpp --cpp-std c++17 --scoped-enums --keep-prefix -I ${CMAKE_SOURCE_DIR}/schemas)
@@ -24,17 +25,21 @@ function(flatbuffer_schema NAME)
   endforeach()
   set(lib kubus_schema_${NAME})
   add_custom_target(${lib}_gen DEPENDS ${headers})
-  if(S_READ_ONLY)
-    set(scope INTERFACE)
-    add_library(${lib} INTERFACE)
-  else()
-    set(scope PUBLIC)
-    add_library(${lib} STATIC ${sources})
-    target_precompile_headers(${lib} REUSE_FROM kubus_headers)
-  endif()
+  add_library(${lib} INTERFACE)
   add_dependencies(${lib} ${lib}_gen)
-  target_include_directories(${lib} SYSTEM ${scope} ${CMAKE_BINARY_DIR}/gen ${CMAKE_BINARY_DIR}/gen/schemas)
-  target_link_libraries(${lib} ${scope} ${KUBUS_FLATBUFFERS_LIBRARY})
+  target_include_directories(${lib} SYSTEM INTERFACE ${CMAKE_BINARY_DIR}/gen ${CMAKE_BINARY_DIR}/gen/schemas)
+  target_link_libraries(${lib} INTERFACE ${KUBUS_FLATBUFFERS_LIBRARY})
+  if(S_READ_ONLY)
+    return()
+  endif()
+  if(NOT TARGET kubus_messages)
+    add_library(kubus_messages STATIC)
+    target_precompile_headers(kubus_messages REUSE_FROM kubus_headers)
+    compile_in_batches(kubus_messages)
+  endif()
+  target_sources(kubus_messages PRIVATE ${sources})
+  target_link_libraries(kubus_messages PRIVATE ${lib})
+  target_link_libraries(${lib} INTERFACE kubus_messages)
 endfunction()
 
 # flatbuffer_reflection(FILES a.fbs …): the library kubus_reflection with the reflection data (.bfbs) of the files and all that
@@ -58,7 +63,6 @@ function(flatbuffer_reflection)
 "__asm__(\".section .rodata\\n.balign 16\\n\"
         \".global kubus_reflection_begin\\nkubus_reflection_begin:\\n.incbin \\\"@out@\\\"\\n\"
         \".global kubus_reflection_end\\nkubus_reflection_end:\\n.byte 0\\n.previous\\n\");\n" @ONLY)
-  # A unity build would lose the dependency.
-  set_source_files_properties(${embed} PROPERTIES OBJECT_DEPENDS ${out} SKIP_UNITY_BUILD_INCLUSION ON)
+  set_source_files_properties(${embed} PROPERTIES OBJECT_DEPENDS ${out})
   add_library(kubus_reflection STATIC ${embed})
 endfunction()

@@ -6,7 +6,7 @@
 namespace kubus::dns {
 namespace {
 
-constexpr uint32_t kFailureLifetime = 1;
+constexpr uint32_t kUpstreamFailureLifetime = 1;
 constexpr std::chrono::seconds kProbeInterval{5};
 
 // Another server may know better.
@@ -84,7 +84,7 @@ void Forwarder::send(const std::string& key, bool by_tcp) {
 void Forwarder::on_answer(const std::string& key, bool by_tcp, const Result<std::string>& message) {
   Open& open = open_.at(key);
   SharedReply reply = failure(ResponseCode::kServerFailure);
-  uint32_t lifetime = kFailureLifetime;
+  uint32_t lifetime = kUpstreamFailureLifetime;
   if (message) {
     auto received = decode(as_bytes(*message), {open.name, open.type}, open.id);
     if (received && received->truncated && !by_tcp) return send(key, true);

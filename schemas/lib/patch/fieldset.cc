@@ -12,7 +12,7 @@
 namespace kubus::patch {
 namespace {
 
-constexpr int kMaxDepth = 128;
+constexpr int kMaxFieldDepth = 128;
 
 void keep(FieldSet* into, std::string_view step, FieldSet child) {
   if (!child.empty()) into->steps.emplace_hint(into->steps.end(), step, std::move(child));
@@ -34,7 +34,7 @@ bool is_step(std::string_view s) {
 Result<FieldSet> parse_level(const json::value& level, int depth) {
   const json::object* object = level.if_object();
   if (object == nullptr) return malformed("an object is expected");
-  if (depth > kMaxDepth) return malformed("too deep");
+  if (depth > kMaxFieldDepth) return malformed("too deep");
   FieldSet set;
   set.member = object->empty();
   std::map<std::string_view, const json::value*> sorted;  // `steps` is cheap to fill in order only

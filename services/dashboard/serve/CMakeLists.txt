@@ -18,8 +18,7 @@ foreach(file ${files})
   string(APPEND assembly ".global ${name}_begin, ${name}_end\\n${name}_begin:\\n.incbin \\\"${out}/${file}.gz\\\"\\n${name}_end:\\n")
 endforeach()
 file(CONFIGURE OUTPUT ${out}/embed.c CONTENT "__asm__(\".section .rodata\\n@assembly@.previous\\n\");\n" @ONLY)
-# A unity build would lose the dependency.
-set_source_files_properties(${out}/embed.c PROPERTIES OBJECT_DEPENDS "${compressed}" SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(${out}/embed.c PROPERTIES OBJECT_DEPENDS "${compressed}")
 add_library(kubus_dashboard_files STATIC ${out}/embed.c)
 # ccache doesn't see the included files.
 set_target_properties(kubus_dashboard_files PROPERTIES C_COMPILER_LAUNCHER "")

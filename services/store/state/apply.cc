@@ -11,7 +11,7 @@
 namespace kubus::store {
 namespace {
 
-bool before(const Put& a, const Put& b) {
+bool is_before(const Put& a, const Put& b) {
   if (a.space != b.space) return a.space < b.space;
   return as_text(a.key) < as_text(b.key);
 }
@@ -22,8 +22,8 @@ std::vector<Put> sorted(std::vector<Put> puts) {
   for (const Put& put : puts) spaces[static_cast<size_t>(put.space)].push_back(put);
   puts.clear();
   for (auto& space : spaces) {
-    if (!std::is_sorted(space.begin(), space.end(), before))
-      std::stable_sort(space.begin(), space.end(), before);
+    if (!std::is_sorted(space.begin(), space.end(), is_before))
+      std::stable_sort(space.begin(), space.end(), is_before);
     for (size_t i = 0; i < space.size(); ++i) {
       bool superseded = i + 1 < space.size() && as_text(space[i].key) == as_text(space[i + 1].key);
       if (!superseded) puts.push_back(space[i]);

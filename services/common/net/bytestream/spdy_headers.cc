@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kMaxBytes = 64 << 10, kChunk = 4096;
 
-void append_number(size_t n, std::string* out) {
+void append_length(size_t n, std::string* out) {
   for (int shift = 24; shift >= 0; shift -= 8) *out += static_cast<char>(n >> shift);
 }
 
@@ -126,7 +126,7 @@ const std::string& spdy_dictionary() {
   static const std::string kAll = [] {
     std::string out;
     for (std::string_view word : kWords) {
-      append_number(word.size(), &out);
+      append_length(word.size(), &out);
       out.append(word);
     }
     return out + kPhrases;
@@ -150,11 +150,11 @@ HeaderWriter::~HeaderWriter() {
 
 std::string HeaderWriter::write(const SpdyHeaders& headers) {
   std::string plain;
-  append_number(headers.size(), &plain);
+  append_length(headers.size(), &plain);
   for (const auto& [name, value] : headers) {
-    append_number(name.size(), &plain);
+    append_length(name.size(), &plain);
     plain += name;
-    append_number(value.size(), &plain);
+    append_length(value.size(), &plain);
     plain += value;
   }
   z_stream& z = zlib_->stream;

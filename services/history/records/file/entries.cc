@@ -17,7 +17,7 @@ size_t padded(size_t n) {
   return (n + 7) & ~size_t{7};
 }
 
-void append_padded(Buffer* to, ByteView bytes) {
+void append_aligned(Buffer* to, ByteView bytes) {
   to->insert(to->end(), bytes.begin(), bytes.end());
   to->resize(padded(to->size()));
 }
@@ -29,8 +29,8 @@ void append_entry(Buffer* to, const Entry& entry) {
                      static_cast<uint32_t>(entry.secret.size()), static_cast<uint8_t>(entry.what)};
   const auto* raw = reinterpret_cast<const uint8_t*>(&header);
   to->insert(to->end(), raw, raw + sizeof(header));
-  append_padded(to, entry.record);
-  append_padded(to, entry.secret);
+  append_aligned(to, entry.record);
+  append_aligned(to, entry.secret);
 }
 
 std::optional<Entry> Entries::next() {

@@ -7,7 +7,7 @@
 namespace kubus::archive {
 namespace {
 
-constexpr uint32_t kMaxEvent = 4 << 20;
+constexpr uint32_t kMaxUnpackedEvent = 4 << 20;
 constexpr size_t kCacheLine = 64, kMaxFetched = 8192;
 
 }  // namespace
@@ -25,7 +25,7 @@ void Unpacker::Bases::keep(uint64_t up_to, uint16_t last) {
 
 std::optional<ByteView> Unpacker::take(uint64_t revision, const Record& record) {
   const RecordHeader& header = record.header;
-  if (header.event_size > kMaxEvent) return std::nullopt;
+  if (header.event_size > kMaxUnpackedEvent) return std::nullopt;
   Bases& bases = bases_[header.oid];
   bases.keep(header.base, header.place == 0 ? 0 : header.place - 1);
   const Base* base = bases.count > 0 ? &bases.versions[bases.count - 1] : nullptr;
