@@ -5,6 +5,7 @@
 #include <set>
 
 #include "cli/command/verb.h"
+#include "schemas/lib/base/testing/source_path.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::cli {
@@ -12,7 +13,7 @@ namespace {
 
 TEST(Reference, TheCommittedPageIsUpToDate) {
   Page page = markdown_reference();
-  auto committed = read_file(std::string(KUBUS_SOURCE) + "/docs/reference/" + page.file);
+  auto committed = read_file(source_path("docs/reference/") + page.file);
   EXPECT_TRUE(committed && *committed == page.text)
       << "docs/reference/cli.md is missing or out of date; in the checkout's root, run "
          "`build/release/bin/kubus generate docs docs/reference`";

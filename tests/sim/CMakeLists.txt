@@ -15,9 +15,8 @@ component(sim
   TEST_DEPS kubus_store_testing
   MAIN main.cc PROGRAM kubus-sim
   DEPS kubus_sim_exchange kubus_sim_variety kubus_linearizable kubus_retention kubus_history_fetch kubus_bridge_route kubus_cloudevents kubus_bus_sim kubus_bus_kit kubus_controllers kubus_gateway kubus_kubelet kubus_kubelet_fake kubus_machine kubus_scheduler kubus_store kubus_store_member kubus_store_replication_testing kubus_store_check kubus_store_replay_testing
-       kubus_bridge_targets kubus_subscription_runner kubus_undo kubus_schema_api kubus_quantity kubus_options Boost::json)
+       kubus_bridge_targets kubus_subscription_runner kubus_undo kubus_schema_api kubus_quantity kubus_options kubus_source_path Boost::json)
 use_tcmalloc(kubus-sim)
-target_compile_definitions(kubus-sim PRIVATE KUBUS_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 
 # Briefly, on every change; `tests/sim/run --seeds 10000` is the long run.
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.sim)

@@ -13,6 +13,7 @@
 #include <sstream>
 #include <utility>
 
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/options/program.h"
 #include "tests/sim/run.h"
 
@@ -236,7 +237,7 @@ int main(int argc, char** argv) {
   const OptionValues& given = program.values();
   auto number = [&](const char* option) { return static_cast<uint64_t>(given.number(option)); };
   std::filesystem::path path = given.text("scenario");
-  if (!path.has_extension()) path = KUBUS_SCENARIOS "/" + path.string() + ".sim";
+  if (!path.has_extension()) path = source_path("tests/sim/scenarios/") + path.string() + ".sim";
   auto scenario = load(path);
   if (!scenario) return program.fail(scenario.error(), 2);
   bool messages = given.flag("messages"), story = messages || given.flag("trace");

@@ -6,6 +6,8 @@
 #include <fstream>
 #include <string>
 
+#include "schemas/lib/base/testing/source_path.h"
+
 namespace kubus::phrase {
 namespace {
 
@@ -64,7 +66,7 @@ TEST(Phrases, KeepTheWordsOfEarlierReleases) {
 }
 
 TEST(Phrases, AreTheSameInTheDashboard) {
-  std::ifstream file(KUBUS_PAGE_PHRASES);
+  std::ifstream file(source_path("services/dashboard/page/src/core/phrases.ts"));
   int count = 0;
   for (std::string line; std::getline(file, line);) {
     if (!line.starts_with("  ")) continue;

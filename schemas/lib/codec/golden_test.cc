@@ -7,6 +7,7 @@
 #include <boost/json/serialize.hpp>
 #include <fstream>
 
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/yaml.h"
 
@@ -37,7 +38,7 @@ const schema::KindInfo* kind_of(const json::value& object) {
 // Calls `check` with each object under that name in the file, of a kind that we have.
 template <class Check>
 int for_recorded(const std::string& file, const char* member, Check&& check) {
-  std::ifstream in(std::string(KUBUS_GOLDEN) + "/" + file);
+  std::ifstream in(source_path("tests/kubernetes/golden/data/") + file);
   EXPECT_TRUE(in) << file;
   int count = 0;
   for (std::string line; std::getline(in, line);) {

@@ -7,4 +7,3 @@ component(patch
   TESTS golden_test.cc hostile_test.cc ownership_test.cc patch_test.cc rollback_test.cc stale_defaults_test.cc strategic_test.cc
   DEPS kubus_fieldset kubus_codec
   TEST_DEPS kubus_validation)
-target_compile_definitions(kubus_patch_test PRIVATE KUBUS_TESTDATA="${CMAKE_SOURCE_DIR}/tests/kubernetes/golden/data")

@@ -11,6 +11,7 @@
 #include <fstream>
 #include <map>
 
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/ownership.h"
 #include "schemas/lib/patch/patch.h"
@@ -20,7 +21,7 @@ namespace kubus::patch {
 namespace {
 
 std::vector<json::object> lines() {
-  std::ifstream in(std::filesystem::path(KUBUS_TESTDATA) / "patches.jsonl");
+  std::ifstream in(source_path("tests/kubernetes/golden/data/patches.jsonl"));
   std::vector<json::object> out;
   for (std::string line; std::getline(in, line);) out.push_back(json::parse(line).as_object());
   return out;

@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/schema/registry.h"
 
 namespace kubus::schema {
@@ -36,7 +37,7 @@ std::vector<std::string> cells_of(const std::string& line) {
 }
 
 std::vector<Row> table(const char* file) {
-  std::ifstream in(std::filesystem::path(KUBUS_TESTDATA) / file);
+  std::ifstream in(source_path("schemas/lib/schema/testdata/") + file);
   std::vector<Row> rows;
   std::vector<std::string> head;
   for (std::string line; std::getline(in, line);) {

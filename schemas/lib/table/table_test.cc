@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 #include <fstream>
 
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/codec/codec.h"
 
 namespace kubus::table {
@@ -48,7 +49,7 @@ bool matches(const json::value& expected, const json::value& got) {
 }
 
 TEST(Table, EqualsRecordedRows) {
-  std::ifstream in(KUBUS_GOLDEN "/rows.jsonl");
+  std::ifstream in(source_path("tests/kubernetes/golden/data/rows.jsonl"));
   ASSERT_TRUE(in);
   int checked = 0;
   for (std::string line; std::getline(in, line);) {

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/patch/patch.h"
 #include "services/store/kinds/testing.h"
 
@@ -15,7 +16,7 @@ namespace kubus::store::kinds {
 namespace {
 
 std::vector<json::object> lines(const char* file) {
-  std::ifstream in(std::filesystem::path(KUBUS_TESTDATA) / file);
+  std::ifstream in(source_path("tests/kubernetes/golden/data/") + file);
   std::vector<json::object> out;
   for (std::string line; std::getline(in, line);) out.push_back(json::parse(line).as_object());
   return out;

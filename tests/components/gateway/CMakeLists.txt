@@ -2,4 +2,3 @@ component(gateway_on_a_store
   TESTS accounts_test.cc collections_test.cc custom_test.cc events_test.cc fanout_test.cc metrics_test.cc operations_test.cc permissions_test.cc
         rules_test.cc watch_test.cc
   TEST_DEPS kubus_gateway kubus_sim_exchange kubus_store_testing)
-target_compile_definitions(kubus_gateway_on_a_store_test PRIVATE KUBUS_ORACLE_DATA="${CMAKE_SOURCE_DIR}/tests/kubernetes/oracle/data")

@@ -9,6 +9,7 @@
 #include <sstream>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/codec/scalars.h"
 #include "tests/components/gateway/world.h"
 
@@ -183,7 +184,7 @@ class ApiOperations : public ::testing::TestWithParam<Kind> {
     return std::string(GetParam().path) + "?labelSelector=test%3Dyes" + more;
   }
   json::value object(size_t i) const {
-    std::ifstream in(KUBUS_ORACLE_DATA "/request.pem");
+    std::ifstream in(source_path("tests/kubernetes/oracle/data/request.pem"));
     std::string text = GetParam().object, pem(std::istreambuf_iterator<char>(in), {});
     if (size_t at = text.find("<csr>"); at != std::string::npos)
       text.replace(at, 5, codec::base64(as_bytes(pem)));

@@ -1,2 +1,1 @@
 component(store_requests DEPS kubus_store_testing kubus_inquiry kubus_store_check kubus_store_restore kubus_store_replay_testing)
-target_compile_definitions(kubus_store_requests_test PRIVATE KUBUS_ORACLE_DATA="${CMAKE_SOURCE_DIR}/tests/kubernetes/oracle/data")

@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 #include <fstream>
 
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
 #include "services/store/testing/users_of_api.h"
@@ -71,7 +72,7 @@ struct Certificates : ::testing::Test {
     return out;
   }
   std::string request(const char* usage) {
-    std::ifstream in(KUBUS_ORACLE_DATA "/request.pem");
+    std::ifstream in(source_path("tests/kubernetes/oracle/data/request.pem"));
     std::string pem(std::istreambuf_iterator<char>(in), {});
     return R"({"metadata":{"name":"jane"},"spec":{"signerName":"kubernetes.io/kube-apiserver-client","usages":[")" +
            std::string(usage) + R"("],"request":")" + codec::base64(as_bytes(pem)) + "\"}}";

@@ -13,6 +13,7 @@
 #include "bus/kit/request_group.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/images/pushed.h"
@@ -170,7 +171,7 @@ const std::map<std::string, const char*> kExcluded = {
 
 std::string file_text(const std::string& path) {
   std::ostringstream out;
-  out << std::ifstream(std::string(KUBUS_TESTS) + path).rdbuf();
+  out << std::ifstream(source_path("tests") + path).rdbuf();
   return out.str();
 }
 

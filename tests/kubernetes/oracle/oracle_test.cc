@@ -10,6 +10,7 @@
 #include <set>
 
 #include "schemas/lib/base/error_codes.h"
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/versions/convert.h"
 #include "services/store/kinds/testing.h"
@@ -20,7 +21,7 @@ namespace {
 // Stands for "<csr>" in the recordings, which leave out the certificate request.
 const std::string& certificate_request() {
   static const std::string kRequest = [] {
-    std::ifstream in(std::string(KUBUS_ORACLE) + "/data/request.pem");
+    std::ifstream in(source_path("tests/kubernetes/oracle/data/request.pem"));
     std::string pem(std::istreambuf_iterator<char>(in), {});
     return codec::base64(as_bytes(pem));
   }();
@@ -29,7 +30,7 @@ const std::string& certificate_request() {
 
 std::vector<json::object> read_lines(const std::string& file) {
   static const std::regex kMask("\"<csr>\"");
-  std::ifstream in(std::string(KUBUS_ORACLE) + "/data/" + file);
+  std::ifstream in(source_path("tests/kubernetes/oracle/data/") + file);
   std::vector<json::object> out;
   for (std::string line; std::getline(in, line);) {
     bool masks = line.find("<csr>") != std::string::npos;
@@ -66,7 +67,7 @@ struct Exception {
 };
 
 std::vector<Exception> read_exceptions(std::string_view id) {
-  std::ifstream in(std::string(KUBUS_ORACLE) + "/differences.txt");
+  std::ifstream in(source_path("tests/kubernetes/oracle/differences.txt"));
   std::vector<Exception> out;
   for (std::string line; std::getline(in, line);) {
     size_t end = line.find(" : ");

@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "schemas/lib/base/testing/source_path.h"
 #include "schemas/lib/schema/registry_builder.h"
 
 namespace kubus::schema::testing {
@@ -13,12 +14,13 @@ namespace kubus::schema::testing {
 // The additional kind alone.
 inline Schemas versions_schemas() {
   std::string text;
-  EXPECT_TRUE(
-      flatbuffers::LoadFile(KUBUS_SCHEMAS "/lib/schema/testdata/versions.fbs", false, &text));
+  EXPECT_TRUE(flatbuffers::LoadFile(source_path("schemas/lib/schema/testdata/versions.fbs").c_str(),
+                                    false, &text));
   flatbuffers::IDLOptions options;
   options.binary_schema_builtins = true;
   flatbuffers::Parser parser(options);
-  const char* include[] = {KUBUS_SCHEMAS, nullptr};
+  std::string schemas = source_path("schemas");
+  const char* include[] = {schemas.c_str(), nullptr};
   EXPECT_TRUE(parser.Parse(text.c_str(), include, "versions.fbs")) << parser.error_;
   parser.Serialize();
   return read_schemas({parser.builder_.GetBufferPointer(), parser.builder_.GetSize()});

@@ -8,6 +8,8 @@
 #include <fstream>
 #include <memory>
 
+#include "schemas/lib/base/testing/source_path.h"
+
 namespace kubus::pki {
 namespace {
 
@@ -105,7 +107,7 @@ TEST(Pki, AnUnreadableAuthorityIsAnError) {
 }
 
 TEST(Pki, SignsRequestsWithTheirSubjectAndKeyWithinTheAuthoritysLife) {
-  std::ifstream in(KUBUS_REQUEST);
+  std::ifstream in(source_path("tests/kubernetes/oracle/data/request.pem"));
   std::string request(std::istreambuf_iterator<char>(in), {});
   auto read = read_request(request);
   ASSERT_TRUE(read) << read.error().message;
