@@ -32,7 +32,7 @@ T read_raw(ByteView from, size_t offset) {
   return v;
 }
 template <class T>
-void append_raw(std::string* to, const T& v) {
+void append_value(std::string* to, const T& v) {
   to->append(reinterpret_cast<const char*>(&v), sizeof(v));
 }
 void append_number(std::string* to, uint64_t n) {
@@ -169,10 +169,10 @@ std::string delta_record(const Record& full, std::string_view frame) {
   std::string out;
   out.push_back(static_cast<char>(RecordHeader::kDelta));
   out.push_back(static_cast<char>(header.type));
-  append_raw(&out, header.kind);
+  append_value(&out, header.kind);
   out.push_back(static_cast<char>(header.marks));
   out.push_back(static_cast<char>(header.flags | (full.digest.empty() ? 0 : kHasDigest)));
-  append_raw(&out, header.place);
+  append_value(&out, header.place);
   append_number(&out, header.event_size);
   append_number(&out, header.base);
   append_number(&out, header.base - header.oid);
@@ -238,8 +238,8 @@ std::string encode_record(RecordHeader header, ByteView event, ByteView notices,
   header.format = digest ? RecordHeader::kPurged : RecordHeader::kFull;
   header.event_size = static_cast<uint32_t>(event.size());
   std::string out;
-  append_raw(&out, header);
-  if (digest) append_raw(&out, *digest);
+  append_value(&out, header);
+  if (digest) append_value(&out, *digest);
   append_padded(&out, event);
   append_padded(&out, notices);
   return out;
@@ -312,7 +312,7 @@ Digest event_digest(const Record& record, ByteView event) {
 }
 
 void encode_notice(std::string* to, const NoticeEntry& notice) {
-  append_raw(to, notice.previous);
+  append_value(to, notice.previous);
   to->push_back(notice.mark ? 1 : 0);
   to->push_back(static_cast<char>(notice.node.size()));
   to->append(notice.node);
