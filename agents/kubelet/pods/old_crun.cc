@@ -27,7 +27,7 @@ bool may_open_tunnels(const boost::json::object& security) {
 CrunFit crun_fit_of(const Object& pod) {
   constexpr int64_t kOfImage = -1;
   const boost::json::value spec = codec::part_to_value(pod.kind(), pod.bytes(), "spec");
-  int64_t pod_user = number_in(object_in(spec, "securityContext"), "runAsUser", kOfImage);
+  int64_t pod_user = kubus::number_in(object_in(spec, "securityContext"), "runAsUser", kOfImage);
   CrunFit out{.needs_runc = pod.annotation(agents::kUserName).has_value()};
   for (const char* list : {"initContainers", "containers"}) {
     for (const boost::json::value& container : array_in(spec, list)) {
@@ -36,7 +36,7 @@ CrunFit crun_fit_of(const Object& pod) {
           may_open_tunnels(security) || object_in(container, "lifecycle").contains("postStart");
       auto is_home = [](const boost::json::value& v) { return text_in(v, "name") == "HOME"; };
       if (std::ranges::any_of(array_in(container, "env"), is_home)) continue;
-      int64_t user = number_in(security, "runAsUser", pod_user);
+      int64_t user = kubus::number_in(security, "runAsUser", pod_user);
       out.needs_runc |= user > 0;
       if (user == kOfImage) out.images.insert(string_in(container, "image"));
     }
