@@ -25,12 +25,12 @@ const std::map<std::string, int> kCommands = {
 const std::map<std::string, uint16_t> kProtocols = {
     {"-t", IPPROTO_TCP}, {"-u", IPPROTO_UDP}, {"--sctp-service", IPPROTO_SCTP}};
 
-struct Place {
+struct AddressAndPort {
   in_addr address;
   uint16_t port;  // both in network byte order
 };
 
-std::optional<Place> parse_place(const std::string& text) {
+std::optional<AddressAndPort> parse_place(const std::string& text) {
   size_t colon = text.find(':');
   auto address = ip::parse_address(text.substr(0, colon));
   uint16_t port = 0;
@@ -38,7 +38,7 @@ std::optional<Place> parse_place(const std::string& text) {
   if (!address || colon == std::string::npos ||
       std::from_chars(text.data() + colon + 1, end, port).ptr != end)
     return std::nullopt;
-  return Place{{htonl(static_cast<uint32_t>(address->number))}, htons(port)};
+  return AddressAndPort{{htonl(static_cast<uint32_t>(address->number))}, htons(port)};
 }
 
 // The kernel reads an address as a union that is large enough for IPv6.
@@ -48,7 +48,7 @@ void put_address(nl_msg* out, int attribute, in_addr address) {
   nla_put(out, attribute, sizeof all, &all);
 }
 
-void put_server(nl_msg* out, uint16_t protocol, const Place& place) {
+void put_server(nl_msg* out, uint16_t protocol, const AddressAndPort& place) {
   nla_put_u16(out, IPVS_SVC_ATTR_AF, AF_INET);
   nla_put_u16(out, IPVS_SVC_ATTR_PROTOCOL, protocol);
   put_address(out, IPVS_SVC_ATTR_ADDR, place.address);
@@ -63,7 +63,7 @@ void put_options(nl_msg* out, const std::string& scheduler, uint32_t persistence
   nla_put_u32(out, IPVS_SVC_ATTR_NETMASK, ~0u);  // each client for itself
 }
 
-void put_endpoint(nl_msg* out, const Place& place, uint32_t weight) {
+void put_endpoint(nl_msg* out, const AddressAndPort& place, uint32_t weight) {
   nla_put_u16(out, IPVS_DEST_ATTR_ADDR_FAMILY, AF_INET);
   put_address(out, IPVS_DEST_ATTR_ADDR, place.address);
   nla_put_u16(out, IPVS_DEST_ATTR_PORT, place.port);

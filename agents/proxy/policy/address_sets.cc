@@ -34,7 +34,7 @@ std::string element_of(std::string_view text, ip::Family family) {
   return fmt::format("{} . {} . {}", address, protocol, port);
 }
 
-Object object_in(const kit::Informer& part) {
+Object only_object_of(const kit::Informer& part) {
   return part.all().empty() ? Object() : part.all().begin()->second;
 }
 
@@ -77,7 +77,7 @@ void AddressSets::on_part(const std::string& key) {
   followed.elements.clear();
   for (size_t i = 0; i < followed.parts.size(); ++i) {
     bool last = i + 1 == followed.parts.size();
-    bool continued = is_continued(object_in(*followed.parts[i]));
+    bool continued = is_continued(only_object_of(*followed.parts[i]));
     if (continued && last) add_part(key, &followed);
     // Never the one that reports a change: all before it are continued.
     if (!continued && !last) followed.parts.resize(i + 1);
@@ -105,7 +105,7 @@ const SharedElements& AddressSets::elements_of(Followed* followed, ip::Family fa
   if (known) return known;
   std::vector<std::string> elements;
   for (const auto& part : followed->parts) {
-    Object object = object_in(*part);
+    Object object = only_object_of(*part);
     const auto* spec = spec_of(object);
     if (!spec || !spec->addresses()) continue;
     for (const auto* address : *spec->addresses()) {
