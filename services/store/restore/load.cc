@@ -25,7 +25,7 @@ struct Item {
   Buffer secret;
 };
 
-struct Batch {
+struct LoadBatch {
   Payload block;
   std::vector<Item> items;
   std::vector<archive::Entry> old_changes;
@@ -80,7 +80,7 @@ class Load {
   }
 
  private:
-  using Shared = std::shared_ptr<Batch>;
+  using Shared = std::shared_ptr<LoadBatch>;
 
   Status check_point() const {
     uint64_t to = options_.to_revision;
@@ -98,7 +98,7 @@ class Load {
   void read_next() {
     if (over_ || !status_) return;
     ++in_flight_;
-    auto batch = std::make_shared<Batch>();
+    auto batch = std::make_shared<LoadBatch>();
     workers_->run(
         "read", [this, batch] { read(batch.get()); }, lifetime_.bind([this, batch] {
           over_ |= batch->last;
@@ -145,7 +145,7 @@ class Load {
 
   // ---- on workers ----
 
-  void read(Batch* batch) {
+  void read(LoadBatch* batch) {
     if (ended_) return;
     auto block = reader_->next();
     if (!block) {
@@ -172,7 +172,7 @@ class Load {
     }
   }
 
-  Status unpack(Batch* batch, size_t shard) {
+  Status unpack(LoadBatch* batch, size_t shard) {
     std::vector<Item*> items;
     std::vector<const RecordHeader*> headers;
     for (Item& item : batch->items) {
@@ -211,7 +211,7 @@ class Load {
     return {};
   }
 
-  void load(Batch* batch) {
+  void load(LoadBatch* batch) {
     for (const Status& s : batch->of_shard) {
       if (batch->status && !s) batch->status = s;
     }
