@@ -1,7 +1,6 @@
 """Machines made of namespaces, their network, and their clock. The test's own network namespace is the switch."""
 import glob
 import os
-import shutil
 import signal
 import subprocess
 import tempfile
@@ -11,8 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeVar
 
+from disk import Disk
+
 HERE = Path(__file__).resolve().parent
 DAY = 86400
+SWITCH = "10.77.0.254"  # the test's own address
 IN_OWN_NAMESPACES = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc"]
 T = TypeVar("T")
 
@@ -32,6 +34,10 @@ def wait_for(what: str, condition: Callable[[], T], seconds: float = 120) -> T:
             reason = f": {error}"
         time.sleep(min(0.2 + (time.monotonic() - deadline + seconds) / 5, 3))  # most conditions start a program
     raise Failure(f"{what} within {seconds} s{reason}")
+
+
+def is_possible() -> bool:
+    return os.geteuid() == 0 and Path("/dev/loop-control").exists()
 
 
 def host(*words: object) -> None:
@@ -72,6 +78,7 @@ class Lab:
         self.share = self.disk / "share"
         self.machines: list[Machine] = []
         self.began = time.monotonic()
+        self.before_power_off: Callable[[Machine], object] = lambda _: None
         # In memory, so steps don't wait for fsync, and the files end with the test's namespaces.
         host("mount", "-t", "tmpfs", "-o", "size=12g,mode=755", "life", work)
         for folder in (self.disk, self.nas, work / "disks"):
@@ -80,7 +87,7 @@ class Lab:
         host("ip", "link", "set", "lo", "up")
         host("ip", "link", "add", "name", "lan", "up", "type", "bridge")
         host("ip", "link", "set", "lan", "address", "02:00:00:00:00:fe")
-        host("ip", "address", "add", "10.77.0.254/24", "dev", "lan")
+        host("ip", "address", "add", f"{SWITCH}/24", "dev", "lan")
         self.transcript = transcript.open("w", buffering=1)
 
     def now(self) -> float:
@@ -113,13 +120,14 @@ class Lab:
 
 
 class Machine:
-    """Has its own network, host name, processes, /run and disk."""
+    """Has its own network, host name, processes, boot id, /run and disk."""
 
     def __init__(self, lab: Lab, number: int):
         self.lab, self.number, self.name, self.address = lab, number, f"m{number}", f"10.77.0.{number}"
         self.disk = lab.work / "disks" / self.name
         self.state = self.disk / "state"  # as the test sees it
-        self.disk.mkdir()
+        self.drive = Disk(self.disk)
+        self.is_on = False
 
     def power_on(self) -> None:
         groups = [path for pair in cgroups(f"{self.lab.work.name}/{self.name}").items() for path in pair]
@@ -130,18 +138,31 @@ class Machine:
         self.init = int(subprocess.check_output(["pgrep", "--parent", str(self.holder.pid)]))
         host("ip", "link", "add", "name", self.name, "master", "lan", "up", "type", "veth",
              "peer", "name", "eth0", "address", f"02:00:00:00:00:{self.number:02x}", "netns", self.init)
-        self.run("sh", "-ec", f"ip address add {self.address}/24 dev eth0; ip link set eth0 up; ip route add default via 10.77.0.254", quiet=True)
+        self.run("sh", "-ec", f"ip address add {self.address}/24 dev eth0; ip link set eth0 up; ip route add default via {SWITCH}", quiet=True)
+        self.is_on = True
 
-    def power_off(self) -> None:
-        """The cable goes first, so other machines get no last packets."""
-        self.lab.note(f"{self.name} loses power")
+    def power_off(self, synced: bool = False) -> None:
+        """Drops the writes that weren't synced, unless it is the end of a shutdown. The cable goes first, so other machines get no last packets."""
+        self.lab.note(f"{self.name} {'halts' if synced else 'loses power'}")
+        self.is_on = False
         host("ip", "link", "delete", self.name)
+        self.lab.before_power_off(self)
+        if not synced:
+            self.drive.fail()  # before the processes end, because the end of a container's overlay syncs the disk
         os.kill(self.init, signal.SIGKILL)
         self.holder.wait()
+        self.drive.unmount()
+        self.drive.mount()
 
     def destroy(self) -> None:
-        self.power_off()
-        shutil.rmtree(self.disk)
+        if self.is_on:
+            self.power_off()
+        self.drive.destroy()
+
+    def entry(self, *wrapper: str) -> list[str]:
+        """Returns the words that make the command after them run on the machine. The wrapper runs there too, with the real clock."""
+        variables = [f"{key}={value}" for key, value in self.lab.variables().items()]
+        return ["nsenter", "--target", str(self.init), "--net", "--mount", "--uts", "--ipc", "--pid", *wrapper, "env", "-i", *variables]
 
     def run(self, *words: object, check: bool = True, stdin: str = "", quiet: bool = False) -> Result:
         """Runs a command on the machine. `quiet` omits it from the transcript, for commands that only poll."""
@@ -151,9 +172,8 @@ class Machine:
             lab.note(title)
         # Files, because a daemon that inherits a pipe would keep it open.
         with tempfile.TemporaryFile("w+", errors="replace") as out, tempfile.TemporaryFile("w+", errors="replace") as err:
-            code = subprocess.run(["nsenter", "--target", str(self.init), "--net", "--mount", "--uts", "--ipc", "--pid", "timeout", "--foreground",
-                                   "--kill-after=10", str(lab.command_seconds), "env", "-i", *(f"{key}={value}" for key, value in lab.variables().items()), *command],
-                                  input=stdin, text=True, stdout=out, stderr=err).returncode
+            limit = ["timeout", "--foreground", "--kill-after=10", str(lab.command_seconds)]
+            code = subprocess.run([*self.entry(*limit), *command], input=stdin, text=True, stdout=out, stderr=err).returncode
             out.seek(0)
             err.seek(0)
             printed = out.read()
