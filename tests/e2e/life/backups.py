@@ -95,7 +95,7 @@ def try_out(c: Cluster, backup: Backup, machine: Machine) -> None:
     state = ("--state", c.lab.disk / "trial")
     psql = f"exec /usr/lib/postgresql/*/bin/psql -At -h /tmp -U vote -c '{READ_ROWS}' postgres"
     try:
-        machine.run("kubus", "restore", backup.path, "--trial", "--keys", c.safe, "--image", c.image, "--replace", *state)
+        machine.run("kubus", "restore", backup.path, "--trial", "--keys", c.safe, *(f"--image={image}" for image in c.images.values()), "--replace", *state)
         machine.run("kubus", "scale", WORKLOAD, "-n", "shop", "--replicas", 1, *state)  # the backup may have found it stopped
         rows = wait_for("its database doesn't answer", lambda: machine.run("kubus", "exec", POD, "-n", "shop", *state, "--", "sh", "-c", psql, quiet=True))
     except Failure as failure:
@@ -107,7 +107,7 @@ def try_out(c: Cluster, backup: Backup, machine: Machine) -> None:
 
 
 def check(c: Cluster, backups: list[Backup]) -> None:
-    """Judges outcome 2 on a machine that has only the destination, the saved keys and the image."""
+    """Judges outcome 2 on a machine that has only the destination, the saved keys and the images."""
     if backups and "--trial" in c.help:
         machine = c.lab.new_machine()
         for backup in backups:

@@ -48,14 +48,15 @@ def overlapping_guards(c: Cluster) -> None:
 
 
 def change_settings(c: Cluster) -> None:
-    """One change restarts the store and stays. The machine refuses another one, which is then undone."""
+    """One change restarts the store and stays. The first machine refuses another one, which is then undone."""
     def change(fields: str, state: str) -> None:
         c.apply(f"{{apiVersion: kubus.io/v1, kind: ClusterSettings, metadata: {{name: cluster}}, spec: {{{fields}}}}}", "--force-conflicts")
         wait_for(f"the settings aren't {state}", lambda: has_state(state))
 
     def has_state(state: str) -> bool:
         settings = c.get("clustersettings cluster")
-        return [(one["state"], one["observedGeneration"]) for one in settings["status"]["machines"]] == [(state, settings["metadata"]["generation"])]
+        reached = {one["name"] for one in settings["status"]["machines"] if (one["state"], one["observedGeneration"]) == (state, settings["metadata"]["generation"])}
+        return c.first.name in reached if state == "Refused" else reached == {machine.name for machine in c.members}
 
     size = f"keepMiB: {c.random.randint(5000, 9000)}"
     change(size, "Current")

@@ -5,13 +5,26 @@ import random
 import shlex
 import shutil
 from dataclasses import dataclass
+from enum import Enum
 from pathlib import Path
 from typing import Any
 
-from database import CLAIM, POD, READ_ROWS, WORKLOAD, Writer, manifests, query
+import sites
+from database import CLAIM, IMAGE, POD, READ_ROWS, WORKLOAD, Writer, manifests, query
 from lab import DAY, HERE, Failure, Lab, Machine, Result, wait_for
+from observers import Front, Observers
 
 KEEP_VOLUME_SECONDS = DAY
+API_ADDRESS, INGRESS_ADDRESS = "10.77.0.200", "10.77.0.201"
+
+
+class Shape(Enum):
+    """The cluster at its creation, by the seed modulo 4."""
+
+    SINGLE = 1  # visitors use the first machine's address
+    WITH_WORKER = 2  # visitors use --ingress-address
+    MEMBERS = 3  # three members; visitors use --ingress-address
+    MEMBERS_AT_API_ADDRESS = 0  # three members; visitors use --api-address
 
 
 @dataclass(frozen=True)
@@ -24,11 +37,14 @@ class Deletion:
 
 
 class Cluster:
-    def __init__(self, lab: Lab, image: Path, days: list[int]):
-        self.lab, self.image = lab, image
+    def __init__(self, lab: Lab, image: Path, days: list[int], shape: Shape):
+        self.lab, self.shape = lab, shape
+        self.images = {IMAGE: image, sites.IMAGE: sites.build_image(lab.work, lab.programs)}
+        self.is_replicated = shape in (Shape.MEMBERS, Shape.MEMBERS_AT_API_ADDRESS)
         self.days = days  # the lengths of the pauses that the clock still has room for
         self.random = random.Random()  # seeded for each step
-        self.first = lab.new_machine()
+        self.first = lab.new_machine()  # where the administrator works
+        self.peers: list[Machine] = []  # the other members
         self.workers: list[Machine] = []
         self.safe = lab.work / "safe"  # the saved keys
         self.keys_saved_at = 0.0
@@ -40,11 +56,29 @@ class Cluster:
         self.ended: list[Any] = []  # of credentials.Credential
         self.writer = Writer(lab.now, lambda: self.first.address)
         # Earlier releases lack some options. The test runs without them, to show that it finds the faults of such a release.
-        self.help = self.kubus("backup --help", quiet=True).text + self.kubus("restore --help", quiet=True).text
+        self.help = "".join(self.kubus(f"{verb} --help", quiet=True).text for verb in ("backup", "restore", "up"))
+        self.has_ingress_address = shape in (Shape.WITH_WORKER, Shape.MEMBERS) and "--ingress-address" in self.help
+        self.observers = Observers(lab, self.front)
+
+    @property
+    def members(self) -> list[Machine]:
+        return [self.first, *self.peers]
+
+    @property
+    def joined(self) -> list[Machine]:
+        return [*self.peers, *self.workers]
 
     @property
     def machines(self) -> list[Machine]:
-        return [self.first, *self.workers]
+        return [self.first, *self.joined]
+
+    def front(self) -> Front:
+        address, entrances = self.first.address, [self.first]
+        if self.has_ingress_address:
+            address, entrances = INGRESS_ADDRESS, self.machines
+        elif self.is_replicated:
+            address, entrances = API_ADDRESS, self.members
+        return Front(address, frozenset(machine.name for machine in entrances), frozenset(machine.name for machine in self.machines if machine.is_started))
 
     def kubus(self, line: str, **options: Any) -> Result:
         """Runs a command on the first machine. The administrator saves the keys when a command requests that."""
@@ -66,39 +100,81 @@ class Cluster:
             shutil.copytree(self.first.state / "pki", self.safe, dirs_exist_ok=True)
         self.keys_saved_at = self.lab.now()
 
-    def create(self, with_worker: bool) -> None:
-        self.kubus("up --ingress off")
-        if with_worker:
+    def up_options(self) -> list[str]:
+        """Returns the options of a first machine."""
+        return ["--ingress", "on", *(["--schedulable"] if self.is_replicated else []), *(["--ingress-address", INGRESS_ADDRESS] if self.has_ingress_address else [])]
+
+    def create(self) -> None:
+        self.up(self.first, *self.up_options())
+        self.add_members(f"--api-address {API_ADDRESS}")
+        if self.shape == Shape.WITH_WORKER:
             self.add_worker()
-        self.import_image()
-        self.first.run("kubectl", "create", "namespace", "shop")
-        self.apply(manifests())
+        self.import_images()
+        for namespace, text in {"shop": manifests() + sites.shop(), "blog": sites.blog(), "street": sites.street()}.items():
+            self.first.run("kubectl", "create", "namespace", namespace)
+            self.kubus(f"apply -f - -n {namespace}", stdin=text)
         self.save_keys()
 
-    def import_image(self) -> None:
-        """Imports the image, unless a machine that still exists has it."""
-        sources = {name for image in self.get("images")["items"] for name in image["spec"].get("nodes", {})}
-        if not sources & {machine.name for machine in self.machines}:
-            self.kubus(f"image import {self.image} --timeout 3m")
+    def import_images(self) -> None:
+        """Imports each image, unless a machine that still exists has it."""
+        listed = self.get("images")["items"]
+        for name, archive in self.images.items():
+            sources = {node for image in listed if image["spec"]["image"] == name for node in image["spec"].get("nodes", {})}
+            if not sources & {machine.name for machine in self.machines}:
+                self.kubus(f"image import {archive} --timeout 3m")
 
     def apply(self, text: str, options: str = "", check: bool = True) -> Result:
         return self.kubus(f"apply -f - -n shop {options}", stdin=text, check=check)
 
-    def join(self, machine: Machine) -> None:
-        machine.run(*self.kubus("token create").out.split(), "--ingress", "off")
+    def join(self, machine: Machine, options: str = "") -> None:
+        """`options` are those of the token. One for the control plane is deleted afterwards, as the guide says."""
+        is_member = machine in self.peers
+        command = self.kubus(f"token create {'--control-plane' if is_member else ''} {options}").out.split()
+        machine.is_started = True
+        machine.run(*command, "--ingress", "on", "--wait", 120)
+        if is_member:
+            self.kubus(f"token delete {command[command.index('--token') + 1].partition('.')[0]}")
+
+    def add(self, group: list[Machine], options: str = "") -> Machine:
+        group.append(machine := self.lab.new_machine())
+        self.join(machine, options)
+        return machine
 
     def add_worker(self) -> Machine:
-        self.workers.append(self.lab.new_machine())
-        self.join(self.workers[-1])
-        return self.workers[-1]
+        return self.add(self.workers)
+
+    def add_members(self, options: str = "") -> None:
+        """Brings a replicated control plane to three members. `options` are those of the first token."""
+        while self.is_replicated and len(self.members) < 3:
+            self.add(self.peers, options)
+            options = ""
+
+    def group_of(self, machine: Machine) -> list[Machine]:
+        return self.peers if machine in self.peers else self.workers
+
+    def destroy(self, machine: Machine) -> None:
+        machine.destroy()
+        self.group_of(machine).remove(machine)
+
+    def up(self, machine: Machine, *options: str) -> Result:
+        machine.is_started = True
+        return self.kubus(shlex.join(["up", *options])) if machine is self.first else machine.run("kubus", "up", *options)
+
+    def down(self, machine: Machine, *options: str) -> None:
+        machine.is_started = False
+        machine.run("kubus", "down", *options)
 
     def start(self, machines: list[Machine]) -> None:
+        """Starts all as the service does, because a member gets ready only with a majority. Then it waits for each."""
         for machine in machines:
-            machine.run("kubus", "up")
+            if not machine.is_started:
+                self.up(machine, "--wait", "0")
+        for machine in machines:
+            self.up(machine, "--wait", "120")
 
-    def stop(self) -> None:
-        for machine in reversed(self.machines):
-            machine.run("kubus", "down")
+    def stop(self, machines: list[Machine]) -> None:
+        for machine in reversed(machines):
+            self.down(machine)
 
     def pass_days(self) -> None:
         """The cluster must be stopped: programs read the clock's offset at their start."""
@@ -107,17 +183,17 @@ class Cluster:
 
     def remove_lost(self, name: str) -> None:
         self.kubus(f"node remove {name} --lost")
-        self.delete_orphaned_pod()
+        self.delete_orphaned_pods()
 
-    def delete_orphaned_pod(self) -> None:
+    def delete_orphaned_pods(self) -> None:
         """Saves the minute after which the Pods of a deleted node are collected."""
-        for pod in self.get("pods -A")["items"]:
-            if (node := pod["spec"].get("nodeName")) and node not in self.names("nodes"):
-                self.kubus(f"delete pods -A --field-selector spec.nodeName={node} --force --ignore-not-found")
+        used = {pod["spec"]["nodeName"] for pod in self.get("pods -A")["items"] if pod["spec"].get("nodeName")}
+        for node in sorted(used - set(self.names("nodes"))):
+            self.kubus(f"delete pods -A --field-selector spec.nodeName={node} --force --ignore-not-found")
 
     def allow_pods_on(self, machine: Machine) -> None:
         """For a claim that the administrator moves to the first machine. It fails if there is no such taint."""
-        if machine is self.first:
+        if machine is self.first and not self.is_replicated:
             self.kubus(f"taint node {machine.name} node-role.kubernetes.io/control-plane-", check=False)
 
     def stop_database(self) -> None:

@@ -82,9 +82,12 @@ def service_account(c: Cluster, *commands: str) -> Credential:
     return Credential("serviceaccount/default", lambda: api_accepts(c, token), lambda: [c.kubus(command) for command in commands])
 
 
-def node(c: Cluster, machine: Machine, remove: Callable[[], object]) -> Credential:
+def removal(c: Cluster, machine: Machine, remove: Callable[[], object]) -> Callable[[], object]:
+    """Returns `remove` with the check that it ends the machine's access, which works without the machine's disk. A member's keys stay valid, as the manual says."""
+    if machine in c.peers:
+        return remove
     login = json.loads((machine.state / f"credentials/kubelet:{machine.name}.json").read_text())
-    return Credential(machine.name, lambda: bus_accepts(c, login["user"], login["password"]), remove)
+    return lambda: end(c, Credential(machine.name, lambda: bus_accepts(c, login["user"], login["password"]), remove))
 
 
 def end(c: Cluster, credential: Credential) -> None:

@@ -17,6 +17,7 @@ from lab import HERE, Failure
 
 ROOT = HERE.parents[2]
 CLAIM, POD, WORKLOAD, NODE_PORT = "orders", "postgres-0", "statefulset/postgres", 30432
+IMAGE = "kubus.local/postgres:1"
 READ_ROWS = "select id from orders"
 
 
@@ -34,7 +35,7 @@ def build_image() -> Path:
             script.chmod(0o755)
             without = [word for name in ("libllvm*", "libz3*", "perl*", "libperl*", "locales") for word in ("--without", name)]
             subprocess.run([ROOT / "compose/images/from-packages", *without, "postgresql", "dash", "coreutils", "base-files", "--",
-                            "--name", "kubus.local/postgres:1", "--add", f"{script}=/start", "--entrypoint", "/start", "-o", built], check=True)
+                            "--name", IMAGE, "--add", f"{script}=/start", "--entrypoint", "/start", "-o", built], check=True)
             built.rename(archive)
     return archive
 
@@ -43,7 +44,7 @@ def manifests(release: str = "0", claim: str = CLAIM, crashes: bool = False, wit
     """Returns the application's objects. The StatefulSet is the manual's recipe, with the other fields added."""
     recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/backups.md").read_text(), re.S | re.M)[0]
     container = {
-        "name": "postgres", "image": "kubus.local/postgres:1", "imagePullPolicy": "Never", "command": ["false" if crashes else "/start"],
+        "name": "postgres", "image": IMAGE, "imagePullPolicy": "Never", "command": ["false" if crashes else "/start"],
         "env": [{"name": "PGDATA", "value": "/data/postgres"}, {"name": "RELEASE", "value": release},
                 {"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "postgres", "key": "password"}}}],
         "readinessProbe": {"tcpSocket": {"port": 5432}, "periodSeconds": 1}, "volumeMounts": [{"name": "data", "mountPath": "/data"}]}

@@ -109,8 +109,11 @@ class Lab:
         return {"PATH": f"{self.programs}:{os.environ['PATH']}", "HOME": self.disk, "KUBUS_STATE": self.disk / "state",
                 "KUBECONFIG": self.disk / "state/kubeconfig", "KUBUS_SERVICE": "off", **self.clock_variables()}
 
+    def elapsed(self) -> float:
+        return time.monotonic() - self.began
+
     def note(self, text: str) -> None:
-        self.transcript.write(f"[{time.monotonic() - self.began:6.1f}] {text.rstrip()}\n")
+        self.transcript.write(f"[{self.elapsed():6.1f}] {text.rstrip()}\n")
 
     def new_machine(self) -> "Machine":
         machine = Machine(self, len(self.machines) + 1)
@@ -128,6 +131,7 @@ class Machine:
         self.state = self.disk / "state"  # as the test sees it
         self.drive = Disk(self.disk)
         self.is_on = False
+        self.is_started = False  # for the caller that starts Kubus; ends with the power
 
     def power_on(self) -> None:
         groups = [path for pair in cgroups(f"{self.lab.work.name}/{self.name}").items() for path in pair]
@@ -144,7 +148,7 @@ class Machine:
     def power_off(self, synced: bool = False) -> None:
         """Drops the writes that weren't synced, unless it is the end of a shutdown. The cable goes first, so other machines get no last packets."""
         self.lab.note(f"{self.name} {'halts' if synced else 'loses power'}")
-        self.is_on = False
+        self.is_on = self.is_started = False
         host("ip", "link", "delete", self.name)
         self.lab.before_power_off(self)
         if not synced:

@@ -1,21 +1,27 @@
-"""One life: picks the steps, and judges the outcomes after each. `run` starts it as the first process of its namespaces."""
+"""One life: picks the steps, and judges the outcomes after each. `live` starts it as the first process of its namespaces."""
+import contextlib
 import random
 import shutil
-import time
+from collections.abc import Iterator
 from pathlib import Path
 
 import backups
 import credentials
-from cluster import Cluster
-from lab import Failure, Lab
+from cluster import Cluster, Shape
+from lab import Failure, Lab, Machine
+from observers import ObservedFault
+from sites import BLOG, SITES
 from steps import STEPS, STEPS_WITH_DAYS
 
 
 def judge(c: Cluster) -> None:
+    began = c.lab.elapsed()
+    c.observers.check()
     if not c.deletion:
         c.check_rows()
         c.lab.note("the database has its rows")
     c.check_rest()
+    c.observers.settle((BLOG,) if c.deletion else SITES, began)
     credentials.check(c)
     backups.listed(c)  # reads the schedule's log, which a later step can destroy
 
@@ -23,14 +29,17 @@ def judge(c: Cluster) -> None:
 def live(c: Cluster, seed: int, count: int, names: list[str], done: list[str]) -> None:
     """Appends each step to `done` when it begins."""
 
-    def begin(title: str) -> None:
-        print(f"seed {seed} [{time.monotonic() - c.lab.began:3.0f} s] {title}", flush=True)
+    @contextlib.contextmanager
+    def stage(title: str) -> Iterator[None]:
+        began = c.lab.elapsed()
         c.lab.note(f"== {title}")
+        yield
+        judge(c)
+        print(f"seed {seed} [{began:4.0f} s] {title}: {c.lab.elapsed() - began:.0f} s", flush=True)
 
-    begin("create the cluster")
-    c.create(with_worker=seed % 2 == 0)
-    c.granted = {create: create(c) for create in (credentials.user, credentials.join_token)}
-    c.check_rows()
+    with stage(f"create the cluster ({c.shape.name.lower().replace('_', ' ')})"):
+        c.create()
+        c.granted = {create: create(c) for create in (credentials.user, credentials.join_token)}
     picker = random.Random(seed)
     while len(done) < count or c.deletion:
         possible = {name: step.weight for name, step in STEPS.items() if step.possible(c)}
@@ -39,21 +48,30 @@ def live(c: Cluster, seed: int, count: int, names: list[str], done: list[str]) -
         else:
             name = names[len(done)] if names else picker.choices(list(possible), list(possible.values()))[0]
         done.append(name)
-        begin(f"{len(done)}: {name}")
         if name not in possible:
             raise Failure(f"{name} isn't possible here; see its row in steps.py")
         c.random.seed(f"{seed} {len(done)}")  # so a list of the same steps repeats their choices
-        STEPS[name].run(c)
-        judge(c)
-    begin("restore each listed backup")
-    backups.check(c, backups.restorable(c))
-    judge(c)
-    begin(f"passed, with {len(c.writer.acknowledged)} rows, {len(c.backups)} backups and {len(c.ended)} ended credentials")
+        c.observers.stopped = STEPS[name].stops
+        with stage(f"{len(done)}: {name}"):
+            STEPS[name].run(c)
+    c.observers.stopped = frozenset()
+    with stage("restore each listed backup"):
+        backups.check(c, backups.restorable(c))
+    outages = " and ".join(f"{c.observers.longest_outage(site).seconds:.0f} s of {site.host}" for site in SITES)
+    print(f"seed {seed} passed, with {len(c.writer.acknowledged)} rows, {len(c.backups)} backups and {len(c.ended)} ended credentials; the longest outages were {outages}", flush=True)
 
 
-def save_logs(lab: Lab, folder: Path) -> None:
-    for logs in lab.work.glob("disks/*/*/logs"):
-        shutil.copytree(logs, folder / f"{logs.parents[1].name}-{logs.parent.name}", dirs_exist_ok=True)
+def note_state(c: Cluster) -> None:
+    c.lab.command_seconds = 20
+    for machine in c.machines:
+        if machine.is_on:
+            machine.run("sh", "-c", "ip -brief address; kubus status; kubus get pods -A -o wide; kubus why -A", check=False)
+
+
+def save_logs(machine: Machine, folder: Path, suffix: str = "") -> None:
+    for logs in machine.disk.glob("*/logs"):
+        with contextlib.suppress(OSError):  # files come and go
+            shutil.copytree(logs, folder / f"{machine.name}-{logs.parent.name}{suffix}", dirs_exist_ok=True)
 
 
 def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: list[str], logs: Path) -> int:
@@ -62,15 +80,21 @@ def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: 
     shutil.rmtree(logs, ignore_errors=True)
     logs.mkdir(parents=True)
     lab = Lab(work, programs, sum(days), logs / "commands.log")
+    # A power cut drops the logs' last lines too.
+    lab.before_power_off = lambda machine: save_logs(machine, logs, f"-until-{lab.elapsed():.0f}s")
+    c = Cluster(lab, image, days, Shape(seed % 4))
     done: list[str] = []
     try:
-        live(Cluster(lab, image, days), seed, len(names) or count, names, done)
+        live(c, seed, len(names) or count, names, done)
     except Exception as error:
         lab.note(f"FAILED: {error}")
-        print(f"seed {seed} FAILED: {error}\nlogs: {logs}\nrepeat it: tests/e2e/life/live --seed {seed} --do {','.join(done) or 'backup'}", flush=True)
+        faults = "\n".join([str(error), *([] if isinstance(error, ObservedFault) else c.observers.faults())])
+        note_state(c)
+        print(f"seed {seed} FAILED: {faults}\nlogs: {logs}\nrepeat it: tests/e2e/life/live --seed {seed} --do {','.join(done) or 'backup'}", flush=True)
         if not isinstance(error, Failure):
             raise
         return 1
     finally:
-        save_logs(lab, logs)
+        for machine in lab.machines:
+            save_logs(machine, logs)
     return 0

@@ -26,39 +26,42 @@ def other_than(c: Cluster, machine: Machine) -> Machine:
 
 def remove(c: Cluster) -> None:
     """The database moves first, by a backup that is taken while it is stopped, so no row may be lost."""
-    machine = c.random.choice(c.workers)
+    machine = c.random.choice(c.joined)
+    if machine in c.peers:
+        c.add(c.peers)  # its successor
     if machine.name == c.volume[1]:
         restores.claim_to(c, backups.take_stopped(c), other_than(c, machine))
     dismiss(c, machine)
 
 
 def dismiss(c: Cluster, machine: Machine) -> None:
-    credentials.end(c, credentials.node(c, machine, lambda: c.kubus(f"node remove {machine.name} --ignore-daemonsets --timeout 2m")))
-    c.workers.remove(machine)
-    machine.destroy()
+    credentials.removal(c, machine, lambda: c.kubus(f"node remove {machine.name} --ignore-daemonsets --timeout 2m"))()
+    c.destroy(machine)
+    c.delete_orphaned_pods()
 
 
 def lose(c: Cluster) -> None:
-    """A worker is destroyed. If it had the database, the newest backup replaces that."""
-    machine = c.random.choice(c.workers)
-    credential = credentials.node(c, machine, lambda: c.remove_lost(machine.name))
-    machine.destroy()
-    credentials.end(c, credential)
-    c.workers.remove(machine)
-    c.import_image()  # the machine may have had the only copy
+    """A machine is destroyed. If it had the database, the newest backup replaces that."""
+    machine = c.random.choice(c.joined)
+    remove_node = credentials.removal(c, machine, lambda: c.remove_lost(machine.name))
+    c.destroy(machine)
+    c.observers.settle()
+    remove_node()
+    c.import_images()  # the machine may have had the only copy
+    c.add_members()
     if machine.name == c.volume[1]:
         restores.claim_to(c, backups.restorable(c)[-1], other_than(c, machine))
 
 
 def down_and_up(c: Cluster) -> None:
-    c.stop()
+    c.stop(c.machines)
     c.start(c.machines)
 
 
 def days(c: Cluster) -> None:
     if c.scheduled:
         backups.check_before_rotation(c)
-    c.stop()
+    c.stop(c.machines)
     c.pass_days()
     before = backups.schedule_log(c)
     c.start(c.machines)

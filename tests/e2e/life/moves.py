@@ -48,7 +48,7 @@ def move_and_undo(c: Cluster) -> None:
     target = restores.volume_machine(c)
     for name in (f"pv/{c.volume[0]}", *(f"volumemove/{name}" for name in c.names("volumemoves -n shop"))):
         c.kubus(f"undo {name} -n shop --yes", check=False)
-    c.kubus("delete pods --all -n shop")
+    c.kubus(f"delete pod {POD} -n shop")
     check_runs_on(c, target)
 
 
@@ -72,10 +72,10 @@ def drain(c: Cluster, machine: Machine, check: bool = True) -> Result:
 
 @contextlib.contextmanager
 def replacement(c: Cluster) -> Iterator[tuple[Machine, Machine]]:
-    """Yields the database's worker and a new one. Then it drains the old one to the new one, and removes and destroys it."""
+    """Yields the database's machine and a new one. Then it drains the old one to the new one, and removes and destroys it."""
     source = restores.volume_machine(c)
     others = [machine.name for machine in c.machines if machine is not source]
-    target = c.add_worker()
+    target = c.add(c.group_of(source))
     for name in others:
         c.kubus(f"cordon {name}")
     yield source, target

@@ -37,25 +37,29 @@ def repair_nodes(c: Cluster, output: str) -> None:
     nodes = c.names("nodes")
     for name in sorted(set(nodes) - {machine.name for machine in c.machines}):
         c.remove_lost(name)
+    for machine in c.peers:  # the first machine has become the only member
+        if machine.name in nodes:
+            c.kubus(f"node remove {machine.name} --lost")
+        c.join(machine)
     for machine in c.workers:
         if machine.name not in nodes:  # it joined after the backup
-            machine.run("kubus", "down", "--force")
+            c.down(machine, "--force")
             c.join(machine)
-    c.delete_orphaned_pod()  # the restore omits machines that were removed after the backup
-    c.import_image()
+    c.delete_orphaned_pods()  # the restore omits machines that were removed after the backup
+    c.import_images()
 
 
 def restore_objects(c: Cluster, backup: Backup, days_pass: bool = False) -> str:
     """Follows "Go back on the same machines", and returns what the commands print."""
     if days_pass:
-        c.stop()
+        c.stop(c.machines)
         c.pass_days()
     else:
-        c.kubus("down")
+        c.stop(c.members)
     if backup.volume != c.volume:
         c.writer.accept_loss(frozenset())  # until the caller restores the files, which requires the backup's rows again
     before = backups.schedule_log(c)
-    output = c.kubus(f"restore {backup.path} --replace").text + c.kubus("up").text
+    output = c.kubus(f"restore {backup.path} --replace").text + c.up(c.first).text
     if days_pass:
         nodes = c.names("nodes")
         c.start([machine for machine in c.workers if machine.name in nodes])  # the others join again
@@ -110,19 +114,20 @@ def go_back_days_later(c: Cluster) -> None:
 
 
 def new_machines(c: Cluster) -> None:
-    """All machines are destroyed. Only the destination, the saved keys and the image's archive remain."""
+    """All machines are destroyed. Only the destination, the saved keys and the images' archives remain."""
     backup = backups.restorable(c)[-1]
     for machine in c.machines:
         machine.destroy()
     for credential in c.ended:
         credential.unknown_to_keys |= credential.ended_at > c.keys_saved_at
-    c.first, c.workers, c.scheduled = c.lab.new_machine(), [], False
+    c.first, c.peers, c.workers, c.scheduled = c.lab.new_machine(), [], [], False
     keys = f"--keys {c.safe}" if "--keys" in c.help else ""
     if not keys:
         shutil.copytree(c.safe, c.first.state / "pki")
-    output = c.kubus(f"restore {backup.path} {keys}").text + c.kubus("up --ingress off").text
+    output = c.kubus(f"restore {backup.path} {keys}").text + c.up(c.first, *c.up_options()).text
     if c.random.random() < 0.5:
         c.add_worker()
     repair_nodes(c, output)
+    c.add_members()
     all_claims(c, backup)
     c.kubus("backup --every off")  # ends the Problems of the old schedule

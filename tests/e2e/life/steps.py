@@ -9,14 +9,20 @@ import credentials
 import destination
 import machines
 import moves
+import neighbour
+import outages
 import restores
 from cluster import Cluster
+from sites import ALL_PARTS, SHOP
+
+DATABASE = frozenset({"database"})
 
 
 class Step(NamedTuple):
     run: Callable[[Cluster], object]
     possible: Callable[[Cluster], object]
     weight: int = 2
+    stops: frozenset[str] = frozenset()  # the parts that the administrator stops or removes, so their absence is an excuse
 
 
 def always(_: Cluster) -> bool:
@@ -31,8 +37,17 @@ def backed_up(c: Cluster) -> bool:
     return bool(backups.restorable(c))
 
 
-def on_worker(c: Cluster) -> bool:
+def on_joined(c: Cluster) -> bool:
     return serving(c) and c.volume[1] != c.first.name
+
+
+def on_worker(c: Cluster) -> bool:
+    """The cuts in a move need the only controllers, to hold it."""
+    return on_joined(c) and not c.is_replicated
+
+
+def replicated(c: Cluster) -> bool:
+    return c.is_replicated
 
 
 def rotate_ca(c: Cluster) -> None:
@@ -59,36 +74,46 @@ STEPS = {
     "destination-full": Step(destination.full, serving, 1),
     "destination-gone": Step(destination.gone, serving, 1),
     "destination-damaged": Step(destination.damaged, serving, 1),
-    "restore-claim": Step(restores.one_claim, lambda c: serving(c) and backed_up(c), 3),
-    "go-back": Step(restores.go_back, restores.same_volume, 4),
-    "go-back-with-files": Step(restores.go_back_with_files, backed_up, 3),
-    "go-back-days-later": Step(restores.go_back_days_later, lambda c: backed_up(c) and c.days),
-    "new-machines": Step(restores.new_machines, backed_up),
+    "restore-claim": Step(restores.one_claim, lambda c: serving(c) and backed_up(c), 3, stops=DATABASE),
+    "go-back": Step(restores.go_back, restores.same_volume, 4, stops=ALL_PARTS),
+    "go-back-with-files": Step(restores.go_back_with_files, backed_up, 3, stops=ALL_PARTS),
+    "go-back-days-later": Step(restores.go_back_days_later, lambda c: backed_up(c) and c.days, stops=ALL_PARTS),
+    "new-machines": Step(restores.new_machines, backed_up, stops=ALL_PARTS),
     "trial": Step(restores.trial, lambda c: backed_up(c) and "--trial" in c.help),
     "release-and-undo": Step(changes.release_and_undo, serving, 1),
-    "guard": Step(changes.guarded_bad_release, serving),
-    "overlapping-guards": Step(changes.overlapping_guards, serving),
+    "guard": Step(changes.guarded_bad_release, serving, stops=DATABASE),
+    "overlapping-guards": Step(changes.overlapping_guards, serving, stops=DATABASE),
     "change-settings": Step(changes.change_settings, always, 3),
-    "delete-claim": Step(changes.delete_claim, serving, 1),
-    "delete-namespace": Step(changes.delete_namespace, serving, 1),
-    "prune-claim": Step(changes.prune_claim, serving, 1),
-    "undo-deletion": Step(changes.undo_deletion, lambda c: c.deletion, 16),
-    "join": Step(machines.join, lambda c: len(c.workers) < 2, 3),
+    "delete-claim": Step(changes.delete_claim, serving, 1, stops=DATABASE),
+    "delete-namespace": Step(changes.delete_namespace, serving, 1, stops=SHOP.parts),
+    "prune-claim": Step(changes.prune_claim, serving, 1, stops=DATABASE),
+    "undo-deletion": Step(changes.undo_deletion, lambda c: c.deletion, 16, stops=SHOP.parts),
+    "join": Step(machines.join, lambda c: len(c.workers) < 2 and len(c.machines) < 4, 3),
     "drain": Step(machines.drain, serving, 1),
-    "remove-machine": Step(machines.remove, lambda c: serving(c) and c.workers),
-    "lose-machine": Step(machines.lose, lambda c: serving(c) and c.workers and backed_up(c)),
-    "move": Step(moves.move, lambda c: serving(c) and c.workers, 4),
-    "move-and-undo": Step(moves.move_and_undo, lambda c: serving(c) and c.workers),
-    "move-and-go-back": Step(moves.move_and_go_back, lambda c: serving(c) and c.workers),
-    "retire": Step(moves.retire, on_worker, 1),
-    "retire-cut": Step(moves.retire_with_power_cut, on_worker),
+    "remove-machine": Step(machines.remove, lambda c: serving(c) and c.joined, stops=DATABASE),
+    "lose-machine": Step(machines.lose, lambda c: serving(c) and c.joined and backed_up(c), stops=DATABASE),
+    "move": Step(moves.move, lambda c: serving(c) and c.joined, 4, stops=DATABASE),
+    "move-and-undo": Step(moves.move_and_undo, lambda c: serving(c) and c.joined, stops=DATABASE),
+    "move-and-go-back": Step(moves.move_and_go_back, lambda c: serving(c) and c.joined, stops=ALL_PARTS),
+    "retire": Step(moves.retire, on_joined, 1, stops=DATABASE),
+    "retire-cut": Step(moves.retire_with_power_cut, on_worker, stops=DATABASE),
     # Only for --do.
-    **{f"retire-cut-{role}-{moment}": Step(partial(moves.retire_with_power_cut, role=role, moment=moment), on_worker, 0)
+    **{f"retire-cut-{role}-{moment}": Step(partial(moves.retire_with_power_cut, role=role, moment=moment), on_worker, 0, DATABASE)
        for role in moves.ROLES for moment in moves.MOMENTS},
     "down-up": Step(machines.down_and_up, always, 1),
     "days": Step(machines.days, lambda c: c.days, 3),
     "power-cut": Step(machines.power_cut, always),
     "power-cut-in-backup": Step(machines.power_cut_in_backup, serving, 1),
+    "lose-majority": Step(outages.lose_majority, replicated, 5),
+    "reboot-without-majority": Step(outages.reboot_without_majority, replicated, 3),
+    "recover-majority": Step(outages.recover_majority, lambda c: replicated(c) and serving(c) and backed_up(c), stops=DATABASE),
+    "boot-in-any-order": Step(outages.cut_all, always, 5),
+    "reboot-in-turn": Step(outages.reboot_in_turn, always, 4),
+    "full-disk": Step(outages.full_disk, serving),
+    "neighbour-wrong-key": Step(neighbour.wrong_key, always),
+    "neighbour-odd-objects": Step(neighbour.odd_objects, always, 3),
+    "neighbour-fills-volume": Step(partial(neighbour.fill_disk, claim=True), serving, 1),
+    "neighbour-fills-container": Step(partial(neighbour.fill_disk, claim=False), serving, 1),
     "rotate-secrets": Step(lambda c: c.kubus("secrets rotate"), always),
     "rotate-ca": Step(rotate_ca, always, 1),
     "rotate-service-account-key": Step(rotate_service_account_key, always, 1),
