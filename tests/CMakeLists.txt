@@ -4,6 +4,7 @@ add_test(NAME tidy_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURC
 add_test(NAME tidy_fields COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/fields.py ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy_fields_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/fields.py --self-test)
 add_test(NAME levels_self_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/levels.py --self-test)
+add_test(NAME life_verdict COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/verdict_test.py)
 foreach(tool ruff mypy shellcheck)
   add_test(NAME tidy_${tool} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy/scripts ${tool})
   set_tests_properties(tidy_${tool} PROPERTIES SKIP_RETURN_CODE 77)
@@ -85,6 +86,7 @@ e2e_test(e2e_custom_history ${CMAKE_CURRENT_SOURCE_DIR}/e2e/custom_history.sh)
 e2e_test(e2e_history_api ${CMAKE_CURRENT_SOURCE_DIR}/e2e/history_api.sh)
 e2e_test(e2e_plan ${CMAKE_CURRENT_SOURCE_DIR}/e2e/plan.sh)
 e2e_test(e2e_plan_helm ${CMAKE_CURRENT_SOURCE_DIR}/e2e/plan_helm.sh SKIP)
+e2e_test(e2e_plan_helm_client_side "${CMAKE_CURRENT_SOURCE_DIR}/e2e/plan_helm.sh;--server-side=false" SKIP)
 e2e_test(e2e_ui_file ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_file.sh)
 e2e_test(e2e_ui_guards ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_guards.sh)
 e2e_test(e2e_dashboard ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run SKIP DOWNLOADS)
@@ -172,6 +174,7 @@ foreach(machines access api_address backups bundle certificates control_plane cu
   e2e_test(machines_${machines} ${CMAKE_CURRENT_SOURCE_DIR}/e2e/machines/${machines}.sh SKIP)
 endforeach()
 e2e_test(e2e_life "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,join,delete-user,prune-claim,undo-deletion,go-back,power-cut" SKIP DOWNLOADS)
+e2e_test(e2e_life_short "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,power-cut" SKIP DOWNLOADS)
 foreach(story tutorial pipeline)
   e2e_test(guides_${story} "${CMAKE_CURRENT_SOURCE_DIR}/e2e/guides/follow;${story}" SKIP)
   set_tests_properties(guides_${story} PROPERTIES TIMEOUT 600) # they wait as long as a reader does
@@ -183,17 +186,32 @@ e2e_test(e2e_helm ${CMAKE_CURRENT_SOURCE_DIR}/e2e/helm.sh)
 e2e_test(instructions ${CMAKE_CURRENT_SOURCE_DIR}/bench/instructions/run SKIP)
 e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 
+# One round and one variation of each row; `tests/run long simulator` has more.
+add_test(NAME incidents COMMAND kubus-incidents --round 1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME incident_variations COMMAND kubus-incidents --variations 1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+set_tests_properties(incidents incident_variations PROPERTIES LABELS sim TIMEOUT 900)
+
 # These measure time, or load the whole machine.
 set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)
 
-# A run with empty caches has no time for these, so they belong to `tests/run long variations`.
-set_property(TEST e2e_client_requests e2e_compose_release e2e_compose_updates e2e_dashboard e2e_disk_limits e2e_examples e2e_fast_node e2e_life
-  e2e_login e2e_memory e2e_odd_bytes e2e_old_changes e2e_operator e2e_plan_helm e2e_pod_files e2e_pod_settings e2e_provider e2e_targets
-  e2e_why faults_bus_away faults_disk_full faults_pause guides_pipeline instructions machines_bundle machines_certificates
-  machines_cuts machines_drill machines_dual_stack machines_early_replacement machines_event_stream machines_flatbuffers
-  machines_images machines_lost_claims machines_moved_files machines_ordinary machines_pushed_backups machines_revocation
-  machines_rotation machines_shared_settings machines_stalled machines_tickets
-  APPEND PROPERTY LABELS slow)
+# Each of these is the only test in CI of a whole feature: guarded Compose releases, trials of backups, plans of Helm's releases,
+# `kubus login`, FlatBuffers on the bus, and a cluster's life.
+set(always e2e_compose machines_backups e2e_plan_helm e2e_id_tokens machines_flatbuffers e2e_life_short)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS slow.txt)
+file(STRINGS slow.txt rows REGEX "^[^#]")
+foreach(row ${rows})
+  separate_arguments(paths UNIX_COMMAND "${row}")
+  list(POP_FRONT paths name)
+  if(name IN_LIST always)
+    message(FATAL_ERROR "tests/slow.txt: ${name} must stay in CI")
+  endif()
+  foreach(path ${paths})
+    if(NOT EXISTS ${CMAKE_SOURCE_DIR}/${path})
+      message(FATAL_ERROR "tests/slow.txt: ${name} names ${path}, which doesn't exist")
+    endif()
+  endforeach()
+  set_property(TEST ${name} APPEND PROPERTY LABELS slow)
+endforeach()
 
 extend_timeouts_for_sanitizers()
 check_every_test_is_built()

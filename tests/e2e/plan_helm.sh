@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# `kubus plan --release` beside what Helm then does. Helm 4 runs with both of its ways to write.
+# `kubus plan --release` beside what Helm then does. Helm 4 has two ways to write.
+# usage: tests/e2e/plan_helm.sh [--server-side=false]
 command -v helm >/dev/null || exit 77
 source "$(dirname "$0")/lib.sh"
 
@@ -38,52 +39,50 @@ claim() { echo "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: $
 
 kubus up --hollow 1 --api-port 0 --bus-port 0 >/dev/null
 export KUBECONFIG=$KUBUS_STATE/kubeconfig HELM_CACHE_HOME=$work/helm
-ways=(--atomic=false)
-[[ $(helm version --short) == v3* ]] || ways=(--server-side=true --server-side=false)
-for way in "${ways[@]}"; do
-  ns=shop-${way#*=}
-  kubus apply -f - >/dev/null <<<"{apiVersion: v1, kind: Namespace, metadata: {name: $ns}}"
-  say "an install, $way"
-  { web 8080 horse; claim data; claim scratch 'helm.sh/hook: pre-install'; settings kept 'helm.sh/resource-policy: keep'; hook migrate pre-install,pre-upgrade; hook smoke test; } | chart
-  plans 0 "Helm would install it"
-  says "+ job/migrate"
-  lacks smoke echo "$out"
-  upgrade "$way" >/dev/null
+way=${1:---server-side=true}
+[[ $(helm version --short) != v3* ]] || way=--atomic=false
+ns=shop-${way#*=}
+kubus apply -f - >/dev/null <<<"{apiVersion: v1, kind: Namespace, metadata: {name: $ns}}"
+say "an install, $way"
+{ web 8080 horse; claim data; claim scratch 'helm.sh/hook: pre-install'; settings kept 'helm.sh/resource-policy: keep'; hook migrate pre-install,pre-upgrade; hook smoke test; } | chart
+plans 0 "Helm would install it"
+says "+ job/migrate"
+lacks smoke echo "$out"
+upgrade "$way" >/dev/null
 
-  say "an upgrade that moves a port and drops objects"
-  { web 80 zebra; claim scratch 'helm.sh/hook: pre-upgrade'; hook migrate pre-install,pre-upgrade; TTL=20 hook notify post-upgrade 'helm.sh/hook-delete-policy: hook-succeeded,'; } | chart
-  plans 0 "- persistentvolumeclaim/data"
-  for text in "configmap/kept would leave the release" "job/migrate would run as a pre-upgrade hook" "job/notify would run" "password changes" "horse-key"; do says "$text"; done
-  for text in "- configmap/kept" "+ job/notify" emVicmE aG9yc2U; do lacks "$text" echo "$out"; done
-  upgrade >/dev/null
-  equal "80" kubus get service web -n "$ns" -o 'jsonpath={.spec.ports[*].port}'
-  eventually_gone 10 kubus get pvc data -n "$ns"
-  expect kept kubus get configmap kept -n "$ns"
-  web 80 zebra | chart
-  plans 0 "No object would change"
+say "an upgrade that moves a port and drops objects"
+{ web 80 zebra; claim scratch 'helm.sh/hook: pre-upgrade'; hook migrate pre-install,pre-upgrade; TTL=20 hook notify post-upgrade 'helm.sh/hook-delete-policy: hook-succeeded,'; } | chart
+plans 0 "- persistentvolumeclaim/data"
+for text in "configmap/kept would leave the release" "job/migrate would run as a pre-upgrade hook" "job/notify would run" "password changes" "horse-key"; do says "$text"; done
+for text in "- configmap/kept" "+ job/notify" emVicmE aG9yc2U; do lacks "$text" echo "$out"; done
+upgrade >/dev/null
+equal "80" kubus get service web -n "$ns" -o 'jsonpath={.spec.ports[*].port}'
+eventually_gone 10 kubus get pvc data -n "$ns"
+expect kept kubus get configmap kept -n "$ns"
+web 80 zebra | chart
+plans 0 "No object would change"
 
-  say "what Helm refuses"
-  settings foreign | kubus apply -n "$ns" -f - >/dev/null
-  { web 80 zebra; settings foreign; } | chart
-  plans 1 "Helm would refuse to adopt it"
-  refuse "invalid ownership metadata" upgrade
-  { web 80 zebra; settings kept; } | chart
-  plans 0 "" # a kept object still has the marks of the release
-  upgrade >/dev/null
-  { web 80 zebra; settings late; hook early pre-upgrade '' 'envFrom: [{configMapRef: {name: late}}],'; } | chart
-  plans 3 "job/early"
+say "what Helm refuses"
+settings foreign | kubus apply -n "$ns" -f - >/dev/null
+{ web 80 zebra; settings foreign; } | chart
+plans 1 "Helm would refuse to adopt it"
+refuse "invalid ownership metadata" upgrade
+{ web 80 zebra; settings kept; } | chart
+plans 0 "" # a kept object still has the marks of the release
+upgrade >/dev/null
+{ web 80 zebra; settings late; hook early pre-upgrade '' 'envFrom: [{configMapRef: {name: late}}],'; } | chart
+plans 3 "job/early"
 
-  say "an edit by hand"
-  web 80 zebra | chart
-  kubus patch service web -n "$ns" -p '{"spec": {"ports": [{"port": 80, "targetPort": 81}]}}' >/dev/null
-  if [[ $way == --server-side=true ]]; then
-    plans 1 conflict
-    refuse conflict upgrade
-    plans 0 "81 → 80" --force-conflicts
-  else
-    plans 0 "81 → 80"
-  fi
-done
+say "an edit by hand"
+web 80 zebra | chart
+kubus patch service web -n "$ns" -p '{"spec": {"ports": [{"port": 80, "targetPort": 81}]}}' >/dev/null
+if [[ $way == --server-side=true ]]; then
+  plans 1 conflict
+  refuse conflict upgrade
+  plans 0 "81 → 80" --force-conflicts
+else
+  plans 0 "81 → 80"
+fi
 
 say "bad input and missing permissions"
 plans 2 "can't be combined with --release" --prune --all
