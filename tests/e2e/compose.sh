@@ -136,6 +136,30 @@ eventually 30 "its healthcheck failed: no answer" failure sick
 expect "namespace/some deleted" kubus compose down --volumes
 cd "$work/shop"
 
+say "a guard keeps a release that serves, and reverts one that can't start"
+mkdir "$work/guarded"
+cd "$work/guarded"
+cat >compose.yaml <<'YAML'
+services:
+  web:
+    image: kubus.local/web:1
+    command: [-c, 'echo $$V >/tmp/index.html; exec httpd -f -p 8000 -h /tmp']
+    environment: [V]
+    init: true
+    mem_reservation: ${MEMORY:-8m}
+    x-kubus-domain: web.test:8000
+YAML
+page() { curl -fsS -m 5 --noproxy '*' -H 'Host: web.test' http://192.0.2.10/; }
+V=one up >/dev/null
+V=two expect "the changes stay" up --guard 2s
+eventually 20 two page
+code=0
+V=three MEMORY=9000g up --guard 30s || code=$?
+equal 3 echo "$code"
+equal two page
+expect "namespace/guarded deleted" kubus compose down --volumes
+cd "$work/shop"
+
 say "an anonymous volume works where the image has no folder"
 echo 'services: {own: {image: "kubus.local/web:1", entrypoint: [ls, -d, /empty], volumes: [/empty]}}' >compose.yaml
 expect "deployment.apps/own" up --remove-orphans

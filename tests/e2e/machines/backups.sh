@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Backups with volumes: the files of a claim on another machine reach a folder of the first, with the commands of its Pod. They return to
-# the running cluster, and to a new machine with another name.
+# a trial, to the running cluster, and to a new machine with another name.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/../lib.sh"
 source "$(dirname "$0")/lab.sh"
@@ -77,6 +77,17 @@ saved=$(sed -n 's/^saved //p' "$work/out")
 equal "$saved" echo "$to"/*.kubus
 [[ ! -e $volume/frozen ]]
 eventually_gone 20 on a kubus get problem configmap.manual-backup -n kube-system
+
+say "a trial beside the cluster runs the application on a copy of the files"
+trial() { on a kubus "$1" --state "$work/a-trial" "${@:2}"; }
+trap "end_lab trial down" EXIT
+expect "the trial is running" on a kubus restore "$saved" --trial --image "$bin/../images/web.tar"
+eventually 60 second trial exec db-0 -- busybox ls /data
+diff "$work/listing" <(listing "$work"/a-trial/kubelet/volumes/pvc-*)
+trial exec db-0 -- busybox rm /data/second
+[[ -e $volume/second ]]
+trial down >/dev/null
+trap end_lab EXIT
 
 say "changing a command needs the permission for exec"
 on a kubus apply -f - >/dev/null <<'YAML'

@@ -45,6 +45,19 @@ expect '"code":403' api /kubus/providers -H "Authorization: Bearer $ann"
 eventually 20 sso:developers kubus get logins
 expect "whose tokens stay valid" kubus revoke --user "$issuer#ann"
 
+say "kubus login gives a laptop the same rights, for kubus and kubectl"
+mkdir "$work/laptop"
+on_laptop() { env -i PATH="$bin:$PATH" HOME="$work/laptop" "$@"; }
+on_laptop kubus login "$server" --ca-hash "$(kubus status | grep -om1 'sha256:\w*')" --no-open >"$work/login" 2>&1 &
+login=$!
+eventually 20 "$issuer/auth?" cat "$work/login"
+NODE_EXTRA_CA_CERTS=$provider_ca expect "return to the terminal" node "$provider_sources/visit.js" "$(grep -om1 "$issuer/auth?\S*" "$work/login")" ann
+wait "$login"
+expect "logged in as $issuer#ann" cat "$work/login"
+expect web on_laptop kubus get deployments
+expect web on_laptop kubectl get deployments
+refuse forbidden on_laptop kubectl get secrets -n kube-system
+
 say "other tokens are refused, with a reason"
 expect "it expired at" who "$(with_claims '"exp":1000')"
 expect "isn't valid before" who "$(with_claims '"nbf":4000000000')"

@@ -1,6 +1,7 @@
 // Logs in as a browser would, with the code flow and PKCE, and prints the ID token.
 // usage: NODE_EXTRA_CA_CERTS=FOLDER/ca.crt node login.js ISSUER ACCOUNT
 import { createHash, randomUUID } from 'node:crypto';
+import { enterAccount } from './browser.js';
 
 const [issuer, account] = process.argv.slice(2);
 const verifier = randomUUID() + randomUUID();
@@ -12,15 +13,7 @@ const query = new URLSearchParams({
   code_challenge: createHash('sha256').update(verifier).digest('base64url'),
   code_challenge_method: 'S256',
 });
-const cookies = [];
-let url = new URL(`${issuer}/auth?${query}`);
-while (url.origin === issuer) {
-  const form = url.pathname.startsWith('/interaction/') && { method: 'POST', body: `login=${account}` };
-  const answer = await fetch(url, { redirect: 'manual', headers: { cookie: cookies.join('; ') }, ...form });
-  if (!answer.headers.has('location')) throw new Error(await answer.text());
-  cookies.unshift(...answer.headers.getSetCookie().map((cookie) => cookie.split(';')[0]));
-  url = new URL(answer.headers.get('location'), url);
-}
+const url = await enterAccount(`${issuer}/auth?${query}`, account);
 const code = url.searchParams.get('code');
 const body = new URLSearchParams({ ...client, grant_type: 'authorization_code', code, code_verifier: verifier });
 const tokens = await (await fetch(`${issuer}/token`, { method: 'POST', body })).json();
