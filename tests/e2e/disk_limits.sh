@@ -26,4 +26,8 @@ leave_free 30
 kubus up --restart --disk-limits-by-size off >/dev/null
 eventually 30 KubeletHasDiskPressure kubus get nodes -o json
 refuse "$disk has only" kubus doctor
+
+say "the disk stays mounted when the node stops"
+expect stopped kubus down
+expect "$disk" findmnt "$disk"
 say ok

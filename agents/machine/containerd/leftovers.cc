@@ -201,6 +201,16 @@ std::set<pid_t> shims_of(const std::string& dir) {
   return out;
 }
 
+Status unmount_entries_of(const std::string& dir) {
+  Status out;
+  std::error_code code;
+  for (const auto& entry : fs::directory_iterator(dir, code)) {
+    Status s = entry.is_symlink(code) ? Status() : unmount_below(entry.path());
+    if (out) out = s;
+  }
+  return out;
+}
+
 void remove_pod_cgroups(const std::string& pods_dir) {
   std::set<std::string> paths;
   std::error_code code;
@@ -216,8 +226,9 @@ Status remove_leftovers(const std::string& dir, const std::string&) {
   for (pid_t pid : processes) kill_and_wait(pid);
   remove_cgroups(cgroups);
   std::string state = containerd_state(dir);
-  for (const std::string& top : {dir, state}) {
-    if (Status s = unmount_below(top); !s) return s;
+  // The runtime mounts only here. What is mounted elsewhere in `dir` is an administrator's disk.
+  for (const std::string& top : {state, dir + "/root/tmpmounts", dir + "/runc", dir + "/crun"}) {
+    if (Status s = unmount_entries_of(top); !s) return s;
   }
   remove_namespaces(namespaces);
   std::string bridge = bridge_name(dir);

@@ -64,6 +64,17 @@ Status unmount_claims(const Layout& layout) {
   return {};
 }
 
+// The kubelet and its CSI drivers mount only in these folders. What is mounted elsewhere in the
+// kubelet's directory is an administrator's disk.
+Status unmount_volumes_of_pods(const Layout& layout) {
+  Status out;
+  for (const char* folder : {"/pods", "/mounts", "/plugins", "/trash"}) {
+    Status s = agents::unmount_entries_of(layout.kubelet() + folder);
+    if (out) out = s;
+  }
+  return out;
+}
+
 Status stop_containers(const ClusterConfig& config, const Layout& layout) {
   if (Status s = stop_haproxy(layout); !s) return s;
   if (!config.runtime_endpoint.empty()) {
@@ -73,8 +84,7 @@ Status stop_containers(const ClusterConfig& config, const Layout& layout) {
   if (Status s = agents::remove_leftovers(layout.containerd(), config.name); !s) return s;
   agents::remove_pod_cgroups(layout.kubelet() + "/pods");
   if (Status s = give_up_usual_paths(layout); !s) return s;
-  // Volumes in memory, which no container uses any more.
-  return unmount_below(layout.kubelet());
+  return unmount_volumes_of_pods(layout);
 }
 
 }  // namespace
