@@ -188,9 +188,15 @@ void Kubelet::start_mover() {
 void Kubelet::start_reclaimer() {
   if (!options_.gauges) return;
   auto pods = [this] { return all_pods(); };
-  auto drop_kept = [this] { return keeper_.give_way() || volumes_.drop_kept(); };
+  auto drop_logs = [this] { return keeper_.give_way(); };
+  auto find_volume = [this](const std::string& name) {
+    Object own = volumes_.volume_in(name);
+    return own ? own : known_.find({&schema::builtin_kind("", "persistentvolumes"), "", name});
+  };
+  VolumeWatch::Volumes volumes{find_volume, std::bind_front(&VolumeKeeper::drop_kept, &volumes_)};
   reclaimer_ = std::make_unique<Reclaimer>(
-      ports_, Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods, drop_kept},
+      ports_,
+      Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods, drop_logs, volumes},
       identity_of(options_), options_.reclaim);
   reclaimer_->start();
 }

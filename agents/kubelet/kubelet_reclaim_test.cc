@@ -18,11 +18,26 @@ class FakeGauges final : public Gauges {
     if (on_read) on_read();
     return now;
   }
-  FileUse files_below(const std::string&) override { return {kMi, 1}; }
+  VolumeDisks volume_disks() override { return {.mounted = disks}; }
+  FileUse files_below(const std::string& dir) override {
+    return volume_use.contains(dir) ? volume_use[dir] : FileUse{bytes_of_each_pod, 1};
+  }
   std::map<std::string, int64_t> tasks() override { return {}; }
   void set(Signal signal, int64_t available_mib) { now.of(signal).available = available_mib * kMi; }
 
+  // Its volumes' paths are their names.
+  void add_disk(const std::string& mount_point, const std::vector<std::string>& volumes) {
+    disks.push_back({mount_point, mount_point == "/", {1000 * kMi, 1000 * kMi}, {1000, 1000}, {}});
+    for (const std::string& name : volumes) {
+      disks.back().volumes.push_back({name, name, true});
+      volume_use[name] = {kMi, 1};
+    }
+  }
+
   Readings now;
+  std::vector<VolumeDisk> disks;
+  std::map<std::string, FileUse> volume_use;
+  int64_t bytes_of_each_pod = 200 * kMi;
   std::function<void()> on_read;
 };
 
@@ -43,6 +58,23 @@ class ReclaimTest : public KubeletTest {
                             seconds(60));
   }
   bool has_image(const char* name) const { return runtime_.images().count(name) > 0; }
+  // Its claim is d/NAME. With the phase Released, it has been kept since that day.
+  void add_volume(const std::string& name, const char* phase, const char* size = "1Gi",
+                  const std::string& day = "1") {
+    json::value volume = json::parse(R"({"metadata":{"labels":{"kubernetes.io/hostname":"n1"},
+      "annotations":{"pv.kubernetes.io/provisioned-by":"kubus.io/local",
+      "kubus.io/directory-created":"yes"}},"spec":{"persistentVolumeReclaimPolicy":"Delete",
+      "claimRef":{"namespace":"d","uid":"u"}}})");
+    volume.at("metadata").as_object()["name"] = name;
+    volume.at("spec").at("claimRef").as_object()["name"] = name;
+    volume.at("spec").as_object()["capacity"] = json::object{{"storage", size}};
+    volume.as_object()["status"] = json::object{
+        {"phase", phase}, {"lastPhaseTransitionTime", "2026-01-0" + day + "T00:00:00Z"}};
+    store_.put(kind("persistentvolumes"), "", volume);
+  }
+  bool has_volume(const char* name) const {
+    return static_cast<bool>(store_.find({&kind("persistentvolumes"), "", name}));
+  }
 
   std::shared_ptr<FakeGauges> fake_ = std::make_shared<FakeGauges>();
 };
@@ -113,13 +145,13 @@ TEST_F(ReclaimTest, MemoryPressureEvictsOnePodAtATime) {
             std::string::npos);
   EXPECT_EQ(condition("large", "DisruptionTarget").at("reason"), "TerminationByKubelet");
   EXPECT_TRUE(node_says("KubeletHasInsufficientMemory"));
-  world_.run_for(seconds(60));
-  EXPECT_TRUE(phase_is("small", "Running"));
+  EXPECT_TRUE(node_says("there is room again"));
 
   create("next", kWeb);
   ASSERT_TRUE(becomes("next", "Running")) << "its QoS class isn't BestEffort";
-  world_.run_for(seconds(300));
-  EXPECT_NE(node_text().find("KubeletHasSufficientMemory"), std::string::npos);
+  EXPECT_TRUE(node_says("KubeletHasSufficientMemory"));
+  world_.run_for(seconds(60));
+  EXPECT_TRUE(phase_is("small", "Running"));
 }
 
 TEST_F(ReclaimTest, ASoftThresholdGivesPodsTimeToEnd) {
@@ -166,36 +198,78 @@ TEST_F(ReclaimTest, AFullDiskIsFreedBeforePodsAreEvicted) {
 }
 
 TEST_F(ReclaimTest, KeptFilesGoFirstAndTheOldestOfThemFirst) {
-  for (auto [name, day] : {std::pair("a", "2"), std::pair("b", "1")}) {
-    json::value volume = json::parse(R"({"metadata":{"labels":{"kubernetes.io/hostname":"n1"},
-      "annotations":{"pv.kubernetes.io/provisioned-by":"kubus.io/local",
-      "kubus.io/directory-created":"yes"}},"spec":{"persistentVolumeReclaimPolicy":"Delete",
-      "claimRef":{"namespace":"d","name":"c","uid":"u"}},"status":{"phase":"Released"}})");
-    volume.at("metadata").as_object()["name"] = name;
-    volume.at("status").as_object()["lastPhaseTransitionTime"] =
-        std::string("2026-01-0").append(day).append("T00:00:00Z");
-    store_.put(kind("persistentvolumes"), "", volume);
-  }
-  auto exists = [&](const char* name) {
-    return static_cast<bool>(store_.find({&kind("persistentvolumes"), "", name}));
-  };
+  add_volume("a", "Released", "1Gi", "2");
+  add_volume("b", "Released");
+  add_volume("elsewhere", "Released");
+  fake_->add_disk("/", {"a", "b"});
+  fake_->add_disk("/data", {"elsewhere"});
   runtime_.add_pulled_image("r/a:1", 40 * kMi);
   create("web", kWeb);
   ASSERT_TRUE(becomes("web", "Running"));
   world_.run_for(seconds(180));
-  ASSERT_TRUE(exists("b"));
+  ASSERT_TRUE(has_volume("b"));
 
   fake_->set(Signal::kImageDisk, 140);
-  ASSERT_TRUE(world_.run_until([&] { return !exists("b"); }, seconds(30)));
+  ASSERT_TRUE(world_.run_until([&] { return !has_volume("b"); }, seconds(30)));
   fake_->set(Signal::kImageDisk, 500);
   world_.run_for(seconds(30));
-  EXPECT_TRUE(exists("a"));
+  EXPECT_TRUE(has_volume("a"));
 
   fake_->set(Signal::kNodeDisk, 10);
-  ASSERT_TRUE(world_.run_until([&] { return !exists("a"); }, seconds(30)));
+  ASSERT_TRUE(world_.run_until([&] { return !has_volume("a"); }, seconds(30)));
   EXPECT_TRUE(has_image("r/a:1"));
   EXPECT_TRUE(phase_is("web", "Running"));
   EXPECT_TRUE(becomes("web", "Failed")) << "they weren't enough";
+  EXPECT_TRUE(has_volume("elsewhere")) << "its files are on another disk";
+}
+
+TEST_F(ReclaimTest, AClaimThatFillsTheDiskIsNamedAndEvictsNoPod) {
+  add_volume("database", "Bound");
+  add_volume("chunks", "Bound", "10Mi");
+  add_volume("small", "Bound", "1Ki");
+  fake_->add_disk("/", {"chunks", "database", "small"});
+  fake_->volume_use["database"].bytes = 500 * kMi;
+  fake_->volume_use["chunks"].bytes = 400 * kMi;
+  fake_->bytes_of_each_pod = kMi;
+  create("web", kWeb);
+  ASSERT_TRUE(becomes("web", "Running"));
+  fake_->disks[0].bytes.available = 50 * kMi;
+  fake_->set(Signal::kNodeDisk, 50);
+  EXPECT_TRUE(node_says(
+      "; the claim d/chunks has 400 MiB instead of 10 MiB, the claim d/database has 500 MiB\""));
+  world_.run_for(seconds(600));
+  EXPECT_TRUE(phase_is("web", "Running"));
+
+  runtime_.use_memory("web", 100 * kMi);
+  fake_->set(Signal::kMemory, 50);
+  EXPECT_TRUE(becomes("web", "Failed")) << "this eviction helps";
+}
+
+TEST_F(ReclaimTest, AFullDiskOfVolumesDropsItsKeptFilesAndIsReported) {
+  add_volume("on-root", "Released");
+  add_volume("older", "Released", "1Gi", "2");
+  add_volume("newer", "Released", "1Gi", "3");
+  add_volume("mails", "Bound");
+  fake_->add_disk("/", {"on-root"});
+  fake_->add_disk("/data", {"mails", "newer", "older"});
+  create("web", kWeb);
+  ASSERT_TRUE(becomes("web", "Running"));
+  fake_->disks[1].bytes.available = 150 * kMi;
+  ASSERT_TRUE(world_.run_until([&] { return !has_volume("older"); }, seconds(30)));
+  fake_->disks[1].bytes.available = 500 * kMi;
+  world_.run_for(seconds(60));
+  EXPECT_TRUE(has_volume("newer"));
+
+  fake_->disks[1].inodes.available = 0;
+  fake_->volume_use["mails"].inodes = 990;
+  EXPECT_TRUE(node_says("the disk at /data is nearly full; the claim d/mails has 990 files"));
+  EXPECT_FALSE(has_volume("newer"));
+  EXPECT_TRUE(has_volume("on-root"));
+  create("late", kWeb);
+  EXPECT_TRUE(becomes("late", "Running"));
+  EXPECT_TRUE(phase_is("web", "Running"));
+  fake_->disks[1].inodes.available = 500;
+  EXPECT_TRUE(node_says("KubeletHasNoDiskPressure"));
 }
 
 }  // namespace

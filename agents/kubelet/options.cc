@@ -44,8 +44,11 @@ void declare_reclaim_options(kubus::Options* options) {
                 "How much more than its threshold must be available to end evictions, as in "
                 "nodefs.available=500Mi",
                 "");
-  options->text("eviction-pressure-transition-period", "DURATION",
-                "Keep a pressure condition for so long after its threshold was crossed", "5m");
+  options->text(
+      "eviction-pressure-transition-period", "DURATION",
+      "Keep a pressure condition for so long after its threshold was crossed. If it isn't "
+      "given, the time starts at 20s and doubles with each repetition",
+      "5m");
   options
       ->number("image-gc-high-threshold", "PERCENT",
                "Remove unused images when their disk is used to this percentage", 85)
@@ -171,6 +174,7 @@ Result<ReclaimOptions> read_reclaim_options(const OptionValues& given, int64_t d
   if (!age) return age.error();
   out.thresholds = *std::move(thresholds);
   out.hold_pressure = *hold;
+  if (given.given("eviction-pressure-transition-period")) out.first_hold.reset();
   out.max_pod_grace = given.number("eviction-max-pod-grace-period");
   out.min_image_age = *age;
   out.image_high = static_cast<int>(given.number("image-gc-high-threshold"));

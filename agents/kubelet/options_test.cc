@@ -20,6 +20,7 @@ TEST(KubeletOptions, ThresholdsHaveTheDefaultsOfKubernetes) {
   const ReclaimOptions& reclaim = options->kubelet.reclaim;
   EXPECT_EQ(reclaim.thresholds.size(), kSignals);
   EXPECT_EQ(reclaim.hold_pressure, std::chrono::minutes(5));
+  EXPECT_EQ(reclaim.first_hold, std::chrono::seconds(20));
   EXPECT_EQ(reclaim.min_image_age, std::chrono::minutes(2));
   EXPECT_EQ(reclaim.image_high, 85);
   EXPECT_EQ(reclaim.image_low, 80);

@@ -25,6 +25,7 @@ spec:
   volumes: [{name: data, persistentVolumeClaim: {claimName: $2}}, {name: scratch, emptyDir: {}}]
 YAML
 }
+mounts_in_state() { findmnt -rn -o TARGET | grep -F "$KUBUS_STATE/" | sort; }
 claim() {
   kubus apply -f - >/dev/null <<YAML
 apiVersion: v1
@@ -84,6 +85,33 @@ kill -STOP "$(pid_of kubelet)"
 kubus delete pod reader --force --grace-period 0 >/dev/null
 kill_component kubelet
 eventually_gone 30 test -e "$KUBUS_STATE/kubelet/pods/$uid"
+pod reader data "cat /data/file && sleep 1000"
+eventually 30 votes kubus logs reader
+
+say "an administrator's disks stay mounted, and a claim waits for its disk"
+expect deleted kubus delete pod reader
+disk=$work/disk images=$KUBUS_STATE/containerd/root/extra
+mkdir "$disk" "$images"
+mv "$volumes/$volume"/* "$disk"
+trap 'rc=$?; set +e; umount -ql "$volumes/$volume" "$images"; (exit $rc); cleanup' EXIT
+mount --bind "$disk" "$volumes/$volume"
+mount -t tmpfs -o size=1m disk "$images"
+pod reader data "cat /data/file && sleep 1000"
+eventually 30 votes kubus logs reader
+kubus down --force >/dev/null
+equal "$images"$'\n'"$volumes/$volume" mounts_in_state
+umount "$volumes/$volume" "$images"
+expect ready kubus up
+kubus delete pod reader >/dev/null
+pod reader data "cat /data/file && sleep 1000"
+eventually 30 "its disk isn't mounted at $volumes/$volume" kubus get pod reader -o json
+mount --bind "$disk" "$volumes/$volume"
+eventually 30 votes kubus logs reader
+
+say "its files can return to the node's own disk"
+expect deleted kubus delete pod reader
+umount "$volumes/$volume"
+cp "$disk/file" "$volumes/$volume"
 pod reader data "cat /data/file && sleep 1000"
 eventually 30 votes kubus logs reader
 

@@ -19,7 +19,8 @@ class FactGauges : public kubelet::Gauges {
       out.of(signal) = {machine_.fact(name) == "full" ? 1 << 20 : 6 * kGiB, 8 * kGiB};
     return out;
   }
-  kubelet::FileUse files_below(const std::string&) override { return {1 << 20, 10}; }
+  // Enough for an eviction to help.
+  kubelet::FileUse files_below(const std::string&) override { return {2 * kGiB, 10}; }
   std::map<std::string, int64_t> tasks() override { return {}; }
 
  private:

@@ -11,6 +11,7 @@
 #include "agents/kubelet/backups/staging.h"
 #include "agents/kubelet/moves/marks.h"
 #include "agents/kubelet/volumes/deletion.h"
+#include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
@@ -208,6 +209,7 @@ void BackupService::save(const TaskPtr& task) {
   auto excluded = hooks_.excluded(task->job->ns, task->job->claims.front());
   if (!excluded)
     return end(task, Error(Code::kConflict, "the commands before the backup no longer hold"));
+  if (Status s = check_disk_of(state_dir_, task->directory); !s) return end(task, s);
   std::filesystem::path directory = task->directory;
   std::error_code code;
   if (!std::filesystem::is_directory(directory, code) || exists(directory / kRestoringName))

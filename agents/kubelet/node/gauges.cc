@@ -10,6 +10,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "agents/kubelet/node/volume_disks.h"
 #include "agents/kubelet/volumes/disk_use.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/system/cgroups.h"
@@ -19,7 +20,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-int64_t number_in(const char* path) {
+int64_t number_in_file(const char* path) {
   std::ifstream in(path);
   int64_t out = 0;
   in >> out;
@@ -37,15 +38,6 @@ int64_t threads() {
   return out;
 }
 
-void read_disk(const std::string& dir, Gauge* bytes, Gauge* inodes) {
-  struct statvfs disk {};
-  if (dir.empty() || ::statvfs(dir.c_str(), &disk) != 0) return;
-  auto block = static_cast<int64_t>(disk.f_frsize);
-  *bytes = {static_cast<int64_t>(disk.f_bavail) * block,
-            static_cast<int64_t>(disk.f_blocks) * block};
-  *inodes = {static_cast<int64_t>(disk.f_favail), static_cast<int64_t>(disk.f_files)};
-}
-
 bool same_disk(const std::string& a, const std::string& b) {
   struct stat x {
   }, y{};
@@ -59,13 +51,15 @@ class KernelGauges final : public Gauges {
   Readings read(const std::string& image_dir) override {
     Readings out;
     out.of(Signal::kMemory) = read_memory();
-    int64_t pids = number_in("/proc/sys/kernel/pid_max");
+    int64_t pids = number_in_file("/proc/sys/kernel/pid_max");
     out.of(Signal::kPids) = {std::max<int64_t>(pids - threads(), 0), pids};
     read_disk(state_dir_, &out.of(Signal::kNodeDisk), &out.of(Signal::kNodeInodes));
     read_disk(image_dir, &out.of(Signal::kImageDisk), &out.of(Signal::kImageInodes));
     out.one_disk = same_disk(state_dir_, image_dir);
     return out;
   }
+
+  VolumeDisks volume_disks() override { return survey_volume_disks(state_dir_); }
 
   FileUse files_below(const std::string& dir) override {
     TreeSize size = size_below(dir);
@@ -94,6 +88,15 @@ class KernelGauges final : public Gauges {
 
 std::unique_ptr<Gauges> make_gauges(const std::string& state_dir) {
   return std::make_unique<KernelGauges>(state_dir);
+}
+
+void read_disk(const std::string& dir, Gauge* bytes, Gauge* inodes) {
+  struct statvfs disk {};
+  if (dir.empty() || ::statvfs(dir.c_str(), &disk) != 0) return;
+  auto block = static_cast<int64_t>(disk.f_frsize);
+  *bytes = {static_cast<int64_t>(disk.f_bavail) * block,
+            static_cast<int64_t>(disk.f_blocks) * block};
+  *inodes = {static_cast<int64_t>(disk.f_favail), static_cast<int64_t>(disk.f_files)};
 }
 
 Gauge read_memory() {

@@ -1,6 +1,7 @@
 #include "agents/kubelet/node/node_object.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <boost/json/array.hpp>
@@ -34,22 +35,51 @@ json::object condition(const char* type, const char* status, const char* reason,
           {"reason", reason}, {"lastTransitionTime", now}, {"message", message}};
 }
 
+struct ConditionWords {
+  const char* reason;
+  std::string message;
+};
+
+// For a pressure condition that is true because of the thresholds in `crossed`.
+ConditionWords words_of_pressure(const Pressure& pressure, const std::string& crossed,
+                                 const char* reason, std::initializer_list<Signal> signals) {
+  if (std::ranges::any_of(signals, [&](Signal s) { return pressure.short_now.contains(s); }))
+    return {reason, "eviction threshold crossed: " + crossed};
+  return {nodes::kShortageEnded, nodes::kRoomAgain + crossed};
+}
+
+json::object disk_condition(const Pressure& p, const std::string& now) {
+  std::vector<std::string> others = p.full_volume_disks;
+  ConditionWords words{"KubeletHasNoDiskPressure", "kubelet has no disk pressure"};
+  if (!p.disk.empty()) {
+    using enum Signal;
+    words = words_of_pressure(p, p.disk, "KubeletHasDiskPressure",
+                              {kNodeDisk, kNodeInodes, kImageDisk, kImageInodes});
+  } else if (!p.disk_soon.empty()) {
+    words = {nodes::kDiskNearlyFull, "Pods will be evicted at " + p.disk_soon};
+  } else if (!others.empty()) {
+    words = {nodes::kVolumeDiskNearlyFull, "the disk at " + others.front() + " is nearly full"};
+    others.erase(others.begin());
+  }
+  if (!p.largest_volumes.empty()) words.message += "; " + p.largest_volumes;
+  if (!others.empty())
+    words.message += fmt::format("; also nearly full: {}", fmt::join(others, ", "));
+  return condition("DiskPressure", p.disk.empty() ? "False" : "True", words.reason, words.message,
+                   now);
+}
+
 json::array conditions_of(const NodeReport& r, const std::string& now) {
-  auto pressed = [&](const char* type, const std::string& why, const char* good,
+  auto pressed = [&](const char* type, Signal signal, const std::string& why, const char* good,
                      const std::string& words, const char* bad) {
-    return why.empty() ? condition(type, "False", good, words, now)
-                       : condition(type, "True", bad, "eviction threshold crossed: " + why, now);
+    if (why.empty()) return condition(type, "False", good, words, now);
+    ConditionWords crossed = words_of_pressure(r.pressure, why, bad, {signal});
+    return condition(type, "True", crossed.reason, crossed.message, now);
   };
-  bool fills = !r.pressure.disk_soon.empty();
   json::array out{
-      pressed("MemoryPressure", r.pressure.memory, "KubeletHasSufficientMemory",
+      pressed("MemoryPressure", Signal::kMemory, r.pressure.memory, "KubeletHasSufficientMemory",
               "kubelet has sufficient memory available", "KubeletHasInsufficientMemory"),
-      pressed("DiskPressure", r.pressure.disk,
-              fills ? nodes::kDiskNearlyFull : "KubeletHasNoDiskPressure",
-              fills ? "Pods will be evicted at " + r.pressure.disk_soon
-                    : "kubelet has no disk pressure",
-              "KubeletHasDiskPressure"),
-      pressed("PIDPressure", r.pressure.pids, "KubeletHasSufficientPID",
+      disk_condition(r.pressure, now),
+      pressed("PIDPressure", Signal::kPids, r.pressure.pids, "KubeletHasSufficientPID",
               "kubelet has sufficient PID available", "KubeletHasInsufficientPID")};
   out.push_back(r.ready
                     ? condition("Ready", "True", "KubeletReady", "kubelet is ready for Pods", now)

@@ -150,8 +150,10 @@ Result<std::vector<Threshold>> parse_thresholds(const ThresholdTexts& texts) {
 }
 
 PressureConditions::PressureConditions(std::vector<Threshold> thresholds, bus::Duration hold,
-                                       bool warns_early)
-    : hold_(hold), warns_early_(warns_early) {
+                                       bool warns_early, std::optional<bus::Duration> first_hold)
+    : hold_(hold),
+      first_hold_(std::min(first_hold.value_or(hold), hold)),
+      warns_early_(warns_early) {
   std::stable_sort(thresholds.begin(), thresholds.end(),
                    [](const Threshold& a, const Threshold& b) { return a.signal < b.signal; });
   for (Threshold& t : thresholds) watched_.push_back({.threshold = std::move(t)});
@@ -170,19 +172,48 @@ bool PressureConditions::Watched::update(const Gauge& gauge, bus::Instant at) {
   return evicts = at - *since >= threshold.grace.value_or(bus::Duration(0));
 }
 
+bus::Duration PressureConditions::hold_if_crossed(const Watched& w, bus::Instant at) const {
+  if (!w.crossed || at - *w.crossed > w.hold + 2 * hold_) return first_hold_;
+  bool lasts = w.since || at - *w.crossed < w.hold;
+  return lasts ? w.hold : std::min(2 * w.hold, hold_);
+}
+
+// A warning outlasts its cause so that it doesn't flicker, but ends when there is plenty of room.
+void PressureConditions::update_warning(const Readings& now, bus::Instant at) {
+  auto has_less_than = [&](int times, const Threshold& threshold) {
+    const Gauge& gauge = now.of(threshold.signal);
+    return gauge.total > 0 && gauge.available / times < threshold.of(gauge.total);
+  };
+  if (warning_ && (at - warning_->at >= hold_ || !has_less_than(3, warning_->threshold)))
+    warning_.reset();
+  for (const Watched& w : watched_) {
+    Signal signal = w.threshold.signal;
+    if (signal != Signal::kNodeDisk && signal != Signal::kImageDisk) continue;
+    if (!has_less_than(2, w.threshold)) continue;
+    warning_ = Warning{w.threshold, at};
+    return;
+  }
+}
+
 std::vector<Threshold> PressureConditions::update(const Readings& now, bus::Instant at) {
   std::vector<Threshold> out;
-  pressure_ = {.disk_soon = warned_ && at - *warned_ < hold_ ? pressure_.disk_soon : ""};
+  pressure_ = {};
+  if (warns_early_) update_warning(now, at);
+  if (warning_) {
+    pressure_.disk_soon = warning_->threshold.str();
+    pressure_.node_disk_is_short = now.is_of_node_disk(warning_->threshold.signal);
+  }
   for (Watched& w : watched_) {
     Signal signal = w.threshold.signal;
-    const Gauge& gauge = now.of(signal);
-    if (warns_early_ && (signal == Signal::kNodeDisk || signal == Signal::kImageDisk) &&
-        gauge.available / 2 < w.threshold.of(gauge.total) && gauge.total > 0 && warned_ != at) {
-      warned_ = at;
-      pressure_.disk_soon = w.threshold.str();
+    bus::Duration hold = hold_if_crossed(w, at);
+    if (w.update(now.of(signal), at)) out.push_back(w.threshold);
+    if (w.since) {
+      w.hold = hold;
+      pressure_.short_now.insert(signal);
+      pressure_.node_disk_is_short |= now.is_of_node_disk(signal);
+    } else if (!w.crossed || at - *w.crossed >= w.hold) {
+      continue;
     }
-    if (w.update(now.of(w.threshold.signal), at)) out.push_back(w.threshold);
-    if (!w.crossed || (w.crossed != at && at - *w.crossed >= hold_)) continue;
     std::string& reason = w.threshold.signal == Signal::kMemory ? pressure_.memory
                           : w.threshold.signal == Signal::kPids ? pressure_.pids
                                                                 : pressure_.disk;

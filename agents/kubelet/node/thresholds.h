@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,15 +55,25 @@ const char* resource_of(Signal signal);
 struct Pressure {
   std::string memory, disk, pids;
   std::string disk_soon = {};  // a threshold of disk space, if less than twice as much is available
+  // The signals whose thresholds are crossed now. A condition lasts longer than that.
+  std::set<Signal> short_now = {};
+  // Whether the file system of Signal::kNodeDisk is short of space or inodes now, or will be soon.
+  bool node_disk_is_short = false;
+  // The mount points of other file systems with volumes that are nearly full, the fullest first.
+  std::vector<std::string> full_volume_disks = {};
+  // What fills the node's disk if that is short, else the first of the others.
+  std::string largest_volumes = {};
   bool any() const { return !memory.empty() || !disk.empty() || !pids.empty(); }
   friend bool operator==(const Pressure&, const Pressure&) = default;
 };
 
 class PressureConditions {
  public:
-  // A condition ends when none of its thresholds has been crossed for `hold`.
+  // A condition ends when none of its thresholds has been crossed for `hold`. With `first_hold`,
+  // that time starts there, and doubles up to `hold` whenever the shortage returns within two
+  // `hold`s.
   PressureConditions(std::vector<Threshold> thresholds, bus::Duration hold,
-                     bool warns_early = false);
+                     bool warns_early = false, std::optional<bus::Duration> first_hold = {});
 
   // Returns the thresholds that call for evictions now, in the order of their signals.
   std::vector<Threshold> update(const Readings& now, bus::Instant at);
@@ -73,13 +84,21 @@ class PressureConditions {
     Threshold threshold;
     std::optional<bus::Instant> since{};    // when it was crossed; nullopt: it isn't now
     std::optional<bus::Instant> crossed{};  // the last time
+    bus::Duration hold{};                   // of the condition, after `crossed`
     bool evicts = false;
     bool update(const Gauge& gauge, bus::Instant at);
   };
+  bus::Duration hold_if_crossed(const Watched& watched, bus::Instant at) const;
+  void update_warning(const Readings& now, bus::Instant at);
+
   std::vector<Watched> watched_;
-  bus::Duration hold_;
+  bus::Duration hold_, first_hold_;
   bool warns_early_;
-  std::optional<bus::Instant> warned_;  // when the disk was last near a threshold
+  struct Warning {
+    Threshold threshold;
+    bus::Instant at;  // when the disk was last near it
+  };
+  std::optional<Warning> warning_;
   Pressure pressure_;
 };
 

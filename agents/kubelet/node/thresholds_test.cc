@@ -125,6 +125,26 @@ TEST(PressureConditions, ADiskNearItsThresholdIsAWarningThatDoesNotFlicker) {
   EXPECT_EQ(warning_at(9, 10), "nodefs.available<5%");
   EXPECT_EQ(warning_at(11, 20), "nodefs.available<5%");
   EXPECT_EQ(warning_at(11, 310), "");
+  EXPECT_EQ(warning_at(9, 320), "nodefs.available<5%");
+  EXPECT_EQ(warning_at(60, 330), "") << "the disk is far from full";
+}
+
+TEST(PressureConditions, LastLongerEachTimeThatTheShortageReturns) {
+  PressureConditions conditions(*parse_thresholds({kEvictionHard}), seconds(300), false,
+                                seconds(20));
+  int64_t now = 0;
+  auto seconds_held = [&] {
+    for (int check = 0; check < 5; ++check) conditions.update(readings(50, 50), time(now += 10));
+    int64_t last_crossed = now;
+    while (conditions.pressure().any()) {
+      conditions.update(readings(500, 50), time(now += 10));
+      EXPECT_TRUE(conditions.pressure().short_now.empty());
+    }
+    return now - last_crossed;
+  };
+  for (int64_t expected : {20, 40, 80, 160, 300, 300}) EXPECT_EQ(seconds_held(), expected);
+  now += 600;
+  EXPECT_EQ(seconds_held(), 20);
 }
 
 }  // namespace

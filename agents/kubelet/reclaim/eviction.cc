@@ -130,17 +130,60 @@ bool tolerates_memory_pressure(const core::v1::PodSpec& spec) {
   });
 }
 
+// Returns the first of the fewest Pods that free `wanted` together; null if all don't. It takes
+// Pods in their order until they free enough, and then spares those that the others make up for,
+// the most important first.
+const Candidate* first_needed(const std::vector<Candidate>& ranked, int64_t wanted) {
+  size_t taken = 0;
+  int64_t freed = 0;
+  while (taken < ranked.size() && freed < wanted) freed += ranked[taken++].used;
+  if (freed < wanted) return nullptr;
+  const Candidate* out = nullptr;
+  while (taken > 0) {
+    const Candidate& c = ranked[--taken];
+    if (freed - c.used >= wanted) {
+      freed -= c.used;
+    } else {
+      out = &c;
+    }
+  }
+  return out;
+}
+
+// A claim or a file of the machine may have filled the disk, and no eviction deletes those.
+const Candidate* choose_for_disk(const std::vector<Candidate>& ranked, const Threshold& crossed,
+                                 const Gauge& gauge, const PodsUse* earlier) {
+  // Without a margin, any Pod would end a shortage that has just begun, for a moment.
+  const int64_t level = crossed.of(gauge.total), margin = level / 10;
+  const int64_t wanted = level - gauge.available + margin;
+  // `wanted` is less than the margin while only the minimum reclaim is missing.
+  if (const Candidate* needed = first_needed(ranked, std::max(wanted, margin))) return needed;
+  if (!earlier) return nullptr;
+  // A Pod that has since taken more than is left can't end the shortage, but would take the rest.
+  for (const Candidate& c : ranked) {
+    int64_t growth = c.used - candidate_of(c.pod, *earlier, crossed.signal).used;
+    if (growth > std::max(margin, gauge.available)) return &c;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 std::optional<ChosenPod> choose_eviction(const std::vector<Object>& pods, const PodsUse& use,
-                                         const Threshold& crossed, const Gauge& gauge) {
-  std::optional<Candidate> first;
+                                         const Threshold& crossed, const Gauge& gauge,
+                                         const PodsUse* earlier) {
+  std::vector<Candidate> ranked;
   for (const Object& pod : pods) {
     Candidate c = candidate_of(pod, use, crossed.signal);
-    if (c.used > 0 && (!first || c.rank() > first->rank())) first = std::move(c);
+    if (c.used > 0) ranked.push_back(std::move(c));
   }
-  if (!first) return std::nullopt;
-  return ChosenPod{first->pod, message_of(*first, crossed, gauge)};
+  if (ranked.empty()) return std::nullopt;
+  std::ranges::stable_sort(ranked, std::greater(), &Candidate::rank);
+  const Candidate* chosen = &ranked.front();
+  if (crossed.signal != Signal::kMemory && crossed.signal != Signal::kPids)
+    chosen = choose_for_disk(ranked, crossed, gauge, earlier);
+  if (!chosen) return std::nullopt;
+  return ChosenPod{chosen->pod, message_of(*chosen, crossed, gauge)};
 }
 
 std::string refusal_under(const Pressure& pressure, const Object& pod) {

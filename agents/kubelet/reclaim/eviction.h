@@ -29,8 +29,12 @@ struct ChosenPod {
 // Returns the Pod to evict: one that uses more than it requests before others, then the one with
 // the lowest priority, then the one that exceeds its requests most. Critical Pods are the last.
 // nullopt: no Pod uses anything of it.
+//
+// For a disk, only an eviction that helps is chosen: the Pod is among the fewest that end the
+// shortage together, or its files have grown much since `earlier`, the use at the shortage's start.
 std::optional<ChosenPod> choose_eviction(const std::vector<Object>& pods, const PodsUse& use,
-                                         const Threshold& crossed, const Gauge& gauge);
+                                         const Threshold& crossed, const Gauge& gauge,
+                                         const PodsUse* earlier = nullptr);
 
 // Returns why the node doesn't take this Pod; "" : it does. Critical Pods are always taken. Under
 // memory pressure, so are all with requests or a toleration.

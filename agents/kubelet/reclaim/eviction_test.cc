@@ -78,13 +78,13 @@ TEST(Eviction, DisksAndProcessIdsHaveTheirOwnMeasures) {
   PodsUse use;
   for (const char* name : {"files", "layer", "tasks"})
     use.containers.push_back(usage_of({name, 0, 0}));
-  use.files["files"] = {100 * kMib, 5};
+  use.files["files"] = {100 * kMib, 20};
   use.containers[1].disk_bytes = 50 * kMib;
   use.containers[1].inodes = 70;
   use.tasks["tasks-c"] = 900;
   auto first = [&](const char* threshold, bool one_disk) {
     use.one_disk = one_disk;
-    auto chosen = choose_eviction(pods, use, (*parse_thresholds({threshold}))[0], {1, 1000});
+    auto chosen = choose_eviction(pods, use, (*parse_thresholds({threshold}))[0], {99, 1000});
     return chosen ? std::string(chosen->pod.name()) : "";
   };
   EXPECT_EQ(first("nodefs.available<10%", true), "files");
@@ -93,6 +93,36 @@ TEST(Eviction, DisksAndProcessIdsHaveTheirOwnMeasures) {
   EXPECT_EQ(first("nodefs.inodesFree<10%", true), "layer");
   EXPECT_EQ(first("nodefs.inodesFree<10%", false), "files");
   EXPECT_EQ(first("pid.available<10%", true), "tasks");
+}
+
+// The disk has 1000 MiB and a threshold of 100 MiB. `used` of the Pods is that of their files.
+std::string chosen_for_disk(int64_t available, const std::vector<PodCase>& pods,
+                            const std::vector<PodCase>& earlier = {}) {
+  std::vector<Object> objects;
+  PodsUse now, before;
+  for (const PodCase& p : pods) {
+    objects.push_back(pod_of(p));
+    now.files[p.name].bytes = p.used * kMib;
+  }
+  for (const PodCase& p : earlier) before.files[p.name].bytes = p.used * kMib;
+  auto chosen = choose_eviction(objects, now, (*parse_thresholds({"nodefs.available<10%"}))[0],
+                                {available * kMib, 1000 * kMib}, earlier.empty() ? &now : &before);
+  return chosen ? std::string(chosen->pod.name()) : "";
+}
+
+TEST(Eviction, ForADiskOnlyOneThatHelps) {
+  EXPECT_EQ(chosen_for_disk(50, {{"web", 1}, {"cache", 30}}), "") << "a claim has the rest";
+  EXPECT_EQ(chosen_for_disk(99, {{"web", 2}}), "") << "it would help for a moment";
+  EXPECT_EQ(chosen_for_disk(0, {{"web", 1}}), "");
+  EXPECT_EQ(chosen_for_disk(50, {{"web", 30, 0, -1}, {"hog", 500, 0, 9}}), "hog");
+  EXPECT_EQ(chosen_for_disk(50, {{"enough", 70, 0, -1}, {"hog", 500, 0, 9}}), "enough");
+  EXPECT_EQ(chosen_for_disk(50, {{"tiny", 1, 0, -1}, {"a", 40}, {"b", 30}}), "a") << "and then b";
+}
+
+TEST(Eviction, APodThatTakesTheRestOfAFullDiskIsStopped) {
+  std::vector<PodCase> earlier{{"steady", 35}, {"writer", 1}};
+  EXPECT_EQ(chosen_for_disk(40, {{"steady", 35}, {"writer", 11}}, earlier), "");
+  EXPECT_EQ(chosen_for_disk(20, {{"steady", 35}, {"writer", 31}}, earlier), "writer");
 }
 
 TEST(Eviction, WhatANodeUnderPressureRefuses) {

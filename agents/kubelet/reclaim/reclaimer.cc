@@ -26,8 +26,11 @@ Reclaimer::Reclaimer(bus::Ports ports, Edges edges, Identity identity, ReclaimOp
       edges_(std::move(edges)),
       identity_(std::move(identity)),
       options_(std::move(options)),
-      conditions_(options_.thresholds, options_.hold_pressure, options_.warns_early),
-      images_(ports, edges_.runtime, [this] { return edges_.workers.images_in_use(); }) {}
+      conditions_(options_.thresholds, options_.hold_pressure, options_.warns_early,
+                  options_.first_hold),
+      images_(ports, edges_.runtime, [this] { return edges_.workers.images_in_use(); }),
+      volumes_(ports, {edges_.gauges, edges_.volumes, [this] { report_pressure(); },
+                       [this] { retry_volumes(); }}) {}
 
 void Reclaimer::start() {
   on_timeout();
@@ -42,8 +45,12 @@ void Reclaimer::on_timeout() {
   }
   Readings now = edges_.gauges->read(image_dir_);
   std::vector<Threshold> crossed = conditions_.update(now, ports_.clock.now());
-  edges_.node.set_pressure(conditions_.pressure());
-  if (can_use_kept_space(crossed, now) && edges_.drop_kept()) {
+  std::erase_if(first_use_,
+                [this](const auto& e) { return !pressure().short_now.contains(e.first); });
+  volumes_.check(pressure().node_disk_is_short);
+  report_pressure();
+  if (can_use_kept_space(crossed, now) &&
+      (edges_.drop_kept_logs() || volumes_.drop_kept_on_node_disk())) {
     timer_ = ports_.clock.after(kCheckWhileFreeing, [this] { on_timeout(); });
     return;
   }
@@ -51,11 +58,21 @@ void Reclaimer::on_timeout() {
   if (edges_.node.images().empty()) return;
   images_.note(edges_.node.images());
   if (busy_ || waits_for_eviction()) return;
-  if (!crossed.empty()) return relieve(crossed.front(), now);
-  collect_images(now.of(Signal::kImageDisk));
+  if (crossed.empty()) return collect_images(now.of(Signal::kImageDisk));
+  untried_ = std::move(crossed);
+  relieve_next(now);
 }
 
-// Whether the next thing to remove or evict is for space on the disk that has the volumes.
+void Reclaimer::report_pressure() {
+  edges_.node.set_pressure(volumes_.with_findings(pressure()));
+}
+
+// Otherwise a Pod that has waited long for a disk would try again only after minutes.
+void Reclaimer::retry_volumes() {
+  for (const Object& pod : candidates()) edges_.workers.retry_volumes(std::string(pod.uid()));
+}
+
+// Whether the next thing to remove or evict is for space on the disk with the kubelet's state.
 bool Reclaimer::can_use_kept_space(const std::vector<Threshold>& crossed,
                                    const Readings& now) const {
   if (crossed.empty()) {
@@ -65,10 +82,7 @@ bool Reclaimer::can_use_kept_space(const std::vector<Threshold>& crossed,
     return now.one_disk && disk.total != 0 &&
            missing_to(options_.image_high - kPercentEarlier, disk) > 0;
   }
-  Signal signal = crossed.front().signal;
-  bool of_images = signal == Signal::kImageDisk || signal == Signal::kImageInodes;
-  return signal == Signal::kNodeDisk || signal == Signal::kNodeInodes ||
-         (of_images && now.one_disk);
+  return now.is_of_node_disk(crossed.front().signal);
 }
 
 // ---- images ----
@@ -107,7 +121,10 @@ bool Reclaimer::waits_for_eviction() const {
 }
 
 // First frees disk space that no running Pod needs; evicts only if there is none.
-void Reclaimer::relieve(const Threshold& crossed, const Readings& now) {
+void Reclaimer::relieve_next(const Readings& now) {
+  if (untried_.empty()) return;
+  const Threshold crossed = untried_.front();
+  untried_.erase(untried_.begin());
   edges_.node.warn("EvictionThresholdMet",
                    std::string("Attempting to reclaim ") + resource_of(crossed.signal));
   busy_ = true;
@@ -176,8 +193,10 @@ std::vector<Object> Reclaimer::candidates() const {
 
 void Reclaimer::evict(const Threshold& crossed, const Readings& now, const PodsUse& use) {
   busy_ = false;
-  auto chosen = choose_eviction(candidates(), use, crossed, now.of(crossed.signal));
-  if (!chosen) return;
+  const PodsUse& earlier = first_use_.try_emplace(crossed.signal, use).first->second;
+  auto chosen = choose_eviction(candidates(), use, crossed, now.of(crossed.signal), &earlier);
+  // A shortage that no eviction ends must not hide another one.
+  if (!chosen) return relieve_next(now);
   evicted_ = chosen->pod.uid();
   int64_t grace = grace_for(crossed, chosen->pod);
   next_eviction_ = ports_.clock.now() + kMaxWaitForEviction +

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "agents/kubelet/node/thresholds.h"
 #include "agents/kubelet/reclaim/eviction.h"
 #include "agents/kubelet/reclaim/image_collector.h"
+#include "agents/kubelet/reclaim/volume_watch.h"
 #include "agents/kubelet/workers/pod_workers.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
@@ -24,6 +26,8 @@ struct ReclaimOptions {
   // Seconds for a Pod that a soft threshold evicts; negative: its own grace period.
   int64_t max_pod_grace = 0;
   bus::Duration hold_pressure = std::chrono::minutes(5);
+  // See PressureConditions. Not set: each condition lasts for `hold_pressure`.
+  std::optional<bus::Duration> first_hold = std::chrono::seconds(20);
   // Percentages of the images' disk: above `image_high`, images are removed down to `image_low`.
   int image_high = 85, image_low = 80;
   bus::Duration min_image_age = std::chrono::minutes(2);
@@ -39,7 +43,8 @@ class Reclaimer {
     NodeAgent& node;
     PodWorkers& workers;
     std::function<std::vector<Object>()> pods;  // of this node
-    std::function<bool()> drop_kept;            // see Keeper and VolumeKeeper
+    std::function<bool()> drop_kept_logs;       // see Keeper
+    VolumeWatch::Volumes volumes;
   };
   Reclaimer(bus::Ports ports, Edges edges, Identity identity, ReclaimOptions options);
   void start();
@@ -48,10 +53,12 @@ class Reclaimer {
 
  private:
   void on_timeout();
+  void report_pressure();
+  void retry_volumes();
   bool can_use_kept_space(const std::vector<Threshold>& crossed, const Readings& now) const;
   void collect_images(const Gauge& disk);
   void on_collected(int64_t wanted, const ImageCollector::Freed& freed);
-  void relieve(const Threshold& crossed, const Readings& now);
+  void relieve_next(const Readings& now);
   void measure(const Threshold& crossed, const Readings& now);
   void measure_on_disk(const Threshold& crossed, const Readings& now, PodsUse use);
   void evict(const Threshold& crossed, const Readings& now, const PodsUse& use);
@@ -65,6 +72,9 @@ class Reclaimer {
   ReclaimOptions options_;
   PressureConditions conditions_;
   ImageCollector images_;
+  VolumeWatch volumes_;
+  std::vector<Threshold> untried_;       // the crossed ones after the one that is being relieved
+  std::map<Signal, PodsUse> first_use_;  // since the signal has been short
   std::string image_dir_;
   bool busy_ = false, failed_before_ = false;
   std::optional<bus::Instant> collected_;

@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "agents/kubelet/volumes/disk_use.h"
+#include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "bus/ports/lanes.h"
 #include "services/common/host/os/files.h"
@@ -37,7 +38,8 @@ bool RsyncFiles::has_directory(const std::string& volume) const {
 
 void RsyncFiles::measure(const std::string& volume, std::function<void(Result<int64_t>)> done) {
   auto bytes = std::make_shared<int64_t>();
-  auto job = [bytes, path = path_of(volume)]() -> Status {
+  auto job = [bytes, path = path_of(volume), state = options_.state_dir]() -> Status {
+    if (Status s = check_disk_of(state, path); !s) return s;
     std::error_code code;
     if (std::filesystem::is_symlink(path, code) || is_mount_root(path))
       return Error(Code::kInvalid, path + " is a link or a mount point, which Kubus doesn't move");
@@ -58,6 +60,8 @@ void RsyncFiles::retire(const std::string& volume, const std::string& kept_as, D
 
 Status RsyncFiles::check_room(int64_t bytes) const {
   constexpr int64_t kMebibyte = 1 << 20;
+  // No volume has this name, so the check is that for a new directory.
+  if (Status s = check_disk_of(options_.state_dir, path_of(".new")); !s) return s;
   std::error_code code;
   auto disk = std::filesystem::space(path_of(""), code);
   if (code) return Error(Code::kInternal, path_of("") + ": " + code.message());

@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "agents/kubelet/volumes/host_path.h"
+#include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
@@ -106,6 +107,7 @@ bool is_own(const Object& volume) {
 Result<PersistentSource> source_of(const Object& volume, const std::string& state_dir,
                                    const std::string& mount_point) {
   PersistentSource out;
+  out.state_dir = state_dir;
   if (is_own(volume)) out.path = own_directory(state_dir, volume);
   if (!out.path.empty()) {
     out.kind = Kind::kOwn;
@@ -152,7 +154,14 @@ Status apply_group(const std::string& dir, const VolumeGroup& group, std::string
   return give_to_group(dir, group.id, group.applied || group.only_if_root_differs, refusal);
 }
 
+Status check_disk_of(const PersistentSource& source) {
+  bool is_directory = source.kind != Kind::kNfs && source.kind != Kind::kDevice;
+  if (!is_directory || source.state_dir.empty()) return {};
+  return check_disk_of(source.state_dir, source.path);
+}
+
 Status make_available(const PersistentSource& source, const std::optional<VolumeGroup>& group) {
+  if (Status s = check_disk_of(source); !s) return s;
   if (source.kind == Kind::kNfs) return mount_nfs(source);
   if (source.kind == Kind::kDevice) {
     std::error_code code;

@@ -20,13 +20,14 @@ namespace kubus::kubelet {
 struct PersistentSource {
   enum class Kind : uint8_t { kOwn, kLocal, kHostPath, kNfs, kDevice };
   Kind kind = Kind::kLocal;
-  std::string path;        // on the node; kNfs: where it will be mounted
-  std::string type;        // of a hostPath
-  std::string exported;    // kNfs: "server:/path"
-  std::string options;     // kNfs: mount options, "a,b"
-  int64_t bytes = 0;       // kOwn: the capacity
-  bool read_only = false;  // kNfs
-  bool created = false;    // kOwn: the directory has existed, and is never created again
+  std::string path;            // on the node; kNfs: where it will be mounted
+  std::string type;            // of a hostPath
+  std::string exported;        // kNfs: "server:/path"
+  std::string options;         // kNfs: mount options, "a,b"
+  int64_t bytes = 0;           // kOwn: the capacity
+  bool read_only = false;      // kNfs
+  bool created = false;        // kOwn: the directory has existed, and is never created again
+  std::string state_dir = {};  // for check_disk_of(); "": the volume's disk isn't checked
 };
 
 bool is_block(const Object& volume);
@@ -61,8 +62,12 @@ struct VolumeGroup {
 Status apply_group(const std::string& dir, const VolumeGroup& group,
                    std::string* refusal = nullptr);
 
+// See check_disk_of().
+Status check_disk_of(const PersistentSource& source);
+
 // Creates or mounts what is missing, and gives the files to the group; those of a hostPath and on
-// NFS keep theirs. Does nothing twice. May block for long. kInvalid: the directory is lost.
+// NFS keep theirs. Does nothing twice. May block for long. kInvalid: the directory is lost, or
+// its disk isn't mounted.
 Status make_available(const PersistentSource& source, const std::optional<VolumeGroup>& group);
 
 // Unmounts what is mounted in `dir`, and removes the mount points. Returns a descriptor of each

@@ -94,7 +94,15 @@ void VolumeKeeper::on_volume(const kit::Informer::Change& c) {
       [] {});
 }
 
-bool VolumeKeeper::drop_kept() {
+Object VolumeKeeper::volume_in(const std::string& directory) const {
+  if (Object named = volumes_.find("", directory)) return named;
+  for (const auto& [key, volume] : volumes_.all()) {
+    if (storage::path_on_node(volume).filename() == directory) return volume;
+  }
+  return {};
+}
+
+bool VolumeKeeper::drop_kept(const std::set<std::string>& directories) {
   if (std::ranges::any_of(deletions_, [](const auto& d) { return d.second == Deletion::kRunning; }))
     return true;
   Object last = volumes_.find("", dropping_);
@@ -103,8 +111,9 @@ bool VolumeKeeper::drop_kept() {
     if (waited < kRetryDrop) return waited < kWaitForDrop;
   }
   Object oldest;
-  for (const auto& [key, volume] : volumes_.all()) {
-    if (!storage::is_kept(volume)) continue;
+  for (const std::string& directory : directories) {
+    Object volume = volume_in(directory);
+    if (!volume || !storage::is_kept(volume)) continue;
     if (!oldest || storage::released_at(volume) < storage::released_at(oldest)) oldest = volume;
   }
   if (!oldest) return false;

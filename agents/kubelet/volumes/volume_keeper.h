@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "agents/kubelet/volumes/deletion.h"
@@ -28,10 +29,13 @@ class VolumeKeeper {
   // Before start(). Marked directories are neither created nor deleted.
   void obey(MoveMarks& marks) { marks_ = &marks; }
   void start();
-  // Starts deleting the volume that has been kept longest after its claim, unless a deletion is in
-  // progress. Returns false if no space is about to become free: nothing is kept, or the control
-  // plane doesn't agree in time. Without it, the files may be in use again.
-  bool drop_kept();
+  // Returns the volume whose directory has that name; empty if there is none.
+  Object volume_in(const std::string& directory) const;
+  // Of the volumes in the directories with these names, starts deleting the one that has been kept
+  // longest after its claim, unless a deletion is in progress. Returns false if no space is about
+  // to become free: nothing is kept, or the control plane doesn't agree in time. Without it, the
+  // files may be in use again.
+  bool drop_kept(const std::set<std::string>& directories);
 
  private:
   enum class Deletion : uint8_t { kRunning, kDone, kPostponed };

@@ -9,6 +9,7 @@
 #include "agents/kubelet/moves/marks.h"
 #include "agents/kubelet/pods/trial.h"
 #include "agents/kubelet/volumes/host_path.h"
+#include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/views.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "bus/ports/lanes.h"
@@ -70,8 +71,11 @@ void PersistentMounts::mount(const Object& pod, std::function<void(Result<Paths>
   const std::optional<Mounted>& known = pods_[uid];
   if (!known) return from_the_start();
   // For a container that restarts, the runtime would create a missing directory, empty.
-  auto check = [directories = known->directories] {
-    return std::ranges::all_of(directories, exists) ? Status() : Error(Code::kNotFound, "gone");
+  auto check = [directories = known->directories, state = identity_.state_dir] {
+    auto is_there = [&](const std::string& dir) {
+      return exists(dir) && check_disk_of(state, dir);
+    };
+    return std::ranges::all_of(directories, is_there) ? Status() : Error(Code::kNotFound, "gone");
   };
   files_.run(uid, known->directories, check, [=, this, mounted = *known](const Status& present) {
     if (!present && present.error().code == Code::kTimeout) return request->done(present.error());
@@ -192,7 +196,7 @@ void PersistentMounts::finish(const std::shared_ptr<Request>& shared) {
     Mounted mounted{request.ready, request.of_plugins, {}};
     for (const auto& [name, source] : request.sources) {
       using Kind = PersistentSource::Kind;
-      if (source.kind == Kind::kOwn || source.kind == Kind::kLocal)
+      if (source.kind != Kind::kNfs && source.kind != Kind::kDevice)
         mounted.directories.push_back(source.path);
     }
     at->second = std::move(mounted);
@@ -211,13 +215,15 @@ void PersistentMounts::create_views(const Request& request, std::function<void(S
   auto report = [this, uid](const Status& s) {
     if (!s) ports_.log.warn("pod " + uid + ": backup agents miss a volume: " + s.error().message);
   };
-  std::vector<std::string> originals, views;
+  std::vector<PersistentSource> originals;
+  std::vector<std::string> paths, views;
   std::map<std::string, std::string> claimed(request.claimed.begin(), request.claimed.end());
   for (const auto& [volume, source] : request.sources) {
     const std::string& name = claimed.contains(volume) ? claimed.at(volume) : volume;
     bool is_nfs = source.kind == Kind::kNfs && is_mount_root(source.path);
     if (is_nfs || source.kind == Kind::kOwn || source.kind == Kind::kLocal) {
-      originals.push_back(source.path);
+      originals.push_back(source);
+      paths.push_back(source.path);
       views.push_back(volumes / (is_nfs ? agents::kNfsDirectory : agents::kLocalVolumesDirectory) /
                       name);
     }
@@ -234,11 +240,14 @@ void PersistentMounts::create_views(const Request& request, std::function<void(S
   auto show_all = [originals, views] {
     Status out;
     for (size_t i = 0; i < views.size(); ++i) {
-      if (Status s = show_directory(originals[i], views[i]); !s) out = s;
+      // This also records the disks of Pods that an earlier release has started.
+      Status s = check_disk_of(originals[i]);
+      if (s) s = show_directory(originals[i].path, views[i]);
+      if (!s) out = s;
     }
     return out;
   };
-  files_.run(uid, originals, show_all, [report, done = std::move(done)](const Status& shown) {
+  files_.run(uid, paths, show_all, [report, done = std::move(done)](const Status& shown) {
     if (!shown && shown.error().code == Code::kTimeout) return done(shown);
     report(shown);
     done({});

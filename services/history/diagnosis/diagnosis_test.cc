@@ -328,6 +328,22 @@ TEST_F(Diagnosis, ReportsFailedAndOverdueBackups) {
   EXPECT_EQ(found_.message, "no room");
 }
 
+TEST_F(Diagnosis, NamesTheClaimThatFillsADiskAndKnowsWhenThereIsRoomAgain) {
+  auto node = [&](const char* type, const char* status, const char* reason, const char* message) {
+    return of(put("nodes", "n",
+                  fmt::format(R"("status":{{"conditions":[{{"type":"Ready","status":"True"}},)"
+                              R"({{"type":"{}","status":"{}","reason":"{}","message":"{}"}}]}})",
+                              type, status, reason, message)));
+  };
+  EXPECT_EQ(node("DiskPressure", "True", "", "crossed; the claim shop/logs has 9.0 GiB"),
+            "NodeFull: The node's disk is full, so it gets no new Pods. The claim shop/logs takes "
+            "much of it");
+  EXPECT_EQ(node("DiskPressure", "False", "KubeletVolumeDiskNearlyFull", "the claim <b> has 1"),
+            "NodeFull: A disk with volumes is nearly full, so their writes may fail");
+  EXPECT_EQ(node("MemoryPressure", "True", "KubeletShortageEnded", ""),
+            "NodeFull: The node has room again, and waits a while before it takes new Pods");
+}
+
 TEST_F(Diagnosis, ReportsLostAndFullNodes) {
   auto node = [&](const char* type, const char* status) {
     return of(put("nodes", "n", fmt::format(R"("status":{{{}}})", condition(type, status))));

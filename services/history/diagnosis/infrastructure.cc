@@ -80,6 +80,57 @@ int64_t last_deadline(View& view, const Object& ns) {
   return out;
 }
 
+// Returns the sentence that names the first claim in the message of DiskPressure; "" if none.
+std::string claim_that_fills(std::string_view message) {
+  constexpr size_t kMaxKey = 63 + 1 + 253;
+  std::string claim = between(message, nodes::kClaimNamed, " has ");
+  // A node can write any message, and only a name may reach the Problem.
+  if (claim.empty() || claim.size() > kMaxKey ||
+      claim.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-./") != claim.npos)
+    return "";
+  return fmt::format(". The claim {} takes much of it", claim);
+}
+
+Verdict check_room(const Object& node) {
+  const auto* status = node.as<core::v1::Node>()->status();
+  auto found = [&](const core::v1::NodeCondition& c, const std::string& impact) {
+    Finding out =
+        finding_of(node, Reason::kNodeFull, impact + claim_that_fills(text_of(c.message())),
+                   c.last_transition_time().value_or(creation_of(node)));
+    out.message = string_of(c.message());
+    return out;
+  };
+  const core::v1::NodeCondition* ended = nullptr;
+  for (auto [type, impact] :
+       {std::pair("DiskPressure", "The node's disk is full, so it evicts Pods"),
+        std::pair("MemoryPressure", "The node's memory is full, so it evicts Pods"),
+        std::pair("PIDPressure", "The node has too many processes, so it evicts Pods")}) {
+    const auto* c = condition_in(status, type, "True");
+    if (!c) continue;
+    if (text_of(c->reason()) == nodes::kShortageEnded) {
+      ended = c;
+    } else if (claim_that_fills(text_of(c->message())).empty()) {
+      return found(*c, impact);
+    } else {
+      return found(*c, "The node's disk is full, so it gets no new Pods");
+    }
+  }
+  if (ended) {
+    Finding out = found(*ended, "");
+    out.impact = out.summary =
+        "The node has room again, and waits a while before it takes new Pods";
+    return out;
+  }
+  const auto* disk = condition_in(status, "DiskPressure", "False");
+  std::string_view reason = disk ? text_of(disk->reason()) : "";
+  if (reason != nodes::kDiskNearlyFull && reason != nodes::kVolumeDiskNearlyFull) return {};
+  Finding out = found(*disk, reason == nodes::kDiskNearlyFull
+                                 ? "The node's disk is nearly full, so it may evict Pods"
+                                 : "A disk with volumes is nearly full, so their writes may fail");
+  out.start = disk->last_heartbeat_time().value_or(out.start);  // the status hasn't changed
+  return out;
+}
+
 }  // namespace
 
 Verdict check_claim(View& view, const Object& claim) {
@@ -117,6 +168,8 @@ Verdict check_claim(View& view, const Object& claim) {
 }
 
 void blame_claims(View& view, Finding* finding) {
+  if (has_phrase(finding->message, nodes::kDiskNotMounted))
+    finding->reason = Reason::kVolumeMissing;
   for (const storage::PodClaim& used : storage::claims_of(finding->pod)) {
     ObjectKey key{&schema::builtin_kind("", "PersistentVolumeClaim"), finding->subject.ns,
                   used.name};
@@ -164,19 +217,7 @@ Verdict check_node(View& view, const Object& node) {
         view.moment().lasted(out.start, kOrderSeconds))
       return out;
   }
-  for (auto [type, impact] :
-       {std::pair("DiskPressure", "The node's disk is full, so it evicts Pods"),
-        std::pair("MemoryPressure", "The node's memory is full, so it evicts Pods"),
-        std::pair("PIDPressure", "The node has too many processes, so it evicts Pods")}) {
-    if (const auto* c = condition_in(status, type, "True"))
-      return found(Reason::kNodeFull, impact, c);
-  }
-  const auto* disk = condition_in(status, "DiskPressure", "False");
-  if (!disk || text_of(disk->reason()) != nodes::kDiskNearlyFull) return {};
-  Finding out =
-      found(Reason::kNodeFull, "The node's disk is nearly full, so it may evict Pods", disk);
-  out.start = disk->last_heartbeat_time().value_or(out.start);  // the status hasn't changed
-  return out;
+  return check_room(node);
 }
 
 Verdict check_store(View& view, const Object& ns) {

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/replacement.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -212,6 +213,10 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (finding.reason == kBackupFailed || finding.reason == kBackupOverdue) {
     // The report isn't the cause, and all of its message matters.
     out->fault = finding.reason == kBackupFailed ? Fault::kOutside : Fault::kMachine;
+    return {};
+  }
+  if (finding.reason == kVolumeMissing && has_phrase(finding.message, nodes::kDiskNotMounted)) {
+    out->fault = Fault::kMachine;
     return {};
   }
   if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)

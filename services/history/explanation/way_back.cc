@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/pod_template.h"
@@ -28,6 +29,8 @@ std::string placement_advice(const diagnosis::Finding& finding) {
   constexpr std::string_view kLostTaint = "node.kubernetes.io/unreachable";
   if (mentions(finding.message, kLostTaint))
     return "a node is lost: ask an administrator to check it";
+  if (mentions(finding.message, "-pressure"))
+    return "a node is or was short of memory, disk space or processes: see `kubus why -A`";
   // A node's room is checked after its labels, so a full node has them.
   if (has_phrase(finding.message, phrase::kTooManyPods))
     return "raise `--max-pods` on a full node, or add a node with `kubus token create`";
@@ -63,6 +66,8 @@ std::string advice_for(const Case& problem) {
   if (finding.missing)
     return fmt::format("create {}, or name one that exists",
                        name_in(*finding.missing, finding.subject.ns));
+  if (has_phrase(finding.message, nodes::kDiskNotMounted))
+    return "mount the disk on the Pod's node; the Pod then starts by itself";
   if (mentions(finding.message, phrase::kCsiDriver))
     return "check that the CSI driver's Pods run, and read their logs";
   switch (finding.reason) {
@@ -82,6 +87,9 @@ std::string advice_for(const Case& problem) {
           "run `kubus doctor` on its machine; if that is gone, `kubus node remove {} --lost`",
           finding.subject.name);
     case Reason::kNodeFull:
+      if (finding.message.starts_with(nodes::kRoomAgain)) return "none is needed: wait";
+      if (has_phrase(finding.message, nodes::kClaimNamed))
+        return "delete files in the claim, move it with `kubus volume move`, or enlarge the disk";
       return "free some on its machine, or add a node";
     case Reason::kSettingRefused:
       return "correct the setting with `kubus edit clustersettings cluster`";
