@@ -92,8 +92,8 @@ Status stop_containers(const ClusterConfig& config, const Layout& layout) {
 Status stop_node(const ClusterConfig& config, const Layout& layout) {
   if (config.node.empty()) return {};
   if (Status s = is_trial(layout) ? leave_trial_network(layout) : Status(); !s) return s;
-  // A firewall that can't be changed must not keep the containers running.
-  Status network = remove_network(config, layout), containers = stop_containers(config, layout);
+  // Containers end first, because they must not outlive their NetworkPolicies.
+  Status containers = stop_containers(config, layout), network = remove_network(config, layout);
   if (containers) containers = remove_wireguard(config, layout);
   return network ? containers : network;
 }
