@@ -1,5 +1,7 @@
 #include "agents/machine/members/api_address.h"
 
+#include <algorithm>
+
 #include "services/common/host/interface/addresses.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/interface/neighbours.h"
@@ -10,6 +12,10 @@ namespace {
 constexpr auto kRenewEvery = std::chrono::milliseconds(900);
 constexpr uint32_t kLeaseSeconds = 4;
 constexpr int kLogFailureEvery = 10;  // renewals
+// The first call can't have an answer yet, and two questions may be lost.
+constexpr size_t kUnansweredCalls = 4;
+// Enough to hear that the member before has taken it.
+constexpr size_t kCallsPerRank = 2;
 
 Result<agents::AttachedNetwork> network_of(const std::string& text) {
   auto address = ip::parse_address(text);
@@ -44,7 +50,45 @@ Status check_api_address(const std::string& address) {
   return {};
 }
 
+AskForHolder listen_for_holder(const std::string& text) {
+  auto network = network_of(text);
+  auto opened = agents::NeighbourSocket::open(ip::Family::kV4);
+  if (!network || !opened) return nullptr;
+  std::shared_ptr<agents::NeighbourSocket> socket = std::move(*opened);
+  return [socket, network = *network, address = *ip::parse_address(text)] {
+    // Another interface of this machine can be in the same network.
+    const std::vector<agents::AttachedNetwork> own = agents::attached_networks();
+    bool heard = std::ranges::any_of(socket->receive(), [&](const agents::Neighbour& other) {
+      return other.address == address &&
+             std::ranges::count(own, other.mac, &agents::AttachedNetwork::mac) == 0;
+    });
+    socket->send(network.interface, {address, network.mac}, false);
+    return heard;
+  };
+}
+
 void ApiAddress::hold() {
+  ask_ = nullptr;
+  renew();
+}
+
+// A leader of any release announces the address every second, and its kernel answers for it.
+void ApiAddress::stand_in(size_t rank) {
+  if (!ask_) {
+    unanswered_ = 0;
+    if (listen_) ask_ = listen_(address_);
+  }
+  unanswered_ = ask_ && !ask_() ? unanswered_ + 1 : 0;
+  if (unanswered_ < kUnansweredCalls + kCallsPerRank * rank) return give_up();
+  renew();
+}
+
+void ApiAddress::release() {
+  ask_ = nullptr;
+  give_up();
+}
+
+void ApiAddress::renew() {
   bus::Instant now = ports_.clock.now();
   if (renewed_ && now - *renewed_ < kRenewEvery) return;
   if (!renewed_) ports_.log.info("takes the API's address " + address_);
@@ -54,7 +98,7 @@ void ApiAddress::hold() {
   if (renewals_++ % kLogFailureEvery == 0 && !s) ports_.log.error(s.error().message);
 }
 
-void ApiAddress::release() {
+void ApiAddress::give_up() {
   if (!renewed_) return;
   renewed_.reset();
   renewals_ = 0;

@@ -33,7 +33,7 @@ MemberKeeper::MemberKeeper(bus::Ports ports, MemberKeeperEdges edges, MemberKeep
       roster_(ports_, subjects_, [this] { on_member_status(); }),
       started_(ports_.clock.now()) {
   if (!options_.plane.api_address.empty())
-    address_.emplace(ports_, edges_.lease, options_.plane.api_address);
+    address_.emplace(ports_, edges_.lease, edges_.listen, options_.plane.api_address);
   if (auto id = read_file(PlaneFiles(options_.layout).member_id())) member_id_ = *id;
   lists_ = ports_.bus.subscribe(exactly(bus::machine_list(subjects_)),
                                 [this](const bus::Message& m) { on_list(m, false); });
@@ -53,6 +53,7 @@ void MemberKeeper::on_tick_timeout() {
   watch_silent_machines();
   update_isolation();
   update_address();
+  if (address_ && may_stand_in()) address_->stand_in(rank());
 }
 
 void MemberKeeper::on_member_status() {
@@ -223,10 +224,22 @@ void MemberKeeper::update_isolation() {
 }
 
 void MemberKeeper::update_address() {
-  if (!address_) return;
+  if (!address_ || may_stand_in()) return;
   bool cautious = !peers_.empty() && ports_.clock.now() - started_ < kStartCaution;
   if (leads() && !cautious) return address_->hold();
   address_->release();
+}
+
+bool MemberKeeper::may_stand_in() const {
+  return edges_.listen && !left_ && roster_.leader() == nullptr;
+}
+
+// Returns how many machines that this one hears are older.
+size_t MemberKeeper::rank() const {
+  const std::vector<PlaneMachine>& all = options_.machines.machines;
+  auto own = std::ranges::find(all, options_.plane.member, &PlaneMachine::name);
+  return static_cast<size_t>(std::count_if(
+      all.begin(), own, [this](const PlaneMachine& m) { return roster_.machine(m.name); }));
 }
 
 void MemberKeeper::leave(const std::string& reason) {

@@ -1,7 +1,7 @@
 // Does what a machine of a replicated control plane needs beside its store: reports the machine,
 // keeps the list of machines, the keys of Secrets and the settings that spread on disk,
-// holds the API's address while its store leads, and notices that it is no longer a member. Loop
-// thread only.
+// holds the API's address while its store leads or nobody else does so, and notices that it is no
+// longer a member. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -34,6 +34,7 @@ struct MemberKeeperEdges {
   // If set, returns the secrets that count instead of the option: first the one to use, and during
   // a rotation another to accept.
   std::function<std::vector<std::string>()> secrets = {};
+  ApiAddress::Listen listen = {};  // without it, only a leader holds the address
 };
 
 class MemberKeeper {
@@ -65,6 +66,8 @@ class MemberKeeper {
   void watch_silent_machines();
   void update_isolation();
   void update_address();
+  bool may_stand_in() const;
+  size_t rank() const;
   void leave(const std::string& reason);
 
   bus::Ports ports_;
