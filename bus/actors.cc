@@ -118,7 +118,7 @@ const std::vector<ActorInfo>& actors() {
        .lanes = {kServices, kSlices, {kNetworking, "ingresses"}, {kNetworking, "ingressclasses"},
                  {kGateways, "gatewayclasses"}, {kGateways, "gateways"}, {kGateways, "httproutes"},
                  {kGateways, "referencegrants"}, {"", "namespaces"},
-                 {"coordination.k8s.io", "leases", "kube-system"}, {"", "secrets"}},
+                 {"coordination.k8s.io", "leases", "kube-system"}, {"", "secrets"}, {kKubus, "clustersettings"}},
        .permits = {kEvents, {{"patch"}, {"ingresses/status", "gatewayclasses/status",
                                          "gateways/status", "httproutes/status"}}}}};
   // clang-format on

@@ -4,6 +4,10 @@
 #include "agents/ingress/haproxy/haproxy.h"
 #include "agents/ingress/haproxy/report_reader.h"
 #include "agents/ingress/requests/counter.h"
+#include "agents/ingress/visitors/address_watch.h"
+#include "agents/ingress/visitors/keepalived.h"
+#include "agents/ingress/visitors/leaving.h"
+#include "agents/ingress/visitors/upkeep.h"
 #include "bus/host/loop_socket.h"
 #include "bus/host/program.h"
 #include "services/common/host/os/haproxy_user.h"
@@ -37,17 +41,25 @@ int serve(const bus::HostProgram& program) {
     if (Status s = reports.listen(given.text("state")); !s)
       host.ports().log.warn(s.error().message);
   };
+  const kit::ClientOptions client{ClusterName(credentials.cluster), Actor(credentials.actor)};
+  ingress::visitors::Upkeep upkeep(host.ports(), {given.text("state")});
   ingress::Controller controller(
       host.ports(), haproxy,
-      {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
+      {.client = client,
        .node = given.text("node"),
        .settings = {.address = given.text("address"),
                     .http_port = static_cast<uint16_t>(given.number("http-port")),
                     .https_port = static_cast<uint16_t>(given.number("https-port")),
                     .user = ::geteuid() == 0 ? haproxy_user().name : "",
                     .trusted_proxies = *trusted,
-                    .all_addresses = given.flag("all-addresses")},
+                    .all_addresses = given.flag("all-addresses"),
+                    .shared_address = upkeep.address()},
        .on_targets = on_targets});
+  ingress::visitors::AddressWatch watch(host.ports(), client, [&](const std::string& address) {
+    if (address == upkeep.address()) return;
+    upkeep.set_address(address);
+    controller.set_shared_address(address);
+  });
   return host.run();
 }
 
@@ -67,9 +79,16 @@ int main(int argc, char** argv) {
                        "Directory from which the kubelet serves figures and access logs");
   program.options.number("keep-log-mib", "N", "The kubelet's option of this name", 1024)
       .range(1, INT32_MAX);
-  program.options.flag("remove", "Stop haproxy, then exit");
+  program.options.flag("leave", "Send visitors to other machines, let requests finish, then exit");
+  program.options.flag("remove", "Stop haproxy and keepalived, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
+  const ingress::visitors::Folder folder{program.values().text("state")};
+  if (program.values().flag("leave")) {
+    Status s = ingress::visitors::leave(folder);
+    return s ? 0 : program.fail(s.error());
+  }
   if (program.values().flag("remove")) {
+    ingress::visitors::stop_keepalived(folder);
     Status s = ingress::Control(program.values().text("state"), 0).stop();
     return s ? 0 : program.fail(s.error());
   }

@@ -116,7 +116,7 @@ class Bundle:
         self.copy_from_debian(self.find_library("ld-linux-*"), self.folder / "lib/ld.so")
         self.copy_from_debian(root / "bin/busybox", helpers / "busybox")
         for path, folder in (("usr/sbin/haproxy", helpers), ("bin/ip", helpers), ("usr/bin/wg", helpers), ("usr/bin/rsync", helpers),
-                             ("usr/sbin/xtables-nft-multi", fallback)):
+                             ("usr/sbin/keepalived", helpers), ("usr/sbin/xtables-nft-multi", fallback)):
             self.add_program(root / path, self.origins.debian_part(root / path), folder)
         for extension in (self.libraries / "xtables").glob("lib[ix]*.so"):
             self.copy_from_debian(extension, self.folder / "lib/xtables" / extension.name)

@@ -20,6 +20,11 @@
 namespace kubus::machine {
 namespace {
 
+Status check_new_address(const ClusterConfig& config, const std::string& api_address) {
+  if (api_address != config.ingress_address) return check_api_address(api_address);
+  return Error(Code::kBadRequest, api_address + " is the --ingress-address; choose an unused one");
+}
+
 constexpr auto kPatience = std::chrono::seconds(30);
 constexpr auto kRepeatEvery = std::chrono::milliseconds(100);
 // Routes to machines that run are open by then, and an election is over.
@@ -109,7 +114,7 @@ Status replicate(Session& session, const ClusterConfig& config, const std::strin
     // The first token's restart has failed.
     return exists(PlaneFiles(layout).machines()) ? Status() : restart(session);
   }
-  if (Status s = api_address.empty() ? Status() : check_api_address(api_address); !s)
+  if (Status s = api_address.empty() ? Status() : check_new_address(config, api_address); !s)
     return Error(Code::kBadRequest, "--api-address: " + s.error().message);
   if (Status s = write_config(layout, config); !s) return s;
   if (Status s = prepare_first_member(layout, config, api_address); !s) return s;
@@ -120,7 +125,9 @@ Status change_api_address(Session& session, const std::string& address) {
   auto plane = read_control_plane(session.layout());
   if (!plane || !*plane) return plane ? Status(own_name(session.layout()).error()) : plane.error();
   if (address != (*plane)->api_address && !address.empty()) {
-    if (Status s = check_api_address(address); !s) return s;
+    auto config = read_config(session.layout());
+    if (!config) return config.error();
+    if (Status s = check_new_address(*config, address); !s) return s;
   }
   (*plane)->api_address = address;
   if (Status s = write_control_plane(session.layout(), **plane); !s) return s;

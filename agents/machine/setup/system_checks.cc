@@ -79,6 +79,19 @@ void check_firewalld(const ClusterConfig& config, std::vector<Finding>* out) {
   }
 }
 
+// Machines that don't hear each other would all hold the address.
+void check_keepalived(const ClusterConfig& config, std::vector<Finding>* out) {
+  if (!config.ingress || config.ingress_address.empty()) return;
+  if (find_program("keepalived").empty())
+    out->push_back({"keepalived isn't installed, so this machine can't hold --ingress-address",
+                    "install the package keepalived"});
+  if (::geteuid() != 0 || !exists("/run/firewalld")) return;
+  auto listed = output_of_program({find_program("firewall-cmd"), "--list-protocols"});
+  if (listed && listed->find("vrrp") == listed->npos)
+    out->push_back({"firewalld's default zone doesn't list VRRP, which --ingress-address needs",
+                    "run `firewall-cmd --permanent --add-protocol=vrrp && firewall-cmd --reload`"});
+}
+
 void check_selinux(const ClusterConfig& config, std::vector<Finding>* out) {
   if (config.node.empty() || !config.runtime_endpoint.empty()) return;
   if (read_or_empty("/sys/fs/selinux/enforce") != "1") return;
@@ -121,6 +134,7 @@ std::optional<Finding> check_runc_version(std::string_view version) {
 SystemFindings check_system(const ClusterConfig& config, const std::string& root) {
   SystemFindings out = check_kernel(config, root);
   check_firewalld(config, &out.warnings);
+  check_keepalived(config, &out.warnings);
   check_selinux(config, &out.warnings);
   return out;
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/ranges.h"
 #include "schemas/lib/base/duration.h"
 #include "services/common/host/os/files.h"
@@ -203,6 +204,10 @@ Status check_changed_settings(const Layout& layout, const ClusterConfig& before,
   if (std::string added = read_added_ranges(layout); overlap(after.load_balancer_range, added))
     return Error(Code::kBadRequest, "--load-balancer-range " + after.load_balancer_range +
                                         " overlaps the added Pod ranges " + added);
+  auto plane = read_control_plane(layout);
+  if (plane && *plane && !after.ingress_address.empty() &&
+      after.ingress_address == (*plane)->api_address)
+    return Error(Code::kBadRequest, "--ingress-address is the API's address; choose an unused one");
   if (after.api_names != before.api_names && !exists(layout.pki("ca.key")))
     return Error(Code::kBadRequest, "--api-name needs " + layout.pki("ca.key") + "; put it back");
   return {};

@@ -230,11 +230,6 @@ Status accept_api_names(C* c) {
   return accept_items<&C::api_names, settings::check_api_name>(c);
 }
 
-Status accept_ingress_address(C* c) {
-  if (c->ingress_address == "off") c->ingress_address.clear();
-  return {};
-}
-
 Status accept_provider(C* c) {
   std::string& name = c->cloud_provider;
   if (name == "off") name.clear();
@@ -487,7 +482,8 @@ std::vector<Setting> control_plane() { return {
   {"ingress-address", "ingressAddress", field<&C::ingress_address>(), kCluster, kWithRestart,
    "ADDRESS",
    "Unused IPv4 address of the local network for visitors. A machine whose Ingress works holds it, "
-   "also without a majority. off: none", 0, 0, {}, accept_ingress_address},
+   "also without a majority. off: none", 0, 0, {},
+   accept_text<&C::ingress_address, settings::check_ingress_address>},
   {"queues-server", "queuesServer", field<&C::queues_server>(), kMachine, kWithRestart, "FILE",
    "nats-server 2.10 or later for Queues (default: nats-server on PATH)", 0, 0, {},
    accept_queues_server},
@@ -693,6 +689,14 @@ Status check_settings(const ClusterConfig& c) {
   if (is_dual_stack(c.pod_cidr) && c.proxy_mode != "nftables")
     return Error(Code::kBadRequest,
                  "--proxy-mode " + c.proxy_mode + " doesn't support dual stack; use nftables");
+  for (const std::string& used : {c.pod_cidr, c.service_cidr, c.load_balancer_range}) {
+    if (settings::is_in_ranges(c.ingress_address, used))
+      return Error(Code::kBadRequest, "--ingress-address is in " + used +
+                                          ", which Pods, Services or load balancers use");
+  }
+  if (!c.address.empty() && c.ingress_address == c.address)
+    return Error(Code::kBadRequest,
+                 "--ingress-address belongs to this machine; choose an unused one");
   std::string why =
       settings::check_load_balancer_range(c.load_balancer_range, c.pod_cidr + "," + c.service_cidr);
   return unless(!why.empty(), "--load-balancer-range " + why);

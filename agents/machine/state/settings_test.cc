@@ -57,6 +57,13 @@ TEST(Settings, RegistriesCannotEscapeFromTheirFiles) {
     EXPECT_NE(error_of({"--registry-ca", ca}), "") << ca;
 }
 
+TEST(Settings, TheIngressAddressIsOneIpv4Address) {
+  for (const char* good : {"10.0.0.101", "off"})
+    EXPECT_EQ(error_of({"--ingress-address", good}), "") << good;
+  for (const char* bad : {"x", "10.0.0.1/24", "fd00::1", "127.0.0.2", "224.0.0.1", "10.0.0.1\n}"})
+    EXPECT_TRUE(error_of({"--ingress-address", bad}).starts_with("--ingress-address must")) << bad;
+}
+
 TEST(Settings, TheDashboardsUrlIsSafeInEveryMessage) {
   for (const char* url : {"https://k.example.com:8443/ui/", "http://10.0.0.1", "auto", "off"})
     EXPECT_EQ(error_of({"--dashboard-url", url}), "") << url;

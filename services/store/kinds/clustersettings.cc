@@ -6,6 +6,7 @@
 #include "bus/actors.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/range_list.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -98,6 +99,10 @@ class SettingsRules final : public KindBehaviour {
     check_form(spec, "dnsHosts", settings::parse_dns_host, errors);
     check_form(spec, "dnsForwards", settings::parse_dns_forward, errors);
     check_form(spec, "serviceNodePortRange", settings::parse_port_range, errors);
+    check_form(spec, "ingressAddress", settings::check_ingress_address, errors);
+    if (settings::is_in_ranges(text_in(spec, "ingressAddress"), text_in(spec, "loadBalancerRange")))
+      errors->invalid("spec.ingressAddress", spec.at("ingressAddress"),
+                      "must not be in spec.loadBalancerRange");
     check_form(spec, "loginScopes", settings::check_scopes, errors);
     check_form(spec, "loginSecretName", settings::check_secret_name, errors);
     check_form(spec, "acmeEmail", settings::check_email, errors);
@@ -123,6 +128,19 @@ class SettingsRules final : public KindBehaviour {
       errors->forbidden("spec", why);
   }
 
+  // Nodes take the visitors' address from this object, and would take it away from its owner.
+  Status approve(Context& ctx, const json::object* before,
+                 const json::object& object) const override {
+    std::string_view address = text_in(object_in(object, "spec"), "ingressAddress");
+    if (address.empty() || !before ||
+        address == text_in(object_in(*before, "spec"), "ingressAddress"))
+      return {};
+    std::string owner = owner_of(ctx, address);
+    if (owner.empty()) return {};
+    return forbidden(ctx.kind, object,
+                     "spec.ingressAddress belongs to " + owner + "; choose an unused one");
+  }
+
   void warn(const json::object* before, const json::object& object,
             std::vector<std::string>* warnings) const override {
     if (before == nullptr) return;
@@ -141,6 +159,27 @@ class SettingsRules final : public KindBehaviour {
   }
 
  private:
+  static std::string owner_of(const Context& ctx, std::string_view address) {
+    auto part = [](const Object& object, const char* name) {
+      return codec::part_to_value(object.kind(), object.bytes(), name);
+    };
+    for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
+      const json::value status = part(node, "status");
+      for (const json::value& one : array_in(status, "addresses")) {
+        if (text_in(one, "address") == address) return "node/" + std::string(node.name());
+      }
+    }
+    auto api = ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"});
+    const json::value subsets = api ? part(*api, "subsets") : json::value();
+    if (!subsets.is_array()) return "";
+    for (const json::value& subset : subsets.get_array()) {
+      for (const json::value& one : array_in(subset, "addresses")) {
+        if (text_in(one, "ip") == address) return "the API";
+      }
+    }
+    return "";
+  }
+
   static std::string contradiction_in(const json::object& spec) {
     for (const json::value& field : array_in(spec, "undecided")) {
       // Only each machine has the values that count.

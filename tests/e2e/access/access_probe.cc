@@ -38,8 +38,8 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
     {"ingress",
      {"follow services", "follow endpointslices", "follow ingresses", "follow ingressclasses",
       "follow gatewayclasses", "follow gateways", "follow httproutes", "follow referencegrants",
-      "follow namespaces", "follow leases", "events-after secrets", "heads secrets",
-      "create events", "patch events", "update events"}}};
+      "follow namespaces", "follow leases", "follow clustersettings", "events-after secrets",
+      "heads secrets", "create events", "patch events", "update events"}}};
 
 bool follows(const VerbInfo& verb) {
   return verb.permission == Permission::kRead || verb.permission == Permission::kFollow;

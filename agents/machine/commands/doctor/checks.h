@@ -28,6 +28,8 @@ std::vector<Check> check_objects(Session& session);
 Check check_answers(const Layout& layout, const ClusterConfig& config, Session* session);
 // Tries connections from this machine's Pods to other Pods, Services, DNS and the API.
 Check check_pod_network(Session& session, const ClusterConfig& config);
+// Asks the neighbours who holds --ingress-address. Needs root.
+Check check_ingress_address(const Layout& layout, const ClusterConfig& config);
 
 // Whether a signal or a debugger has stopped the process.
 bool is_stopped(pid_t pid);

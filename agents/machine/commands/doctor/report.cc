@@ -156,6 +156,8 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   Check stale{.subject = "volumes", .warnings = stale_copy_warnings(layout, config)};
   if (!stale.warnings.empty()) add_to_report(stale, &out);
   bool runs = lock_owner(layout.lock()) != 0;
+  if (runs && !config.ingress_address.empty())
+    add_to_report(check_ingress_address(layout, config), &out);
   if (silent && runs) add_to_report(check_answers(layout, config, nullptr), &out);
   if (silent || (!runs && !config.joined())) return out;
   auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);

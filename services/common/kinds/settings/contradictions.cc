@@ -112,4 +112,11 @@ std::string check_load_balancer_range(std::string_view range, std::string_view u
   return "";
 }
 
+bool is_in_ranges(std::string_view address, std::string_view ranges) {
+  auto parsed = ip::parse_address(address);
+  auto all = ip::parse_range_list(ranges);
+  return parsed && all &&
+         std::ranges::any_of(*all, [&](const ip::Range& one) { return one.contains(*parsed); });
+}
+
 }  // namespace kubus::settings

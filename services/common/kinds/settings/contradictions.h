@@ -21,4 +21,7 @@ std::string check_acme(const boost::json::object& spec, NameOfKey name);
 // used, as the end of a sentence that starts with its field; "" if it can.
 std::string check_load_balancer_range(std::string_view range, std::string_view used);
 
+// Whether one of the ranges, which are separated by commas, has the address.
+bool is_in_ranges(std::string_view address, std::string_view ranges);
+
 }  // namespace kubus::settings

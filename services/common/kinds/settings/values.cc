@@ -7,6 +7,7 @@
 
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/host/node/pod_options.h"
@@ -57,6 +58,16 @@ Status check_api_name(std::string_view text) {
   bool valid =
       ip::parse_address(text) || validation::check_dns1123_subdomain(to_lower(text)).empty();
   return valid ? Status() : must_be("one DNS name or IP address");
+}
+
+Status check_ingress_address(std::string_view text) {
+  static const std::vector<ip::Range> kSpecial =
+      *ip::parse_networks("0.0.0.0/8,127.0.0.0/8,169.254.0.0/16,224.0.0.0/3");
+  auto address = ip::parse_address(text);
+  bool valid = address && ip::canonical(text, ip::Family::kV4) == text &&
+               std::ranges::none_of(kSpecial, [&](const auto& r) { return r.contains(*address); });
+  return valid ? Status()
+               : must_be("one IPv4 address of the machines' network, such as 10.0.0.101");
 }
 
 // The limits are those of login::read_providers().

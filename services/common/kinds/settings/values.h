@@ -29,6 +29,7 @@ Result<PortRange> parse_port_range(std::string_view text);
 bool is_known_port(int64_t port);
 
 Status check_api_name(std::string_view text);
+Status check_ingress_address(std::string_view text);
 // "openid,email"
 Status check_scopes(std::string_view text);
 Status check_secret_name(std::string_view text);
