@@ -64,7 +64,7 @@ def production(w: World) -> list[Machine]:
     """Returns m1 to m6. The first three are the cluster, with the database on m2 and the note "saved" in the backups."""
     machines = [w.machine() for _ in range(6)]
     m1, m2, laptop = machines[0], machines[1], w.machine("laptop")
-    w.point("notes.example.com", "10.77.0.100")
+    w.point("notes.example.com", "10.77.0.101")
     with Page("guides/production", w.named) as page:
         check(page.through(3).count("follower") == 2, "the control plane lacks members")
         copy(m1, "ann.yaml", laptop)
