@@ -1,39 +1,32 @@
 #include "agents/machine/backups/retention.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-#include <set>
-
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/report.h"
-#include "schemas/lib/base/strings.h"
+#include "agents/machine/backups/retention_plan.h"
 #include "services/common/kinds/backups/restores.h"
 
 namespace kubus::machine {
 namespace {
 
-std::set<std::string> held_archives(const Object& system, int64_t now) {
-  if (now >= backups::restored_at(system, backups::kFilesRestoredAt) + kHoldAfterRestoreSeconds)
-    return {};
-  std::vector<std::string> names =
-      split(std::string(system.annotation(backups::kFilesRestoredFrom).value_or("")), '/');
-  return {names.begin(), names.end()};
+Result<PastRestores> read_past_restores(Session& session) {
+  auto system = session.get(backups::system_namespace());
+  if (!system) return system.error();
+  return PastRestores{
+      .objects_at = backups::restored_at(*system),
+      .files_at = backups::restored_at(*system, backups::kFilesRestoredAt),
+      .files_from = std::string(system->annotation(backups::kFilesRestoredFrom).value_or(""))};
 }
 
 // Reads the cluster's record only now, because a restore may have begun during the backup.
-Status spare_held_backups(const Retention& r, std::vector<std::string>* outdated) {
-  auto system = r.session.get(backups::system_namespace());
-  if (!system) return system.error();
-  int64_t now = r.session.host().ports().clock.wall_seconds(),
-          restored = backups::restored_at(*system);
-  const std::set<std::string> held = held_archives(*system, now);
-  std::erase_if(*outdated, [&](const std::string& name) {
-    if (!is_archive_name(name)) return false;
-    if (now < restored + kHoldAfterRestoreSeconds && name < backup_name(r.cluster, restored))
-      return true;
-    return held.contains(name);
-  });
-  return {};
+Result<RetentionFacts> read_retention_facts(const Retention& r) {
+  auto restores = read_past_restores(r.session);
+  if (!restores) return restores.error();
+  return RetentionFacts{.cluster = r.cluster,
+                        .saved = r.saved,
+                        .keep = r.keep,
+                        .damaged = r.ledger.damaged,
+                        .restores = *std::move(restores),
+                        .now = r.session.host().ports().clock.wall_seconds()};
 }
 
 Status delete_at_destination(const Retention& r, const std::vector<std::string>& names) {
@@ -44,83 +37,46 @@ Status delete_at_destination(const Retention& r, const std::vector<std::string>&
   return {};
 }
 
-// A damaged backup counts as an incomplete one, and only a complete one displaces a complete one.
-std::vector<std::string> outdated_with_volumes(const Retention& r, BackupManifests manifests) {
-  for (auto& [archive, manifest] : manifests) {
-    for (SavedClaim& claim : manifest.claims) {
-      if (r.ledger.damaged.contains(archive) || r.ledger.damaged.contains(claim.repository))
-        claim = {.ns = claim.ns, .name = claim.name, .error = "damaged"};
-    }
-  }
-  std::vector<std::string> out = outdated_volume_backups(manifests, r.saved, r.keep);
-  if (!manifests.at(r.saved).complete())
-    std::erase_if(out,
-                  [&](const std::string& archive) { return manifests.at(archive).complete(); });
-  return out;
-}
-
 }  // namespace
 
 Status hold_backup(Session& session, const std::string& archive) {
-  constexpr size_t kMaxHeld = 20;  // else a nightly restore of the newest backup would keep all
-  auto system = session.get(backups::system_namespace());
-  if (!system) return system.error();
-  int64_t now = session.host().ports().clock.wall_seconds();
-  std::set<std::string> held = held_archives(*system, now);
-  if (held.size() >= kMaxHeld) held.erase(held.begin());
-  held.insert(archive);
+  auto past = read_past_restores(session);
+  if (!past) return past.error();
+  PastRestores now =
+      with_restored_files(*past, archive, session.host().ports().clock.wall_seconds());
   return annotate_system(session.layout(),
-                         {{backups::kFilesRestoredFrom, fmt::to_string(fmt::join(held, "/"))},
-                          {backups::kFilesRestoredAt, codec::format_time(now)}});
+                         {{backups::kFilesRestoredFrom, now.files_from},
+                          {backups::kFilesRestoredAt, codec::format_time(now.files_at)}});
 }
 
 Status delete_old_archives(const Retention& r, const std::vector<std::string>& files,
                            bool counts_them) {
-  BackupFiles sorted = sort_backup_files(files, r.saved);
-  std::vector<std::string> sound;
-  std::ranges::copy_if(sorted.others, std::back_inserter(sound),
-                       [&](const std::string& name) { return !r.ledger.damaged.contains(name); });
-  std::vector<std::string> outdated = outdated_backups(sound, r.saved, counts_them ? r.keep : 0);
-  std::ranges::copy(sorted.stray_manifests, std::back_inserter(outdated));
-  if (Status s = spare_held_backups(r, &outdated); !s) return s;
-  return delete_at_destination(r, outdated);
+  auto facts = read_retention_facts(r);
+  if (!facts) return facts.error();
+  if (!counts_them) facts->keep = 0;
+  return delete_at_destination(r, plan_archives(*facts, files));
 }
 
 // The archives go first, so none remains without its files.
-Status delete_old_volumes(const Retention& r, BackupManifests manifests, const BackupKeys& keys,
-                          Repositories& repositories) {
-  std::vector<std::string> outdated = outdated_with_volumes(r, manifests);
-  if (Status s = spare_held_backups(r, &outdated); !s || outdated.empty()) return s;
-  std::set<std::string> affected;
-  for (const std::string& archive : outdated) {
+Status delete_old_volumes(const Retention& r, const BackupManifests& manifests,
+                          const BackupKeys& keys, Repositories& repositories) {
+  auto facts = read_retention_facts(r);
+  if (!facts) return facts.error();
+  const VolumePlan plan = plan_volumes(*facts, manifests, repositories.all());
+  for (const std::string& archive : plan.archives) {
     if (Status s = delete_at_destination(r, {archive, manifest_name(archive)}); !s) return s;
-    for (const SavedClaim& claim : manifests.at(archive).claims) affected.insert(claim.repository);
-    manifests.erase(archive);
-  }
-  struct Needed {
-    std::vector<std::string> tags;
-    const BackupKey* key = nullptr;
-  };
-  std::map<std::string, Needed> needed;  // by repository
-  for (const auto& [archive, manifest] : manifests) {
-    for (const SavedClaim& claim : manifest.claims) {
-      if (claim.snapshot.empty()) continue;
-      needed[claim.repository].tags.push_back(archive);
-      needed[claim.repository].key = find_backup_key(keys, manifest.key_id);
-    }
   }
   Status first;
-  for (const std::string& repository : repositories.all()) {
-    auto need = needed.find(repository);
-    Status s;
-    if (need == needed.end()) {
-      s = repositories.remove(repository);
-    } else if (affected.contains(repository) && need->second.key != nullptr &&
-               !r.ledger.damaged.contains(repository)) {
-      s = repositories.keep_only(repository, *need->second.key, need->second.tags);
-    }
+  auto note = [&](const std::string& repository, const Status& s) {
     if (!s && first) first = Error(s.error().code, repository + ": " + s.error().message);
-    if (r.session.interrupted()) break;
+  };
+  for (const std::string& repository : plan.unused) {
+    if (!r.session.interrupted()) note(repository, repositories.remove(repository));
+  }
+  for (const auto& [repository, pruning] : plan.pruning) {
+    const BackupKey* key = find_backup_key(keys, pruning.key_id);
+    if (key != nullptr && !r.session.interrupted())
+      note(repository, repositories.keep_only(repository, *key, pruning.tags));
   }
   return first;
 }

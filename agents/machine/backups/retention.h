@@ -1,4 +1,4 @@
-// Deletes the old backups that --keep no longer needs.
+// Deletes the old backups that retention_plan.h chooses.
 #pragma once
 
 #include <cstdint>
@@ -9,12 +9,8 @@
 
 namespace kubus::machine {
 
-// A restore is often tried with one backup after another, and the files follow the objects. The
-// backups that a restored cluster saves meanwhile must not displace the ones that it needs.
-inline constexpr int64_t kHoldAfterRestoreSeconds = int64_t{7} * 24 * 3600;
-
-// Keeps every schedule from deleting this archive for that time, because files are restored from
-// it.
+// Keeps every schedule from deleting this archive for kHoldAfterRestoreSeconds, because files are
+// restored from it.
 Status hold_backup(Session& session, const std::string& archive);
 
 struct Retention {
@@ -30,7 +26,7 @@ struct Retention {
 Status delete_old_archives(const Retention& retention, const std::vector<std::string>& files,
                            bool counts_them);
 // `manifests`: of all this cluster's backups with volumes, also of the new one.
-Status delete_old_volumes(const Retention& retention, BackupManifests manifests,
+Status delete_old_volumes(const Retention& retention, const BackupManifests& manifests,
                           const BackupKeys& keys, Repositories& repositories);
 
 }  // namespace kubus::machine
