@@ -58,6 +58,7 @@ TEST(Backups, AreDueAfterTheIntervalAndSoonAfterAFailure) {
   BackupSchedule hourly{"/mnt", 1h, 0};
   EXPECT_EQ(time_to_backup(hourly, {9000, 9000}, 9600), 50min);
   EXPECT_EQ(time_to_backup(hourly, {0, 9000, "away"}, 9060), 4min);
+  EXPECT_EQ(time_to_backup(hourly, {9000, 9000, "unchecked"}, 9600), 50min);
   EXPECT_EQ(time_to_backup(hourly, {}, 9000), 0s);
   EXPECT_EQ(time_to_backup(hourly, {9000, 9000}, 10), 0s);
 }

@@ -76,11 +76,19 @@ Result<std::map<std::string, int64_t>> BackupDestination::files() const {
   return out;
 }
 
+Error BackupDestination::undelivered(const std::string& name) const {
+  return {Code::kUnavailable, path(name) + " is listed, but can't be downloaded"};
+}
+
 Result<std::string> BackupDestination::download(const std::string& name) const {
   auto copied = run({"copyto", path(name), scratch(name)});
   // On an object store, copying a missing file succeeds.
   if (copied && exists(scratch(name))) return scratch(name);
   if (!copied && copied.error().code != Code::kNotFound) return copied.error();
+  // An object store that refuses a download can look the same.
+  auto listed = files();
+  if (!listed) return listed.error();
+  if (listed->contains(name)) return undelivered(name);
   return Error(Code::kNotFound, path(name) + " doesn't exist");
 }
 

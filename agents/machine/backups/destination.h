@@ -30,8 +30,10 @@ class BackupDestination {
                                        bool private_files = false) const;
   // Returns the sizes of the files in the root by their names; none if it doesn't exist.
   Result<std::map<std::string, int64_t>> files() const;
-  // Copies a file to scratch(name), and returns that path.
+  // Copies a file to scratch(name), and returns that path. kNotFound: the root doesn't list it.
   Result<std::string> download(const std::string& name) const;
+  // Returns the error for a file that rclone has skipped, although it exists.
+  Error undelivered(const std::string& name) const;
   // Where restic keeps its cache.
   const std::string& cache() const { return cache_; }
 

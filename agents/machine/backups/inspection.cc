@@ -39,6 +39,20 @@ void Inspection::note_damage(const std::string& path, std::string sentence) {
   if (ledger_.damaged.emplace(path, sentence).second) found_.push_back(std::move(sentence));
 }
 
+Status Inspection::note_unchecked(const std::string& path, const Error& why) {
+  if (why.code == Code::kTimeout) return why;
+  unchecked_.emplace(path, why.message);
+  return {};
+}
+
+std::string Inspection::unchecked() const {
+  if (unchecked_.empty()) return "";
+  const auto& [path, reason] = *unchecked_.begin();
+  std::string parts = path;
+  if (unchecked_.size() > 1) parts += fmt::format(" and {} more", unchecked_.size() - 1);
+  return fmt::format("{} couldn't be checked, so no old backup was deleted: {}", parts, reason);
+}
+
 std::string Inspection::problem() const {
   if (!lost_all_) return fmt::to_string(fmt::join(found_, "; "));
   return fmt::format(
@@ -69,13 +83,19 @@ Status Inspection::check_archives(const std::map<std::string, int64_t>& files) {
                                     files.at(name)));
     if (ledger_.damaged.contains(name) || std::ranges::count(shares_, share_of_archive(name)) == 0)
       continue;
-    auto copy = destination_.download(name);
-    if (!copy) return copy.error();
-    Status sound = read_whole_archive(*copy);
-    std::remove(copy->c_str());
-    if (!sound && sound.error().code != Code::kInvalid) return sound;
-    if (!sound) note_damage(name, fmt::format("{} is damaged: {}", name, sound.error().message));
+    if (Status s = read_archive(name); !s) return s;
   }
+  return {};
+}
+
+Status Inspection::read_archive(const std::string& name) {
+  auto copy = destination_.download(name);
+  if (!copy) return note_unchecked(name, copy.error());
+  Status sound = read_whole_archive(*copy);
+  std::remove(copy->c_str());
+  if (sound) return {};
+  if (sound.error().code != Code::kInvalid) return note_unchecked(name, sound.error());
+  note_damage(name, fmt::format("{} is damaged: {}", name, sound.error().message));
   return {};
 }
 
@@ -87,10 +107,17 @@ Result<BackupManifests> Inspection::read_manifests(const std::vector<std::string
   for (const std::string& archive : archives) names += manifest_name(archive) + "\n";
   if (Status s = write_file(list, names); !s) return s.error();
   auto copied = destination_.run({"copy", "--files-from-raw=" + list, destination_.root(), folder});
-  if (!copied) return copied.error();
   for (const std::string& archive : archives) {
     std::string name = manifest_name(archive);
-    auto manifest = parse_manifest(read_or_empty(folder + "/" + name));
+    // A copy that has failed may have left a part of any file.
+    Result<std::string> text = destination_.undelivered(name);
+    if (!copied) text = copied.error();
+    if (copied && exists(folder + "/" + name)) text = read_file(folder + "/" + name);
+    if (!text) {
+      if (Status s = note_unchecked(name, text.error()); !s) return s.error();
+      continue;
+    }
+    auto manifest = parse_manifest(*text);
     if (manifest)
       out.emplace(archive, *std::move(manifest));
     else
@@ -120,8 +147,8 @@ Status Inspection::check_repository(const Repositories& repositories, const Save
   for (const std::string& reading : readings) {
     Status s = repositories.check(claim.repository, key, reading);
     if (s) continue;
-    if (s.error().code == Code::kInvalid)
-      note_damage(claim.repository, damage_of_claim(claim, s.error()));
+    if (s.error().code != Code::kInvalid) return note_unchecked(claim.repository, s.error());
+    note_damage(claim.repository, damage_of_claim(claim, s.error()));
     return s;
   }
   return {};

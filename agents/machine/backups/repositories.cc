@@ -103,19 +103,25 @@ Status Repositories::check_listed(const SavedClaim& claim) const {
   return Error(Code::kInvalid, "the snapshot " + claim.snapshot + " is missing");
 }
 
-// restic has one exit code for damage and for a destination that fails. So it is damage only if
-// the destination answers, and the check fails again.
+// It is damage only if the check fails twice, and the destination delivers the files in question.
 Status Repositories::check(const std::string& repository, const BackupKey& key,
                            const std::string& reading) const {
   // Without a lock it also works on a destination that is full or read-only.
   std::vector<std::string> words{"check", "--no-lock", "--quiet"};
   if (!reading.empty()) words.push_back(reading);
   for (bool first = true;; first = false) {
-    auto checked = run_restic(repository, key, words);
-    if (checked || checked.error().code != Code::kInternal)
-      return checked ? Status() : checked.error();
-    if (auto answers = destination_.files(); !answers) return answers.error();
-    if (!first) return Error(Code::kInvalid, checked.error().message);
+    FailedCheck failure;
+    auto checked = run_restic(repository, key, words, &failure);
+    if (checked) return {};
+    if (checked.error().code != Code::kInternal) return checked.error();
+    std::vector<std::string> download{"hashsum", "sha256", "--download",
+                                      destination_.path(repository)};
+    std::ranges::move(failure.filters(), std::back_inserter(download));
+    auto sums = destination_.run(std::move(download));
+    if (!sums) return sums.error();
+    if (first) continue;
+    if (failure.shows_damage(*sums)) return Error(Code::kInvalid, checked.error().message);
+    return Error(Code::kUnavailable, checked.error().message);
   }
 }
 
@@ -127,7 +133,8 @@ Result<uint64_t> Repositories::restored_bytes(const SavedClaim& claim, const Bac
 }
 
 Result<std::string> Repositories::run_restic(const std::string& repository, const BackupKey& key,
-                                             std::vector<std::string> words) const {
+                                             std::vector<std::string> words,
+                                             FailedCheck* failure) const {
   std::string program = find_program("restic");
   if (program.empty()) {
     return Error(Code::kUnavailable,
@@ -145,10 +152,14 @@ Result<std::string> Repositories::run_restic(const std::string& repository, cons
       path != nullptr ? path : "/usr/bin:/bin");
   backups::ResticOutput output;
   std::string last;
-  auto on_line = [&](std::string_view line) { output.add(last = line); };
+  auto on_line = [&](std::string_view line) {
+    output.add(last = line);
+    if (failure != nullptr) failure->add(line);
+  };
   auto code = run_helper(
       session_, {.argv = std::move(words), .variables = std::move(variables), .on_line = on_line},
       false);
+  if (code && failure != nullptr) failure->set_exit_code(*code);
   Status result = code ? output.result(*code) : code.error();
   if (!result) return result.error();
   return output.snapshot().empty() ? last : output.snapshot();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "agents/machine/backups/destination.h"
+#include "agents/machine/backups/failed_check.h"
 #include "agents/machine/backups/keys.h"
 #include "agents/machine/backups/manifest.h"
 #include "agents/machine/session/session.h"
@@ -59,8 +60,10 @@ class Repositories {
   Repositories(Session& session, const BackupDestination& destination)
       : session_(session), destination_(destination) {}
   // kInternal: restic has failed. Returns the snapshot that it has saved, or else its last line.
+  // `failure` gets its output and exit code.
   Result<std::string> run_restic(const std::string& repository, const BackupKey& key,
-                                 std::vector<std::string> words) const;
+                                 std::vector<std::string> words,
+                                 FailedCheck* failure = nullptr) const;
 
   Session& session_;
   const BackupDestination& destination_;

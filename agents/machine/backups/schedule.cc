@@ -83,7 +83,9 @@ std::chrono::seconds time_to_backup(const BackupSchedule& schedule, const LastBa
   if (now < last.tried_at) return {};  // the clock was set back
   seconds failing = seconds(last.tried_at - last.saved_at) - schedule.every;
   seconds retry = schedule.volumes ? std::max(kRetry, failing) : kRetry;
-  seconds pause = last.error.empty() ? schedule.every : std::min(schedule.every, retry);
+  // Retries of a backup that is only unchecked would later displace the older backups.
+  bool was_saved = last.error.empty() || last.saved_at == last.tried_at;
+  seconds pause = was_saved ? schedule.every : std::min(schedule.every, retry);
   return std::max(seconds(0), pause - seconds(now - last.tried_at));
 }
 

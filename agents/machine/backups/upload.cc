@@ -41,9 +41,9 @@ Result<std::string> unique_cluster_name(Session& session, bool volumes) {
 // The steps of one backup:
 //  1. Check the earlier backups, so that a damaged repository gets no further snapshot.
 //  2. Copy the archive under a temporary name, and save the claims.
-//  3. Check the repositories. A claim whose repository doesn't pass has failed.
+//  3. Check the repositories. A claim whose repository is damaged has failed.
 //  4. Write the manifest, and give the archive its name.
-//  5. Delete old backups, unless this one has found damage.
+//  5. Delete old backups, unless this one has found damage or couldn't check something.
 class Upload {
  public:
   Upload(Session& session, const BackupDestination& destination, std::string cluster,
@@ -66,8 +66,9 @@ class Upload {
     auto failures = what_.volumes ? save_with_volumes() : save_objects();
     if (failures) update_ledger();
     // Only a backup with volumes repairs a repository.
+    const std::string unchecked = inspection_.unchecked();
     bool repairs =
-        failures && (what_.volumes || std::ranges::all_of(ledger_.damaged, [](const auto& damage) {
+        failures && unchecked.empty() && (what_.volumes || std::ranges::all_of(ledger_.damaged, [](const auto& damage) {
                        return is_archive_name(damage.first);
                      }));
     if (repairs || !inspection_.problem().empty()) ledger_.problem = inspection_.problem();
@@ -77,7 +78,7 @@ class Upload {
     if (what_.volumes || !ledger_.problem.empty())
       warn_unless(update_record(), "the record of verified backups is out of date");
     if (!failures) return failures.error();
-    return Uploaded{destination_.path(name_), *failures, ledger_.problem};
+    return Uploaded{destination_.path(name_), *failures, ledger_.problem, unchecked};
   }
 
  private:
@@ -100,7 +101,7 @@ class Upload {
   Result<std::string> save_objects() {
     if (auto revision = start_archive(); !revision) return revision.error();
     if (Status s = finish_archive(); !s) return s.error();
-    if (!inspection_.has_found_damage())
+    if (inspection_.has_passed())
       warn_unless(delete_old_archives(retention(), earlier_, true), kOldRemain);
     return std::string();
   }
@@ -133,10 +134,13 @@ class Upload {
     if (s) s = finish_archive();
     if (!s) return s.error();
     checked_ = {manifest->claims, keys->front()};
+    std::erase_if(checked_.claims, [&](const SavedClaim& claim) {
+      return inspection_.is_unchecked(claim.repository);
+    });
     // Without its manifest, nobody knows which snapshots a backup needs.
     bool knows_all = manifests->size() == archives.size();
     (*manifests)[name_] = *manifest;
-    if (!inspection_.has_found_damage()) {
+    if (inspection_.has_passed()) {
       s = delete_old_archives(retention(), earlier_, false);
       if (s && !knows_all) s = Error(Code::kInvalid, "delete those whose manifest is damaged");
       warn_unless(s ? delete_old_volumes(retention(), *manifests, *keys, *repositories) : s,
@@ -165,10 +169,10 @@ class Upload {
   void update_ledger() {
     auto files = destination_.files();
     if (inspection_.has_lost_all() || !files) return;
-    day_in_ledger() = read_until_day_;
+    if (inspection_.unchecked().empty()) day_in_ledger() = read_until_day_;
     std::erase_if(ledger_.damaged, [&](const auto& damage) {
       if (is_archive_name(damage.first)) return !files->contains(damage.first);
-      return what_.volumes && !inspection_.has_found_damage() &&
+      return what_.volumes && inspection_.has_passed() &&
              std::ranges::count(known_repositories_, damage.first) == 0;
     });
     std::erase_if(*files,
@@ -236,6 +240,12 @@ class Upload {
 };
 
 }  // namespace
+
+std::string Uploaded::shortcomings() const {
+  if (unchecked.empty()) return failures;
+  if (failures.empty()) return fmt::format("{} was saved, but {}", path, unchecked);
+  return failures + "; " + unchecked;
+}
 
 Status await_turn(Session& session, FileLock& lock) {
   constexpr std::chrono::milliseconds kPoll{100};

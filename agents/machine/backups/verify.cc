@@ -21,6 +21,10 @@
 namespace kubus::machine {
 namespace {
 
+bool could_not_read(const Error& error) {
+  return error.code == Code::kUnavailable || error.code == Code::kTimeout;
+}
+
 class Verification {
  public:
   Verification(Session& session, const VerifyOptions& options, BackupLedger* ledger)
@@ -116,7 +120,11 @@ class Verification {
       }
       Status s = repositories->check_listed(claim);
       if (s) s = repositories->check(claim.repository, key, "--read-data");
-      if (!s && s.error().code != Code::kInvalid) return s;
+      if (!s && s.error().code != Code::kInvalid) {
+        if (failures.empty())
+          return Error(Code::kUnavailable, claim.title() + ": " + s.error().message);
+        return Error(Code::kInvalid, fmt::to_string(fmt::join(failures, "; ")));
+      }
       options_.progress(
           claim.title() + (s ? ": all files are readable" : ": FAILED: " + s.error().message), "");
       if (s)
@@ -179,8 +187,11 @@ Result<std::string> verify_backup(const Layout& layout, const VerifyOptions& opt
     if (Status s = record_verified(layout, *backup, verification.checked(), ledger, is_gone); !s)
       std::fprintf(stderr, "Warning: the result wasn't recorded: %s\n", s.error().message.c_str());
   }
-  if (!result) result.error().message.insert(0, name + " can't be restored: ");
-  if (is_own && !session->interrupted() &&
+  const bool is_unchecked = !result && could_not_read(result.error());
+  if (!result)
+    result.error().message.insert(
+        0, name + (is_unchecked ? " couldn't be checked: " : " can't be restored: "));
+  if (is_own && !session->interrupted() && !is_unchecked &&
       (result || ledger.files.contains(name) || ledger.damaged.size() > known_damage)) {
     ledger.problem = result ? "" : result.error().message;
     // The user has looked at the destination, and accepts what it has now.

@@ -116,13 +116,15 @@ Status save_at_destination(Session& session, const OptionValues& options) {
   auto saved = upload_backup(session, schedule, print_claim);
   if (schedule.volumes && !session.interrupted())
     warn_about_report(
-        report_single_backup(layout, saved ? saved->failures : saved.error().message));
+        report_single_backup(layout, saved ? saved->shortcomings() : saved.error().message));
   if (!saved) return saved.error();
   if (!saved->problem.empty())
     std::fprintf(stderr, "Warning: %s\n", printable(saved->problem).c_str());
-  if (!saved->failures.empty()) {
-    return Error(Code::kInternal, saved->path + " lacks the files of the claims that have FAILED" +
-                                      (options.given("every") ? "; the schedule wasn't set" : ""));
+  if (std::string error = saved->shortcomings(); !error.empty()) {
+    if (!saved->failures.empty())
+      error = saved->path + " lacks the files of the claims that have FAILED";
+    if (options.given("every")) error += "; the schedule wasn't set";
+    return Error(Code::kInternal, error);
   }
   std::printf("saved %s\n", saved->path.c_str());
   LastBackup last{now, now, "", clock.wall_seconds() - now};

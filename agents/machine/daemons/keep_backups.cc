@@ -23,14 +23,15 @@ LastBackup attempt(Session& session, const BackupSchedule& schedule, const LastB
     std::fprintf(stderr, "%s %s\n", codec::format_time(now).c_str(), printable(line).c_str());
   };
   auto saved = upload_backup(session, schedule, log);
-  std::string error = saved ? saved->failures : saved.error().message;
+  std::string error = saved ? saved->shortcomings() : saved.error().message;
   if (auto lines = saved ? omissions_of_backup(session, schedule.volumes) : saved.error()) {
     for (const std::string& line : *lines) log(line);
   }
   if (saved && !saved->problem.empty()) log("problem: " + saved->problem);
-  if (saved) log((error.empty() ? "saved " : "saved without some claims: ") + saved->path);
-  if (error.empty()) return {now, now, "", session.host().ports().clock.wall_seconds() - now};
-  log("failed: " + error);
+  bool complete = saved && saved->failures.empty();
+  if (saved) log((complete ? "saved " : "saved without some claims: ") + saved->path);
+  if (!error.empty()) log("failed: " + error);
+  if (complete) return {now, now, error, session.host().ports().clock.wall_seconds() - now};
   return {last.saved_at, now, error, last.seconds};
 }
 
