@@ -36,7 +36,8 @@ bool FailedCheck::shows_damage(const std::vector<std::string>& sums) const {
   if (unloaded_.empty()) return !is_disturbed_;
   auto is_sound = [&](const std::string& start) {
     return std::ranges::any_of(sums, [&](std::string_view line) {
-      std::string_view sum = take_until(&line, ' '), name = line.substr(line.find_last_of("/ ") + 1);
+      std::string_view sum = take_until(&line, ' '),
+                       name = line.substr(line.find_last_of("/ ") + 1);
       return name.starts_with(start) && (name == sum || name == "config");
     });
   };

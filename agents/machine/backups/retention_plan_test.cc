@@ -15,7 +15,8 @@ class RetentionPlan : public testing::Test {
 
   static std::string at(int64_t time) { return backup_name("c-1", time); }
   static BackupManifest in(const std::string& repository) {
-    return {"key", {{.ns = "shop", .name = "db", .repository = repository, .snapshot = "12345678"}}};
+    return {"key",
+            {{.ns = "shop", .name = "db", .repository = repository, .snapshot = "12345678"}}};
   }
   void restore_from(int64_t time) {
     facts_.restores = with_restored_files(facts_.restores, at(time), facts_.now);

@@ -34,7 +34,7 @@ Status write_backup_schedule(const Layout& layout, const std::optional<BackupSch
 // Times are Unix seconds.
 struct LastBackup {
   int64_t saved_at = 0, tried_at = 0;
-  std::string error = {};  // of the last attempt, which may be saved but unchecked
+  std::string error = {};  // of the last attempt
   int64_t seconds = 0;     // that the last success took
 
   friend bool operator==(const LastBackup&, const LastBackup&) = default;

@@ -67,10 +67,10 @@ class Upload {
     if (failures) update_ledger();
     // Only a backup with volumes repairs a repository.
     const std::string unchecked = inspection_.unchecked();
-    bool repairs =
-        failures && unchecked.empty() && (what_.volumes || std::ranges::all_of(ledger_.damaged, [](const auto& damage) {
-                       return is_archive_name(damage.first);
-                     }));
+    bool repairs = failures && unchecked.empty() &&
+                   (what_.volumes || std::ranges::all_of(ledger_.damaged, [](const auto& damage) {
+                      return is_archive_name(damage.first);
+                    }));
     if (repairs || !inspection_.problem().empty()) ledger_.problem = inspection_.problem();
     warn_unless(write_ledger(session_.layout(), what_.destination, ledger_),
                 "the ledger wasn't written");

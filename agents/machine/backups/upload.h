@@ -12,8 +12,8 @@ namespace kubus::machine {
 
 struct Uploaded {
   std::string path;
-  std::string failures = {};  // the claims whose files it lacks, and why; "": none
-  std::string problem = {};   // with the earlier backups at the destination; "": none
+  std::string failures = {};   // the claims whose files it lacks, and why; "": none
+  std::string problem = {};    // with the earlier backups at the destination; "": none
   std::string unchecked = {};  // what couldn't be read there, and why; "": nothing
 
   // Returns why the backup is no full success; "": it is one.
