@@ -217,6 +217,25 @@ eventually 20 1 field alive status.containerStatuses.0.restartCount
 expect "Liveness probe failed" events alive
 expect "failed liveness probe, will be restarted" events alive
 
+# Probes that hang: with further steps, in a pipeline, after replacing their program, and in a child of a command that has ended.
+declare -A hanging=([steps]='sleep 777; sleep 777; true' [pipe]='sleep 777 | grep PONG' [replaced]='exec sh -c "sleep 777; :"' [orphan]='sleep 777 &')
+for name in "${!hanging[@]}"; do
+  kubus apply -f - >/dev/null <<YAML
+apiVersion: v1
+kind: Pod
+metadata: {name: $name}
+spec:
+  terminationGracePeriodSeconds: 0
+  containers:
+  - name: c
+    image: kubus.local/web:1
+    command: [sleep, "10007"]
+    lifecycle: {postStart: {exec: {command: [sh, -c, "sleep 999 >/dev/null 2>&1 &"]}}}
+    startupProbe:
+      {exec: {command: [sh, -c, 'echo >>/tmp/tries; ${hanging[$name]}']}, initialDelaySeconds: 12, timeoutSeconds: 2, periodSeconds: 3, failureThreshold: 999}
+YAML
+done
+
 say "hooks run after the start and before the end"
 eventually 20 True field hooks status.containerStatuses.0.ready
 kubus delete pod hooks >/dev/null
@@ -265,6 +284,19 @@ logs=$KUBUS_STATE/kubelet/pods/$(field chatty metadata.uid)/logs/c
 eventually 15 "0.log." ls "$logs"
 # The container may still be writing: the new log gets the rest of its 15 MiB.
 eventually 15 0.log find "$logs" -name 0.log -size -7M
+
+say "probes that time out leave no process, and the daemon of a hook stays"
+# The files are read from outside, because a user's command would make it uncertain which processes are a probe's.
+tries() { for pid in $(processes "sleep 10007"); do find "/proc/$pid/root/tmp/tries" -size +3c; done | wc -l; }
+eventually 60 4 tries
+for name in "${!hanging[@]}"; do
+  kubus exec "$name" -- ps -o stat,args >"$work/processes"
+  # Only a container's first process can collect an orphan, and this one doesn't.
+  [[ $name != orphan ]] || sed -i /^Z/d "$work/processes"
+  (($(grep -c 'sleep 777$\|^Z' "$work/processes") <= 2)) || { say "FAILED: $name has $(<"$work/processes")"; exit 1; }
+  equal 1 grep -c '^S.*sleep 999$' "$work/processes"
+done
+kubus delete pod "${!hanging[@]}" >/dev/null
 
 say "a kubelet without a control plane adopts containers and restarts crashed ones"
 eventually 20 True field alone status.containerStatuses.0.ready

@@ -15,6 +15,7 @@
 #include "cri.grpc.pb.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lifetime.h"
+#include "services/common/host/image/containerd_errors.h"
 #include "services/common/host/system/cgroups.h"
 
 namespace kubus::kubelet {
@@ -26,6 +27,7 @@ using std::chrono::seconds;
 constexpr seconds kQuick{10}, kUsual{120}, kSandbox{240}, kPull{900};
 constexpr const char* kSlice = "kubus.slice";
 constexpr const char* kInSlice = "io.kubus.slice";  // an annotation of sandboxes in that slice
+constexpr const char* kDownloadMissing[] = {"from content store: content digest"};
 
 template <class Items>
 auto all(const Items& items) {
@@ -78,12 +80,15 @@ class CriRuntime final : public Runtime {
  public:
   using StreamResult = Done<std::unique_ptr<stream::Stream>>;
 
-  CriRuntime(boost::asio::io_context& loop, const std::string& endpoint, Post post)
+  CriRuntime(boost::asio::io_context& loop, const std::string& endpoint, Post post,
+             const std::optional<LayerOptions>& layers)
       : loop_(loop),
         channel_(connect(endpoint)),
         runtime_(pb::RuntimeService::NewStub(channel_)),
         images_(pb::ImageService::NewStub(channel_)),
-        calls_(std::move(post)) {}
+        calls_(std::move(post)) {
+    if (layers) layers_.emplace(channel_, *layers);
+  }
 
   void version(Done<RuntimeVersion> done) override {
     unary(&RuntimeStub::PrepareAsyncVersion, pb::VersionRequest(), kQuick, "version",
@@ -106,8 +111,21 @@ class CriRuntime final : public Runtime {
 
   // ---- sandboxes ----
 
-  // The runtime's configuration is read each time: it may have restarted with another.
+  // The runtime may unpack the sandbox's image only now, so there is a second sync afterwards.
   void run_sandbox(const SandboxConfig& config, Done<std::string> done) override {
+    auto started = [this, done](const Result<std::string>& id) {
+      if (!id || !layers_) return done(id);
+      layers_->sync(*id, [done, id] { done(id); });
+    };
+    if (has_synced_sandbox_image_) return start_sandbox(config, started);
+    after_sync("", done, [this, config, started] {
+      has_synced_sandbox_image_ = true;
+      start_sandbox(config, started);
+    });
+  }
+
+  // The runtime's configuration is read each time: it may have restarted with another.
+  void start_sandbox(const SandboxConfig& config, Done<std::string> done) {
     pb::StatusRequest request;
     request.set_verbose(true);
     auto known = [this, config, done = std::move(done)](const Result<bool>& systemd) {
@@ -174,8 +192,7 @@ class CriRuntime final : public Runtime {
       drop_unenforceable(resources);
       fill_sandbox(sandbox, status->annotations.contains(kInSlice),
                    request.mutable_sandbox_config());
-      unary(&RuntimeStub::PrepareAsyncCreateContainer, request, kUsual, "create container", done,
-            [](const pb::CreateContainerResponse& r) { return r.container_id(); });
+      after_recovery(done, [this, request, done] { create(request, done); });
     };
     if (config.security.sharing.root_id == 0) return sandbox_status(sandbox_id, std::move(known));
     // An older runtime may have taken over the sandbox, and would ignore the user namespace.
@@ -188,8 +205,10 @@ class CriRuntime final : public Runtime {
   }
 
   void start_container(const std::string& id, Done<void> done) override {
-    nothing(&RuntimeStub::PrepareAsyncStartContainer, named<pb::StartContainerRequest>(id), kUsual,
-            "start container", std::move(done));
+    after_sync(id, done, [this, id, done] {
+      nothing(&RuntimeStub::PrepareAsyncStartContainer, named<pb::StartContainerRequest>(id),
+              kUsual, "start container", done);
+    });
   }
 
   void stop_container(const std::string& id, const std::string& signal, int64_t grace,
@@ -245,23 +264,18 @@ class CriRuntime final : public Runtime {
 
   void exec(const std::string& id, const std::vector<std::string>& command, int64_t timeout,
             Done<ExecResult> done) override {
-    auto request = named<pb::ExecSyncRequest>(id);
-    for (const std::string& word : command) request.add_cmd(word);
-    request.set_timeout(timeout);
-    unary(&RuntimeStub::PrepareAsyncExecSync, request, kUsual + seconds(timeout), "exec",
-          std::move(done), [](const pb::ExecSyncResponse& r) {
-            return ExecResult{r.stdout(), r.stderr(), r.exit_code()};
-          });
+    execute({.container = id, .command = command, .requested = commands_.note(id)}, timeout,
+            std::move(done));
   }
 
   void probe(const std::string& id, const std::vector<std::string>& command, int64_t timeout,
              Done<ExecResult> done) override {
-    // The runtime gets a second more, for kill_descendants().
-    exec(id, command, timeout + 1,
-         within_time({id, command, process_clock()}, seconds(timeout), std::move(done)));
+    execute({.container = id, .command = command, .requested = process_clock(), .is_probe = true},
+            timeout, std::move(done));
   }
 
   void open_exec(const std::string& id, const StreamOptions& o, StreamResult done) override {
+    commands_.note(id);
     auto request = named<pb::ExecRequest>(id);
     for (const std::string& word : o.command) request.add_cmd(word);
     request.set_tty(o.tty);
@@ -300,10 +314,13 @@ class CriRuntime final : public Runtime {
   void image_status(const std::string& image, Done<std::optional<Image>> done) override {
     pb::ImageStatusRequest request;
     request.mutable_image()->set_image(image);
-    unary(&ImageStub::PrepareAsyncImageStatus, request, kUsual, "image status", std::move(done),
-          [](const pb::ImageStatusResponse& r) {
-            return r.has_image() ? std::optional(cri::from(r.image())) : std::nullopt;
-          });
+    // Each use of an image begins here, also a pull and the copy of its files into a volume.
+    after_recovery(done, [this, request, done] {
+      unary(&ImageStub::PrepareAsyncImageStatus, request, kUsual, "image status", done,
+            [](const pb::ImageStatusResponse& r) {
+              return r.has_image() ? std::optional(cri::from(r.image())) : std::nullopt;
+            });
+    });
   }
 
   std::function<void()> pull_image(const std::string& image, const Credentials& c,
@@ -401,21 +418,61 @@ class CriRuntime final : public Runtime {
                      "stop container", std::move(done));
   }
 
+  // These two call `next`, or pass an error to `done`. See LayerKeeper.
+  template <class T>
+  void after_recovery(Done<T> done, std::function<void()> next) {
+    if (!layers_) return next();
+    layers_->recover([done, next](const Status& s) { s ? next() : done(s.error()); });
+  }
+
+  template <class T>
+  void after_sync(const std::string& id, Done<T> done, std::function<void()> next) {
+    if (!layers_) return next();
+    after_recovery(done, [this, id, next] { layers_->sync(id, next); });
+  }
+
+  // It can take as long as a pull, because the runtime unpacks the layers that it lacks. If it
+  // lacks their downloads too, the image is removed, so that the next attempt pulls it.
+  void create(const pb::CreateContainerRequest& request, Done<std::string> done) {
+    auto created = [this, image = request.config().image().image(), done](Result<std::string> id) {
+      if (id || !containerd_error::matches(id.error().message, kDownloadMissing))
+        return done(std::move(id));
+      remove_image(image, [done, id](const Status&) { done(id); });
+    };
+    unary(&RuntimeStub::PrepareAsyncCreateContainer, request, kPull, "create container",
+          Done<std::string>(std::move(created)),
+          [](const pb::CreateContainerResponse& r) { return r.container_id(); });
+  }
+
+  void execute(OverdueExec exec, int64_t timeout, Done<ExecResult> done) {
+    auto request = named<pb::ExecSyncRequest>(exec.container);
+    for (const std::string& word : exec.command) request.add_cmd(word);
+    if (timeout > 0) {
+      request.set_timeout(timeout + 1);  // a second for kill_overdue()
+      done = within_time(std::move(exec), seconds(timeout), std::move(done));
+    }
+    unary(&RuntimeStub::PrepareAsyncExecSync, request, kUsual + seconds(timeout), "exec",
+          std::move(done), [](const pb::ExecSyncResponse& r) {
+            return ExecResult{r.stdout(), r.stderr(), r.exit_code()};
+          });
+  }
+
   // Returns the callback for the runtime's answer. Once the time is over, no result counts.
   Done<ExecResult> within_time(OverdueExec exec, seconds time, Done<ExecResult> done) {
     auto timer = std::make_shared<boost::asio::steady_timer>(loop_, time);
     auto overdue = std::make_shared<bool>(false);
-    timer->async_wait(
-        [exec = std::move(exec), overdue](boost::system::error_code cancelled) mutable {
+    timer->async_wait(lifetime_.bind(
+        [this, exec = std::move(exec), overdue](boost::system::error_code cancelled) mutable {
           if (cancelled) return;
           *overdue = true;
           exec.due = process_clock();
+          exec.is_alone = commands_.is_alone(exec);
           try {
-            std::thread(kill_descendants, std::move(exec)).detach();
+            std::thread(kill_overdue, std::move(exec)).detach();
           } catch (const std::system_error&) {
             return;  // the node is out of threads; the runtime still kills the command
           }
-        });
+        }));
     return [timer, overdue, time, done = std::move(done)](Result<ExecResult> result) {
       timer->cancel();
       if (!*overdue || !result) return done(std::move(result));
@@ -444,13 +501,17 @@ class CriRuntime final : public Runtime {
   std::unique_ptr<RuntimeStub> runtime_;
   std::unique_ptr<ImageStub> images_;
   GrpcCalls calls_;
+  std::optional<LayerKeeper> layers_;
+  bool has_synced_sandbox_image_ = false;
+  RecentCommands commands_;
 };
 
 }  // namespace
 
 std::unique_ptr<Runtime> make_cri_runtime(boost::asio::io_context& loop,
-                                          const std::string& endpoint, Post post) {
-  return std::make_unique<CriRuntime>(loop, endpoint, std::move(post));
+                                          const std::string& endpoint, Post post,
+                                          const std::optional<LayerOptions>& layers) {
+  return std::make_unique<CriRuntime>(loop, endpoint, std::move(post), layers);
 }
 
 }  // namespace kubus::kubelet

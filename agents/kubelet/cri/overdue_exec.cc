@@ -1,14 +1,12 @@
 #include "agents/kubelet/cri/overdue_exec.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <csignal>
 #include <filesystem>
-#include <map>
 
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
@@ -17,86 +15,106 @@
 namespace kubus::kubelet {
 namespace {
 
-struct ProcessFacts {
-  int parent = 0;
-  uint64_t started = 0;
-};
-using ProcessTable = std::map<int, ProcessFacts>;
+uint64_t ticks_in(double seconds) {
+  return static_cast<uint64_t>(seconds * static_cast<double>(::sysconf(_SC_CLK_TCK)));
+}
 
 std::string process_file(int pid, const char* name) {
   return read_or_empty(fmt::format("/proc/{}/{}", pid, name));
 }
 
-ProcessTable read_processes() {
-  constexpr size_t kParent = 2, kStarted = 20;  // counted from the name's end
-  ProcessTable out;
+// Returns the names in a directory of /proc that are numbers: processes or descriptors.
+std::vector<int> numbers_in(const std::string& directory) {
+  std::vector<int> out;
   std::error_code code;
-  for (std::filesystem::directory_iterator at("/proc", code), end; !code && at != end;
+  for (std::filesystem::directory_iterator at(directory, code), end; !code && at != end;
        at.increment(code)) {
-    auto pid = parse_integer<int>(at->path().filename().string());
-    std::string text = pid ? process_file(*pid, "stat") : "";
-    text.erase(0, text.rfind(')'));
-    std::vector<std::string_view> fields = split_text(text, ' ');
-    if (!pid || fields.size() <= kStarted) continue;
-    out[*pid] = {leading_integer<int>(fields[kParent]),
-                 leading_integer<uint64_t>(fields[kStarted])};
+    if (auto number = parse_integer<int>(at->path().filename().string())) out.push_back(*number);
   }
   return out;
 }
 
-// The runtime doesn't tell the process. It has its parent outside the container,
-// and has the command's arguments. Its program is another one if a script's interpreter has taken
-// over.
-bool is_command(int pid, const ProcessFacts& facts, const OverdueExec& exec) {
-  if (facts.started < exec.requested) return false;
-  auto is_inside = [&](int process) {
-    return process_file(process, "cgroup").find(exec.container) != std::string::npos;
-  };
-  if (!is_inside(pid) || is_inside(facts.parent)) return false;
-  std::vector<std::string> words = split(process_file(pid, "cmdline"), '\0');
-  if (words.size() < 2) return words == exec.command;
-  std::string arguments = fmt::format("{}", fmt::join(words.begin() + 1, words.end(), " "));
-  return fmt::format(" {}", fmt::join(exec.command, " ")).ends_with(" " + arguments);
+std::set<std::string> pipes_of(int pid, const std::vector<int>& descriptors) {
+  std::set<std::string> out;
+  for (int descriptor : descriptors) {
+    std::error_code gone;
+    std::string target =
+        std::filesystem::read_symlink(fmt::format("/proc/{}/fd/{}", pid, descriptor), gone);
+    if (target.starts_with("pipe:")) out.insert(target);
+  }
+  return out;
 }
 
-// Kills the descendants that have no children. Returns false if there are none.
-bool kill_leaves(int root, const ProcessTable& all) {
-  std::multimap<int, int> children;
-  for (const auto& [pid, facts] : all) children.emplace(facts.parent, pid);
-  for (std::vector<int> open{root}; !open.empty();) {
-    int pid = open.back();
-    open.pop_back();
-    auto [first, last] = children.equal_range(pid);
-    if (first == last && pid != root) ::kill(pid, SIGKILL);
-    for (auto at = first; at != last; ++at) open.push_back(at->second);
-    children.erase(pid);  // the table is no snapshot, so it could have a circle
+std::optional<ContainerProcess> read_process(int pid) {
+  constexpr size_t kState = 1, kParent = 2, kSession = 4, kStarted = 20;  // from the name's end
+  std::string text = process_file(pid, "stat");
+  text.erase(0, text.rfind(')'));
+  std::vector<std::string_view> fields = split_text(text, ' ');
+  if (fields.size() <= kStarted || fields[kState] == "Z") return std::nullopt;
+  return ContainerProcess{.parent = leading_integer<int>(fields[kParent]),
+                          .session = leading_integer<int>(fields[kSession]),
+                          .started = leading_integer<uint64_t>(fields[kStarted]),
+                          .outputs = pipes_of(pid, {STDOUT_FILENO, STDERR_FILENO})};
+}
+
+ContainerProcesses read_processes(const std::string& container) {
+  ContainerProcesses out;
+  for (int pid : numbers_in("/proc")) {
+    if (process_file(pid, "cgroup").find(container) == std::string::npos) continue;
+    if (auto process = read_process(pid)) out.by_pid[pid] = *std::move(process);
   }
-  return std::ranges::any_of(all, [&](const auto& entry) { return entry.second.parent == root; });
+  if (out.by_pid.empty()) return out;
+  auto start = [&](const auto& entry) {
+    return std::pair(out.by_pid.contains(entry.second.parent), entry.second.started);
+  };
+  out.first = std::ranges::min_element(out.by_pid, {}, start)->first;
+  const int shim = out.by_pid[out.first].parent;
+  const std::set<std::string> to_runtime =
+      pipes_of(shim, numbers_in(fmt::format("/proc/{}/fd", shim)));
+  for (auto& [pid, process] : out.by_pid) {
+    std::erase_if(process.outputs, [&](const auto& pipe) { return !to_runtime.contains(pipe); });
+    if (process.parent == shim) process.words = split(process_file(pid, "cmdline"), '\0');
+  }
+  return out;
 }
 
 }  // namespace
 
 uint64_t process_clock() {
-  double seconds = std::strtod(read_or_empty("/proc/uptime").c_str(), nullptr);
-  return static_cast<uint64_t>(seconds * static_cast<double>(::sysconf(_SC_CLK_TCK)));
+  return ticks_in(std::strtod(read_or_empty("/proc/uptime").c_str(), nullptr));
 }
 
-void kill_descendants(const OverdueExec& exec) {
-  constexpr int kRounds = 10, kPauseMilliseconds = 50;
-  ProcessTable all = read_processes();
-  // Of several probes with the same command, this one started first.
-  int root = 0;
-  uint64_t started = exec.due;
-  for (const auto& [pid, facts] : all) {
-    if (facts.started >= started || !is_command(pid, facts, exec)) continue;
-    root = pid;
-    started = facts.started;
-  }
-  if (root == 0) return;
-  for (int round = 0; round < kRounds && kill_leaves(root, all); ++round) {
+uint64_t RecentCommands::note(const std::string& container) {
+  const uint64_t now = process_clock(), day = ticks_in(24 * 3600);
+  std::erase_if(times_, [&](const auto& entry) { return entry.second.last + day < now; });
+  Times& times = times_[container];
+  times = {.last = now, .before = times.last};
+  return now;
+}
+
+bool RecentCommands::is_alone(const OverdueExec& exec) const {
+  constexpr int kSlowStartSeconds = 10;
+  auto found = times_.find(exec.container);
+  if (found == times_.end()) return true;
+  const Times& times = found->second;
+  const bool last_is_own = !exec.is_probe && times.last == exec.requested;
+  return (last_is_own ? times.before : times.last) + ticks_in(kSlowStartSeconds) < exec.requested;
+}
+
+void kill_overdue(const OverdueExec& exec) {
+  constexpr int kRounds = 10, kGentleRounds = 8, kPauseMilliseconds = 50;
+  ContainerProcesses all = read_processes(exec.container);
+  const std::optional<ExecTrace> trace = trace_exec(all, exec);
+  for (int round = 0; trace && round < kRounds; ++round) {
+    const std::vector<int> left = processes_of(all, exec, *trace);
+    if (left.empty()) return;
+    const bool spares_parents = exec.is_probe && round < kGentleRounds;
+    for (int pid : left) {
+      auto is_child = [&](int other) { return all.by_pid[other].parent == pid; };
+      if (!spares_parents || std::ranges::none_of(left, is_child)) ::kill(pid, SIGKILL);
+    }
     ::poll(nullptr, 0, kPauseMilliseconds);
-    all = read_processes();
-    if (!all.contains(root) || all[root].started != started) return;
+    all = read_processes(exec.container);
   }
 }
 

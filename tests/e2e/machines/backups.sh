@@ -21,7 +21,7 @@ spec:
     metadata:
       labels: {app: db}
       annotations:
-        backup.kubus.io/before: echo >/data/frozen; echo horse-battery; [ ! -e /data/slow ] || exec sleep 200; [ ! -e /data/fail ]
+        backup.kubus.io/before: sleep 300 >/dev/null 2>&1 & echo >/data/frozen; echo horse-battery; [ ! -e /data/slow ] || { sleep 200 | cat; touch /data/late; }; [ ! -e /data/fail ]
         backup.kubus.io/after: '["sh", "-c", "busybox rm /data/frozen; [ ! -e /data/fail ]"]'
         backup.kubus.io/exclude: cache
     spec:
@@ -62,7 +62,12 @@ rm "$volume/fail"
 say "the administrator's limit cuts a command short, and ends the wait for restic"
 refuse "--claim-timeout takes" backup --claim-timeout 0s
 touch "$volume/slow"
+daemons() { on a kubus exec db-0 -- ps -o stat,args | grep -c '^S.*sleep 300$'; }
+equal 1 daemons
 refuse '"before" of Pod db-0 didn'"'"'t end within 2s, its share of --claim-timeout' backup --claim-timeout 2s
+lacks "sleep 200" on a kubus exec db-0 -- ps -o args
+[[ ! -e $volume/late ]]
+equal 1 daemons
 rm "$volume/slow"
 truncate -s 1T "$volume/huge"
 refuse "its files weren't saved within 10s" backup --claim-timeout 10s

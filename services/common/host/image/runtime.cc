@@ -9,6 +9,7 @@
 #include "services/common/host/image/extract.h"
 #include "services/common/host/image/image.h"
 #include "services/common/host/image/output.h"
+#include "services/common/host/os/file_system.h"
 #include "services/common/host/os/programs.h"
 
 namespace kubus::agents {
@@ -114,8 +115,12 @@ Status extract_image(const std::string& socket, const ImageNames& image, const s
   fs::remove_all(part, code);
   return with_image_at(socket, image, view, [&]() -> Status {
     auto copied = run_program({"cp", "-a", "--reflink=auto", "-T", view, part});
-    if (copied && copied->succeeded() && ::rename(part.c_str(), dir.c_str()) == 0) return {};
+    // After a power cut, the name would otherwise stand for empty files.
+    Status synced = sync_file_system(fs::path(part).parent_path());
+    if (copied && copied->succeeded() && synced && ::rename(part.c_str(), dir.c_str()) == 0)
+      return {};
     fs::remove_all(part, code);
+    if (!synced) return synced;
     if (!copied) return copied.error();
     return Error(Code::kInternal, "can't copy the image's files to " + dir + ": " + copied->output);
   });
