@@ -39,7 +39,7 @@ void record_disk(const std::string& state_dir, const std::string& mount_point) {
   if (code || mount_point == "/" || records.starts_with(mount_point + "/")) return;
   std::string path = fmt::format("{}/{:x}", records, std::hash<std::string>()(mount_point));
   // A full disk must not keep Pods from starting. The next check tries again.
-  if (make_durable_directory(records) && write_file(path, mount_point))
+  if (make_durable_directory(records) && kubus::write_file(path, mount_point))
     (void)sync_directory(records);
 }
 
