@@ -4,7 +4,7 @@
 #include "agents/network/wireguard/interface.h"
 #include "bus/host/program.h"
 #include "bus/kit/aside.h"
-#include "services/common/host/node/kept_file.h"
+#include "services/common/host/node/synced_kept_file.h"
 
 namespace {
 
@@ -13,8 +13,9 @@ using namespace kubus;
 constexpr uintmax_t kMaxKept = 1 << 24;
 
 void keep(const bus::Ports& ports, const std::string& path, std::string text) {
-  kit::run_aside(ports, "keep",
-                 [=, text = std::move(text)] { return agents::write_kept_file(path, text); });
+  kit::run_aside(ports, "keep", [=, text = std::move(text)] {
+    return agents::write_synced_kept_file(path, text);
+  });
 }
 
 std::string kept_path(const OptionValues& given) {

@@ -1,0 +1,100 @@
+#include "services/common/host/interface/machine_watch.h"
+
+#include <utility>
+
+#include "bus/ports/lanes.h"
+#include "schemas/lib/base/range_list.h"
+
+namespace kubus::agents {
+namespace {
+
+constexpr std::chrono::milliseconds kProbeRound{1000};
+constexpr size_t kProbedInTurn = 50, kMaxProbed = 250;
+// In rounds, not in seconds: a pause of this process says nothing about other machines.
+constexpr int kMissesOfBoot = 2, kMissesOfSilent = 3, kMissesOfDead = 10;
+constexpr int kCheckEvery = 5, kChecksAfterReturn = 30, kLastMiss = kMissesOfDead + kCheckEvery;
+
+}  // namespace
+
+bool is_on(const std::set<ip::Range>& machines, std::string_view address) {
+  auto parsed = machines.empty() ? std::nullopt : ip::parse_address(address);
+  return parsed && machines.contains(ip::network_of(*parsed, ip::node_bits(parsed->family)));
+}
+
+MachineWatch::MachineWatch(bus::Ports ports, MachineWatchOptions options)
+    : ports_(ports), options_(std::move(options)) {
+  begin_round();
+}
+
+std::set<ip::Address> MachineWatch::next_targets() {
+  size_t turns = machines_.size() / kProbedInTurn + 1, index = turn_++;
+  std::set<ip::Address> out;
+  for (const auto& [range, machine] : machines_) {
+    bool in_turn = index++ % turns == 0;
+    bool undecided = machine.misses > 0 && machine.misses <= kLastMiss && out.size() < kMaxProbed;
+    if (machine.routed && (in_turn || undecided)) out.insert(bridge_address(range));
+  }
+  return out;
+}
+
+void MachineWatch::begin_round() {
+  auto round = std::make_shared<Round>();
+  bus::Instant next = ports_.clock.now() + kProbeRound;
+  ports_.workers.run(
+      bus::hanging_lane("probes of machines"),
+      [round, targets = next_targets(), probe = options_.probe, ranges = options_.ranges] {
+        round->answers = probe(targets, kProbeRound);
+        round->routed = ranges();
+      },
+      lifetime_.bind([this, round, next] {
+        end_round(*round);
+        timer_ = ports_.clock.after(std::max(next - ports_.clock.now(), bus::Duration()),
+                                    [this] { begin_round(); });
+      }));
+}
+
+void MachineWatch::end_round(const Round& round) {
+  Outages outages;
+  for (const ip::Range& range : round.routed) machines_.try_emplace(range);
+  for (auto& [range, machine] : machines_) {
+    machine.routed = round.routed.contains(range);
+    // Without a route, as after its Node was deleted, a machine is silent.
+    ProbeAnswer answer = machine.routed ? ProbeAnswer::kNotSent : ProbeAnswer::kNone;
+    if (auto at = round.answers.find(bridge_address(range)); at != round.answers.end())
+      answer = at->second;
+    if (answer == ProbeAnswer::kPresent) {
+      if (std::exchange(machine.misses, 0) >= kMissesOfBoot)
+        machine.checks_left = kChecksAfterReturn;
+      machine.has_answered = true;
+    } else if (answer != ProbeAnswer::kNotSent && machine.misses <= kLastMiss) {
+      ++machine.misses;
+      if (machine.has_answered && (machine.misses == kMissesOfDead || machine.misses == kLastMiss))
+        outages.dead.insert(range);
+    }
+    if (machine.checks_left > 0 && machine.checks_left-- % kCheckEvery == 0)
+      outages.returned.insert(range);
+  }
+  std::erase_if(machines_,
+                [](const auto& m) { return !m.second.routed && m.second.misses > kLastMiss; });
+  report();
+  if (options_.outages && !(outages.dead.empty() && outages.returned.empty()))
+    options_.outages(std::move(outages));
+}
+
+void MachineWatch::report() {
+  Silence now;
+  for (const auto& [range, machine] : machines_) {
+    bool was_lost = silence_.lost.contains(range), silent = machine.misses >= kMissesOfSilent;
+    if (silent) now.all.insert(range);
+    if (silent && machine.has_answered) now.lost.insert(range);
+    if (was_lost != now.lost.contains(range)) {
+      ports_.log.info("the machine of the Pods in " + ip::cidr_of(range) +
+                      (was_lost ? " answers again" : " doesn't answer"));
+    }
+  }
+  if (now == silence_) return;
+  silence_ = std::move(now);
+  options_.changed(silence_);
+}
+
+}  // namespace kubus::agents
