@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,8 @@ class Ruleset {
   virtual std::string text() const = 0;
   // The number of rules, or of what the dataplane has in their place.
   virtual size_t size() const = 0;
+  // Returns a Ruleset with the same options and no Services.
+  virtual std::unique_ptr<Ruleset> blank() const = 0;
 };
 
 class Dataplane {
@@ -47,6 +50,8 @@ class Dataplane {
   // Runs the commands of a Ruleset as one transaction, completely or not at all; iptables has one
   // for each kernel table. `done` runs on the loop. Only one call at a time.
   virtual void apply(std::string commands, std::function<void(Status)> done) = 0;
+  // A dry run of commands that write all rules. It may be requested while apply() is under way.
+  virtual void check(std::string /*commands*/, std::function<void(Status)> done) { done({}); }
   // Calls `handler` on the loop after another program changed or removed what apply() wrote.
   virtual void on_foreign_change(std::function<void()> handler) = 0;
 };

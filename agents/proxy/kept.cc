@@ -3,10 +3,14 @@
 #include <filesystem>
 
 #include "agents/proxy/nft/table.h"
+#include "services/common/host/node/synced_kept_file.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::proxy {
 namespace {
+
+constexpr const char* kFrontendsFile = "/frontends";
+constexpr uintmax_t kMaxFrontendsBytes = 256 << 20;
 
 std::string file_in(const std::string& state_dir, Mode mode) {
   return state_dir + "/rules." + (mode == Mode::kNftables ? "nft" : std::string(name_of(mode)));
@@ -24,7 +28,7 @@ std::string table_in(const std::string& rules) {
 Status keep(const std::string& state_dir, Mode mode, const std::string& rules) {
   std::error_code code;
   std::filesystem::create_directories(state_dir, code);
-  if (Status s = write_atomically(file_in(state_dir, mode), rules); !s) return s;
+  if (Status s = write_file(file_in(state_dir, mode), rules); !s) return s;
   for (Mode other : kModes) {
     if (other != mode) std::filesystem::remove(file_in(state_dir, other), code);
   }
@@ -43,6 +47,15 @@ Status restore(const std::string& state_dir, Mode mode, const std::string& name,
   // Even without a copy: the former table would forward to endpoints of the past forever.
   Status removed = name == former ? Status() : remove_rules(Mode::kNftables, former);
   return restored ? removed : restored;
+}
+
+Status keep_frontends(const std::string& state_dir, const FrontendsByService& frontends) {
+  return agents::write_synced_kept_file(state_dir + kFrontendsFile, to_text(frontends));
+}
+
+FrontendsByService kept_frontends(const std::string& state_dir) {
+  return frontends_from_text(
+      agents::read_kept_file(state_dir + kFrontendsFile, kMaxFrontendsBytes).value_or(""));
 }
 
 }  // namespace kubus::proxy

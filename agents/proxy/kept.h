@@ -4,6 +4,7 @@
 #include <string>
 
 #include "agents/proxy/mode.h"
+#include "agents/proxy/steering.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::proxy {
@@ -14,5 +15,9 @@ Status keep(const std::string& state_dir, Mode mode, const std::string& rules);
 // the nftables table `former`, the name that earlier versions used.
 Status restore(const std::string& state_dir, Mode mode, const std::string& name,
                const std::string& former);
+
+// The same for the frontends, from which the rules are made. Reading returns none without a copy.
+Status keep_frontends(const std::string& state_dir, const FrontendsByService& frontends);
+FrontendsByService kept_frontends(const std::string& state_dir);
 
 }  // namespace kubus::proxy

@@ -17,6 +17,7 @@
 #include "agents/proxy/proxy.h"
 #include "bus/host/program.h"
 #include "bus/kit/aside.h"
+#include "bus/ports/lanes.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/common/host/os/haproxy_user.h"
@@ -83,6 +84,54 @@ void end_flows(const bus::Ports& ports, std::vector<proxy::Frontend> changed) {
   });
 }
 
+// Other clusters on this machine have routes of their own.
+agents::MachineWatchOptions watch_options(const bus::Ports& ports, proxy::Proxy& services,
+                                          const ip::ClusterRanges& pods) {
+  return {.changed = [&services](const agents::Silence& silence) { services.on_silence(silence); },
+          .outages =
+              [ports](const agents::Outages& outages) {
+                kit::run_aside(ports, bus::hanging_lane("resets").c_str(),
+                               [outages] { return proxy::reset_connections(outages); });
+              },
+          .ranges =
+              [pods] {
+                std::set<ip::Range> all = agents::routed_node_ranges();
+                std::erase_if(all, [&](const ip::Range& range) { return !pods.contains(range); });
+                return all;
+              }};
+}
+
+// Without the callbacks that need other parts of the program.
+proxy::ProxyOptions proxy_options(const bus::HostProgram& program, const bus::Ports& ports,
+                                  proxy::Mode mode, const std::string& name,
+                                  const ip::ClusterRanges& services) {
+  const OptionValues& given = program.values();
+  std::string state = given.text("state");
+  return {.client = {.cluster = ClusterName(program.credentials().cluster),
+                     .actor = Actor(program.credentials().actor)},
+          .node = given.text("node"),
+          .dual_stack = services.v6.has_value(),
+          .keep =
+              [=](std::string rules) {
+                kit::run_aside(ports, "keep", [=, rules = std::move(rules)] {
+                  return proxy::keep(state, mode, rules);
+                });
+              },
+          .written = [=] { kit::run_aside(ports, "modes", [=] { return finish(mode, name); }); },
+          .end_flows =
+              [=](std::vector<proxy::Frontend> changed) { end_flows(ports, std::move(changed)); },
+          .machine = machine_ports(given, mode),
+          .dns_port = static_cast<int>(given.number("dns-port")),
+          .services = {services.v4, services.v6.value_or(services.v4)},
+          .keep_frontends =
+              [=](proxy::FrontendsByService all) {
+                kit::run_aside(ports, "keep", [=, all = std::move(all)] {
+                  return proxy::keep_frontends(state, all);
+                });
+              },
+          .kept = proxy::kept_frontends(state)};
+}
+
 int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRanges& pods,
           const ip::ClusterRanges& services) {
   const OptionValues& given = program.values();
@@ -107,27 +156,14 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
   std::unique_ptr<proxy::Proxy> proxy;
   proxy::HealthServer health(
       host.loop(), [&] { return proxy && proxy->healthy(); }, v6.has_value());
-  proxy = std::make_unique<proxy::Proxy>(
-      ports, *adapter.rules, *adapter.dataplane,
-      proxy::ProxyOptions{
-          .client = {.cluster = ClusterName(credentials.cluster),
-                     .actor = Actor(credentials.actor)},
-          .node = given.text("node"),
-          .dual_stack = v6.has_value(),
-          .keep =
-              [=](std::string rules) {
-                kit::run_aside(ports, "keep", [=, rules = std::move(rules)] {
-                  return proxy::keep(state, mode, rules);
-                });
-              },
-          .written = [=] { kit::run_aside(ports, "modes", [=] { return finish(mode, name); }); },
-          .health = [&](const std::string& service,
-                        const proxy::HealthCheck& check) { warn(health.set(service, check)); },
-          .end_flows =
-              [=](std::vector<proxy::Frontend> changed) { end_flows(ports, std::move(changed)); },
-          .restore = restore,
-          .machine = machine_ports(given, mode),
-          .dns_port = static_cast<int>(given.number("dns-port"))});
+  proxy::ProxyOptions options = proxy_options(program, ports, mode, name, services);
+  options.health = [&](const std::string& service, const proxy::HealthCheck& check) {
+    warn(health.set(service, check));
+  };
+  options.restore = restore;
+  proxy =
+      std::make_unique<proxy::Proxy>(ports, *adapter.rules, *adapter.dataplane, std::move(options));
+  agents::MachineWatch machines(ports, watch_options(ports, *proxy, pods));
   proxy::Policies policies(
       host, credentials,
       {.node = given.text("node"),

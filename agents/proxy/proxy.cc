@@ -23,17 +23,29 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
             {.kind = &schema::builtin_kind("", "nodes"),
              .field_selector = "metadata.name=" + options_.node,
              .node = options_.node}),
-      here_{options_.node, "", options_.dual_stack, options_.dns_port},
+      here_{options_.node, "", options_.dual_stack, options_.dns_port, options_.services},
       free_ports_(ports, client_, options_.node, options_.machine,
                   [this](const std::string& service) { mark(service); }),
+      frontends_(std::move(options_.kept)),
       clock_(ports.clock),
-      writer_(ports, dataplane,
-              {.what = "the rules of Services",
-               .commands = [this](bool whole) { return next_commands(whole); },
-               .written = [this](bool whole) { on_written(whole); },
-               .keep = options_.keep ? [this] { options_.keep(rules_.text()); }
-                                     : std::function<void()>(),
-               .restore = options_.restore}) {
+      writer_(
+          ports, dataplane,
+          {.what = "the rules of Services",
+           .commands = [this](bool whole) { return next_commands(whole); },
+           .written = [this](bool whole) { on_written(whole); },
+           .keep = options_.keep ? [this] { keep(); } : std::function<void()>(),
+           .restore = options_.restore,
+           .suspects = {.all = [this] { return all_services(); },
+                        .trial =
+                            [this](const std::set<std::string>& accepted) {
+                              return commands_for(
+                                  [&](const std::string& key) { return accepted.contains(key); },
+                                  avoided_);
+                            },
+                        .changed = [this](const std::string& key) { dirty_.insert(key); },
+                        .client = &client_,
+                        .node = options_.node}}) {
+  for (const auto& [service, frontends] : frontends_) dirty_.insert(service);
   services_.on_change([this](const std::string& service) { mark(service); });
   services_.on_synced([this] { writer_.arm(); });
   node_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
@@ -48,7 +60,13 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
 
 void Proxy::mark(const std::string& service) {
   dirty_.insert(service);
+  writer_.on_change(service);
   if (services_.synced()) writer_.arm();
+}
+
+void Proxy::on_silence(const agents::Silence& silence) {
+  silence_ = silence;
+  writer_.arm();
 }
 
 // Without the Node object, Services are served without regard to zones.
@@ -64,7 +82,11 @@ void Proxy::on_node(const kit::Informer::Change& change) {
 // ---- what it does ----
 
 std::string Proxy::next_commands(bool whole) {
-  if (!services_.synced()) return "";
+  // After a boot without the store, a machine that has died before has never answered.
+  avoid(services_.synced() ? silence_.lost : silence_.all);
+  if (!services_.synced() && !uses_kept_) return "";
+  if (!services_.synced()) return whole ? rules_.whole() : rules_.changes();
+  uses_kept_ = false;
   for (const std::string& service : std::exchange(dirty_, {})) update(service);
   // Rules without the node's addresses would interrupt their load balancers after a restart.
   if (!free_ports_.idle() && !node_.synced()) return "";
@@ -76,9 +98,61 @@ void Proxy::update(const std::string& key) {
   ServiceRules rules;
   std::vector<std::string> own = free_ports_.update(key, service);
   if (service) rules = rules_of(service, services_.slices_of(key), here_, own);
-  rules_.set(key, rules.frontends);
+  if (writer_.is_refused(key)) rules.health.local_endpoints = 0;
   if (options_.health) update_health(key, rules.health);
-  if (options_.end_flows) update_flows(key, std::move(rules.frontends));
+  frontends_[key] = std::move(rules.frontends);
+  set_rules(key);
+  if (frontends_[key].empty()) frontends_.erase(key);
+}
+
+// Nothing is forwarded to a refused Service, so its loadBalancerSourceRanges admit nobody.
+void Proxy::set_rules(const std::string& service) {
+  std::vector<Frontend> frontends;
+  if (!writer_.is_refused(service)) frontends = avoiding(avoided_, frontends_.at(service));
+  rules_.set(service, frontends);
+  if (options_.end_flows) update_flows(service, std::move(frontends));
+}
+
+void Proxy::avoid(const std::set<ip::Range>& machines) {
+  if (machines == avoided_) return;
+  std::set<ip::Range> before = std::exchange(avoided_, machines);
+  std::vector<std::string> changed;
+  for (const auto& [service, frontends] : frontends_) {
+    if (avoiding(before, frontends) != avoiding(avoided_, frontends)) changed.push_back(service);
+  }
+  // The kernel's rules may be newer than the kept ones, so they are only replaced for a reason.
+  if (!changed.empty() && !services_.synced() && !std::exchange(uses_kept_, true)) {
+    for (const auto& [service, frontends] : frontends_) set_rules(service);
+  }
+  for (const std::string& service : changed) set_rules(service);
+}
+
+std::vector<Object> Proxy::all_services() const {
+  std::vector<Object> out;
+  for (const auto& [key, frontends] : frontends_) {
+    if (Object service = services_.find(key)) out.push_back(std::move(service));
+  }
+  return out;
+}
+
+// Returns the commands that write the rules of some Services.
+std::string Proxy::commands_for(const std::function<bool(const std::string&)>& includes,
+                                const std::set<ip::Range>& avoided) const {
+  std::unique_ptr<Ruleset> rules = rules_.blank();
+  for (const auto& [service, frontends] : frontends_) {
+    if (includes(service)) rules->set(service, avoiding(avoided, frontends));
+  }
+  return rules->text();
+}
+
+// With the endpoints on dead machines, which may be alive at the next start.
+void Proxy::keep() const {
+  auto is_accepted = [this](const std::string& service) { return !writer_.is_refused(service); };
+  options_.keep(avoided_.empty() ? rules_.text() : commands_for(is_accepted, {}));
+  if (!options_.keep_frontends) return;
+  FrontendsByService accepted = frontends_;
+  std::erase_if(accepted, [&](const auto& one) { return !is_accepted(one.first); });
+  options_.keep_frontends(std::move(accepted));
 }
 
 void Proxy::update_health(const std::string& service, const HealthCheck& now) {

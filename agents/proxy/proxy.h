@@ -1,5 +1,6 @@
 // Makes Services reachable on this node: follows Services and EndpointSlices, and keeps the
-// kernel's rules up to date. They stay as they are while the bus is unavailable. Loop thread only.
+// kernel's rules up to date. While the bus is unavailable, they only change to avoid dead machines.
+// Loop thread only.
 #pragma once
 
 #include <map>
@@ -12,9 +13,11 @@
 #include "agents/proxy/dataplane.h"
 #include "agents/proxy/free_ports.h"
 #include "agents/proxy/rule_writer.h"
+#include "agents/proxy/steering.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
 #include "bus/ports/ports.h"
+#include "services/common/host/interface/machine_watch.h"
 #include "services/common/host/node/service_watch.h"
 
 namespace kubus::proxy {
@@ -39,7 +42,12 @@ struct ProxyOptions {
   // empty.
   std::function<void()> restore = {};
   MachinePorts machine = {};
-  int dns_port = agents::kDnsPort;  // see Place
+  int dns_port = agents::kDnsPort;       // see Place
+  std::vector<ip::Range> services = {};  // see Place
+  // Called together with `keep`. May be empty.
+  std::function<void(FrontendsByService)> keep_frontends = {};
+  // Those of an earlier run, to avoid dead machines before the Services are known.
+  FrontendsByService kept = {};
 };
 
 class Proxy {
@@ -51,12 +59,20 @@ class Proxy {
   bool healthy() const { return writer_.known(); }
   // Writes all rules again, because another program has removed some.
   void on_rules_lost() { writer_.on_foreign_change(); }
+  // Sends no new connections to these machines while a Service has endpoints elsewhere.
+  void on_silence(const agents::Silence& silence);
 
  private:
   void mark(const std::string& service);
   void on_node(const kit::Informer::Change& change);
   std::string next_commands(bool whole);
   void update(const std::string& service);
+  void set_rules(const std::string& service);
+  void avoid(const std::set<ip::Range>& machines);
+  std::vector<Object> all_services() const;
+  std::string commands_for(const std::function<bool(const std::string&)>& includes,
+                           const std::set<ip::Range>& avoided) const;
+  void keep() const;
   void update_health(const std::string& service, const HealthCheck& now);
   void update_flows(const std::string& service, std::vector<Frontend> now);
   void update_attempts(const std::string& service, std::vector<Frontend> now);
@@ -71,6 +87,10 @@ class Proxy {
   Place here_;
   FreePorts free_ports_;
   std::set<std::string> dirty_;
+  FrontendsByService frontends_;  // also those of refused Services, and endpoints on dead machines
+  agents::Silence silence_;
+  std::set<ip::Range> avoided_;
+  bool uses_kept_ = false;  // `rules_` has all of `frontends_`, although the Services aren't known
   std::map<std::string, HealthCheck> health_;         // by Service
   std::map<std::string, std::vector<Frontend>> udp_;  // by Service
   std::map<SocketAddress, Frontend> stale_;

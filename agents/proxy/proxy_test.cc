@@ -13,6 +13,7 @@
 #include "bus/kit/testing/cluster.h"
 #include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
+#include "schemas/core/v1/event_generated.h"
 
 namespace kubus::proxy {
 namespace {
@@ -27,11 +28,16 @@ class FakeKernel : public Dataplane {
   explicit FakeKernel(bus::Clock& clock) : clock_(clock) {}
 
   void apply(std::string commands, std::function<void(Status)> done) override {
-    Status result = refuse_ > 0 ? Status(Error(Code::kInvalid, "refused")) : run(commands);
+    Status result = refuse_ > 0 ? Status(Error(Code::kInvalid, "refused")) : judge(commands);
+    if (result) result = run(commands);
     if (refuse_ > 0) --refuse_;
     ++transactions;
     last = std::move(commands);
     timer_ = clock_.after({}, [done = std::move(done), result] { done(result); });
+  }
+  void check(std::string commands, std::function<void(Status)> done) override {
+    check_timer_ =
+        clock_.after({}, [done = std::move(done), result = judge(commands)] { done(result); });
   }
   void on_foreign_change(std::function<void()> handler) override { changed = std::move(handler); }
   void refuse(int times) { refuse_ = times; }
@@ -41,8 +47,14 @@ class FakeKernel : public Dataplane {
   Elements elements;
   int transactions = 0;
   std::string last;
+  std::string poison;  // commands with this text are refused
 
  private:
+  Status judge(const std::string& commands) const {
+    if (poison.empty() || commands.find(poison) == std::string::npos) return {};
+    return Error(Code::kInvalid, "no such thing\n" + commands);
+  }
+
   Status run(const std::string& commands) {
     Elements next = elements;
     std::istringstream lines(commands);
@@ -80,7 +92,7 @@ class FakeKernel : public Dataplane {
   }
 
   bus::Clock& clock_;
-  std::unique_ptr<bus::Timer> timer_;
+  std::unique_ptr<bus::Timer> timer_, check_timer_;
   int refuse_ = 0;
 };
 
@@ -92,9 +104,13 @@ struct ProxyTest : ::testing::Test {
         ports, *table, kernel,
         ProxyOptions{.client = c.client_options("proxy:n1"),
                      .node = "n1",
+                     .keep = [this](std::string rules) { kept_rules = std::move(rules); },
                      .health = [this](const std::string& service,
                                       const HealthCheck& check) { health[service] = check; },
-                     .machine = machine});
+                     .machine = machine,
+                     .services = {*ip::parse_range("10.96.0.0/16")},
+                     .keep_frontends = [this](FrontendsByService all) { kept = std::move(all); },
+                     .kept = kept});
     c.world.settle();
   }
   void service(const std::string& name, const std::string& spec) {
@@ -141,6 +157,8 @@ struct ProxyTest : ::testing::Test {
   std::unique_ptr<Table> table;
   std::map<std::string, HealthCheck> health;
   MachinePorts machine;
+  std::string kept_rules;
+  FrontendsByService kept;
   std::unique_ptr<Proxy> proxy;
 };
 
@@ -500,6 +518,102 @@ TEST_F(ProxyTest, LastingFailuresAreReportedUntilATransactionSucceeds) {
   EXPECT_EQ(failing.Value(), 1);
   c.world.run_for(seconds(60));
   EXPECT_EQ(failing.Value(), 0);
+}
+
+struct RefusalTest : ProxyTest {
+  RefusalTest() {
+    service("web", kPlain);
+    slice("web", {"10.0.0.1"});
+    service("bad", R"({"clusterIP":"10.96.0.66","ports":[{"name":"http","port":80}]})");
+    slice("bad", {"10.0.0.66"});
+  }
+  // Returns the subjects and messages of all Events.
+  std::string reports() {
+    c.world.run_for(seconds(3));
+    std::string out;
+    for (const auto& [key, object] : c.store.state().objects()) {
+      if (key.kind->kind != "Event") continue;
+      out += object.field("involvedObject.name").value_or("") + ": " +
+             object.as<core::v1::Event>()->message()->str();
+    }
+    return out;
+  }
+  std::string web() { return has("cluster_endpoints", "10.96.0.9 . tcp . 80 . 0"); }
+  std::string bad() { return has("cluster_endpoints", "10.96.0.66 . tcp . 80 . 0"); }
+};
+
+TEST_F(RefusalTest, ARefusedServiceIsLeftOutUntilItIsRepaired) {
+  kernel.poison = "10.0.0.66";
+  for (const char* address : {"10.0.0.2", "10.0.0.3"}) {
+    start();
+    EXPECT_EQ(reports(), "bad: node n1 refuses its rules: no such thing");
+    slice("web", {address});
+    c.world.run_for(seconds(11));
+    EXPECT_EQ(web(), address + std::string(" . 8080"));
+    EXPECT_EQ(bad(), "none");
+    EXPECT_EQ(kept_rules.find("10.96.0.66"), std::string::npos);
+    EXPECT_EQ(kept.size(), 1U);
+  }
+  uint64_t failures = proxy->stats().failures;
+  slice("bad", {"10.0.0.66", "10.0.0.67"});
+  EXPECT_NE(reports(), "");
+  EXPECT_EQ(proxy->stats().failures, failures) << "only dry runs try it again";
+  slice("bad", {"10.0.0.67"});
+  EXPECT_EQ(reports(), "");
+  EXPECT_EQ(bad(), "10.0.0.67 . 8080");
+}
+
+TEST_F(RefusalTest, ARefusedServiceReturnsWhenTheKernelAcceptsIt) {
+  kernel.poison = "10.0.0.66";
+  start();
+  ASSERT_NE(reports(), "");
+  kernel.poison.clear();
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(reports(), "");
+  EXPECT_EQ(bad(), "10.0.0.66 . 8080");
+}
+
+TEST_F(RefusalTest, AFailureOfTheMachineBlamesNoService) {
+  kernel.poison = "add table";
+  start();
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(reports(), "");
+  EXPECT_EQ(kept_rules, "");
+}
+
+TEST_F(RefusalTest, AnExternalAddressCantTakeAClusterIp) {
+  service("bad", R"({"clusterIP":"10.96.0.66","externalIPs":["10.96.0.9"],
+      "ports":[{"name":"http","port":80}]})");
+  start();
+  EXPECT_EQ(web(), "10.0.0.1 . 8080");
+}
+
+TEST_F(ProxyTest, DeadMachinesAreAvoidedAlsoAfterABootWithoutTheStore) {
+  ip::Range second = *ip::parse_range("10.0.2.0/24"), third = *ip::parse_range("10.0.3.0/24");
+  auto endpoints_if = [&](const agents::Silence& silence) {
+    proxy->on_silence(silence);
+    c.world.run_for(seconds(11));
+    return count("cluster_endpoints");
+  };
+  service("web", kPlain);
+  slice("web", {"10.0.2.5@n2", "10.0.3.5@n3"});
+  start();
+  EXPECT_EQ(endpoints_if({{second}, {}}), 2U) << "it has never answered";
+  EXPECT_EQ(endpoints_if({{second, third}, {second, third}}), 2U) << "the last ones stay";
+  EXPECT_EQ(endpoints_if({{second}, {second}}), 1U);
+  EXPECT_NE(kept_rules.find("10.0.2.5"), std::string::npos);
+
+  kernel.elements.clear();
+  c.store.away(true);
+  start();
+  EXPECT_EQ(endpoints_if({{*ip::parse_range("10.0.4.0/24")}, {}}), 0U) << "nothing to change";
+  EXPECT_EQ(endpoints_if({{third}, {}}), 1U);
+  EXPECT_EQ(has("cluster_endpoints", "10.96.0.9 . tcp . 80 . 0"), "10.0.2.5 . 8080");
+  EXPECT_EQ(endpoints_if({}), 2U);
+  c.erase("services", "d", "web");
+  c.store.away(false);
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(count("cluster_endpoints"), 0U);
 }
 
 struct NodeAddressTest : ProxyTest {

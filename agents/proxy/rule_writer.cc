@@ -18,7 +18,13 @@ constexpr bus::Duration kKeepAfter = std::chrono::seconds(10);
 }  // namespace
 
 RuleWriter::RuleWriter(bus::Ports ports, Dataplane& dataplane, RuleWriterOptions options)
-    : ports_(ports), dataplane_(dataplane), options_(std::move(options)) {
+    : ports_(ports),
+      dataplane_(dataplane),
+      options_(std::move(options)),
+      refusals_(ports, dataplane, options_.suspects, [this] {
+        failures_ = 0;
+        arm();
+      }) {
   dataplane_.on_foreign_change([this] { on_foreign_change(); });
 }
 
@@ -48,7 +54,7 @@ void RuleWriter::on_turn() {
   if (!options_.keep || keep_timer_) return;
   keep_timer_ = ports_.clock.after(kKeepAfter, [this] {
     keep_timer_.reset();
-    options_.keep();
+    if (failures_ == 0) options_.keep();  // else a boot would find rules that the kernel refuses
   });
 }
 
@@ -61,7 +67,9 @@ void RuleWriter::on_applied(const Status& status, bool whole) {
   if (!status) {
     ++stats_.failures;
     ports_.log.error(status.error().message);
-    return arm(backoff_delay(kFirstRetry, kMaxRetry, failures_ - 1));
+    arm(backoff_delay(kFirstRetry, kMaxRetry, failures_ - 1));
+    if (whole) refusals_.search();
+    return;
   }
   if (options_.written) options_.written(whole);
   if (std::exchange(again_, false)) arm();

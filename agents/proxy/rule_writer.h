@@ -1,5 +1,6 @@
 // Keeps the kernel's rules up to date through a dataplane: one transaction at a time, with retries,
-// and again after other programs changed them. Loop thread only.
+// and again after other programs changed them. Finds the objects that make it fail. Loop thread
+// only.
 #pragma once
 
 #include <functional>
@@ -7,6 +8,7 @@
 #include <string>
 
 #include "agents/proxy/dataplane.h"
+#include "agents/proxy/refused/refusals.h"
 #include "bus/ports/ports.h"
 
 namespace kubus::proxy {
@@ -23,6 +25,8 @@ struct RuleWriterOptions {
   // Called to write that copy if the rules are lost while there are no commands, as after a start
   // without a bus. May be empty.
   std::function<void()> restore = {};
+  // `commands` and the kept copy must leave out those for which is_refused() holds.
+  Suspects suspects = {};
 };
 
 struct RuleWriterStats {
@@ -39,6 +43,11 @@ class RuleWriter {
   void arm(bus::Duration delay = {});
   // Writes all rules again. The dataplane's reports lead here.
   void on_foreign_change();
+
+  // Whether the kernel refuses the rules of that object.
+  bool is_refused(const std::string& key) const { return refusals_.contains(key); }
+  // Call it after an object has changed or was deleted: a refused one is tried again.
+  void on_change(const std::string& key) { refusals_.on_change(key); }
 
   // Whether the kernel has what the last transaction wrote.
   bool known() const { return known_; }
@@ -57,6 +66,7 @@ class RuleWriter {
   int failures_ = 0;          // in a row
   bus::Instant restored_at_;  // after the last foreign change
   RuleWriterStats stats_;
+  Refusals refusals_;
 };
 
 }  // namespace kubus::proxy

@@ -17,6 +17,7 @@ namespace {
 
 struct Candidates {
   std::set<Endpoint> all, local;
+  std::vector<Endpoint> distant = {};
 };
 
 // The endpoints of one port that are equally ready.
@@ -33,6 +34,11 @@ class Group {
   bool empty() const { return found_.all.empty(); }
   const std::set<Endpoint>& local() const { return found_.local; }
   const std::set<Endpoint>& all() const { return found_.all; }
+  std::vector<Endpoint> distant() const {
+    std::vector<Endpoint> out;
+    std::ranges::set_difference(found_.all, preferred(), std::back_inserter(out));
+    return out;
+  }
   // The endpoints that hints prefer on this node. Hints count only if every endpoint has them and
   // one is meant for this place.
   const std::set<Endpoint>& preferred() const {
@@ -122,6 +128,7 @@ class Writer {
     inside.address = cluster_ip_;
     bool local = text_of(spec_->internal_traffic_policy()) == "Local";
     inside.endpoints = sorted(local ? found.local : found.all);
+    if (!local) inside.distant = found.distant;
     if (found.all.empty() && is_served_by_dns_agent(common.port))
       inside.endpoints = {{cluster_ip_, here_.dns_port}};
     for (const auto& [address, restricted] : outside_addresses({common.port, protocol})) {
@@ -156,7 +163,7 @@ class Writer {
     for (const auto& e : found.ending) ending.add(*e.endpoint, {e.address, e.port}, here_);
     for (const Endpoint& e : ready.local()) ready_here_.insert(e.address);
     return {ready.empty() ? ending.all() : ready.preferred(),
-            ready.local().empty() ? ending.local() : ready.local()};
+            ready.local().empty() ? ending.local() : ready.local(), ready.distant()};
   }
 
   // Policy Local restricts only clients outside the cluster: Pods and the node itself may use any
@@ -165,9 +172,16 @@ class Writer {
     bool local = text_of(spec_->external_traffic_policy()) == "Local";
     f.address = address;
     f.endpoints = sorted(found.all);
+    f.distant = found.distant;
     f.hides_pods = !local;
     if (local && !found.all.empty()) f.outside = sorted(found.local);
     out_.frontends.push_back(std::move(f));
+  }
+
+  bool is_cluster_ip(const std::string& address) const {
+    return std::ranges::any_of(here_.services, [&](const ip::Range& range) {
+      return range.contains(*ip::parse_address(address));
+    });
   }
 
   // Addresses, and whether loadBalancerSourceRanges apply to them.
@@ -175,7 +189,7 @@ class Writer {
     std::map<std::string, bool> out;
     auto add = [&](std::string_view s, bool restricted) {
       std::string address = ip::canonical(s, family_);
-      if (!address.empty()) out.emplace(std::move(address), restricted);
+      if (!address.empty() && !is_cluster_ip(address)) out.emplace(std::move(address), restricted);
     };
     if (spec_->external_ips()) {
       for (const auto* s : *spec_->external_ips()) add(text_of(s), false);

@@ -35,6 +35,8 @@ struct Frontend {
   int affinity = 0;  // seconds for which an idle client keeps its endpoint; 0: no affinity
   std::vector<std::string> sources;  // disjoint ranges of the clients that may use it; empty: all
   ip::Family family = ip::Family::kV4;  // of all these addresses
+  // Ready endpoints that hints don't prefer here. They serve if all of `endpoints` are dead.
+  std::vector<Endpoint> distant = {};
   friend bool operator==(const Frontend&, const Frontend&) = default;
 };
 
@@ -56,6 +58,8 @@ struct Place {
   bool dual_stack = false;  // otherwise IPv6 addresses get no frontends
   // Where the node's DNS agent serves the Service kube-dns, while that has no endpoints.
   int dns_port = agents::kDnsPort;
+  // The ranges of ClusterIPs. An external address there would take another Service's.
+  std::vector<ip::Range> services = {};
 };
 
 // `slices`: all slices of the Service. `own`: addresses of this node, on which it gets the ports

@@ -211,6 +211,17 @@ TEST(HostPorts, OnlyAddressesNumbersAndProtocolsAreTaken) {
   EXPECT_TRUE(parse_host_ports("{").empty());
 }
 
+TEST_F(Node, RefusedHostPortsLeaveThoseOfOtherPods) {
+  ip::Address good = traffic.pods.v4.first + 2, bad = good + 1;
+  std::vector<HostPort> ports{{"tcp", {}, 81, good, 80}, {"unknown", {}, 82, bad, 80}};
+  Complaints refused = drop_refused(
+      [&](const auto& some) { return Nftables::dry_run(pod_nat_commands("t", traffic, some)); },
+      &ports);
+  EXPECT_TRUE(refused.contains(ip::text_of(bad)));
+  ASSERT_EQ(ports.size(), 1U);
+  EXPECT_EQ(ports.front().pod, good);
+}
+
 TEST_F(Node, TwoClustersCanStopAtTheSameTime) {
   for (int round = 0; round < 10; ++round) {
     ASSERT_TRUE(open_localnet("kubus-a") && open_localnet("kubus-b"));

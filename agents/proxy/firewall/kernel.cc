@@ -23,11 +23,10 @@
 #include "agents/proxy/firewall/placement.h"
 #include "agents/proxy/iptables/iptables.h"
 #include "agents/proxy/nft/nftables.h"
+#include "services/common/host/interface/machines.h"
 
 namespace kubus::proxy {
 namespace {
-
-constexpr uint8_t kRoutesOfNodes = 107;  // the protocol of the network agent's routes
 
 // Only those whose table exists: iptables-legacy would create it.
 std::vector<std::string> legacy_programs() {
@@ -173,7 +172,8 @@ std::set<ip::Address> peer_addresses(const ip::ClusterRanges& pods, const std::s
   auto index = static_cast<int>(::if_nametoindex(tunnel.c_str()));
   if (index == 0) return out;
   ask_kernel(NETLINK_ROUTE, RTM_GETROUTE, NLM_F_DUMP, rtmsg{}, [&](nlmsghdr* message) {
-    if (static_cast<const rtmsg*>(nlmsg_data(message))->rtm_protocol != kRoutesOfNodes) return;
+    if (static_cast<const rtmsg*>(nlmsg_data(message))->rtm_protocol != agents::kRoutesOfNodes)
+      return;
     auto to = address_attribute(message, sizeof(rtmsg), RTA_DST),
          via = address_attribute(message, sizeof(rtmsg), RTA_GATEWAY);
     nlattr* interface = nlmsg_find_attr(message, sizeof(rtmsg), RTA_OIF);

@@ -4,6 +4,7 @@
 
 #include <boost/json/parse.hpp>
 
+#include "agents/proxy/conntrack/resets.h"
 #include "agents/proxy/nft/family.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
@@ -63,11 +64,12 @@ std::string pod_nat_table(const std::string& table, const ClusterTraffic& traffi
   type nat hook postrouting priority 101;
   {ip} saddr {pods} {ip} daddr != {pods} {ip} daddr != {multicast} oifname != "{bridge}" masquerade
  }}
-}}
+{resets}}}
 )",
       fmt::arg("ip", nft_family(family)), fmt::arg("table", table), fmt::arg("rules", rules),
       fmt::arg("returning", returning), fmt::arg("routable", v6 ? "ip6 daddr != ::1 " : ""),
       fmt::arg("pods", nft_networks(cidr_list(pods.of(family)))),
+      fmt::arg("resets", reset_chains(family, nft_networks(cidr_list(pods.of(family))))),
       fmt::arg("bridge", traffic.bridge), fmt::arg("multicast", v6 ? "ff00::/8" : "224.0.0.0/4"));
 }
 
@@ -103,6 +105,22 @@ std::string pod_nat_commands(const std::string& table, const ClusterTraffic& tra
   std::string out = removal(table) + pod_nat_table(table, traffic, ip::Family::kV4, ports);
   if (traffic.pods.v6) out += pod_nat_table(table, traffic, ip::Family::kV6, ports);
   return out;
+}
+
+Complaints drop_refused(const std::function<Status(const std::vector<HostPort>&)>& dry_run,
+                        std::vector<HostPort>* ports) {
+  std::set<std::string> pods;
+  for (const HostPort& p : *ports) pods.insert(ip::text_of(p.pod));
+  Search search({pods.begin(), pods.end()});
+  while (search.state() == Search::State::kRunning) {
+    std::set<std::string> tried = search.trial();
+    std::vector<HostPort> some = *ports;
+    std::erase_if(some, [&](const HostPort& p) { return !tried.contains(ip::text_of(p.pod)); });
+    search.record(dry_run(some));
+  }
+  std::erase_if(*ports,
+                [&](const HostPort& p) { return search.refused().contains(ip::text_of(p.pod)); });
+  return search.refused();
 }
 
 }  // namespace kubus::proxy

@@ -4,11 +4,13 @@
 // rules, and take over when a firewall has removed those.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "agents/proxy/firewall/openings.h"
+#include "agents/proxy/refused/search.h"
 
 namespace kubus::proxy {
 
@@ -24,8 +26,14 @@ struct HostPort {
 // Returns the hostPorts in a file of the CNI library's cache of results. Skips what is malformed.
 std::vector<HostPort> parse_host_ports(const std::string& cached);
 
-// Returns the nftables commands that replace the tables of that name.
+// Returns the nftables commands that replace the tables of that name. They also have the
+// reset_chains().
 std::string pod_nat_commands(const std::string& table, const ClusterTraffic& traffic,
                              const std::vector<HostPort>& ports);
+
+// Removes the hostPorts of Pods whose rules `dry_run` refuses. Returns its complaints by the Pod's
+// address.
+Complaints drop_refused(const std::function<Status(const std::vector<HostPort>&)>& dry_run,
+                        std::vector<HostPort>* ports);
 
 }  // namespace kubus::proxy

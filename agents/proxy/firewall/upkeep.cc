@@ -58,6 +58,7 @@ class Upkeep::Check {
 
   UpkeepOptions options;
   Status status;
+  Complaints refused;  // hostPorts that are left out since the last check
   bool services_lost = false, tables_lost = false;
 
  private:
@@ -84,7 +85,13 @@ class Upkeep::Check {
           ports.push_back(std::move(p));
       }
     }
-    return pod_nat_commands(pod_nat_name(options.name), options.traffic, ports);
+    auto commands = [&](const std::vector<HostPort>& of) {
+      return pod_nat_commands(pod_nat_name(options.name), options.traffic, of);
+    };
+    if (commands(ports) == written_) return written_;
+    refused =
+        drop_refused([&](const auto& some) { return Nftables::dry_run(commands(some)); }, &ports);
+    return commands(ports);
   }
 
   std::string listed_pod_nat() const {
@@ -122,6 +129,8 @@ void Upkeep::check() {
       "upkeep", [check = check_] { check->run(); }, lifetime_.bind([this] {
         std::string error = check_->status ? "" : check_->status.error().message;
         if (std::exchange(reported_, error) != error && !error.empty()) ports_.log.warn(error);
+        for (const auto& [pod, complaint] : std::exchange(check_->refused, {}))
+          ports_.log.error("the hostPorts of the Pod at " + pod + " are left out: " + complaint);
         const UpkeepOptions& options = check_->options;
         if (check_->services_lost && options.services_lost) options.services_lost();
         if (check_->tables_lost && options.tables_lost) options.tables_lost();

@@ -22,6 +22,7 @@ class Chains : public Ruleset {
   std::string whole() override;
   std::string text() const override;
   size_t size() const override;
+  std::unique_ptr<Ruleset> blank() const override { return std::make_unique<Chains>(options_); }
 
   // Rules of one Service in one kernel table.
   struct Part {

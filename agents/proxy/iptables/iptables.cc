@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "agents/proxy/iptables/frame.h"
+#include "agents/proxy/refused/scratch.h"
 #include "services/common/host/os/programs.h"
 
 namespace kubus::proxy {
@@ -44,6 +45,17 @@ void Iptables::apply(std::string commands, std::function<void(Status)> done) {
         if (*result && !check_) check_later();
         done(*result);
       }));
+}
+
+// The option --test of iptables-legacy doesn't ask the kernel.
+void Iptables::check(std::string commands, std::function<void(Status)> done) {
+  auto result = std::make_shared<Status>();
+  workers_.run(
+      kLane,
+      [result, name = name_, commands = std::move(commands)] {
+        *result = in_scratch_network([&] { return run(name, commands); });
+      },
+      lifetime_.bind([result, done = std::move(done)] { done(*result); }));
 }
 
 void Iptables::on_foreign_change(std::function<void()> handler) {

@@ -15,6 +15,7 @@ class Iptables : public Dataplane {
   // `name`: that of the rules' RuleOptions.
   Iptables(const bus::Ports& ports, std::string name);
   void apply(std::string commands, std::function<void(Status)> done) override;
+  void check(std::string commands, std::function<void(Status)> done) override;
   // The kernel doesn't report changes of iptables: they are noticed within ten seconds, and only if
   // the chains of Services are no longer used.
   void on_foreign_change(std::function<void()> handler) override;

@@ -16,6 +16,7 @@
 #include "agents/proxy/ipvs/messages.h"
 #include "agents/proxy/ipvs/servers.h"
 #include "agents/proxy/nft/nftables.h"
+#include "agents/proxy/refused/scratch.h"
 #include "services/common/host/os/programs.h"
 
 namespace kubus::proxy {
@@ -25,7 +26,7 @@ constexpr const char* kIpvsLane = "ipvs";
 constexpr bus::Duration kSweepInterval = std::chrono::seconds(10);
 
 KernelServers kernel_servers() {
-  std::ifstream in("/proc/net/ip_vs");
+  std::ifstream in("/proc/thread-self/net/ip_vs");
   return parse_kernel_servers(std::string(std::istreambuf_iterator<char>(in), {}));
 }
 
@@ -80,6 +81,16 @@ void Ipvs::apply(std::string commands, std::function<void(Status)> done) {
         if (drains) sweep_later();
         done(*result);
       }));
+}
+
+void Ipvs::check(std::string commands, std::function<void(Status)> done) {
+  auto result = std::make_shared<Status>();
+  ports_.workers.run(
+      kIpvsLane,
+      [result, commands = "ip link set lo up\n" + commands] {
+        *result = in_scratch_network([&] { return run(commands); });
+      },
+      lifetime_.bind([result, done = std::move(done)] { done(*result); }));
 }
 
 // Deletes drained endpoints, and repeats that while others still have connections.

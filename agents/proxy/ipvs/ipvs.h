@@ -16,6 +16,7 @@ class Ipvs : public Dataplane {
   // Not a transaction: the kernel takes virtual servers one by one. Endpoints that are removed
   // keep their connections.
   void apply(std::string commands, std::function<void(Status)> done) override;
+  void check(std::string commands, std::function<void(Status)> done) override;
   // Changes of other programs aren't noticed.
   void on_foreign_change(std::function<void()>) override {}
 

@@ -28,6 +28,9 @@ class VirtualServers : public Ruleset {
   std::string whole() override;
   std::string text() const override;
   size_t size() const override { return claims_.size(); }
+  std::unique_ptr<Ruleset> blank() const override {
+    return std::make_unique<VirtualServers>(options_, node_addresses_);
+  }
 
  private:
   struct Server {

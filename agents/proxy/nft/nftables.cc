@@ -68,6 +68,13 @@ void Nftables::apply(std::string commands, std::function<void(Status)> done) {
       lifetime_.bind([this, result, done = std::move(done)] { on_applied(*result, done); }));
 }
 
+void Nftables::check(std::string commands, std::function<void(Status)> done) {
+  auto result = std::make_shared<Status>();
+  workers_.run(
+      "nftables", [result, commands = std::move(commands)] { *result = dry_run(commands); },
+      lifetime_.bind([result, done = std::move(done)] { done(*result); }));
+}
+
 // One of the transactions since then was this process's own. If notifications were lost it was a
 // large one; a foreign change beside it shows when a later change fails.
 void Nftables::on_applied(const Status& status, const std::function<void(Status)>& done) {
@@ -115,6 +122,12 @@ void Nftables::read() {
 
 Status Nftables::run(const std::string& commands) {
   return Context().run(commands);
+}
+
+Status Nftables::dry_run(const std::string& commands) {
+  Context context;
+  nft_ctx_set_dry_run(context.nft, true);
+  return context.run(commands);
 }
 
 std::string Nftables::list(const std::string& commands) {

@@ -19,6 +19,7 @@ class Nftables : public Dataplane {
   explicit Nftables(bus::Workers& workers);
   ~Nftables() override;
   void apply(std::string commands, std::function<void(Status)> done) override;
+  void check(std::string commands, std::function<void(Status)> done) override;
   void on_foreign_change(std::function<void()> handler) override;
 
   // Reports changes of this table that others make. kUnavailable: the kernel refuses it.
@@ -26,6 +27,8 @@ class Nftables : public Dataplane {
 
   // Runs commands at once, on the calling thread: kInvalid with what nftables complains about.
   static Status run(const std::string& commands);
+  // The same as a dry run.
+  static Status dry_run(const std::string& commands);
   // Returns what commands print; "" if one fails.
   static std::string list(const std::string& commands);
   // The same in JSON, without the elements of sets.

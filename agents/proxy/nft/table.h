@@ -27,6 +27,8 @@ class Table : public Ruleset {
   std::string whole() override;
   std::string text() const override;
   size_t size() const override { return elements_.size(); }
+  std::unique_ptr<Ruleset> blank() const override { return std::make_unique<Table>(options_); }
+  const RuleOptions& options() const { return options_; }
   const Elements& elements() const { return values_; }
 
  private:
@@ -71,6 +73,9 @@ class DualStackTables : public Ruleset {
   std::string whole() override { return v4_.whole() + v6_.whole(); }
   std::string text() const override { return v4_.text() + v6_.text(); }
   size_t size() const override { return v4_.size() + v6_.size(); }
+  std::unique_ptr<Ruleset> blank() const override {
+    return std::make_unique<DualStackTables>(v4_.options(), v6_.options());
+  }
 
  private:
   Table v4_, v6_;

@@ -1,0 +1,48 @@
+#include "agents/proxy/conntrack/resets.h"
+
+#include <fmt/format.h>
+
+#include "agents/proxy/nft/family.h"
+#include "services/common/host/interface/machines.h"
+
+namespace kubus::proxy {
+
+std::vector<uint8_t> prompt_segment(const SocketAddress& server, const SocketAddress& client) {
+  constexpr size_t kHeaderBytes = 20, kFlagsAt = 12, kChecksumAt = 16;
+  constexpr uint32_t kTcp = 6, kFiveWordsSynAck = 0x5012;
+  std::vector<uint8_t> out(kHeaderBytes);
+  auto put = [&](size_t at, uint32_t word) {
+    out[at] = static_cast<uint8_t>(word >> 8);
+    out[at + 1] = static_cast<uint8_t>(word);
+  };
+  put(0, server.port);
+  put(2, client.port);
+  put(kFlagsAt, kFiveWordsSynAck);
+  // The checksum also covers the addresses, the protocol and the length, in words of 16 bits.
+  uint32_t sum = kTcp + kHeaderBytes;
+  for (const auto& bytes : {ip::bytes_of(server.address), ip::bytes_of(client.address), out}) {
+    for (size_t i = 0; i < bytes.size(); i += 2) sum += uint32_t{bytes[i]} << 8 | bytes[i + 1];
+  }
+  while (sum > UINT16_MAX) sum = (sum & UINT16_MAX) + (sum >> 16);
+  put(kChecksumAt, ~sum);
+  return out;
+}
+
+// After the tracking of connections, and before policies and firewalls. IPVS uses the hook input.
+std::string reset_chains(ip::Family family, const std::string& pods) {
+  std::string out;
+  for (std::string_view hook : {"input", "forward", "output"}) {
+    out += fmt::format(
+        " chain reset_{0} {{\n  type filter hook {0} priority -140;\n"
+        "  ct mark {1} ct direction original meta l4proto tcp reject with tcp reset\n",
+        hook, kDeadMark);
+    if (hook == "input") {
+      out += fmt::format("  tcp dport {} {} daddr {} reject with tcp reset\n", agents::kProbePort,
+                         nft_family(family), pods);
+    }
+    out += " }\n";
+  }
+  return out;
+}
+
+}  // namespace kubus::proxy

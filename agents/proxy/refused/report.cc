@@ -1,0 +1,57 @@
+#include "agents/proxy/refused/report.h"
+
+#include <fmt/format.h>
+
+#include <boost/json/object.hpp>
+#include <boost/json/serialize.hpp>
+
+#include "agents/proxy/rules.h"
+#include "schemas/lib/base/utf8.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/host/node/refused_rules.h"
+
+namespace kubus::proxy {
+namespace {
+
+// The same after a restart of the proxy.
+ObjectKey refusal_key(const std::string& node, const Object& about) {
+  return {&schema::builtin_kind("", "events"), std::string(about.ns()),
+          fmt::format("rules-refused.{:016x}", stable_hash(about.uid(), stable_hash(node)))};
+}
+
+}  // namespace
+
+void report_refusal(const bus::Ports& ports, kit::Client& client, const std::string& node,
+                    const Object& about, const std::string& complaint) {
+  using boost::json::object;
+  ObjectKey key = refusal_key(node, about);
+  std::string now = codec::format_time(ports.clock.wall_seconds());
+  // Further lines quote the command, which may have the addresses of other namespaces.
+  std::string message = fmt::format("node {} refuses its rules: {}", node,
+                                    repaired_utf8(complaint.substr(0, complaint.find('\n'))));
+  object event{{"metadata", object{{"name", key.name}}},
+               {"involvedObject", object{{"apiVersion", about.kind().api_version()},
+                                         {"kind", about.kind().kind},
+                                         {"namespace", about.ns()},
+                                         {"name", about.name()},
+                                         {"uid", about.uid()}}},
+               {"type", "Warning"},
+               {"reason", agents::kRulesRefused},
+               {"message", message},
+               {"source", object{{"component", "proxy"}, {"host", node}}},
+               {"count", 1},
+               {"firstTimestamp", now},
+               {"lastTimestamp", now}};
+  auto create_if_missing = [&client, key, event](const Result<Object>& renewed) {
+    if (!renewed && renewed.error().code == Code::kNotFound)
+      client.create(*key.kind, key.ns, event, {}, [](const Result<Object>&) {});
+  };
+  client.merge_patch(key, serialize(object{{"message", message}, {"lastTimestamp", now}}), {},
+                     create_if_missing);
+}
+
+void withdraw_refusal(kit::Client& client, const std::string& node, const Object& about) {
+  client.remove(refusal_key(node, about), std::nullopt, {}, [](const Status&) {});
+}
+
+}  // namespace kubus::proxy
