@@ -90,6 +90,29 @@ TEST_F(ProblemsTest, ReportsRoutesWhoseClassIsMissing) {
   EXPECT_EQ(after(5), "httproute.blog" + refused + "ingress.shop" + refused);
 }
 
+TEST_F(ProblemsTest, ReportsRefusedRulesWhileANodeRenewsItsEvent) {
+  auto report = [&](const Object& about, int lasted) {
+    // The node's clock is an hour behind.
+    put("events", std::string(about.name()),
+        fmt::format(R"("type":"Warning","reason":"RulesRefused","involvedObject":{{"uid":"{}"}},)"
+                    R"("firstTimestamp":{},"lastTimestamp":{})",
+                    about.uid(), ago(3600 + lasted), ago(3600)));
+  };
+  Object web = put("services", "web", R"("spec":{})"), db = put("networkpolicies", "db", "");
+  report(web, 0);
+  report(db, 0);
+  std::string service =
+      "service.web NotServed: A node can't apply its rules, so connections through that node fail;";
+  EXPECT_EQ(after(100),
+            "networkpolicy.db NotServed: A node can't apply its rules, so it allows nothing on "
+            "that node;" +
+                service);
+  report(web, 100);
+  EXPECT_EQ(after(100), service);
+  c.store.erase(key("events", "web"));
+  EXPECT_EQ(after(3), "");
+}
+
 TEST_F(ProblemsTest, StartsWhenWhatIsMissingWasDeleted) {
   put("services", "web", R"("spec":{"ports":[{"port":80}]})");
   put("ingresses", "shop", R"("spec":{"defaultBackend":{"service":{"name":"web"}}})");

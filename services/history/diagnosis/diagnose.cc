@@ -8,6 +8,7 @@
 #include "services/common/kinds/backups/names.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
+#include "services/history/diagnosis/traffic.h"
 
 namespace kubus::diagnosis {
 namespace {
@@ -20,7 +21,11 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   if (is_custom(subject.kind())) return check_custom(view, subject);
   if (std::ranges::count(subject_kinds(), subject.kind().number, &schema::KindInfo::number) == 0)
     return {};
-  if (kind == "Service") return check_service(view, subject, consequences);
+  if (kind == "NetworkPolicy") return check_rules(view, subject);
+  if (kind == "Service") {
+    Verdict refused = check_rules(view, subject);
+    return refused ? refused : check_service(view, subject, consequences);
+  }
   if (kind == "Ingress" || kind == "HTTPRoute") return check_route(view, subject, consequences);
   if (kind == "Gateway") return check_acme(view, subject);
   if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
@@ -194,6 +199,7 @@ const std::vector<const schema::KindInfo*>& subject_kinds() {
       &builtin_kind("batch", "CronJob"),
       &builtin_kind("autoscaling", "horizontalpodautoscalers"),
       &builtin_kind("", "Service"),
+      &builtin_kind("networking.k8s.io", "NetworkPolicy"),
       &builtin_kind("networking.k8s.io", "Ingress"),
       &builtin_kind("gateway.networking.k8s.io", "HTTPRoute"),
       &builtin_kind("gateway.networking.k8s.io", "Gateway"),

@@ -1,4 +1,4 @@
-// The findings of Services and Ingresses.
+// The findings of Services, Ingresses and NetworkPolicies.
 #include <algorithm>
 #include <boost/json/value.hpp>
 
@@ -6,14 +6,17 @@
 #include "schemas/apps/v1/daemonset_generated.h"
 #include "schemas/apps/v1/statefulset_generated.h"
 #include "schemas/batch/v1/batch_generated.h"
+#include "schemas/core/v1/event_generated.h"
 #include "schemas/core/v1/replication_generated.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/networking/v1/networking_generated.h"
 #include "services/common/host/node/pod_options.h"
+#include "services/common/host/node/refused_rules.h"
 #include "services/common/kinds/acme/tls_entries.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
+#include "services/history/diagnosis/traffic.h"
 
 namespace kubus::diagnosis {
 namespace {
@@ -163,6 +166,33 @@ bool selects_pods_of(const selectors::LabelSelector& selector, const Object& obj
     }
     return std::nullopt;
   });
+}
+
+Verdict check_rules(View& view, const Object& subject) {
+  // A proxy that has ended deletes no Event.
+  constexpr int64_t kValidSeconds = 5 * agents::kRefusalRepeatSeconds / 2;
+  // Other views than the controller's would need a list of Events for each subject.
+  if (dynamic_cast<Indexes*>(&view) == nullptr) {
+    Object problem = view.find(problem_key(subject.key())).value_or(Object());
+    if (!problem || problem.field("spec.reason") != name_of(Reason::kNotServed)) return {};
+  }
+  Verdict out;
+  for (const Object& object : view.warnings(subject)) {
+    const auto* event = object.as<core::v1::Event>();
+    if (text_of(event->reason()) != agents::kRulesRefused) continue;
+    // The node's clock may be off, so only the difference of its times counts.
+    int64_t since = creation_of(object);
+    int64_t lasted = event->last_timestamp().value_or(0) - event->first_timestamp().value_or(0);
+    if (view.moment().reached(since + lasted + kValidSeconds) || (out && out->start <= since))
+      continue;
+    out = finding_of(subject, Reason::kNotServed,
+                     subject.kind().builtin_name() == "Service"
+                         ? "A node can't apply its rules, so connections through that node fail"
+                         : "A node can't apply its rules, so it allows nothing on that node",
+                     since);
+    out->message = string_of(event->message());
+  }
+  return out;
 }
 
 Verdict check_service(View& view, const Object& service, bool consequences) {
