@@ -82,7 +82,18 @@ void Dns::set_zones(std::vector<Record> zones) {
   zones_ = std::move(zones);
 }
 
+void Dns::on_silence(const agents::Silence& silence) {
+  silence_ = silence;
+  avoid_dead();
+}
+
+// After a boot without the store, a machine that has died before has never answered.
+void Dns::avoid_dead() {
+  zone_.avoid(std::bind_front(agents::is_on, services_.synced() ? silence_.lost : silence_.all));
+}
+
 void Dns::on_synced() {
+  avoid_dead();
   for (const auto& [service, records] : zone_.services()) {
     if (!service.empty() && service != kHosts && !services_.find(service)) dirty_.insert(service);
   }

@@ -1,6 +1,6 @@
 // Keeps the cluster's names up to date with its Services, and decides on which address the agent
 // answers: that of the Service kube-system/kube-dns, unless that has endpoints. While the bus is
-// unavailable everything stays as it is. Loop thread only.
+// unavailable the names stay as they are. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -15,6 +15,7 @@
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
 #include "bus/ports/ports.h"
+#include "services/common/host/interface/machine_watch.h"
 #include "services/common/host/node/service_watch.h"
 
 namespace kubus::dns {
@@ -37,7 +38,11 @@ class Dns {
   ~Dns() { zone_.request_endpoints = nullptr; }
   Dns(const Dns&) = delete;
 
+  // Leaves the Pods of these machines out of the answers for headless Services.
+  void on_silence(const agents::Silence& silence);
+
  private:
+  void avoid_dead();
   void on_synced();
   void on_settings();
   void set_zones(std::vector<Record> zones);
@@ -60,6 +65,7 @@ class Dns {
   std::vector<Record> zones_;
   std::map<std::string, std::string> lenders_;  // by Service: its agents::kAddressFrom
   std::set<std::string> dirty_;
+  agents::Silence silence_;
   bool complete_ = false;                       // the zone has all Services
   std::string wanted_, address_;                // where it should answer, and where it does
   std::string trouble_;                         // why it can't; logged once

@@ -7,7 +7,7 @@
 #include "schemas/lib/base/numbers.h"
 #include "services/common/host/interface/addresses.h"
 #include "services/common/host/node/dns_ports.h"
-#include "services/common/host/node/kept_file.h"
+#include "services/common/host/node/synced_kept_file.h"
 #include "services/common/host/os/files.h"
 
 namespace {
@@ -59,7 +59,7 @@ class Front {
 
 void keep(const bus::Ports& ports, const std::string& path, dns::Kept kept) {
   kit::run_aside(ports, "keep", [=, kept = std::move(kept)] {
-    return agents::write_kept_file(path, dns::to_text(kept));
+    return agents::write_synced_kept_file(path, dns::to_text(kept));
   });
 }
 
@@ -97,6 +97,8 @@ int serve(const bus::HostProgram& program) {
            },
        .forward = std::bind_front(&dns::Forwarder::set_zones, &forwarder),
        .all_ports = given.flag("all-ports")});
+  agents::MachineWatch machines(host.ports(),
+                                {.changed = std::bind_front(&dns::Dns::on_silence, &dns)});
   return host.run();
 }
 

@@ -30,6 +30,15 @@ const Record* alias_of(const Zone::Name& name) {
   return nullptr;
 }
 
+void drop_dead(const Zone& zone, const Zone::Name& name, std::vector<const Record*>* answers) {
+  auto is_dead = [&](const Record* r) { return is_address(r->type) && zone.avoids(r->value); };
+  auto publishes_all = [](const Record* r) {
+    return r->type == RecordType::kNone && r->value == kPublishesAll;
+  };
+  if (!std::ranges::all_of(*answers, is_dead) && std::ranges::none_of(name.records, publishes_all))
+    std::erase_if(*answers, is_dead);
+}
+
 // "10-0-0-7" as "10.0.0.7"; kNone: it is no address.
 Record record_of_pod(std::string label) {
   unsigned char bytes[16];
@@ -98,6 +107,7 @@ SharedReply Answers::reply_of(const Question& question, const Zone::Name& name) 
       if (is_address(t->type)) additional.push_back(t);
     }
   }
+  drop_dead(zone_, name, &answers);
   return answers.empty() ? no_such_type_ : encode(question, answers, additional);
 }
 

@@ -76,6 +76,20 @@ struct AnswersTest : ::testing::Test {
   Answers answers{zone};
 };
 
+TEST_F(AnswersTest, APodOfADeadMachineIsLeftOutUnlessItIsTheLast) {
+  add("all", service("all", R"("clusterIP":"None","publishNotReadyAddresses":true)"),
+      {slice(R"({"addresses":["10.1.0.1"]},{"addresses":["10.1.0.2"]})")});
+  auto count = [&](const char* name) { return ask(name, LDNS_RR_TYPE_A).answers.size(); };
+  EXPECT_EQ(count("db.shop.svc.k"), 2U);
+  zone.avoid([](std::string_view address) { return address == "10.1.0.1"; });
+  EXPECT_THAT(ask("db.shop.svc.k", LDNS_RR_TYPE_A).answers,
+              ElementsAre("db.shop.svc.k. 5 IN A 10.1.0.2"));
+  EXPECT_EQ(count("db-0.db.shop.svc.k"), 1U);
+  EXPECT_EQ(count("all.shop.svc.k"), 2U);
+  zone.avoid([](std::string_view) { return true; });
+  EXPECT_EQ(count("db.shop.svc.k"), 2U);
+}
+
 TEST_F(AnswersTest, EachTypeOfTheSpecification) {
   EXPECT_THAT(ask("web.shop.svc.k", LDNS_RR_TYPE_A).answers,
               ElementsAre("web.shop.svc.k. 5 IN A 10.96.0.7"));

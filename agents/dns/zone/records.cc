@@ -37,7 +37,8 @@ class ServiceWriter {
 
   std::vector<Record> run(const std::vector<Object>& slices) {
     if (!spec_) return {};
-    add(name_, RecordType::kNone, "");
+    bool publishes_all = spec_->publish_not_ready_addresses().value_or(false);
+    add(name_, RecordType::kNone, publishes_all ? kPublishesAll : "");
     std::string address = string_of(spec_->cluster_ip());
     if (text_of(spec_->type()) == "ExternalName") {
       write_alias();

@@ -22,6 +22,9 @@ enum class RecordType : uint16_t {
   kSrv = 33,
 };
 
+// The value of a Service's kNone record if it has publishNotReadyAddresses.
+inline constexpr const char* kPublishesAll = "all";
+
 struct Record {
   std::string name;
   RecordType type = RecordType::kNone;  // kNone: only shows that the name exists

@@ -63,6 +63,11 @@ void Zone::drop_if_empty(std::string_view wire) {
   drop_if_empty(parent);
 }
 
+void Zone::avoid(std::function<bool(std::string_view)> is_dead) {
+  is_dead_ = std::move(is_dead);
+  for (auto& [wire, name] : names_) name.replies.clear();
+}
+
 Zone::Name* Zone::find(std::string_view wire) {
   auto at = names_.find(wire);
   return at == names_.end() ? nullptr : &at->second;

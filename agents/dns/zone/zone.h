@@ -35,6 +35,11 @@ class Zone {
   // Whether the name is the cluster's domain or below it.
   bool holds(std::string_view wire) const;
 
+  // Answers leave out the addresses for which this holds, unless a name has no other, or its
+  // Service publishes all.
+  void avoid(std::function<bool(std::string_view address)> is_dead);
+  bool avoids(std::string_view address) const { return is_dead_ && is_dead_(address); }
+
   const std::string& domain() const { return domain_; }
   const std::map<std::string, SharedRecords>& services() const { return services_; }
   size_t size() const { return names_.size(); }
@@ -56,6 +61,7 @@ class Zone {
   std::string domain_, wire_domain_;
   std::unordered_map<std::string, Name, Hash, std::equal_to<>> names_;  // in wire format
   std::map<std::string, SharedRecords> services_;
+  std::function<bool(std::string_view)> is_dead_;
 };
 
 }  // namespace kubus::dns

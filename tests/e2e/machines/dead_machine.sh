@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The Pods of a machine without cable or power leave Services, Ingresses and DNS long before it is NotReady, and return. A stopped kubelet
-# takes nothing out of service, also behind a firewall.
+# takes nothing out of service, also behind a firewall. A machine finds the dead ones without the control plane too, also after a boot.
 [[ $EUID == 0 ]] || exit 77
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
@@ -64,3 +64,27 @@ make_host b
 connect b eth0 lan 10.77.0.2/24
 on b kubus up >/dev/null
 eventually 60 "[a b c]" answers $service
+
+say "b is left alone: it avoids the others' Pods, and resets its connections to them"
+pod_on_c=$(web_slice a | jq -r '.endpoints[] | select(.nodeName == "c").addresses[0]')
+dns=$(on a kubus get service kube-dns -n kube-system -o json | jq -r .spec.clusterIP)
+peers_of_b() { echo "$(on b busybox nslookup -type=a peers.default.svc.cluster.local. "$dns" | grep -c '^Name') peers"; }
+eventually 10 "[a b c]" answers http://10.77.0.2:30080
+eventually 10 "3 peers" peers_of_b
+eventually 15 "$pod_on_c" cat "$work/b/proxy/rules.nft"
+on b bash -c "exec <>/dev/tcp/$pod_on_c/8080; echo connected; LC_ALL=C timeout 50 cat" >"$work/held" 2>&1 &
+eventually 5 connected cat "$work/held"
+for host in a c; do cut_cable $host eth0 lan; done
+eventually 10 "[b]" answers http://10.77.0.2:30080
+eventually 10 "1 peers" peers_of_b
+eventually 20 "reset by peer" cat "$work/held"
+
+say "b boots alone"
+kill_host b eth0 lan
+make_host b
+connect b eth0 lan 10.77.0.2/24
+on b kubus up --wait 0 >/dev/null
+eventually 60 "[b]" answers http://10.77.0.2:30080
+eventually 10 "1 peers" peers_of_b
+for host in a c; do plug_cable $host eth0 lan; done
+eventually 60 "[a b c]" answers http://10.77.0.2:30080
