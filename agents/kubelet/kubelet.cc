@@ -124,6 +124,17 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
 
 Kubelet::~Kubelet() = default;
 
+std::optional<int64_t> Kubelet::pause(int64_t seconds) {
+  std::optional<int64_t> running = workers_.pause(seconds);
+  if (running == 0 && departure_.awaits_deletions()) return 1;
+  return running;
+}
+
+void Kubelet::resume() {
+  departure_.cancel();
+  workers_.resume();
+}
+
 std::unique_ptr<DeviceManager> Kubelet::make_devices() {
   if (!options_.device_plugins) return nullptr;
   return std::make_unique<DeviceManager>(
@@ -236,7 +247,7 @@ void Kubelet::on_pod(const kit::Informer::Change& change) {
   recalled_.erase(std::string(change.now.uid()));
   std::string key = namespaced_name(change.now);
   entries_[std::string(change.now.uid())] = {key};
-  workers_.set(change.now);
+  if (!departure_.holds(change)) workers_.set(change.now);
   reconciler_.add(key, change.event ? change.event->revision() : Revision());
 }
 

@@ -9,6 +9,7 @@
 #include "agents/kubelet/kept/keeper.h"
 #include "agents/kubelet/logs/log_keeper.h"
 #include "agents/kubelet/logs/output_reporter.h"
+#include "agents/kubelet/node/departure.h"
 #include "agents/kubelet/node/node_agent.h"
 #include "agents/kubelet/node/usage.h"
 #include "agents/kubelet/offline/last_known.h"
@@ -71,9 +72,10 @@ class Kubelet {
           stream::StreamHost* streams = nullptr);
   ~Kubelet();
 
-  // See PodWorkers.
-  std::optional<int64_t> pause(int64_t seconds) { return workers_.pause(seconds); }
-  void resume() { workers_.resume(); }
+  // The steps of a shutdown; see Departure and PodWorkers. resume() reverts both.
+  MoveProgress move_pods(int64_t seconds) { return departure_.advance(seconds); }
+  std::optional<int64_t> pause(int64_t seconds);
+  void resume();
 
   // For HTTPS on the port of the streams; only with `streams`.
   WebAccess& web_access() { return *web_access_; }
@@ -129,6 +131,7 @@ class Kubelet {
   agents::NodeOrder token_order_{
       ports_.clock, client_, agents::kRenewTokensOrder,
       [this](std::function<void()> done) { workers_.renew_tokens(std::move(done)); }};
+  Departure departure_{ports_, node_, pods_, [this](const Object& pod) { workers_.set(pod); }};
   struct PodEntry {
     std::string key;
     bool deferred = false;  // its status waits for the end of operations, and a timer is set

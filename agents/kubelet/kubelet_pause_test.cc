@@ -19,6 +19,27 @@ class KubeletPauseTest : public KubeletTest {
     return world_.run_until([&] { return container(name).at("restartCount") == 1 && ready(name); },
                             seconds(5));
   }
+  bool departs(seconds within) {
+    return world_.run_until([&] { return kubelet_->move_pods(60) == MoveProgress::kEnded; },
+                            within);
+  }
+  Object node() const { return store_.find({&kind("nodes"), "", "n1"}); }
+  // Does what the controllers do.
+  void answer(nodes::Shutdown step) {
+    json::value v = codec::to_value(kind("nodes"), node().bytes());
+    json::array& all = v.at("status").at("conditions").as_array();
+    if (all.back().at("type").as_string() == nodes::kMachineShuttingDown) all.pop_back();
+    all.push_back(json::object{{"type", nodes::kMachineShuttingDown},
+                               {"status", "True"},
+                               {"reason", nodes::reason_of(step)}});
+    store_.put(kind("nodes"), "", v);
+  }
+  void begin_move() {
+    create("web", R"({"containers":[{"name":"c","image":"web:1"}]})");
+    ASSERT_TRUE(gets_ready("web"));
+    ASSERT_FALSE(departs(seconds(1)));
+    ASSERT_EQ(nodes::announced_shutdown(node()), nodes::Shutdown::kMovingPods);
+  }
 };
 
 TEST_F(KubeletPauseTest, AnInterruptedPodRunsAgainAfterARestartAndThenFinishes) {
@@ -99,10 +120,69 @@ TEST_F(KubeletPauseTest, NothingStartsUntilThePauseEnds) {
   EXPECT_TRUE(gets_ready("new"));
 }
 
+TEST_F(KubeletPauseTest, AMovedPodServesAMomentLongerAndIsGoneBeforeTheEnd) {
+  begin_move();
+  answer(nodes::Shutdown::kMovingPods);
+  EXPECT_FALSE(departs(seconds(30)));
+  mark_deleted("web", 30);
+  answer(nodes::Shutdown::kStoppingPods);
+  EXPECT_FALSE(departs(seconds(1)));
+  EXPECT_EQ(runtime_.running(), 1U);
+  ASSERT_TRUE(departs(seconds(2)));
+  ASSERT_TRUE(pauses(30, seconds(3)));
+  EXPECT_FALSE(store_.find(pod("web")));
+}
+
+TEST_F(KubeletPauseTest, AMoveEndsAtItsLimit) {
+  begin_move();
+  answer(nodes::Shutdown::kMovingPods);
+  EXPECT_FALSE(departs(seconds(60)));
+  EXPECT_TRUE(departs(seconds(3)));
+  EXPECT_EQ(nodes::announced_shutdown(node()), nodes::Shutdown::kStoppingPods);
+}
+
+TEST_F(KubeletPauseTest, AMoveDoesNotWaitForControllersThatDeclineOrDoNotAnswer) {
+  begin_move();
+  EXPECT_TRUE(departs(seconds(8)));
+  kubelet_->resume();
+  EXPECT_FALSE(departs(seconds(1)));
+  answer(nodes::Shutdown::kDeclined);
+  EXPECT_TRUE(departs(seconds(1)));
+}
+
+TEST_F(KubeletPauseTest, AMoveDoesNotWaitWithoutAStore) {
+  begin_move();
+  answer(nodes::Shutdown::kMovingPods);
+  EXPECT_FALSE(departs(seconds(5)));
+  store_.away(true);
+  EXPECT_TRUE(departs(seconds(9)));
+  kubelet_->resume();
+  EXPECT_TRUE(departs(seconds(4)));
+}
+
+TEST_F(KubeletPauseTest, NoAnnouncementOutlastsItsShutdown) {
+  begin_move();
+  kubelet_->resume();
+  pass(seconds(1));
+  EXPECT_EQ(nodes::announced_shutdown(node()), nodes::Shutdown::kNone);
+  EXPECT_FALSE(departs(seconds(1)));
+  kubelet_.reset();
+  start();
+  pass(seconds(1));
+  EXPECT_EQ(nodes::announced_shutdown(node()), nodes::Shutdown::kNone);
+  EXPECT_EQ(container("web").at("restartCount"), 0);
+}
+
 TEST_F(KubeletPauseTest, ARequestEndsWithItsSender) {
   {
     StopRequest request(dir_);
+    ASSERT_TRUE(request.send_move(9));
+    EXPECT_EQ(read_move_request(dir_), 9);
+    EXPECT_EQ(read_stop_request(dir_), std::nullopt);
+    answer_move_request(dir_, MoveProgress::kEnded);
+    EXPECT_EQ(request.progress(), MoveProgress::kEnded);
     ASSERT_TRUE(request.send(7));
+    EXPECT_EQ(request.answer(), std::nullopt);
     EXPECT_EQ(read_stop_request(dir_), 7);
     answer_stop_request(dir_, 0);
     EXPECT_EQ(request.answer(), 0);

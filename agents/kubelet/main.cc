@@ -43,7 +43,7 @@ int run_hollow(const bus::HostProgram& program, const kubelet::ProgramOptions& o
   return host.run();
 }
 
-// Pauses the Pods while `kubus down` requests it.
+// Moves and pauses the Pods while `kubus down` requests it.
 class StopListener {
  public:
   StopListener(bus::Clock& clock, kubelet::Kubelet& kubelet, std::string dir)
@@ -54,13 +54,16 @@ class StopListener {
  private:
   void check() {
     constexpr std::chrono::milliseconds kIdle{500}, kStopping{100};
-    std::optional<int64_t> seconds = read_stop_request(dir_);
-    if (!seconds) {
+    // In this order, so that the change from one request to the other isn't taken for their end.
+    std::optional<int64_t> move = read_move_request(dir_), stop = read_stop_request(dir_);
+    if (stop) {
+      if (auto running = kubelet_.pause(*stop)) answer_stop_request(dir_, *running);
+    } else if (move) {
+      answer_move_request(dir_, kubelet_.move_pods(*move));
+    } else {
       kubelet_.resume();
-    } else if (auto running = kubelet_.pause(*seconds)) {
-      answer_stop_request(dir_, *running);
     }
-    timer_ = clock_.after(seconds ? kStopping : kIdle, [this] { check(); });
+    timer_ = clock_.after(move || stop ? kStopping : kIdle, [this] { check(); });
   }
 
   bus::Clock& clock_;

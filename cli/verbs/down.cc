@@ -4,12 +4,17 @@ namespace kubus::cli::verb_down {
 namespace {
 
 void declare(Options* options) {
-  constexpr int64_t kDefaultSeconds = 120, kDay = 86'400;
+  constexpr int64_t kDefaultSeconds = 120, kMoveSeconds = 60, kDay = 86'400;
   options->flag("force", "Kill the Pods at once, as a power cut would");
   options
       ->number("grace-period", "N",
                "Maximum seconds that a Pod gets to end, if its own grace period is longer",
                kDefaultSeconds)
+      .range(0, kDay);
+  options
+      ->number("move-timeout", "N",
+               "Maximum seconds to wait for Pods to get ready on other nodes; 0: don't move them",
+               kMoveSeconds)
       .range(0, kDay);
 }
 
@@ -21,7 +26,9 @@ extern const Verb kVerb{
     .summary = "Stop the cluster and its Pods; its data stays",
     .usage = {"down [options]"},
     .details =
-        "Pods get their preStop hooks, SIGTERM and their grace periods, critical ones last, while "
+        "With the setting --move-pods-at-shutdown, Pods that may run twice first get ready on "
+        "other nodes. The other Pods get their preStop hooks, SIGTERM and their grace periods, "
+        "critical ones last, while "
         "the cluster still runs. After the next `kubus up` their containers run again, whatever "
         "their restart policy.",
     .examples = {{"kubus down"}, {"kubus down --force"}, {"kubus down --state /srv/test"}},

@@ -19,6 +19,7 @@
   X(apiservices)             \
   X(gc)                      \
   X(nodelifecycle)           \
+  X(shutdowns)               \
   X(podgc)                   \
   X(imagecopies)             \
   X(lastoutputs)             \

@@ -96,6 +96,10 @@ void NodeAgent::set_devices(const DeviceCounts& devices) {
   reconciler_.add(report_.name);
 }
 
+void NodeAgent::announce(nodes::Shutdown step) {
+  if (std::exchange(report_.shutdown, step) != step) reconciler_.add(report_.name);
+}
+
 void NodeAgent::warn(const std::string& reason, const std::string& message) {
   if (Object now = node()) recorder_.warning(now, reason, message);
 }
@@ -231,7 +235,10 @@ void NodeAgent::renew_lease() {
 }
 
 void NodeAgent::on_renewed(const Result<Object>& lease) {
-  if (lease) return;
+  if (lease) {
+    lease_renewed_ = ports_.clock.now();
+    return;
+  }
   if (lease.error().code == Code::kNotFound) return create_lease();
   ports_.log.warn("renewing the node's Lease: " + lease.error().message);
 }

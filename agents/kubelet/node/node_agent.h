@@ -49,6 +49,10 @@ class NodeAgent {
   void set_prepared(Status prepared);
   void set_pressure(const Pressure& pressure);
   void set_devices(const DeviceCounts& devices);
+  void announce(nodes::Shutdown step);
+  void renew_lease();
+  // Returns when the store last acknowledged a renewal.
+  bus::Instant lease_renewed() const { return lease_renewed_; }
   // Records a warning about the node.
   void warn(const std::string& reason, const std::string& message);
   const std::string& runtime_name() const { return report_.runtime.name; }
@@ -68,7 +72,6 @@ class NodeAgent {
   void on_runtime_status(Result<RuntimeState> state);
   void on_heartbeat_timeout();
   void on_lease_timeout();
-  void renew_lease();
   void on_renewed(const Result<Object>& lease);
   void create_lease();
   bool waits_for_plugin() const;
@@ -91,7 +94,7 @@ class NodeAgent {
   std::optional<bus::Instant> renewed_;
   std::function<bool()> pods_checked_;  // null once they are
   std::function<std::string()> list_failure_, images_port_;
-  bus::Instant started_;
+  bus::Instant started_, lease_renewed_;
   bool images_known_ = false;
   bool waits_for_range_ = false;  // the runtime lacks a network, and the Node a Pod range
   std::unique_ptr<bus::Timer> runtime_timer_, heartbeat_timer_, lease_timer_;

@@ -84,6 +84,8 @@ json::array conditions_of(const NodeReport& r, const std::string& now) {
   out.push_back(r.ready
                     ? condition("Ready", "True", "KubeletReady", "kubelet is ready for Pods", now)
                     : condition("Ready", "False", "KubeletNotReady", r.why_not, now));
+  if (r.shutdown != nodes::Shutdown::kNone)
+    out.back().as_object()["reason"] = nodes::reason_of(r.shutdown);
   return out;
 }
 

@@ -11,6 +11,7 @@
 #include "agents/kubelet/node/machine.h"
 #include "agents/kubelet/node/thresholds.h"
 #include "schemas/lib/object.h"
+#include "services/common/kinds/nodes/shutdown.h"
 
 namespace kubus::kubelet {
 
@@ -33,6 +34,7 @@ struct NodeReport {
   std::optional<std::vector<RuntimeHandler>> handlers = {};  // not set: not known yet
   std::string allowed_sysctls = {};                          // separated by commas
   std::string images_port = {};                              // of the image server; "": none
+  nodes::Shutdown shutdown = nodes::Shutdown::kNone;
 };
 
 // The object to register with: labels, taints and status. The store assigns the Pod network.

@@ -12,16 +12,36 @@ namespace kubus::machine::commands {
 namespace verb_down {
 namespace {
 
+// Only machines of the control plane know the setting. The controllers answer for the others.
+bool may_move_pods(const ClusterConfig& c) {
+  bool has_own_pods = !c.node.empty() && c.runtime_endpoint.empty();
+  return has_own_pods && (c.joined() || (c.nodes_port != 0 && c.move_pods_at_shutdown));
+}
+
+// No failure keeps the machine from stopping.
+void stop_gracefully(const Command& call, const ClusterConfig& config, const Layout& layout,
+                     StopRequest* request) {
+  int64_t seconds = call.options.number("move-timeout");
+  if (seconds > 0 && may_move_pods(config) && lock_owner(layout.lock()) != 0) {
+    if (Status s = move_pods(layout, seconds, request); !s)
+      std::fprintf(stderr, "warning: %s\n", s.error().message.c_str());
+  }
+  if (config.joined() || config.nodes_port != 0) {
+    if (Status s = leave_ingress(layout); !s)
+      std::fprintf(stderr, "warning: %s\n", s.error().message.c_str());
+  }
+  if (Status s = stop_pods(layout, call.options.number("grace-period"), request); !s)
+    std::fprintf(stderr, "warning: %s; the Pods are killed\n", s.error().message.c_str());
+}
+
 Status run(const Command& call) {
   prepare_own_process();
   Layout layout = layout_of(call.options.text("state"));
   auto config = read_config(layout);
   if (!config) return config.error();
   std::optional<StopRequest> request(layout.kubelet());
-  if (!call.options.flag("force") && !is_trial(layout)) {
-    if (Status s = stop_pods(layout, call.options.number("grace-period"), &*request); !s)
-      std::fprintf(stderr, "warning: %s; the Pods are killed\n", s.error().message.c_str());
-  }
+  if (!call.options.flag("force") && !is_trial(layout))
+    stop_gracefully(call, *config, layout, &*request);
   pid_t pid = lock_owner(layout.lock());
   if (pid != 0) {
     if (Status s = stop_supervisor(pid); !s) return s;

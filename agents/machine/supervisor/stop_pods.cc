@@ -10,11 +10,38 @@
 #include "agents/machine/supervisor/supervisor.h"
 
 namespace kubus::machine {
+namespace {
+
+// For a kubelet that is starting or waits for the controllers' answer, and for hooks and sidecars
+// that end after the grace period.
+constexpr std::chrono::seconds kMargin{15};
+constexpr std::chrono::milliseconds kPoll{50};
+
+}  // namespace
+
+Status move_pods(const Layout& layout, int64_t seconds, StopRequest* request) {
+  if (Status s = request->send_move(seconds); !s) return s;
+  auto began = std::chrono::steady_clock::now(), deadline = began + kMargin;
+  auto limit = began + std::chrono::seconds(seconds);
+  bool moves = false, late = false;
+  for (auto now = began; now < deadline && lock_owner(layout.lock()) != 0;
+       now = std::chrono::steady_clock::now()) {
+    MoveProgress progress = request->progress();
+    if (progress == MoveProgress::kEnded)
+      return late ? Error(Code::kTimeout, "some Pods aren't ready elsewhere in time") : Status();
+    if (progress == MoveProgress::kMoving && !std::exchange(moves, true)) {
+      deadline = limit + kMargin;
+      std::printf("waiting up to %ld s for Pods to get ready on other nodes\n", seconds);
+      std::fflush(stdout);
+    }
+    late |= progress == MoveProgress::kMoving && now >= limit;
+    std::this_thread::sleep_for(kPoll);
+  }
+  if (lock_owner(layout.lock()) == 0) return {};  // another `down` came first
+  return Error(Code::kTimeout, "the kubelet doesn't answer, so no Pods move");
+}
 
 Status stop_pods(const Layout& layout, int64_t seconds, StopRequest* request) {
-  // For a kubelet that is starting, and for hooks and sidecars that end after the grace period.
-  constexpr std::chrono::seconds kMargin{15};
-  constexpr std::chrono::milliseconds kPoll{50};
   if (agents::shims_of(layout.containerd()).empty()) return {};
   if (Status s = request->send(seconds); !s) return s;
   if (agents::shims_of(layout.containerd()).empty()) return {};  // another `down` came first

@@ -256,14 +256,16 @@ Variables service_variables(const Layout& layout) {
 }
 
 // systemd stops units in the reverse order of their start, so the cluster and the network still
-// run. The test of the system's state makes it harmless to stop this unit at other times.
+// run. The test of the system's state makes it harmless to stop this unit at other times. Its
+// timeout covers the move, the Ingress's last requests, the grace period and the components' end.
 Status protect_pods(const Layout& layout) {
   if (!can_use_systemd()) return {};
   // Shims that an earlier release started in a login stay in its scope: if that ended, logind would
   // remove the XDG_RUNTIME_DIR that they need for exec.
   std::set<std::string> units{controlled_service()};
   for (pid_t shim : agents::shims_of(layout.containerd())) units.merge(units_of(shim));
-  std::string after = "After=network-online.target nss-lookup.target remote-fs.target";
+  std::string after =
+      "After=network.target network-online.target nss-lookup.target remote-fs.target";
   for (const std::string& name : units) after.append(" ").append(name);
   std::string unit = shutdown_service(layout);
   (void)output_of_program({"systemctl", "stop", unit});
@@ -272,7 +274,7 @@ Status protect_pods(const Layout& layout) {
        "--description=Graceful stop of Kubus' Pods at shutdown", "--service-type=oneshot",
        fmt::format("--setenv=KUBUS_STATE={}", layout.dir),
        fmt::format("--setenv=KUBUS_PROGRAM={}", find_program("kubus")), "--property", after,
-       "--property=TimeoutStopSec=240", "--property", kStopAtShutdown, "/bin/true"});
+       "--property=TimeoutStopSec=360", "--property", kStopAtShutdown, "/bin/true"});
   return started ? Status() : Status(started.error());
 }
 

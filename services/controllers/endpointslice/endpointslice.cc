@@ -10,6 +10,7 @@
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/nodes/shutdown.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/endpointslice/plan.h"
@@ -138,12 +139,13 @@ void EndpointSlices::wake_services(const Object& pod, Revision revision, bool ur
     reconciler_.add(key, revision, delay);
 }
 
-// Endpoints depend on their node's zone, and on whether its machine is reachable. Before the first
-// list is complete, the Services' own events mark them.
+// Endpoints depend on their node's zone, and on whether its machine is reachable and stays so.
+// Before the first list is complete, the Services' own events mark them.
 void EndpointSlices::on_node(const kit::Informer::Change& change) {
   auto state = [](const Object& node) {
+    bool stops = nodes::shutdown_of(node) == nodes::Shutdown::kStoppingPods;
     return std::pair(node ? node.label(kZone) : std::nullopt,
-                     node && !nodelifecycle::is_unreachable(node));
+                     node && !nodelifecycle::is_unreachable(node) && !stops);
   };
   auto [zone, reachable] = state(change.now);
   if (state(change.before) == std::pair(zone, reachable)) return;

@@ -13,6 +13,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/kubelet_address.h"
 #include "services/common/host/node/wireguard.h"
+#include "services/common/kinds/nodes/shutdown.h"
 #include "services/controllers/values.h"
 #include "services/history/diagnosis/checks.h"
 
@@ -22,7 +23,6 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::string_view kNoSchedule = "NoSchedule", kNoExecute = "NoExecute";
-constexpr std::string_view kUnschedulable = "node.kubernetes.io/unschedulable";
 constexpr std::string_view kMachineUnreachable = "MachineUnreachable",
                            kBlockedReason = "TunnelBlocked", kStoppedReason = "MachineStopped";
 constexpr std::string_view kMachineDead = "MachineDead";
@@ -82,25 +82,6 @@ std::string_view why_unreachable(const Object& node) {
   return found ? text_of(found->reason()) : "";
 }
 
-// Adds the patch that sets the condition of that type.
-ReachChange with_patch(ReachChange out, const Object& node, std::string_view type, int64_t now) {
-  json::object condition{{"type", type},
-                         {"status", out.is_true ? "True" : "False"},
-                         {"reason", out.reason},
-                         {"message", out.message},
-                         {"lastTransitionTime", time_text(now)}};
-  json::object status = part_of(node, "status");
-  json::array list = array_in(status, "conditions");
-  if (json::object* known = find_condition(list, type)) {
-    *known = std::move(condition);
-  } else {
-    list.push_back(std::move(condition));
-  }
-  out.status_patch =
-      json::serialize(json::object{{"status", json::object{{"conditions", std::move(list)}}}});
-  return out;
-}
-
 // "" : they are Unknown already.
 std::string unknown_conditions(const json::object& status, int64_t now) {
   json::array list = array_in(status, "conditions");
@@ -140,7 +121,8 @@ std::vector<TaintKey> wanted_taints(const Object& node, bool unschedulable, bool
     bool blocked = p.condition == "NetworkUnavailable" && agents::is_tunnel_blocked(node);
     if (blocked || condition_of(node, p.condition) == "True") out.push_back({p.taint, kNoSchedule});
   }
-  if (unschedulable) out.push_back({kUnschedulable, kNoSchedule});
+  // Controllers of 0.3.0 remove this taint too, and spec.unschedulable stays the administrator's.
+  if (unschedulable || nodes::is_shutting_down(node)) out.push_back({kUnschedulable, kNoSchedule});
   return out;
 }
 
@@ -190,6 +172,10 @@ bool is_unreachable(const Object& node) {
   return node && condition_of(node, kMachineUnreachable) == "True";
 }
 
+bool has_stopped(const Object& node) {
+  return why_unreachable(node) == kStoppedReason;
+}
+
 Reachability::Facts facts_of(const Object& node) {
   KubeletAddress kubelet = kubelet_address(*node.as<core::v1::Node>());
   // Until a machine behind NAT has published its key, no other has a route to its address.
@@ -202,6 +188,24 @@ Reachability::Facts facts_of(const Object& node) {
           .marked = is_unreachable(node),
           .given_up = condition_of(node, "Ready") == "Unknown",
           .in_tunnel_range = in_tunnel_range};
+}
+
+ReachChange with_patch(ReachChange out, const Object& node, std::string_view type, int64_t now) {
+  json::object condition{{"type", type},
+                         {"status", out.is_true ? "True" : "False"},
+                         {"reason", out.reason},
+                         {"message", out.message},
+                         {"lastTransitionTime", time_text(now)}};
+  json::object status = part_of(node, "status");
+  json::array list = array_in(status, "conditions");
+  if (json::object* known = find_condition(list, type)) {
+    *known = std::move(condition);
+  } else {
+    list.push_back(std::move(condition));
+  }
+  out.status_patch =
+      json::serialize(json::object{{"status", json::object{{"conditions", std::move(list)}}}});
+  return out;
 }
 
 std::optional<ReachChange> reach_change(const Object& node, Reach verdict, bool stopped,
@@ -244,7 +248,8 @@ std::optional<ReachChange> death_change(const Object& node, bool enabled, bool s
     return with_patch({false, "ReplacementEnded", "Its Pods are no longer replaced early", ""},
                       node, kMachineDead, now);
   }
-  if (!may_be_dead || !stays_away || why_unreachable(node) == kStoppedReason) return std::nullopt;
+  if (!may_be_dead || !stays_away || has_stopped(node) || nodes::is_shutting_down(node))
+    return std::nullopt;
   const auto* returned =
       diagnosis::condition_in(node.as<core::v1::Node>()->status(), kMachineDead, "False");
   // A time far ahead is from a wrong clock.
@@ -260,6 +265,12 @@ bool is_dead(const Object& node) {
   return is_unreachable(node) && condition_of(node, kMachineDead) == "True" &&
          entry_with_key(get(node.as<core::v1::Node>()->spec(), &core::v1::NodeSpec::taints),
                         kUnreachable) != nullptr;
+}
+
+bool is_leaving(const Object& node) {
+  return nodes::is_shutting_down(node) &&
+         entry_with_key(get(node.as<core::v1::Node>()->spec(), &core::v1::NodeSpec::taints),
+                        kUnschedulable) != nullptr;
 }
 
 std::string_view condition_of(const Object& node, std::string_view type) {

@@ -14,6 +14,7 @@ namespace kubus::controllers::nodelifecycle {
 
 inline constexpr std::string_view kNotReady = "node.kubernetes.io/not-ready";
 inline constexpr std::string_view kUnreachable = "node.kubernetes.io/unreachable";
+inline constexpr std::string_view kUnschedulable = "node.kubernetes.io/unschedulable";
 
 // Whether the node may get taints that evict its Pods.
 enum class EvictionState : uint8_t {
@@ -33,12 +34,16 @@ Plan plan(const Object& node, Presence presence, EvictionState eviction_state, i
 
 // Whether the condition MachineUnreachable is True: Services avoid the node's Pods.
 bool is_unreachable(const Object& node);
+// Whether it is unreachable since its kubelet has ended, as at a shutdown.
+bool has_stopped(const Object& node);
 Reachability::Facts facts_of(const Object& node);
-// A change of that condition, or of MachineDead.
+// A change of MachineUnreachable, MachineDead or MachineShuttingDown.
 struct ReachChange {
   bool is_true = false;
   std::string reason, message, status_patch;
 };
+// Adds the patch that sets the condition of that type.
+ReachChange with_patch(ReachChange out, const Object& node, std::string_view type, int64_t now);
 // A machine behind NAT whose tunnel is blocked is unreachable too. nullopt: the condition stays.
 // `stopped`: see Reachability::has_stopped().
 std::optional<ReachChange> reach_change(const Object& node, Reach verdict, bool stopped,
@@ -52,6 +57,8 @@ std::optional<ReachChange> death_change(const Object& node, bool enabled, bool s
                                         int64_t now);
 // Whether the node has MachineDead, and already the taint that keeps replacements away from it.
 bool is_dead(const Object& node);
+// The same for MachineShuttingDown.
+bool is_leaving(const Object& node);
 
 // The status of a condition; "" : the node lacks it.
 std::string_view condition_of(const Object& node, std::string_view type);

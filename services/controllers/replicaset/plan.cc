@@ -139,8 +139,8 @@ class Planner {
   void count() {
     const json::object& labels =
         object_in(object_in(object_in(spec_, "template"), "metadata"), "labels");
-    // A stranded Pod isn't ready, and counts as one with its replacement. Otherwise the pair would
-    // use up the surge of a rollout.
+    // A stranded Pod counts as one with its replacement. Otherwise the pair would use up the surge
+    // of a rollout.
     counts_.labelled = std::clamp<int64_t>(wanted_ - std::ssize(active_), 0, std::ssize(stranded_));
     counts_.replicas = std::ssize(active_) + counts_.labelled;
     for (const Object& p : active_) {
@@ -158,6 +158,16 @@ class Planner {
         int64_t left = std::max<int64_t>(1, *since + min_ready_ - now_);
         plan_.retry_in = std::min(plan_.retry_in.value_or(left), left);
       }
+    }
+    count_moving();
+  }
+
+  // A Pod that still serves before a shutdown stands in for its replacement.
+  void count_moving() {
+    for (const Object& p : stranded_) {
+      if (!ready(p) || o_.unreachable.contains(p.name()) || counts_.ready >= wanted_) continue;
+      ++counts_.ready;
+      if (available(p, min_ready_, now_)) ++counts_.available;
     }
   }
 

@@ -20,8 +20,8 @@ struct Observed {
   const boost::json::object& value;  // the same, as JSON
   std::vector<Object> pods;          // its own, including those being adopted
   std::optional<PodFailure> failure;
-  // Names of active Pods whose machine doesn't answer, and of those among them that get an early
-  // replacement.
+  // Names of active Pods whose machine doesn't answer, and of those that get an early replacement.
+  // A Pod that is only stranded is on a machine that shuts down, and may still serve.
   std::set<std::string_view> unreachable = {}, stranded = {};
 };
 

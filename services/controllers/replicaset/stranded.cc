@@ -45,6 +45,21 @@ bool may_run_elsewhere(const Object& pod) {
 
 }  // namespace
 
+bool may_run_twice(const Object& set, const kit::Informer& deployments) {
+  OwnerRef ref = controller_of(set);
+  Object owner = ref ? deployments.find(set.ns(), ref.name) : Object();
+  return owner && owner.uid() == ref.uid && !author_keeps_pods(set) &&
+         deployment::limits_of(part_of(owner, "spec")).surge > 0;
+}
+
+bool may_move(const Object& pod) {
+  auto accepts_cordon = [](const core::v1::Toleration* t) {
+    return tolerates(*t, nodelifecycle::kUnschedulable, "", "NoSchedule");
+  };
+  return may_run_elsewhere(pod) &&
+         !has_any(pod.as<core::v1::Pod>()->spec()->tolerations(), accepts_cordon);
+}
+
 StrandedPods::StrandedPods(Shared& shared, kit::Reconciler& reconciler)
     : nodes_(shared.informers.of("", "nodes")),
       deployments_(shared.informers.of("apps", "deployments")),
@@ -61,12 +76,15 @@ StrandedPods::StrandedPods(Shared& shared, kit::Reconciler& reconciler)
 
 void StrandedPods::on_node(const kit::Informer::Change& change) {
   auto state = [](const Object& node) {
-    return std::tuple(!node, nodelifecycle::is_unreachable(node), nodelifecycle::is_dead(node));
+    return std::tuple(!node, nodelifecycle::is_unreachable(node), nodelifecycle::is_dead(node),
+                      nodelifecycle::is_leaving(node));
   };
   if (state(change.before) == state(change.now)) return;
   std::string name((change.now ? change.now : change.before).name());
-  reachable_.erase(name);
-  if (change.now && !nodelifecycle::is_unreachable(change.now)) reachable_.insert(name);
+  steady_.erase(name);
+  if (change.now && !nodelifecycle::is_unreachable(change.now) &&
+      !nodelifecycle::is_leaving(change.now))
+    steady_.insert(name);
   if (!nodes_.synced()) return;
   for (const Object& pod : pods_.on_node(name)) {
     std::string key = controller_key(pod, schema::builtin_kind("apps", "replicasets"));
@@ -74,24 +92,19 @@ void StrandedPods::on_node(const kit::Informer::Change& change) {
   }
 }
 
-bool StrandedPods::may_surge(const Object& set) const {
-  OwnerRef ref = controller_of(set);
-  Object owner = ref ? deployments_.find(set.ns(), ref.name) : Object();
-  return owner && owner.uid() == ref.uid && deployment::limits_of(part_of(owner, "spec")).surge > 0;
-}
-
 void StrandedPods::find_in(kit::Pass& pass, Observed* observed) const {
   std::vector<Object> lost;
   for (const Object& pod : observed->pods) {
     std::string_view name = node_of(pod);
-    if (name.empty() || reachable_.contains(name) || !active(pod)) continue;
-    observed->unreachable.insert(pod.name());
+    if (name.empty() || steady_.contains(name) || !active(pod)) continue;
     Object node = nodes_.find("", name);
-    if (node ? nodelifecycle::is_dead(node) : enabled_) lost.push_back(pod);
+    if (!node || nodelifecycle::is_unreachable(node)) observed->unreachable.insert(pod.name());
+    bool is_dead = node ? nodelifecycle::is_dead(node) : enabled_;
+    if (is_dead || (nodelifecycle::is_leaving(node) && may_move(pod))) lost.push_back(pod);
   }
   if (lost.empty() || author_keeps_pods(observed->set)) return;
   pass.again_after(kStrandedRecheck);
-  if (!may_surge(observed->set)) return;
+  if (!may_run_twice(observed->set, deployments_)) return;
   for (const Object& pod : lost) {
     if (may_run_elsewhere(pod)) observed->stranded.insert(pod.name());
   }

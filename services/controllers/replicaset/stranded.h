@@ -1,5 +1,5 @@
-// Finds the stranded Pods of a ReplicaSet: their machine is dead or their Node is deleted, and they
-// may run twice, so they get an early replacement. Loop thread only.
+// Finds the stranded Pods of a ReplicaSet: their machine is dead or shuts down, or their Node is
+// deleted, and they may run twice, so they get an early replacement. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -12,6 +12,11 @@
 
 namespace kubus::controllers::replicaset {
 
+// Whether the set's template and its Deployment's strategy allow early replacements.
+bool may_run_twice(const Object& set, const kit::Informer& deployments);
+// Whether a Pod of such a set gets one at a shutdown.
+bool may_move(const Object& pod);
+
 class StrandedPods {
  public:
   // Adds its informers to the reconciler of ReplicaSets, and wakes the sets of changed nodes.
@@ -23,13 +28,12 @@ class StrandedPods {
 
  private:
   void on_node(const kit::Informer::Change& change);
-  bool may_surge(const Object& set) const;
 
   kit::Informer& nodes_;
   kit::Informer& deployments_;
   ObjectIndex& pods_;
   kit::Reconciler& reconciler_;
-  std::set<std::string, std::less<>> reachable_;  // names of nodes
+  std::set<std::string, std::less<>> steady_;  // nodes that are reachable and not leaving
   bool enabled_ = false;
 };
 

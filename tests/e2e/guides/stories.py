@@ -1,4 +1,5 @@
 """The stories in which the guides run. Each does only what a page says in prose, and checks the outcome from outside."""
+import functools
 import os
 import re
 import shutil
@@ -208,6 +209,30 @@ def upgrade(w: World) -> None:
     w.check_rest(m1)
 
 
+def reboot(w: World) -> None:
+    m1, *others = machines = [w.install(w.machine()) for _ in range(3)]
+    sh(m1, "kubus up --schedulable --ingress-address 10.77.0.101")
+    join = sh(m1, "kubus token create --control-plane")
+    for machine in others:
+        sh(machine, join)
+    sh(m1, f"kubus image import /opt/kubus/images/web.tar; kubus apply -f {w.work}/examples/shop.yaml; kubus scale deployment/shop --replicas 1")
+    sh(m1, "kubus apply -f -", "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop}, "
+                               "spec: {defaultBackend: {service: {name: shop, port: {number: 80}}}}}")
+    w.await_page(url := "http://10.77.0.101", "hello", seconds=120)
+    with w.visitors(url) as failures:
+        for machine in machines:
+            with Page("guides/reboot", {"m1": machine}) as page:
+                page.through(2)
+                machine.power_off(synced=True)
+                machine.power_on()
+                w.mount_disk(machine)
+                sh(machine, "kubus up --wait 0")
+                wait_for(f"{machine.name} isn't back", functools.partial(sh, machine, "kubus doctor"))
+                page.through(3)
+    check(not failures, f"the reboots have failed requests: {failures}")
+    w.check_rest(m1)
+
+
 @dataclass
 class Story:
     play: Callable[[World], None]
@@ -218,4 +243,4 @@ class Story:
 STORIES = {story.play.__name__: story for story in (
     Story(tutorial, needs_archive=False, needs_internet=False), Story(pipeline, needs_archive=False, needs_internet=False),
     Story(deploy), Story(replacement), Story(death), Story(disaster), Story(offline),
-    Story(move, needs_internet=False), Story(upgrade, needs_internet=False))}
+    Story(move, needs_internet=False), Story(upgrade, needs_internet=False), Story(reboot, needs_archive=False, needs_internet=False))}

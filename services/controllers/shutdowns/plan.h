@@ -1,0 +1,25 @@
+// What a machine's shutdown waits for. Pure.
+#pragma once
+
+#include <functional>
+#include <string_view>
+#include <vector>
+
+#include "schemas/lib/object.h"
+#include "services/common/kinds/images/pushed.h"
+#include "services/common/kinds/nodes/shutdown.h"
+
+namespace kubus::controllers::shutdowns {
+
+// Returns the answer that the Node should have. `enabled`: the setting movePodsAtShutdown.
+// `is_busy` returns whether anything is still moving away; it is called only if that matters.
+nodes::Shutdown next_step(const Object& node, bool enabled, const std::function<bool()>& is_busy);
+
+// Whether the ReplicaSet with these Pods can't get another ready Pod outside the node: none is
+// starting, and the next one is refused or fits nowhere.
+bool is_stuck(const Object& set, const std::vector<Object>& pods, std::string_view node);
+
+// Whether only this node has the image, and another one is about to copy it.
+bool awaits_copy(const pushed::Image& image, std::string_view node);
+
+}  // namespace kubus::controllers::shutdowns
