@@ -16,6 +16,8 @@ namespace {
 constexpr std::string_view kGroup = "networking.k8s.io";
 constexpr bus::Duration kFirstRetry = std::chrono::milliseconds(200);
 constexpr bus::Duration kMaxRetry = 128 * kFirstRetry;
+// Changes of endpoints wait for the next attempt too.
+constexpr bus::Duration kMaxRetryWhileServing = 16 * kFirstRetry;
 constexpr bus::Duration kCheckPortsAgain = std::chrono::seconds(30);
 // A manifest may create an Ingress before its Service: that isn't worth an Event.
 constexpr bus::Duration kReportAfter = std::chrono::seconds(3);
@@ -38,6 +40,7 @@ Controller::Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions
       nodes_(ports, client_, options_.node, options_.settings.address, [this] { arm(); }),
       gateways_(ports, client_, nodes_.addresses(), [this] { on_objects(); }),
       secrets_(ports, client_, [this] { arm(); }),
+      quarantine_(ports, dataplane, options_.settings, [this] { arm(); }),
       status_(ports, client_, {.name = "ingress"}, {&ingresses_},
               [this](kit::Pass& pass) { report_status(pass); }),
       recorder_(ports, client_, {.component = "kubus-ingress", .host = options_.node}),
@@ -67,6 +70,7 @@ void Controller::on_resumed(Result<Running> running) {
   busy_ = false;
   if (!running) return retry(running.error());
   known_ = true;
+  saved_ = false;
   running_ = *std::move(running);
   nodes_.set_serving(!running_.id.empty());
   arm();
@@ -114,6 +118,7 @@ void Controller::on_turn() {
     gateways_.report({});
     problems_.clear();
     reported_.clear();
+    quarantine_.clear();
     if (running_.id.empty()) return;
     used_services_.clear();
     report_targets({});
@@ -121,39 +126,64 @@ void Controller::on_turn() {
     return dataplane_.stop([this](const Status& s) { on_applied({}, s); });
   }
   if (!services_->synced() || !secrets_.complete() || nodes_.is_listing() || checks_ports()) return;
+  const Quarantine::SharedInputs present = present_inputs(), chosen = quarantine_.choose(present);
+  if (chosen == present) return serve_present(present);
+  if (chosen) serve_earlier(*chosen);
+}
+
+Quarantine::SharedInputs Controller::present_inputs() const {
+  auto out = std::make_shared<Inputs>();
+  for (const auto& [key, ingress] : served_) out->ingresses.push_back(ingress);
+  out->gateways = gateways_.objects();
+  out->ports = node_ports_;
+  out->service = [this](const std::string& key) { return services_->find(key); };
+  out->slices = [this](const std::string& key) { return services_->slices_of(key); };
+  out->secrets = secrets_.all();
+  out->owners = acme::reserved_hosts(nodes_.leases(), requesters_);
+  return out;
+}
+
+void Controller::serve_present(const Quarantine::SharedInputs& inputs) {
   Findings findings;
-  Routing routing = make_routing(&findings);
-  used_services_ = std::move(routing.services);
+  Routing routing = route_all(*inputs, quarantine_.exclusions(), &findings);
   problems_ = std::move(routing.problems);
   if (problems_ != reported_ && !report_timer_)
     report_timer_ = ports_.clock.after(kReportAfter, [this] { report_problems(); });
-  report_targets(std::move(routing.model.rules));
-  Plan plan = make_plan(running_, routing.model, options_.settings);
-  Running next{plan.files.id, plan.slots};
-  auto done = [this, next, challenges = routing.model.challenges,
-               findings = std::move(findings)](const Status& s) {
-    if (s) gateways_.report(findings);
-    if (s) nodes_.confirm(challenges);
-    on_applied(next, s);
-    if (!s && running_.id.empty()) report_no_proxy(findings);
-  };
-  if (!plan.reload && plan.commands.empty()) return done({});
-  busy_ = true;
-  dataplane_.apply(std::move(plan), std::move(done));
+  apply(std::move(routing),
+        [this, inputs, findings = std::move(findings)](const Running& now, const Status& s) {
+          if (s) gateways_.report(findings);
+          s ? quarantine_.on_accepted(inputs) : quarantine_.on_failed(inputs);
+          on_applied(now, s);
+          if (!s && running_.id.empty()) report_no_proxy(findings);
+        });
 }
 
-Routing Controller::make_routing(Findings* findings) {
-  std::vector<Object> ingresses;
-  for (const auto& [key, ingress] : served_) ingresses.push_back(ingress);
-  Sources sources{.service = [this](const std::string& key) { return services_->find(key); },
-                  .slices = [this](const std::string& key) { return services_->slices_of(key); },
-                  .secret = [this](const std::string& key) { return secrets_.find(key); },
-                  .passwords = [this](const std::string& key) { return secrets_.object(key); }};
-  sources.owners = acme::reserved_hosts(nodes_.leases(), requesters_);
-  Routing out = route_ingresses(std::move(ingresses), sources);
-  *findings = route_gateways(gateways_.objects(), sources, node_ports_, &out);
-  out.model.challenges = nodes_.challenges();
-  return out;
+// No status reports these objects, and their success doesn't end a series of failures.
+void Controller::serve_earlier(const Inputs& inputs) {
+  apply(route_all(inputs, quarantine_.exclusions(), nullptr),
+        [this](const Running& now, const Status& s) {
+          bool waited = std::exchange(busy_, false);
+          if (!s) return retry(s.error());
+          running_ = now;
+          nodes_.set_serving(true);
+          if (waited || !quarantine_.is_searching()) arm();
+        });
+}
+
+void Controller::apply(Routing routing, std::function<void(const Running&, const Status&)> done) {
+  used_services_ = std::move(routing.services);
+  report_targets(std::move(routing.model.rules));
+  routing.model.challenges = nodes_.challenges();
+  Plan plan = make_plan(running_, routing.model, options_.settings);
+  auto finish = [this, next = Running{plan.files.id, plan.slots},
+                 challenges = routing.model.challenges, done = std::move(done)](const Status& s) {
+    saved_ = s.ok();
+    if (s) nodes_.confirm(challenges);
+    done(next, s);
+  };
+  if (saved_ && !plan.reload && plan.commands.empty()) return finish({});
+  busy_ = true;
+  dataplane_.apply(std::move(plan), std::move(finish));
 }
 
 // One port that another program uses would keep haproxy from starting. Returns whether the answer
@@ -196,8 +226,10 @@ void Controller::retry(const Error& error) {
   if (error.message != trouble_) ports_.log.error(error.message);
   trouble_ = error.message;
   known_ = false;
+  checked_ports_.clear();  // another program may have taken one
   timer_.reset();
-  arm(backoff_delay(kFirstRetry, kMaxRetry, failures_in_a_row_++));
+  arm(backoff_delay(kFirstRetry, running_.id.empty() ? kMaxRetry : kMaxRetryWhileServing,
+                    failures_in_a_row_++));
   report_failures(failures_in_a_row_);
 }
 

@@ -11,6 +11,7 @@
 
 #include "agents/ingress/config/dataplane.h"
 #include "agents/ingress/gateway_watch.h"
+#include "agents/ingress/quarantine.h"
 #include "agents/ingress/secrets.h"
 #include "agents/ingress/serving_nodes.h"
 #include "bus/kit/client.h"
@@ -46,7 +47,10 @@ class Controller {
   void arm(bus::Duration delay = {});
   void on_turn();
   bool checks_ports();
-  Routing make_routing(Findings* findings);
+  Quarantine::SharedInputs present_inputs() const;
+  void serve_present(const Quarantine::SharedInputs& inputs);
+  void serve_earlier(const Inputs& inputs);
+  void apply(Routing routing, std::function<void(const Running&, const Status&)> done);
   void on_applied(const Running& now, const Status& status);
   void retry(const Error& error);
   void report_status(kit::Pass& pass);
@@ -64,6 +68,7 @@ class Controller {
   ServingNodes nodes_;
   GatewayWatch gateways_;
   Secrets secrets_;
+  Quarantine quarantine_;
   kit::Reconciler status_;
   kit::Recorder recorder_;
   std::unique_ptr<agents::ServiceWatch> services_;  // from the first served object on
@@ -76,6 +81,7 @@ class Controller {
   std::set<uint16_t> checked_ports_;  // those in node_ports_.busy, and free ones
   Running running_;
   bool known_ = false;  // `running_` is what haproxy runs
+  bool saved_ = false;  // the files on the disk are those of `running_`
   bool busy_ = false;
   int failures_in_a_row_ = 0;
   std::string trouble_;  // the last failure; logged once

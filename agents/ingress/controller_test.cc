@@ -8,6 +8,7 @@
 #include "agents/ingress/testing/dataplane.h"
 #include "agents/ingress/testing/objects.h"
 #include "bus/kit/testing/cluster.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/networking/v1/networking_generated.h"
 #include "services/common/host/pki/pki.h"
@@ -225,6 +226,147 @@ TEST_F(GatewayTest, PortsOfOtherProgramsAreLeftOut) {
   EXPECT_TRUE(binds());
 }
 
+// haproxy refuses each configuration in which one of the `poisons` is complete.
+struct QuarantineTest : GatewayTest {
+  QuarantineTest() {
+    haproxy.refuses = [this](const Files& files) {
+      return std::ranges::any_of(poisons, [&](const std::vector<std::string>& words) {
+        return std::ranges::all_of(words, [&](auto& word) { return has(files, word); });
+      });
+    };
+    site("healthy");
+  }
+  static bool has(const Files& files, const std::string& word) {
+    return std::ranges::any_of(files.texts,
+                               [&](auto& file) { return file.second.find(word) != word.npos; });
+  }
+  // An Ingress for NAME.example.
+  void site(const std::string& name, const std::string& annotation = "",
+            const std::string& path = "/") {
+    put("ingresses", "networking.k8s.io", "shop",
+        R"({"metadata":{"name":")" + name + R"(","annotations":{)" + annotation +
+            R"(}},"spec":{"ingressClassName":"kubus","rules":[)" +
+            testing::rule(name + ".example", testing::path(path, "web")) + "]}}");
+  }
+  static std::string nginx(const std::string& name, const std::string& value) {
+    return R"("nginx.ingress.kubernetes.io/)" + name + R"(":")" + value + "\"";
+  }
+  bool runs(const std::string& word) { return has(haproxy.plans.back().files, word); }
+  // The Ingresses whose status has the refusal.
+  std::string refused() {
+    c.world.run_for(seconds(5));
+    std::string out;
+    for (const char* name : {"healthy", "bad", "worse", "late"}) {
+      Object o =
+          c.store.find({&kit::testing::kind("ingresses", "networking.k8s.io"), "shop", name});
+      if (o && boost::json::serialize(codec::to_value(o.kind(), o.bytes()))
+                       .find("kubus.io/RefusedByProxy") != std::string::npos)
+        out += std::string(name) + " ";
+    }
+    return out;
+  }
+
+  std::vector<std::vector<std::string>> poisons{{"poison"}};
+};
+
+TEST_F(QuarantineTest, BadObjectsAreClosedUntilTheyAreRepaired) {
+  start();
+  site("bad", nginx("upstream-vhost", "poison"));
+  site("worse", nginx("app-root", "/poison"));
+  site("late");
+  EXPECT_EQ(refused(), "bad worse ");
+  EXPECT_TRUE(runs("bad.example/ closed") && runs("late.example shop:web:80"));
+  haproxy.running = {};
+  start();
+  endpoints({"10.1.0.2"});
+  EXPECT_EQ(refused(), "bad worse ");
+  EXPECT_EQ(servers()[0], (Endpoint{"10.1.0.2", 8080}));
+  int trials = haproxy.trials;
+  endpoints({"10.1.0.3"});
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(haproxy.trials, trials) << "endpoints cause no search";
+  site("bad");
+  EXPECT_EQ(refused(), "worse ");
+  EXPECT_TRUE(runs("bad.example shop:web:80"));
+  poisons.clear();
+  c.world.run_for(seconds(600));
+  EXPECT_EQ(refused(), "");
+}
+
+TEST_F(QuarantineTest, TheNewerOfAPairLoses) {
+  poisons = {{"left-half", "right-half"}};
+  site("worse");
+  c.world.run_for(seconds(2));
+  site("bad", nginx("upstream-vhost", "left-half"));
+  start();
+  site("worse", nginx("upstream-vhost", "right-half"));
+  EXPECT_EQ(refused(), "bad ");
+  c.store.erase({&kit::testing::kind("ingresses", "networking.k8s.io"), "shop", "worse"});
+  EXPECT_EQ(refused(), "");
+}
+
+TEST_F(QuarantineTest, AProtectedPathThatHaproxyRefusesStaysClosed) {
+  site("bad", nginx("whitelist-source-range", "10.0.0.0/8"), "/admin/.poison");
+  site("worse", "", "/open/.poison");
+  start();
+  EXPECT_EQ(refused(), "bad worse ");
+  EXPECT_TRUE(runs(word("/admin(?:/.*)?")));
+  EXPECT_FALSE(runs("worse.example"));
+}
+
+TEST_F(QuarantineTest, EndpointsChangeDuringASearch) {
+  start();
+  haproxy.trial_time = seconds(10);
+  site("bad", nginx("upstream-vhost", "poison"));
+  c.world.run_for(seconds(1));
+  endpoints({"10.1.0.2"});
+  c.world.run_for(seconds(1));
+  EXPECT_EQ(servers()[1], (Endpoint{"10.1.0.2", 8080}));
+  EXPECT_EQ(address_of("bad"), "");
+}
+
+TEST_F(QuarantineTest, AStreamOfBadObjectsDelaysOthersForOneSearch) {
+  start();
+  haproxy.trial_time = std::chrono::milliseconds(200);
+  site("late");
+  for (int i = 0; i < 20; ++i) {
+    site("bad" + std::to_string(i), nginx("upstream-vhost", "poison"));
+    c.world.run_for(std::chrono::milliseconds(300));
+  }
+  EXPECT_TRUE(runs("late.example shop:web:80"));
+}
+
+TEST_F(QuarantineTest, FindsObjectsOfAllKinds) {
+  auto pair = pki::make_authority("test", 0);
+  ASSERT_TRUE(pair);
+  put("secrets", "", "shop",
+      R"({"metadata":{"name":"cert"},"data":{"tls.crt":")" +
+          codec::base64(as_bytes(pair->certificate_pem)) + R"(","tls.key":")" +
+          codec::base64(as_bytes(pair->key_pem)) + "\"}}");
+  ingress("bad", R"(,"tls":[{"hosts":["a.b"],"secretName":"cert"}])");
+  put("httproutes", kGroup, "shop", R"({"metadata":{"name":"odd"},"spec":{
+      "parentRefs":[{"name":"g"}],"rules":[{"matches":[{"path":{"value":"/poison"}}]}]}})");
+  put("gateways", kGroup, "shop", R"({"metadata":{"name":"odd"},"spec":{
+      "gatewayClassName":"kubus","listeners":[{"name":"a","port":666,"protocol":"HTTP"}]}})");
+  poisons = {{"poison"}, {":666"}, {"BEGIN CERTIFICATE"}};
+  start();
+  EXPECT_EQ(refused(), "bad ");
+  EXPECT_TRUE(runs("a.b https")) << "only its certificate is left out";
+  for (const char* resource : {"httproutes", "gateways"}) {
+    EXPECT_NE(read(resource, "shop", "odd").find("RefusedByProxy"), std::string::npos);
+    EXPECT_EQ(read(resource, "shop", "odd").find("a secret line"), std::string::npos);
+  }
+  EXPECT_EQ(read("httproutes", "shop", "r").find("RefusedByProxy"), std::string::npos);
+  poisons.push_back({"10.1.0.66"});
+  endpoints({"10.1.0.66"});
+  c.world.run_for(seconds(5));
+  EXPECT_NE(read("httproutes", "shop", "r").find("the Service shop/web: haproxy refuses"),
+            std::string::npos);
+  endpoints({"10.1.0.2"});
+  EXPECT_EQ(refused(), "bad ");
+  EXPECT_TRUE(is_among(servers(), Endpoint{"10.1.0.2", 8080}));
+}
+
 // A second node, and one Ingress and one Gateway for both.
 struct TwoNodesTest : GatewayTest {
   TwoNodesTest() { ingress("mine", ""); }
@@ -292,6 +434,15 @@ TEST_F(TwoNodesTest, OneNodeReportsAProblem) {
   ingress("mine", R"(,"tls":[{"hosts":["a.b"],"secretName":"other"}])");
   c.world.run_for(seconds(90));
   EXPECT_EQ(events(), 2u) << "the second node takes over";
+}
+
+TEST_F(TwoNodesTest, DifferentRefusalsComeToRest) {
+  second_haproxy.refuses = [](const Files& files) {
+    return files.texts.at(kMainFile).find("10.1.0.1") != std::string::npos;
+  };
+  start_both();
+  EXPECT_EQ(listed(), "12/12");
+  expect_rest();
 }
 
 TEST_F(TwoNodesTest, AnUnavailableStoreRemovesNoAddress) {

@@ -4,6 +4,7 @@
 
 #include "agents/ingress/routing/gateway_status.h"
 #include "schemas/gateway/v1/gateway_generated.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 
@@ -23,6 +24,19 @@ std::vector<Object> objects_of(const kit::Informer& informer) {
 bool is_own(const Object& gateway_class) {
   const auto* spec = gateway_class.as<gateway::v1::GatewayClass>()->spec();
   return text_of(spec->controller_name()) == kController && !spec->parameters_ref();
+}
+
+// Whether the route's status or the findings have a refusal by haproxy.
+bool involves_refusal(const Object& route, const std::vector<ParentFindings>& parents) {
+  const auto* status = route.as<gateway::v1::HTTPRoute>()->status();
+  for (const auto* parent : Elements(get(status, &gateway::v1::HTTPRouteStatus::parents))) {
+    for (const auto* condition : Elements(parent->conditions())) {
+      if (text_of(condition->reason()) == requests::kRefusedByProxy) return true;
+    }
+  }
+  return std::ranges::any_of(parents, [](const ParentFindings& p) {
+    return std::ranges::count(p.conditions, requests::kRefusedByProxy, &Finding::reason) > 0;
+  });
 }
 
 }  // namespace
@@ -127,10 +141,10 @@ std::string GatewayWatch::status_of(const Object& object) const {
     return controller == kController ? class_status(object, now) : "";
   }
   if (resource == "httproutes") {
-    auto parents = findings_.routes.find(namespaced_name(object));
-    return route_status(
-        object, parents == findings_.routes.end() ? std::vector<ParentFindings>() : parents->second,
-        now);
+    const auto parents = value_or_empty(findings_.routes, namespaced_name(object));
+    // Versions of haproxy differ in what they refuse, so only the first node reports that.
+    bool follows = addresses_.is_known() && *addresses_.serving.begin() != addresses_.own;
+    return follows && involves_refusal(object, parents) ? "" : route_status(object, parents, now);
   }
   auto gateway = findings_.gateways.find(namespaced_name(object));
   bool known = gateway != findings_.gateways.end() && !gateway->second.conditions.empty();

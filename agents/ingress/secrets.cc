@@ -73,7 +73,7 @@ void Secrets::on_read(const std::string& name, const Result<Object>& object) {
     // A Secret that can never be read must not keep all other changes waiting.
     Code code = object.error().code;
     if (code != Code::kForbidden && code != Code::kBadRequest && code != Code::kInvalid) return;
-    Found missing{{"", "SecretNotFound", "cannot read the Secret " + name}, {}};
+    NamedSecret missing{{"", "SecretNotFound", "cannot read the Secret " + name}, {}};
     if (!found_.emplace(name, std::move(missing)).second) return;
   }
   changed_();

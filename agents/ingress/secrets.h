@@ -26,17 +26,9 @@ class Secrets {
   void request(const std::set<std::string>& names);
   // Whether all of them have been read.
   bool complete() const;
-  // One of them.
-  TlsSecret find(const std::string& name) const { return found_.at(name).tls; }
-  // Empty if it doesn't exist.
-  Object object(const std::string& name) const { return found_.at(name).object; }
+  const std::map<std::string, NamedSecret>& all() const { return found_; }
 
  private:
-  struct Found {
-    TlsSecret tls;
-    Object object;
-  };
-
   void follow();
   void read(const std::string& name);
   void on_read(const std::string& name, const Result<Object>& object);
@@ -45,7 +37,7 @@ class Secrets {
   kit::Client& client_;
   std::function<void()> changed_;
   std::set<std::string> requested_;
-  std::map<std::string, Found> found_;
+  std::map<std::string, NamedSecret> found_;
   std::map<std::string, std::unique_ptr<bus::Timer>> retries_;
   std::unique_ptr<kit::Feed> feed_;
   std::unique_ptr<bus::Timer> follow_timer_;

@@ -178,6 +178,28 @@ spec:
 YAML
 eventually 10 "from two" ask "http://far.example:$other/"
 
+say "a Gateway that demands client certificates refuses its requests"
+kubus apply -f - >/dev/null <<'YAML'
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: gateways.gateway.networking.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}}
+spec:
+  group: gateway.networking.k8s.io
+  scope: Namespaced
+  names: {kind: Gateway, plural: gateways}
+  versions:
+    - {name: v1, served: true, storage: true, subresources: {status: {}}, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+YAML
+demand='{"default": {"validation": {"caCertificateRefs": [{"group": "", "kind": "ConfigMap", "name": "ca"}]}}}'
+set_frontend() { kubus patch gateway outside --type merge -p "{\"spec\": {\"tls\": {\"frontend\": $1}}}"; }
+eventually 10 patched set_frontend "$demand"
+eventually 10 " 500 " ask "https://shop.example:$https/"
+expect "from one" ask "http://shop.example:$http/"
+eventually 20 "demands client certificates" eval 'kubus why gateway/outside || true'
+eventually 20 NotServed kubus get problem gateway.outside
+set_frontend "{\"perPort\": [{\"port\": $https, \"tls\": {}}]}" >/dev/null
+eventually 10 "from one" ask "https://shop.example:$https/"
+
 say "haproxy ends with the last Gateway"
 kubus delete gateway outside >/dev/null
 refused() { ask "http://far.example:$other/" || echo "ended with $?"; }

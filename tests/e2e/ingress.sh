@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Three Pods behind an Ingress with TLS: no failed request during rolling updates, while hosts come and go, and while components are
-# killed. Needs root.
+# killed, beside a neighbour's bad and random objects. ODD_SEEDS chooses other random objects. Needs root.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
 
@@ -42,6 +42,37 @@ expect 308 ask http shop.example
 expect 127.0.0.1 kubus get ingress shop
 [[ $(stat -c %a "$KUBUS_STATE"/ingress/*.pem | sort -u) == 600 ]] || { say "FAILED: others can read the keys"; exit 1; }
 
+say "a neighbour's keys harm no other namespace"
+kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Namespace, metadata: {name: odd}}'
+kubus apply -n odd -f - >/dev/null <<<'{apiVersion: v1, kind: Service, metadata: {name: blog}, spec: {ports: [{port: 80}]}}'
+# tls_secret NAME CERTIFICATE KEY: in the neighbour's namespace.
+tls_secret() {
+  printf '{apiVersion: v1, kind: Secret, metadata: {name: %s}, data: {tls.crt: %s, tls.key: %s}}' "$1" "$(base64 -w0 "$work/$2")" "$(base64 -w0 "$work/$3")" |
+    kubus apply -n odd -f - >/dev/null
+}
+# neighbour NAME TLS_ENTRY: an Ingress for NAME.example.
+neighbour() { ingress "$1" blog | sed "s/  tls: .*/  tls: [$2]/" | kubus apply -n odd -f - >/dev/null; }
+# subject HOST [OPTION OF s_client…]: of the certificate that the host's visitors get.
+subject() { openssl s_client -connect "127.0.0.1:$https" -servername "$@" </dev/null 2>/dev/null | sed -n 's/^subject=CN *= */for /p'; }
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=neighbour -addext "subjectAltName=DNS:own.example,DNS:shop.example,DNS:*.example" \
+  -keyout "$work/rsa.key" -out "$work/rsa.crt" 2>/dev/null
+tls_secret halves rsa.crt key
+neighbour halves "{hosts: [halves.example], secretName: halves}"
+tls_secret greedy rsa.crt rsa.key
+neighbour own "{secretName: greedy}"
+eventually 10 "for neighbour" subject own.example
+expect "for neighbour" subject unknown.example
+expect "for shop" subject shop.example
+lacks neighbour eval 'subject shop.example -sigalgs rsa_pss_rsae_sha256 || true'
+
+say "random objects neither stop a site nor keep it from changing"
+for seed in ${ODD_SEEDS:-1 2}; do
+  "$here/odd_routes.py" "$bin/kubus" "$http" "$https" "$seed"
+  ingress "new$seed" shop | sed /tls:/d | kubus apply -f - >/dev/null
+  eventually 30 "hello from shop-" ask http "new$seed.example"
+  expect "hello from shop-" ask https shop.example
+done
+
 say "no request fails during rolling updates, reloads and restarts"
 coproc load { "$here/http_load.py" "https://127.0.0.1:$https/index.html" 2 shop.example; }
 # shellcheck disable=SC2154 # coproc sets load_PID
@@ -63,6 +94,10 @@ grep -q ", 0 failed$" <<<"$verdict" || { say "FAILED: requests failed"; exit 1; 
 
 say "an Event names what is missing"
 eventually 10 "there is no Service default/nothing" kubus describe ingress bye
+
+say "only the neighbour has Problems"
+eventually 20 "tls.key doesn't belong to tls.crt" eval 'kubus why -n odd ingress/halves || true'
+lacks RefusedByProxy kubus get ingress -o yaml
 
 say "down stops haproxy"
 kubus down --force >/dev/null

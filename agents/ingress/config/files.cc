@@ -129,13 +129,11 @@ class Renderer {
   }
 
   std::string frontends() {
-    const std::string tls = " crt-list " + certificates() + " alpn h2,http/1.1";
     std::string out;
     auto add = [&](const std::string& name, const Frontend& f) {
-      out += "frontend " + name + "\n" +
-             binds(f.port, f.tls ? " ssl " + default_certificate(f.port) + tls : "") +
-             kHealthRules + fmt::format(kReporting, kMaxReportBytes, kReportFormat) + trust() +
-             challenges(f) + routing(f);
+      out += "frontend " + name + "\n" + binds(f.port, f.tls ? tls_options(f) : "") + kHealthRules +
+             fmt::format(kReporting, kMaxReportBytes, kReportFormat) + trust() + challenges(f) +
+             routing(f);
     };
     add("http", {settings_.http_port, false, true});
     add("https", {settings_.https_port, true, true});
@@ -374,14 +372,18 @@ class Renderer {
            "%[pathq]\n";
   }
 
-  std::string certificates() {
+  // Each line names its hosts, so haproxy ignores the names in the certificate.
+  std::string tls_options(const Frontend& frontend) {
     std::string list;
     for (const Certificate& c : model_.certificates) {
-      list += add_file(c.pem, ".pem");
+      if (c.port != (frontend.for_ingresses ? 0 : frontend.port)) continue;
+      list += c.pem.empty() ? kDefaultCertificate : add_file(c.pem, ".pem");
       for (const std::string& host : c.hosts) list += " " + encode_host(host);
+      for (const std::string& host : c.exceptions) list += " !" + encode_host(host);
       list += "\n";
     }
-    return add_file(list, ".list");
+    return " ssl " + default_certificate(frontend.port) + " crt-list " + add_file(list, ".list") +
+           " alpn h2,http/1.1";
   }
 
   std::string backends(const Slots& slots) const {

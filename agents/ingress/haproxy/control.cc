@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include <sstream>
 
 #include "agents/ingress/haproxy/socket.h"
+#include "agents/ingress/haproxy/variants.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/installation.h"
 #include "services/common/host/os/programs.h"
@@ -25,6 +27,12 @@ namespace fs = std::filesystem;
 constexpr const char* kMasterSocket = "master.sock";
 constexpr const char* kPidFile = "haproxy.pid";
 constexpr const char* kNextFile = "haproxy.cfg~";
+// Exists until haproxy has taken the main file.
+constexpr const char* kPreviousFile = "haproxy.cfg.previous";
+constexpr const char* kTrialDirectory = "trial";
+// Its task runs once haproxy has started completely.
+constexpr const char* kQuitFile = "quit.lua";
+constexpr const char* kQuitScript = "core.register_task(function() os.exit(0) end)\n";
 constexpr int kStopMs = 5000;
 constexpr int kPollMs = 10, kMaxPolls = 1000;
 // haproxy takes lines of up to 16 KiB.
@@ -55,6 +63,25 @@ Status run_haproxy(std::vector<std::string> arguments) {
   if (!ended) return ended.error();
   if (ended->succeeded()) return {};
   return Error(Code::kInternal, "haproxy: " + alerts_of(ended->output));
+}
+
+// Runs haproxy to its end. A configuration that takes too long counts as refused. The limit is one
+// of processor time, so the load of the machine doesn't matter.
+Result<Trial> judge(const std::string& mode, const std::string& directory,
+                    const std::string& file) {
+  auto ended = run_program({"/bin/sh", "-c", R"(ulimit -c 0; ulimit -t 30; exec "$@")", "sh",
+                            haproxy_program(), mode, "-C", directory, "-f", file});
+  if (!ended) return ended.error();
+  if (ended->succeeded()) return Trial{true};
+  if (WIFSIGNALED(ended->status))
+    return Trial{false, "haproxy has crashed, or has computed for over 30 seconds"};
+  return Trial{false, "haproxy: " + alerts_of(ended->output)};
+}
+
+// Returns the line with the worker's process from the answer to "show info".
+std::string worker_in(const std::string& info) {
+  size_t start = std::min(info.find("\nPid: "), info.size());
+  return info.substr(start, info.find('\n', start + 1) - start);
 }
 
 Result<std::string> make_default_certificate(int64_t now) {
@@ -116,8 +143,23 @@ bool Control::serves(int process) const {
 Result<Running> Control::resume() {
   if (pid() != 0) return inspect();
   // What keeps these files from being served is reported when the next ones are.
-  if (!fs::exists(path(kMainFile)) || !start()) return Running();
+  if (!fs::exists(path(kMainFile)) || !start_again()) return Running();
   return inspect();
+}
+
+// Serves as much as possible without the cluster's objects, which may be unavailable after a boot.
+bool Control::start_again() const {
+  if (start()) return true;
+  const std::string last = read_or_empty(path(kMainFile));
+  for (const std::string& text : {last, read_or_empty(path(kPreviousFile))}) {
+    const std::string variant = without_busy_ports(text);
+    if (variant.empty() || variant == last || !write(kMainFile, variant)) continue;
+    const bool started = start().ok();
+    // If this fails, the variant stays until the next change.
+    (void)write(kMainFile, last);
+    if (started) return true;
+  }
+  return false;
 }
 
 Result<Running> Control::inspect() const {
@@ -126,19 +168,27 @@ Result<Running> Control::inspect() const {
   return parse_running(*answers);
 }
 
+// A machine that shuts down stops its Pods. It keeps the files of the time before, so that these
+// Pods get requests again after a boot without the control plane.
+bool Control::machine_leaves() const {
+  auto answer = ask(directory_, kAdminSocket, "experimental-mode on;get var proc.leaving");
+  return answer && answer->find("value=<1>") != answer->npos;
+}
+
+// Commands come before the files, so that a slow or full disk doesn't hold up changes of endpoints.
+// If haproxy refuses a command, a reload has the same effect.
 Status Control::apply(const Plan& plan) {
-  if (Status s = prepare(); !s) return s;
-  for (const auto& [name, text] : plan.files.texts) {
-    if (Status s = write(name == kMainFile ? kNextFile : name, text); !s) return s;
+  const bool runs = pid() != 0;
+  const bool sent = runs && !plan.reload && send(plan).ok();
+  if (sent && machine_leaves()) return {};
+  if (Status s = write_next(plan.files); !s) return s;
+  if (!sent) {
+    auto checked = judge("-c", directory_, kNextFile);
+    if (!checked) return checked.error();
+    if (!checked->accepted) return Error(Code::kInternal, checked->alerts);
   }
-  bool runs = pid() != 0;
-  if (runs && plan.reload) {
-    if (Status s = run_haproxy({"-c", "-C", directory_, "-f", kNextFile}); !s) return s;
-  }
-  std::error_code code;
-  fs::rename(path(kNextFile), path(kMainFile), code);
-  if (code) return Error(Code::kInternal, path(kMainFile) + ": " + code.message());
-  Status done = !runs ? start() : plan.reload ? reload(plan.files.id) : send(plan);
+  Status done = replace_main();
+  if (done && !sent) done = runs ? reload(plan.files.id) : start();
   if (done) remove_files_except(plan.files);
   return done;
 }
@@ -149,13 +199,51 @@ Status Control::prepare() const {
   if (code) return Error(Code::kInternal, directory_ + ": " + code.message());
   ::chmod(directory_.c_str(), 0700);
   ::chmod(path(kEmptyDirectory).c_str(), 0755);  // haproxy's user connects to a socket there
-  if (fs::exists(path(kDefaultCertificate))) return {};
+  if (!read_or_empty(path(kDefaultCertificate)).empty()) return {};
   auto certificate = make_default_certificate(now_);
   return certificate ? write(kDefaultCertificate, *certificate) : Status(certificate.error());
 }
 
 Status Control::write(const std::string& name, const std::string& text) const {
-  return write_in_place(path(name), text, {.mode = kSecretMode});
+  return write_atomically(path(name), text, {.mode = kSecretMode, .sync = !is_trial_});
+}
+
+// Writes all files, but leaves the main file that haproxy would start with as it is.
+Status Control::write_next(const Files& files) const {
+  if (Status s = prepare(); !s) return s;
+  for (const auto& [name, text] : files.texts) {
+    if (name != kMainFile && exists(path(name)) && read_or_empty(path(name)) == text) continue;
+    if (Status s = write(name == kMainFile ? kNextFile : name, text); !s) return s;
+  }
+  return {};
+}
+
+Status Control::replace_main() const {
+  std::error_code code;
+  // After several failures in a row it exists already, and is the one that haproxy took.
+  fs::create_hard_link(path(kMainFile), path(kPreviousFile), code);
+  fs::rename(path(kNextFile), path(kMainFile), code);
+  if (code) return Error(Code::kInternal, path(kMainFile) + ": " + code.message());
+  return sync_directory(directory_);
+}
+
+Result<Trial> Control::try_out(const Files& files) const {
+  Control trial(path(kTrialDirectory), now_);
+  trial.is_trial_ = true;
+  Result<Trial> out = trial.run_trial(files);
+  std::error_code code;
+  fs::remove_all(trial.directory_, code);
+  return out;
+}
+
+// Only a start shows the faults that haproxy finds after it has read the files.
+Result<Trial> Control::run_trial(const Files& files) const {
+  Status written = write_next(files);
+  if (written) written = write(kQuitFile, kQuitScript);
+  if (written) written = write(kMainFile, for_trial(files.texts.at(kMainFile), kQuitFile));
+  if (!written) return written.error();
+  Result<Trial> checked = judge("-c", directory_, kNextFile);
+  return checked && checked->accepted ? judge("-db", directory_, kMainFile) : checked;
 }
 
 Status Control::start() const {
@@ -175,9 +263,16 @@ Status Control::start() const {
 Status Control::reload(const std::string& id) const {
   int process = pid();
   if (process == 0) return Error(Code::kUnavailable, "haproxy has ended");
+  // The id stays the same if the reload replaces commands.
+  auto before = ask(directory_, kAdminSocket, "show info");
+  const std::string old_worker = before ? worker_in(*before) : "";
   ::kill(process, SIGUSR2);
-  auto answer = ask_current(id, "");
-  return answer ? Status() : answer.error();
+  for (int i = 0; i < kMaxPolls; ++i) {
+    auto info = ask(directory_, kAdminSocket, "show info");
+    if (info && parse_running(*info).id == id && worker_in(*info) != old_worker) return {};
+    ::poll(nullptr, 0, kPollMs);
+  }
+  return Error(Code::kTimeout, "haproxy didn't take the new configuration");
 }
 
 Status Control::send(const Plan& plan) const {
@@ -215,6 +310,7 @@ void Control::remove_files_except(const Files& files) const {
 }
 
 Status Control::stop() {
+  const bool keeps_files = machine_leaves();
   int process = pid();
   int ended = process == 0 ? -1 : static_cast<int>(::syscall(SYS_pidfd_open, process, 0));
   if (ended >= 0) {
@@ -223,7 +319,9 @@ Status Control::stop() {
     if (::poll(&wait, 1, kStopMs) == 0) ::kill(process, SIGKILL);
     ::close(ended);
   }
-  remove_files_except({});
+  if (!keeps_files) remove_files_except({});
+  std::error_code code;
+  fs::remove_all(path(kTrialDirectory), code);
   return {};
 }
 

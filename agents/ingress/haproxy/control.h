@@ -1,11 +1,12 @@
 // A haproxy process, its sockets, and its files in a directory. It runs on its own, so that it
-// serves while the agent restarts. The functions block; one caller at a time.
+// serves while the agent restarts. The functions block; one caller at a time, and a second one
+// for try_out().
 #pragma once
 
 #include <cstdint>
 #include <string>
 
-#include "agents/ingress/config/plan.h"
+#include "agents/ingress/config/dataplane.h"
 #include "schemas/lib/base/result.h"
 
 namespace kubus::ingress {
@@ -18,6 +19,7 @@ class Control {
   // See Dataplane.
   Result<Running> resume();
   Status apply(const Plan& plan);
+  Result<Trial> try_out(const Files& files) const;
   Status stop();
 
   // The process; 0: it doesn't run.
@@ -25,11 +27,16 @@ class Control {
 
  private:
   Result<Running> inspect() const;
+  bool machine_leaves() const;
   bool serves(int process) const;
   int find_listener() const;
   Status prepare() const;
   Status write(const std::string& name, const std::string& text) const;
+  Status write_next(const Files& files) const;
+  Status replace_main() const;
+  Result<Trial> run_trial(const Files& files) const;
   Status start() const;
+  bool start_again() const;
   Status reload(const std::string& id) const;
   Status send(const Plan& plan) const;
   Result<std::string> ask_current(const std::string& id, const std::string& commands) const;
@@ -38,6 +45,7 @@ class Control {
 
   std::string directory_;
   int64_t now_;
+  bool is_trial_ = false;
 };
 
 }  // namespace kubus::ingress

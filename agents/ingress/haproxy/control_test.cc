@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "agents/ingress/config/health.h"
+#include "agents/ingress/haproxy/socket.h"
 #include "agents/ingress/testing/haproxy.h"
 
 namespace kubus::ingress {
@@ -103,6 +105,59 @@ TEST_F(ControlTest, ARefusedConfigurationChangesNothing) {
   auto now = control.resume();
   EXPECT_TRUE(now && *now == running);
   EXPECT_EQ(get("a.b", "/"), "server");
+}
+
+TEST_F(ControlTest, StartsAgainWithTheEndpointsFromBeforeAShutdown) {
+  Server server("server");
+  route("a.b", PathMatch::kPrefix, "/", "s/w/80");
+  model.backends["s/w/80"] = {{"127.0.0.1", server.port}};
+  apply();
+  ASSERT_TRUE(ask(directory, kAdminSocket, kSetLeaving));
+  model.backends["s/w/80"].clear();
+  apply();
+  ASSERT_TRUE(control.stop());
+  EXPECT_EQ(get("a.b", "/"), "no connection");
+  ASSERT_TRUE(Control(directory, 0).resume());
+  EXPECT_EQ(get("a.b", "/"), "server");
+}
+
+TEST_F(ControlTest, ATrialFindsWhatOnlyAStartShows) {
+  route("a.b", PathMatch::kPrefix, "/", "s/w/80");
+  settings.shared_address = "127.0.0.2";
+  apply();
+  Files files = make_plan({}, model, settings).files;
+  EXPECT_TRUE(control.try_out(files)->accepted) << "beside the haproxy that has the ports";
+  files.texts[kMainFile] += "global\n  stats socket unix@missing/socket\n";
+  EXPECT_NE(control.try_out(files)->alerts.find("cannot bind"), std::string::npos);
+  files.texts[kMainFile] += "nonsense\n";
+  EXPECT_NE(control.try_out(files)->alerts.find("nonsense"), std::string::npos);
+}
+
+TEST_F(ControlTest, AReloadReplacesCommandsThatHaproxyRefuses) {
+  Server server("server");
+  route("a.b", PathMatch::kPrefix, "/", "s/w/80");
+  apply();
+  model.backends["s/w/80"] = {{"127.0.0.1", server.port}};
+  Plan plan = make_plan(running, model, settings);
+  plan.commands = {"set server none/1 state ready"};
+  ASSERT_TRUE(control.apply(plan));
+  EXPECT_EQ(get("a.b", "/"), "server");
+}
+
+TEST_F(ControlTest, StartsAgainWithoutWhatItCannotServe) {
+  Server server("server"), other_program("other");
+  route("a.b", PathMatch::kPrefix, "/", "s/w/80");
+  model.backends["s/w/80"] = {{"127.0.0.1", server.port}};
+  model.listeners[other_program.port] = false;
+  Plan plan = make_plan({}, model, settings);
+  ASSERT_FALSE(control.apply(plan));
+  Plan worse = plan;
+  worse.files.texts[kMainFile] += "frontend more\n  bind unix@missing/socket\n";
+  ASSERT_FALSE(control.apply(worse));
+  auto resumed = Control(directory, 0).resume();
+  ASSERT_TRUE(resumed);
+  EXPECT_EQ(get("a.b", "/"), "server");
+  EXPECT_TRUE(make_plan(*resumed, model, settings).reload) << "the port is still missing";
 }
 
 }  // namespace

@@ -40,6 +40,15 @@ void Haproxy::apply(Plan plan, std::function<void(Status)> done) {
   run<Status>([plan = std::move(plan)](Control& c) { return c.apply(plan); }, std::move(done));
 }
 
+// In a lane of its own, so that changes don't wait for it.
+void Haproxy::try_out(Files files, std::function<void(Result<Trial>)> done) {
+  auto trial = std::make_shared<Result<Trial>>(Trial());
+  ports_.workers.run(
+      "haproxy-trial",
+      [control = control_, trial, files = std::move(files)] { *trial = control->try_out(files); },
+      lifetime_.bind([trial, done = std::move(done)] { done(std::move(*trial)); }));
+}
+
 void Haproxy::find_busy(const std::string& address, std::set<uint16_t> ports,
                         std::function<void(Result<std::set<uint16_t>>)> done) {
   run<Result<std::set<uint16_t>>>(

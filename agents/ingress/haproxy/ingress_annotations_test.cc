@@ -48,7 +48,7 @@ struct AnnotationsTest : testing::HaproxyTest {
     model = std::move(routing.model);
     for (auto& [name, endpoints] : model.backends) {
       std::string service =
-          name.starts_with("auth/") ? name.substr(name.rfind('/') + 1) : name.substr(5);
+          name.starts_with("Auth/") ? name.substr(name.rfind('/') + 1) : name.substr(5);
       endpoints = {{"127.0.0.1", servers.at(service.substr(0, service.find_first_of("./")))->port}};
     }
     apply();

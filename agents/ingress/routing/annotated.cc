@@ -48,6 +48,8 @@ Annotated::Annotated(const Object& ingress, const Sources& sources, Routing* to)
     report("Unsupported", "the annotation " + w.annotation + " " + w.text,
            w.closes || annotations_.canary);
   if (!annotations_.closed && !annotations_.password_secret.empty()) read_users();
+  is_excluded_ = sources.exclusions.contains({Suspect::Kind::kIngress, namespaced_name(ingress)});
+  if (is_excluded_) return;
   to_.model.header_bytes = std::max(to_.model.header_bytes, annotations_.header_bytes);
 }
 
@@ -72,7 +74,7 @@ void Annotated::read_users() {
 
 std::string Annotated::backend_for(const std::string& service, const std::string& host,
                                    const std::string& path, const std::string& pattern) {
-  if (annotations_.closed) return kClosedBackend;
+  if (annotations_.closed || is_excluded_) return kClosedBackend;
   Handling own = handling_for(path, pattern);
   if (own == Handling() && !annotations_.protocol) return service;
   if (own.guards.external && !add_auth_backend(host, &own.guards)) return kClosedBackend;
@@ -127,7 +129,8 @@ bool Annotated::add_auth_backend(const std::string& host, Guards* guards) {
   }
   if (auth.host.empty()) auth.host = host;
   bool is_here = auth.host == host && auth.port == 0;
-  std::string name = "auth/" + namespaced_name(ingress_) + (is_here ? "" : "/" + auth.host);
+  // The names of other backends start with a namespace, which has no capital letter.
+  std::string name = "Auth/" + namespaced_name(ingress_) + (is_here ? "" : "/" + auth.host);
   guards->external_backend = name;
   Handling& handling = to_.model.handling[name];
   handling.protocol = auth.tls ? nginx::Protocol::kHttps : nginx::Protocol::kHttp;

@@ -19,6 +19,8 @@ class Annotated {
   Annotated(const Object& ingress, const Sources& sources, Routing* to);
 
   const nginx::Annotations& annotations() const { return annotations_; }
+  // Whether its requests must not reach another route.
+  bool is_protected() const { return annotations_.closed || annotations_.has_guards(); }
 
   // Returns the backend for a path that leads to `service`, and adds it to the model. `service`:
   // the name of a backend without annotations. `pattern`: matches the whole path of requests.
@@ -35,6 +37,7 @@ class Annotated {
   const Sources& sources_;
   Routing& to_;
   nginx::Annotations annotations_;
+  bool is_excluded_ = false;
   std::vector<User> users_;
   // Paths with equal handling share a backend.
   std::vector<std::pair<std::string, Handling>> backends_;

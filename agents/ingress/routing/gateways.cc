@@ -11,6 +11,7 @@
 #include "schemas/gateway/v1/gateway_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/acme/names.h"
 
 namespace kubus::ingress {
@@ -69,10 +70,12 @@ class GatewayRouter {
   }
 
  private:
+  using RouteHosts = std::map<Host, bool>;  // whether a listener refuses the requests
+
   void add(const Object& route) {
     const HTTPRouteSpec& spec = *route.as<gateway::v1::HTTPRoute>()->spec();
     std::optional<HttpRules> rules;
-    std::set<Host> hosts;
+    RouteHosts hosts;
     for (unsigned i = 0; spec.parent_refs() && i < spec.parent_refs()->size(); ++i) {
       const ParentReference& parent = *spec.parent_refs()->Get(i);
       std::string gateway = gateway_of(parent, route);
@@ -93,8 +96,13 @@ class GatewayRouter {
     if (hosts.empty()) return;
     to_.model.backends.merge(rules->backends.backends);
     to_.model.handling.merge(rules->backends.handling);
-    for (const Host& host : hosts)
-      hosts_[host].insert(hosts_[host].end(), rules->matches.begin(), rules->matches.end());
+    for (const auto& [host, closed] : hosts) {
+      std::vector<HttpMatch>& matches = hosts_[host];
+      for (const HttpMatch& match : rules->matches) {
+        matches.push_back(match);
+        if (closed) matches.back().close();
+      }
+    }
   }
 
   // Returns the NAMESPACE/NAME of the Gateway; "": it isn't one of this controller.
@@ -111,7 +119,7 @@ class GatewayRouter {
   // Adds the hosts for which requests reach the route through the parent; not if `hosts` is null.
   // `taken` gets the refusal of a host that belongs to the namespace of neither.
   Finding attach(const std::string& gateway, const ParentReference& parent, const Object& route,
-                 std::set<Host>* hosts, std::string* taken) {
+                 RouteHosts* hosts, std::string* taken) {
     bool exists = false, admitted = false, matches = false;
     for (Listener& listener : listeners_) {
       if (listener.gateway != gateway ||
@@ -131,9 +139,10 @@ class GatewayRouter {
       if (names.empty()) continue;
       matches = true;
       ++listener.findings.attached_routes;
-      for (std::string& name : names) {
-        if (hosts && listener.served && is_for(listener, name))
-          hosts->insert({listener.port, std::move(name)});
+      for (const std::string& name : names) {
+        if (!hosts || !listener.served || !is_for(listener, name)) continue;
+        (*hosts)[{listener.port, name}] |= listener.closed;
+        add_user(listener, name, route);
       }
     }
     if (!exists) return refused("NoMatchingParent", "the Gateway has no such listener");
@@ -152,6 +161,7 @@ class GatewayRouter {
     std::vector<std::string> out;
     for (const auto* hostname : *wanted) {
       std::string host = host_of(text_of(hostname));
+      if (host.size() > kMaxHostBytes) continue;
       if (covers(listener.host, host)) {
         out.push_back(std::move(host));
       } else if (covers(host, listener.host)) {
@@ -169,22 +179,34 @@ class GatewayRouter {
     });
   }
 
+  uint16_t certificate_port(const Listener& listener) const {
+    return listener.port == ports_.https ? 0 : listener.port;
+  }
+
+  // `naming`: the object that has the host.
+  void add_user(const Listener& listener, const std::string& host, const Object& naming) {
+    if (!listener.tls) return;
+    to_.certificates.add_user(certificate_port(listener), host, listener.object,
+                              naming.meta().creation_timestamp().value_or(0));
+  }
+
   void add_certificates(const Listener& listener) {
+    if (listener.certificates.empty()) return;
     // On the port for Ingresses, only a listener for all hosts has the default certificate.
-    if (listener.tls && (listener.host.empty() || listener.port != ports_.https)) {
+    if (listener.host.empty() || listener.port != ports_.https) {
       std::string& pem = to_.model.default_certificates[listener.port];
       if (pem.empty() || (listener.host.empty() && !for_all_hosts_.contains(listener.port)))
-        pem = listener.certificates.front();
+        pem = listener.certificates.front().pem;
       if (listener.host.empty()) for_all_hosts_.insert(listener.port);
     }
-    std::string host = (listener.host.starts_with('.') ? "*" : "") + listener.host;
-    auto& all = to_.model.certificates;
-    bool known = !host.empty() && std::any_of(all.begin(), all.end(), [&](const Certificate& c) {
-      return std::find(c.hosts.begin(), c.hosts.end(), host) != c.hosts.end();
-    });
-    if (known) return;
-    for (const std::string& pem : listener.certificates)
-      all.push_back({host.empty() ? std::vector<std::string>() : std::vector{host}, pem});
+    add_user(listener, listener.host, listener.object);
+    std::vector<std::string> hosts;
+    if (!listener.host.empty())
+      hosts.push_back((listener.host.starts_with('.') ? "*" : "") + listener.host);
+    for (const TlsSecret& secret : listener.certificates) {
+      to_.certificates.add({certificate_port(listener), std::string(listener.object.ns()),
+                            listener.gateway + "/" + listener.name, hosts, secret});
+    }
   }
 
   void report_gateways() {
@@ -194,8 +216,9 @@ class GatewayRouter {
       bool serves = false;
       for (Listener& listener : listeners_) {
         if (listener.gateway != name) continue;
-        serves |= listener.served;
-        if (!listener.served && problem.empty())
+        const bool is_open = listener.served && !listener.closed;
+        serves |= is_open;
+        if (!is_open && problem.empty())
           problem =
               "listener " + listener.name + ": " + listener.findings.conditions.back().message;
         found.listeners.push_back(std::move(listener.findings));

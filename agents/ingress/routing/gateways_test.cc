@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "agents/ingress/routing/gateway_status.h"
+#include "agents/ingress/routing/pattern.h"
 #include "agents/ingress/testing/objects.h"
 
 namespace kubus::ingress {
@@ -95,7 +96,7 @@ TEST_F(GatewaysTest, OnlyItsOwnersGatewayLeadsToAReservedHost) {
         R"("parentRefs":[{"name":"g","namespace":"owner"}],"hostnames":["a.b"],)" + rules(kWeb));
   run({{"a.b", "owner"}});
   EXPECT_EQ(routes(), "0 / shop/web/80\n80 c.d/ shop/web/80\n82 a.b/ shop/web/80\n");
-  EXPECT_TRUE(routing.model.certificates.empty());
+  EXPECT_EQ(routing.certificates.choose(0, {{"a.b", "owner"}}).at(0).pem, "");
   EXPECT_EQ(std::ranges::count(routing.problems, "HostTaken", &Problem::reason), 1);
   EXPECT_TRUE(listener("named").ends_with("Programmed=False Invalid"));
   EXPECT_TRUE(parent("own").starts_with("Accepted=False HostTaken"));
@@ -219,6 +220,34 @@ TEST_F(GatewaysTest, RulesThatHaproxyCannotServeAreDropped) {
                 "Dropped Rule 1: the filter RequestMirror isn't supported; 2: the regular"),
             0u);
   EXPECT_EQ(routes(), "80 / shop/web/80\n");
+}
+
+TEST_F(GatewaysTest, ProtectionsThatCannotBeEnforcedRefuseTheirRequests) {
+  gateway("g", R"({"name":"open","port":80,"protocol":"HTTP"},
+      {"name":"mutual","port":443,"protocol":"HTTPS","tls":{"certificateRefs":[{"name":"cert"}],
+       "options":{"gateway.istio.io/tls-terminate-mode":"MUTUAL"}}})");
+  route("r", R"("parentRefs":[{"name":"g"}],)" + rules(kWeb));
+  route("annotated", R"("parentRefs":[{"name":"g"}],"hostnames":["a.b"],)" + rules(kWeb), "shop",
+        R"(,"annotations":{"nginx.ingress.kubernetes.io/whitelist-source-range":"10.0.0.0/8"})");
+  route("invalid", R"("parentRefs":[{"name":"g","port":80}],"rules":[{
+      "matches":[{"path":{"value":"/admin"},"headers":[{"name":"a!","value":"b"}]}],
+      "filters":[{"type":"ExtensionRef"}]}])");
+  run();
+  EXPECT_EQ(routes(),
+            "80 / shop/web/80\n80 /admin closed\n80 a.b/ closed\n443 / closed\n443 a.b/ closed\n");
+  EXPECT_TRUE(listener("mutual").starts_with("Accepted=False UnsupportedProtection"));
+  EXPECT_TRUE(listener("open").ends_with("Programmed=True Programmed"));
+  EXPECT_TRUE(parent("annotated").starts_with("Accepted=False UnsupportedProtection"));
+}
+
+TEST(RoughPatterns, MatchAtLeastWhatThePathWould) {
+  for (auto [path, rough] : {std::pair("/admin(/|$)(.*)", "(?is)/admin.*"),
+                             {"^/items?/(", "(?is)/item.*"},
+                             {"/a/[0-9]+", "(?is)/a(?:/.*)?"},
+                             {"/a|/b", "(?s).*"},
+                             {"/a[(]|/b", "(?s).*"},
+                             {"/a//b", "(?is)/a.*"}})
+    EXPECT_EQ(rough_pattern(path, true), rough);
 }
 
 TEST_F(GatewaysTest, PortsHaveTheirProtocolsAndListenersTheirCertificates) {

@@ -7,8 +7,10 @@
 #include "agents/ingress/routing/filters.h"
 #include "agents/ingress/routing/grants.h"
 #include "agents/ingress/routing/pattern.h"
+#include "agents/ingress/routing/protections.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/gateway/v1/gateway_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -65,6 +67,13 @@ class RuleReader {
   HttpRules run() {
     const auto* rules = route_.as<HTTPRoute>()->spec()->rules();
     size_t dropped = 0, all = rules ? rules->size() : 0;
+    const Suspect self{Suspect::Kind::kHttpRoute, namespaced_name(route_)};
+    const std::string unenforced = unenforced_in_route(route_);
+    exclusion_ = sources_.exclusion_of(self);
+    is_protected_ = !unenforced.empty();
+    if (is_protected_) return refuse_all(requests::kUnsupportedProtection, unenforced);
+    if (exclusion_ != Exclusion::kNone)
+      return refuse_all(requests::kRefusedByProxy, self.refusal());
     for (rule_ = 0; rule_ < all; ++rule_) {
       const HTTPRouteRule& rule = *rules->Get(static_cast<unsigned>(rule_));
       std::string wrong = read(rule, false);
@@ -79,6 +88,14 @@ class RuleReader {
   }
 
  private:
+  HttpRules refuse_all(const char* reason, std::string message) {
+    const Elements rules(route_.as<HTTPRoute>()->spec()->rules());
+    for (rule_ = 0; exclusion_ != Exclusion::kAbsent && rule_ < rules.size(); ++rule_)
+      read(*rules[rule_], true);
+    out_.conditions = {{"Accepted", false, reason, std::move(message)}, references_};
+    return std::move(out_);
+  }
+
   void report(bool all_dropped) {
     std::string message = "Dropped Rule " + dropped_;
     out_.conditions = {all_dropped ? Finding{"Accepted", false, "UnsupportedValue", message}
@@ -88,7 +105,7 @@ class RuleReader {
       out_.conditions.push_back({"PartiallyInvalid", true, "UnsupportedValue", message});
   }
 
-  // Returns what isn't supported; "": the rule was added. `closed`: adds its valid matches only to
+  // Returns what isn't supported; "": the rule was added. `closed`: adds its matches only to
   // refuse their requests.
   std::string read(const HTTPRouteRule& rule, bool closed) {
     std::vector<HttpMatch> matches;
@@ -102,21 +119,30 @@ class RuleReader {
                       .object = route_};
       std::string wrong;
       if (all > 0) wrong = read(*rule.matches()->Get(static_cast<unsigned>(match_)), &match);
-      if (closed && !wrong.empty()) continue;
-      if (closed) close(&match);
+      if (closed && (!wrong.empty() || exclusion_ == Exclusion::kRoughlyClosed)) {
+        if (!is_protected_ && !may_protect(rule)) continue;
+        make_rough(&match);
+      }
+      if (closed) match.close();
       if (!closed && wrong.empty()) wrong = add_backends(rule, &match);
-      if (!wrong.empty()) return wrong;
+      if (!closed && !wrong.empty()) return wrong;
       matches.push_back(std::move(match));
     }
     out_.matches.insert(out_.matches.end(), matches.begin(), matches.end());
     return "";
   }
 
-  static void close(HttpMatch* match) {
-    match->options = {{{}, kClosedBackend}};
-    for (Condition& c : match->conditions) {
-      if (c.kind == Kind::kPath) c.kind = Kind::kPlainPath;
-    }
+  // Widens the match to one that haproxy takes.
+  void make_rough(HttpMatch* match) const {
+    const bool is_pattern = match->type == HttpMatch::Path::kPattern;
+    match->is_rough = true;
+    match->conditions.clear();
+    if (!is_pattern && match->path.size() <= kMaxPathBytes &&
+        (exclusion_ != Exclusion::kRoughlyClosed || match->path == "/"))
+      return;
+    match->type = HttpMatch::Path::kPattern;
+    match->conditions.push_back(
+        {.kind = Kind::kPath, .value = rough_pattern(match->path, is_pattern), .is_pattern = true});
   }
 
   static std::string read(const HTTPRouteMatch& from, HttpMatch* to) {
@@ -214,6 +240,8 @@ class RuleReader {
     if (!is_permitted({route_, "", "Service", ns, text_of(ref.name())}, grants_))
       return refuse("RefNotPermitted", "no ReferenceGrant permits the Service " + service);
     out_.services.insert(service);
+    if (Suspect s{Suspect::Kind::kService, service}; sources_.exclusions.contains(s))
+      return refuse(requests::kRefusedByProxy, s.refusal());
     Object found = sources_.service(service);
     if (!found) return refuse("BackendNotFound", "there is no Service " + service);
     if (found.field("spec.type") == "ExternalName")
@@ -237,6 +265,8 @@ class RuleReader {
   const Sources& sources_;
   const std::vector<Object>& grants_;
   size_t rule_ = 0, match_ = 0;
+  Exclusion exclusion_ = Exclusion::kNone;
+  bool is_protected_ = false;  // by an annotation
   std::string dropped_;
   Finding references_{"ResolvedRefs", true, "ResolvedRefs"};
   HttpRules out_;
@@ -244,9 +274,16 @@ class RuleReader {
 
 }  // namespace
 
+void HttpMatch::close() {
+  options = {{{}, kClosedBackend}};
+  for (Condition& c : conditions) {
+    if (c.kind == Kind::kPath) c.kind = Kind::kPlainPath;
+  }
+}
+
 bool operator<(const HttpMatch& a, const HttpMatch& b) {
   auto order = [](const HttpMatch& m) {
-    return std::make_tuple(m.type, ~m.path.size(), ~count(m, Kind::kMethod),
+    return std::make_tuple(m.type, ~m.path.size(), !m.is_rough, ~count(m, Kind::kMethod),
                            ~count(m, Kind::kHeader), ~count(m, Kind::kParameter), m.created,
                            std::string_view(m.route), m.rule, m.match);
   };

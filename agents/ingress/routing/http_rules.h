@@ -27,6 +27,10 @@ struct HttpMatch {
   std::string route;
   size_t rule = 0, match = 0;
   Object object;
+  bool is_rough = false;  // it has lost its conditions, and comes first among those of its path
+
+  // Makes it refuse its requests.
+  void close();
 
   friend bool operator<(const HttpMatch& a, const HttpMatch& b);
 };

@@ -10,6 +10,7 @@
 #include "agents/ingress/routing/filters.h"
 #include "agents/ingress/routing/pattern.h"
 #include "schemas/core/v1/service_generated.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -45,20 +46,21 @@ class Router {
  public:
   explicit Router(const Sources& sources) : sources_(sources) {}
 
-  Routing run(const std::vector<Object>& ingresses) {
+  Routing run(std::vector<Object> ingresses) {
+    std::erase_if(ingresses, [&](const Object& ingress) { return !read_annotations(ingress); });
     for (const Object& ingress : ingresses) {
-      annotated_.try_emplace(namespaced_name(ingress), ingress, sources_, &out_);
       enter(ingress);
-      if (!uses_patterns() || !spec_->rules()) continue;
-      for (const auto* rule : *spec_->rules()) {
-        if (std::string host = to_lower(text_of(rule->host())); admit(host)) patterns_[host];
+      if (!uses_patterns() || is_rough()) continue;
+      for (const auto* rule : Elements(spec_->rules())) {
+        if (std::string host = to_lower(text_of(rule->host())); admit(host))
+          pattern_hosts_.insert(host);
       }
     }
     for (const Object& ingress : ingresses) {
       enter(ingress);
       if (own_->annotations().canary) continue;
       add_rules();
-      add_certificates();
+      if (!is_rough()) add_certificates();
     }
     // Whatever rule there is comes before them.
     for (const Object& ingress : ingresses) {
@@ -79,6 +81,22 @@ class Router {
     size_t length;  // of the path as the Ingress has it
     Option option;
   };
+
+  // Returns whether the Ingress has any routes.
+  bool read_annotations(const Object& ingress) {
+    const Suspect self{Suspect::Kind::kIngress, namespaced_name(ingress)};
+    const Exclusion exclusion = sources_.exclusion_of(self);
+    if (exclusion != Exclusion::kNone)
+      out_.problems.insert({self.name, requests::kRefusedByProxy, self.refusal(), true});
+    if (exclusion == Exclusion::kAbsent) return false;
+    const Annotated& read =
+        annotated_.try_emplace(self.name, ingress, sources_, &out_).first->second;
+    return exclusion != Exclusion::kRoughlyClosed || read.is_protected();
+  }
+
+  bool is_rough() const {
+    return sources_.exclusion_of({Suspect::Kind::kIngress, key_}) == Exclusion::kRoughlyClosed;
+  }
 
   void enter(const Object& ingress) {
     ingress_ = ingress;
@@ -106,7 +124,10 @@ class Router {
     if (!spec_->rules()) return;
     for (const auto* rule : *spec_->rules()) {
       if (!rule->http() || !rule->http()->paths()) continue;
-      for (const auto* p : *rule->http()->paths()) add_path(to_lower(text_of(rule->host())), *p);
+      const std::string host = to_lower(text_of(rule->host()));
+      out_.certificates.add_user(0, host, ingress_,
+                                 ingress_.meta().creation_timestamp().value_or(0));
+      for (const auto* p : *rule->http()->paths()) add_path(host, *p);
     }
   }
 
@@ -114,38 +135,44 @@ class Router {
     if (!admit(host)) return;
     std::string path = string_of(from.path());
     if (path.empty()) path = "/";
-    if (path.size() > kMaxPathBytes)
-      return report("Unsupported",
-                    "a path has more than " + std::to_string(kMaxPathBytes) + " bytes");
     bool exact = text_of(from.path_type()) == "Exact";
     // As with ingress-nginx, the annotations of one Ingress count for all that have its hosts.
-    bool is_pattern = !exact && path != "/" && patterns_.contains(host) &&
-                      (uses_patterns() || path.find_first_of("([*+?|$\\") != path.npos);
+    bool looks_like_pattern =
+        pattern_hosts_.contains(host) && path.find_first_of("([*+?|$\\") != path.npos;
+    bool is_pattern = !exact && path != "/" && (uses_patterns() || looks_like_pattern);
     std::string pattern = is_pattern ? "(?is)(?:" + path + ").*" : ".*";
-    if (is_pattern) {
-      std::string wrong = is_printable(path) ? check_pattern(path) : "it has control characters";
-      if (wrong.empty()) wrong = check_pattern(pattern);
-      if (!wrong.empty()) {
-        close_if_protected(host, path);
-        return report("InvalidPath", "the regular expression " + in_quotes(path) + ": " + wrong);
-      }
-    }
+    Route route{host, exact ? PathMatch::kExact : PathMatch::kPrefix, path, kClosedBackend};
+    if (is_rough() || !check_path(path, is_pattern, pattern))
+      return close_if_protected(route, is_pattern);
     auto service = backend_of(from.backend());
-    if (!service) return;
-    Route route{host, exact ? PathMatch::kExact : PathMatch::kPrefix, path,
-                own_->backend_for(*service, host, path, pattern),
-                is_https_only(host) && !is_acme_path(path)};
+    if (!service && !own_->is_protected()) return;
+    if (service) route.backend = own_->backend_for(*service, host, path, pattern);
+    route.https_only = is_https_only(host) && !is_acme_path(path);
     is_pattern ? add_pattern(route, std::move(pattern)) : add(std::move(route), true);
   }
 
-  // Keeps the requests for an invalid regular expression away from an open route of the host.
-  void close_if_protected(const std::string& host, const std::string& path) {
-    const nginx::Annotations& a = own_->annotations();
-    bool has_guards =
-        !a.allowed.empty() || !a.denied.empty() || !a.password_secret.empty() || a.auth;
-    std::string literal = path.substr(0, path.find_first_of("([*+?|$\\"));
-    if ((a.closed || has_guards) && is_printable(literal))
-      add({host, PathMatch::kPrefix, literal, kClosedBackend}, false);
+  // Returns whether haproxy takes the path, and reports it if not.
+  bool check_path(const std::string& path, bool is_pattern, const std::string& pattern) {
+    if (path.size() > kMaxPathBytes) {
+      report("Unsupported", "a path has more than " + std::to_string(kMaxPathBytes) + " bytes");
+      return false;
+    }
+    if (!is_pattern) return true;
+    std::string wrong = is_printable(path) ? check_pattern(path) : "it has control characters";
+    if (wrong.empty()) wrong = check_pattern(pattern);
+    if (!wrong.empty())
+      report("InvalidPath", "the regular expression " + in_quotes(path) + ": " + wrong);
+    return wrong.empty();
+  }
+
+  // Keeps the requests for a path that haproxy doesn't take away from an open route of the host.
+  void close_if_protected(const Route& route, bool is_pattern) {
+    if (!own_->is_protected() || claims_.contains({route.host, route.match, route.path})) return;
+    Condition condition{.kind = Condition::Kind::kPlainPath,
+                        .value = rough_pattern(route.path, is_pattern),
+                        .is_pattern = true};
+    patterns_[route.host].push_back(
+        {route.path.size(), {{std::move(condition)}, kClosedBackend, false, rule_of(route)}});
   }
 
   void add_pattern(const Route& route, std::string pattern) {
@@ -163,7 +190,6 @@ class Router {
   // As with ingress-nginx, longer paths come first, whether they are regular expressions or not.
   void add_choices() {
     for (auto& [host, patterns] : patterns_) {
-      if (patterns.empty()) continue;
       std::ranges::stable_sort(patterns, std::greater(), &PatternRoute::length);
       add({host, PathMatch::kPrefix, "/", kNoBackend}, false);
     }
@@ -247,13 +273,12 @@ class Router {
         report(secret.reason.c_str(), secret.message, secret.reason != "SecretNotFound");
         continue;
       }
-      Certificate certificate{{}, std::move(secret.pem)};
-      for (const std::string& host : strings_of(tls->hosts()))
-        if (admit(to_lower(host)) && certified_.insert(to_lower(host)).second)
-          certificate.hosts.push_back(to_lower(host));
-      bool named = tls->hosts() && tls->hosts()->size() > 0;
-      if (!named || !certificate.hosts.empty())
-        out_.model.certificates.push_back(std::move(certificate));
+      CertificateOffer offer{0, std::string(ingress_.ns()), key_, {}, std::move(secret)};
+      for (const std::string& host : strings_of(tls->hosts())) {
+        if (admit(to_lower(host))) offer.hosts.push_back(to_lower(host));
+      }
+      if (Elements(tls->hosts()).empty() || !offer.hosts.empty())
+        out_.certificates.add(std::move(offer));
     }
   }
 
@@ -269,6 +294,8 @@ class Router {
     if (port.empty() && wanted->port()) port = std::to_string(wanted->port()->number().value_or(0));
     std::string name = service + "/" + port;
     out_.services.insert(service);
+    if (Suspect s{Suspect::Kind::kService, service}; sources_.exclusions.contains(s))
+      report(requests::kRefusedByProxy, s.refusal());
     out_.model.backends[name];
     add_endpoints(name, service, port, wanted->port());
     return name;
@@ -297,13 +324,17 @@ class Router {
   std::map<std::tuple<std::string, PathMatch, std::string>, Claim> claims_;
   std::map<std::string, Annotated> annotated_;
   Annotated* own_ = nullptr;
-  std::map<std::string, std::vector<PatternRoute>> patterns_;  // by the hosts that can have some
+  std::set<std::string> pattern_hosts_;  // whose paths can be regular expressions
+  std::map<std::string, std::vector<PatternRoute>> patterns_;                  // by host
   std::map<std::pair<std::string, std::string>, std::string> pattern_owners_;  // by host and path
-  std::set<std::string> certified_;
   Routing out_;
 };
 
 }  // namespace
+
+Exclusion Sources::exclusion_of(const Suspect& suspect) const {
+  return value_or_empty(exclusions, suspect);
+}
 
 std::string Sources::check_owner(const std::string& host, std::string_view ns) const {
   auto owner = owners.find(host);
@@ -343,7 +374,7 @@ Routing route_ingresses(std::vector<Object> ingresses, const Sources& sources) {
     };
     return order(a) < order(b);
   });
-  return Router(sources).run(ingresses);
+  return Router(sources).run(std::move(ingresses));
 }
 
 }  // namespace kubus::ingress

@@ -7,9 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "agents/ingress/routing/certificates.h"
+#include "agents/ingress/routing/exclusions.h"
 #include "agents/ingress/routing/model.h"
 #include "schemas/lib/object.h"
 #include "services/common/kinds/acme/reserved_hosts.h"
+#include "services/common/kinds/requests/refusals.h"
 
 namespace kubus::ingress {
 
@@ -22,9 +25,9 @@ bool is_served(const Object& ingress, const std::vector<Object>& classes);
 // The Secrets with its certificates and passwords, as NAMESPACE/NAME.
 std::vector<std::string> secrets_of(const Object& ingress);
 
-struct TlsSecret {
-  std::string pem;                   // "": it can't be used
-  std::string reason, message = {};  // why not
+struct NamedSecret {
+  TlsSecret tls;
+  Object object;  // empty if it doesn't exist
 };
 
 // The other objects, by NAMESPACE/NAME.
@@ -34,7 +37,9 @@ struct Sources {
   std::function<TlsSecret(const std::string&)> secret;
   std::function<Object(const std::string&)> passwords;  // a Secret; empty if it doesn't exist
   acme::HostOwners owners = {};
+  Exclusions exclusions = {};
 
+  Exclusion exclusion_of(const Suspect& suspect) const;
   // Returns why the namespace can't use the host; "": it can.
   std::string check_owner(const std::string& host, std::string_view ns) const;
 };
@@ -49,12 +54,12 @@ struct Problem {
 
 struct Routing {
   Model model;
+  CertificateChoice certificates;  // route_all() puts the chosen ones into the model
   std::set<Problem> problems;
   std::set<std::string> services;  // named by an Ingress, whether they exist or not
 };
 
-// If several Ingresses claim the same host and path, or the certificate of a host, the oldest one
-// has it.
+// If several Ingresses claim the same host and path, the oldest one has it.
 Routing route_ingresses(std::vector<Object> ingresses, const Sources& sources);
 
 }  // namespace kubus::ingress

@@ -84,8 +84,14 @@ TEST_F(IngressesTest, NoProtectionIsLostToACanaryOrAnInvalidPath) {
   };
   Object open = in("web", "/", R"(use-regex":"true")");
   EXPECT_EQ(text_of(run({in("api", "/", R"(canary":"true")"), open})), "a.b/ shop/web/80");
-  EXPECT_EQ(text_of(run({in("api", "/admin/(", R"(whitelist-source-range":"10.0.0.0/8")"), open})),
-            "a.b/ shop/web/80, a.b/admin closed");
+  for (const std::string& invalid :
+       {std::string("/admin/("), "/admin/." + std::string(5000, 'x')}) {
+    Routing r = run({in("api", invalid, R"(whitelist-source-range":"10.0.0.0/8")"), open});
+    ASSERT_EQ(text_of(r), "a.b/ choice/0");
+    const Option& first = r.model.choices.at("choice/0").at(0);
+    EXPECT_EQ(first.backend, kClosedBackend);
+    EXPECT_EQ(first.conditions.at(0).value, "(?is)/admin(?:/.*)?");
+  }
 }
 
 TEST_F(IngressesTest, ADefaultBackendAnswersWhatNoRuleMatches) {
@@ -101,8 +107,8 @@ TEST_F(IngressesTest, HostsWithTlsAreRedirectedUnlessTheAnnotationForbidsIt) {
   world.secrets["shop/t"].pem = "PEM";
   Routing r = run({ingress("a", spec)});
   EXPECT_EQ(text_of(r), "a.b/! shop/web/80, b/ shop/web/80");
-  ASSERT_EQ(r.model.certificates.size(), 1u);
-  EXPECT_EQ(r.model.certificates[0].hosts, std::vector<std::string>{"*.b"});
+  ASSERT_EQ(r.certificates.choose(0, {}).size(), 1u);
+  EXPECT_EQ(r.certificates.choose(0, {})[0].hosts, std::vector<std::string>{"*.b"});
   r = run({ingress("a", spec,
                    R"(,"annotations":{"nginx.ingress.kubernetes.io/ssl-redirect":"false"})")});
   EXPECT_EQ(text_of(r), "a.b/ shop/web/80, b/ shop/web/80");

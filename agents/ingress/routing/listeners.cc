@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "agents/ingress/routing/grants.h"
+#include "agents/ingress/routing/protections.h"
 #include "schemas/gateway/v1/gateway_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -35,7 +36,11 @@ class ListenerReader {
     });
     for (const Object& gateway : gateways) {
       const auto* all = gateway.as<gateway::v1::Gateway>()->spec()->listeners();
-      for (unsigned i = 0; all && i < all->size(); ++i) read(gateway, *all->Get(i), i);
+      const std::vector<std::string> unenforced = unenforced_in_listeners(gateway);
+      for (unsigned i = 0; all && i < all->size(); ++i) {
+        read(gateway, *all->Get(i), i);
+        close_if_necessary(i < unenforced.size() ? unenforced[i] : "", &out_.back());
+      }
     }
     return std::move(out_);
   }
@@ -43,6 +48,7 @@ class ListenerReader {
  private:
   void read(const Object& gateway, const Spec& spec, unsigned place) {
     Listener listener{.gateway = namespaced_name(gateway),
+                      .object = gateway,
                       .name = string_of(spec.name()),
                       .port = static_cast<uint16_t>(spec.port().value_or(0)),
                       .tls = text_of(spec.protocol()) == "HTTPS",
@@ -61,6 +67,9 @@ class ListenerReader {
     read_namespaces(gateway, spec, place, &listener);
     listener.served =
         accepted.holds && !conflicted.holds && (!listener.tls || !listener.certificates.empty());
+    const Exclusion exclusion = sources_.exclusion_of({Suspect::Kind::kGateway, listener.gateway});
+    if (exclusion >= Exclusion::kRoughlyClosed) listener.certificates.clear();
+    if (exclusion == Exclusion::kAbsent) listener.served = false;
     if (listener.served) protocols_.emplace(listener.port, listener.tls);
     Finding programmed = listener.served ? Finding{"Programmed", true, "Programmed"}
                                          : Finding{"Programmed", false, "Invalid",
@@ -69,6 +78,18 @@ class ListenerReader {
                                                                       : resolved.message};
     listener.findings.conditions = {accepted, conflicted, resolved, programmed};
     out_.push_back(std::move(listener));
+  }
+
+  // A closed listener keeps its routes, so that their requests reach no other listener.
+  void close_if_necessary(const std::string& unenforced, Listener* listener) const {
+    const Suspect gateway{Suspect::Kind::kGateway, listener->gateway};
+    listener->closed = !unenforced.empty() || sources_.exclusions.contains(gateway);
+    if (!listener->closed) return;
+    Finding refusal{"Accepted", false, requests::kUnsupportedProtection, unenforced};
+    if (unenforced.empty())
+      refusal = {"Accepted", false, requests::kRefusedByProxy, gateway.refusal()};
+    listener->findings.conditions.front() = refusal;
+    listener->findings.conditions.back() = {"Programmed", false, "Invalid", refusal.message};
   }
 
   // Whether the Gateway can have an address that it requests.
@@ -89,6 +110,10 @@ class ListenerReader {
       return refuse("UnsupportedProtocol", "the protocol " + protocol + " isn't supported");
     if (spec.tls() && text_of(spec.tls()->mode()) == "Passthrough")
       return refuse("UnsupportedProtocol", "the TLS mode Passthrough isn't supported");
+    if (listener.port == 0 || spec.port() != listener.port)
+      return refuse("PortUnavailable", "the port must be between 1 and 65535");
+    if (listener.host.size() > kMaxHostBytes)
+      return refuse("UnsupportedValue", "the hostname is too long");
     if (listener.port == (listener.tls ? ports_.http : ports_.https))
       return refuse("PortUnavailable",
                     "port " + port + " of the node is for " + (listener.tls ? "HTTP" : "HTTPS"));
@@ -145,7 +170,7 @@ class ListenerReader {
       } else if (TlsSecret secret = sources_.secret(name); secret.pem.empty()) {
         refuse("InvalidCertificateRef", secret.message);
       } else {
-        listener->certificates.push_back(std::move(secret.pem));
+        listener->certificates.push_back(std::move(secret));
       }
     }
     return out;
@@ -155,9 +180,11 @@ class ListenerReader {
                               Listener* listener) {
     const auto* allowed = spec.allowed_routes() ? spec.allowed_routes()->namespaces() : nullptr;
     std::string_view from = allowed && allowed->from() ? text_of(allowed->from()) : "Same";
-    if (from == "Same") listener->only_namespace = gateway.ns();
-    if (from == "None") listener->only_namespace = "";
-    if (from != "Selector") return;
+    if (from == "All") return;
+    if (from != "Selector") {
+      listener->only_namespace = from == "Same" ? gateway.ns() : "";
+      return;
+    }
     listener->namespaces = *selectors::LabelSelector::from_value(nullptr);
     if (!allowed->selector()) return;
     boost::json::value object = codec::to_value(gateway.kind(), gateway.bytes());

@@ -13,13 +13,15 @@ namespace kubus::ingress {
 
 struct Listener {
   std::string gateway;  // NAMESPACE/NAME
+  Object object;        // the Gateway
   std::string name;
   uint16_t port = 0;
   bool tls = false;
-  std::string host;  // as in Model: lower case, ".example.com" for a wildcard, "" for all
-  bool served = false;
+  std::string host;     // as in Model: lower case, ".example.com" for a wildcard, "" for all
+  bool served = false;  // it has a port, and takes the requests for its host
+  bool closed = false;  // it refuses them all
   ListenerFindings findings;
-  std::vector<std::string> certificates;  // PEM
+  std::vector<TlsSecret> certificates;
   // The namespaces of its routes: a single one, those with these labels, or all.
   std::optional<std::string> only_namespace;
   std::optional<selectors::LabelSelector> namespaces;

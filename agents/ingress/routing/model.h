@@ -32,6 +32,8 @@ constexpr const char* kClosedBackend = "closed";  // for a protection that can't
 
 // Longer lines in its maps would make haproxy refuse the whole configuration.
 constexpr size_t kMaxPathBytes = 4096;
+// As in DNS. A definition of the Gateway API may allow more, but haproxy would split such a line.
+constexpr size_t kMaxHostBytes = 253;
 
 // Sends the requests for a host and path to a backend. Of several that match, the one for the most
 // specific host counts, then an exact path, then the longest prefix.
@@ -136,8 +138,10 @@ struct Handling {
 };
 
 struct Certificate {
-  std::vector<std::string> hosts;  // none: those that the certificate names
-  std::string pem;                 // the chain and the key
+  std::vector<std::string> hosts;  // at least one; "*.example.com" has one more part
+  std::string pem;                 // the chain and the key; "": the node's own certificate
+  std::vector<std::string> exceptions = {};  // hosts to which its wildcard doesn't apply
+  uint16_t port = 0;                         // 0: the node's port for HTTPS
 };
 
 // The answer to a challenge of ACME is its token and the thumbprint of the account's key.
@@ -153,7 +157,7 @@ struct Model {
   std::map<std::string, Handling> handling;               // by backend
   // The first option whose conditions hold counts; if there is none, the answer is 404.
   std::map<std::string, std::vector<Option>> choices;
-  std::vector<Certificate> certificates;  // each host once
+  std::vector<Certificate> certificates;  // each port, host and type of key once
   std::map<uint16_t, bool> listeners;     // further ports, and whether they use TLS
   // By port: for clients that name no host, or one without a certificate.
   std::map<uint16_t, std::string> default_certificates;

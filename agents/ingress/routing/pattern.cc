@@ -3,6 +3,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
+#include <algorithm>
 #include <array>
 #include <memory>
 
@@ -26,6 +27,19 @@ std::unique_ptr<pcre2_code, FreeCode> compile(const std::string& text, uint32_t 
       reinterpret_cast<PCRE2_SPTR>(text.data()), text.size(), options, error, &at, nullptr));
 }
 
+// Whether the expression may have a '|' outside of all groups. Escapes and classes can hide
+// parentheses.
+bool may_have_branches(const std::string& pattern) {
+  if (pattern.find('|') == pattern.npos) return false;
+  int depth = 0;
+  for (char c : pattern) {
+    if (c == '\\' || c == '[' || (c == '|' && depth <= 0)) return true;
+    if (c == '(') ++depth;
+    if (c == ')') --depth;
+  }
+  return false;
+}
+
 }  // namespace
 
 std::string whole(const std::string& pattern) {
@@ -45,6 +59,20 @@ std::string check_pattern(const std::string& pattern) {
     }
   }
   return "";
+}
+
+std::string rough_pattern(const std::string& path, bool is_pattern) {
+  constexpr size_t kMaxStart = 200;
+  constexpr const char* kLiteral =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/-_~";
+  if (is_pattern && may_have_branches(path)) return "(?s).*";
+  const std::string text = path.substr(is_pattern && path.starts_with('^') ? 1 : 0);
+  size_t end =
+      std::min({text.find_first_not_of(kLiteral), text.find("//"), text.size(), kMaxStart});
+  bool last_is_optional = is_pattern && end > 0 && text.find_first_of("*?{", end) == end;
+  std::string start = text.substr(0, last_is_optional ? end - 1 : end);
+  if (start.ends_with('/')) return "(?is)" + start.substr(0, start.size() - 1) + "(?:/.*)?";
+  return "(?is)" + start + ".*";
 }
 
 Pattern::Pattern(const std::string& pattern) {

@@ -11,6 +11,9 @@ std::string whole(const std::string& pattern);
 // Returns why haproxy would refuse whole(pattern), and with it a whole configuration; "": it
 // wouldn't.
 std::string check_pattern(const std::string& pattern);
+// Returns a simple expression for all decoded paths that start as this path or regular expression
+// does, which may itself be invalid or of any length.
+std::string rough_pattern(const std::string& path, bool is_pattern);
 
 // A valid regular expression for whole texts.
 class Pattern {

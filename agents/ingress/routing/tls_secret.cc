@@ -4,12 +4,14 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <memory>
 
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
+#include "schemas/lib/validation/validation.h"
 #include "schemas/meta/v1/meta_generated.h"
 
 namespace kubus::ingress {
@@ -58,7 +60,30 @@ std::string check(const std::string& chain, const std::string& key) {
   PrivateKey own(PEM_read_bio_PrivateKey(reader_of(key).get(), nullptr, no_password, nullptr));
   if (!own || SSL_CTX_use_PrivateKey(context.get(), own.get()) != 1)
     return "tls.key: " + last_error();
-  return "";
+  // A context has a place for each type of key, and compares only what is in the same place.
+  if (X509_check_private_key(first.get(), own.get()) == 1) return "";
+  return "tls.key doesn't belong to tls.crt: " + last_error();
+}
+
+// Returns the DNS names and the common name, as far as they are hosts or wildcards.
+std::vector<std::string> hosts_named_by(const X509* certificate) {
+  std::vector<std::string> out;
+  auto add = [&](const ASN1_STRING* text) {
+    std::string name = to_lower({reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
+                                 static_cast<size_t>(ASN1_STRING_length(text))});
+    if (validation::check_dns1123_subdomain(name.substr(name.starts_with("*.") ? 2 : 0)).empty())
+      out.push_back(std::move(name));
+  };
+  std::unique_ptr<GENERAL_NAMES, Release<GENERAL_NAMES_free>> names(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type == GEN_DNS) add(name->d.dNSName);
+  }
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  for (int i = -1; (i = X509_NAME_get_index_by_NID(subject, NID_commonName, i)) >= 0;)
+    add(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, i)));
+  return out;
 }
 
 // Writes only what was checked: other parts of the texts could be malformed.
@@ -87,8 +112,14 @@ TlsSecret read_tls_secret(const Object& secret) {
     if (to && entry->value()) to->assign(entry->value()->begin(), entry->value()->end());
   }
   std::string wrong = check(chain, key);
-  if (wrong.empty()) return {pem_of(chain, key), ""};
-  return {"", "InvalidCertificate", "the Secret " + namespaced_name(secret) + ": " + wrong};
+  if (!wrong.empty())
+    return {"", "InvalidCertificate", "the Secret " + namespaced_name(secret) + ": " + wrong};
+  X509Certificate first(
+      PEM_read_bio_X509_AUX(reader_of(chain).get(), nullptr, no_password, nullptr));
+  return {.pem = pem_of(chain, key),
+          .reason = "",
+          .hosts = hosts_named_by(first.get()),
+          .key_type = EVP_PKEY_get_base_id(X509_get0_pubkey(first.get()))};
 }
 
 }  // namespace kubus::ingress

@@ -1,5 +1,5 @@
-// Checks the certificate in a Secret, as strictly as haproxy: it refuses a whole configuration for
-// a single malformed one. Pure.
+// Reads the certificate in a Secret. It is checked as strictly as haproxy does, so that the owner
+// learns what is wrong with it. Pure.
 #pragma once
 
 #include "agents/ingress/routing/ingresses.h"

@@ -23,10 +23,16 @@ class FakeHaproxy : public Dataplane {
   void apply(Plan plan, std::function<void(Status)> done) override {
     later([this, plan = std::move(plan), done = std::move(done)] {
       if (!status) return done(status);
+      if (refuses(plan.files)) return done(Error(Code::kInternal, "refused"));
       running = {plan.files.id, plan.slots};
-      plans.push_back(plan);
+      if (plan.reload || !plan.commands.empty()) plans.push_back(plan);
       done({});
     });
+  }
+  void try_out(Files files, std::function<void(Result<Trial>)> done) override {
+    ++trials;
+    Trial trial{!refuses(files), "a secret line"};
+    trial_timer_ = clock_.after(trial_time, [trial, done = std::move(done)] { done(trial); });
   }
   void find_busy(const std::string&, std::set<uint16_t> ports,
                  std::function<void(Result<std::set<uint16_t>>)> done) override {
@@ -44,7 +50,10 @@ class FakeHaproxy : public Dataplane {
 
   Running running;
   Status status;  // the outcome of apply()
-  std::vector<Plan> plans;
+  std::function<bool(const Files&)> refuses = [](const Files&) { return false; };
+  bus::Duration trial_time{};
+  int trials = 0;
+  std::vector<Plan> plans;  // those that changed something
   std::set<uint16_t> busy;
   int resumed = 0;
   std::function<void()> ended;
@@ -53,7 +62,7 @@ class FakeHaproxy : public Dataplane {
   void later(std::function<void()> f) { timer_ = clock_.after({}, std::move(f)); }
 
   bus::Clock& clock_;
-  std::unique_ptr<bus::Timer> timer_;
+  std::unique_ptr<bus::Timer> timer_, trial_timer_;
 };
 
 }  // namespace kubus::ingress::testing

@@ -26,8 +26,8 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
     Verdict refused = check_rules(view, subject);
     return refused ? refused : check_service(view, subject, consequences);
   }
-  if (kind == "Ingress" || kind == "HTTPRoute") return check_route(view, subject, consequences);
-  if (kind == "Gateway") return check_acme(view, subject);
+  if (kind == "Ingress" || kind == "HTTPRoute" || kind == "Gateway")
+    return check_route(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
   if (kind == "ClusterSettings") return check_settings(subject);
   if (kind == "Node") return check_node(view, subject);

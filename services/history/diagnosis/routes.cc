@@ -1,10 +1,11 @@
-// The findings that Ingresses and HTTPRoutes share: Kubus can't serve them, or their requests fail.
+// The findings of routes and Gateways: Kubus can't serve them, or their requests fail.
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/kinds/acme/tls_entries.h"
 #include "services/common/kinds/requests/names.h"
+#include "services/common/kinds/requests/refusals.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
 
@@ -149,6 +150,23 @@ Verdict check_certificates_of_parents(View& view, const Object& route) {
   return {};
 }
 
+// The status doesn't name its controller, so only Kubus's own reasons and words count.
+Verdict check_gateway(View& view, const Object& gateway) {
+  value status = codec::part_to_value(gateway.kind(), gateway.bytes(), "status");
+  for (const value& listener : array_in(status, "listeners")) {
+    for (const value& condition : array_in(listener, "conditions")) {
+      std::string_view reason = text_in(condition, "reason");
+      std::string_view message = text_in(condition, "message");
+      if (reason != requests::kRefusedByProxy && reason != requests::kUnsupportedProtection &&
+          (reason != "InvalidCertificateRef" || !message.starts_with("the Secret ")))
+        continue;
+      if (Verdict out = check_conditions(view, gateway, listener, text_in(condition, "type")))
+        return out;
+    }
+  }
+  return check_acme(view, gateway);
+}
+
 // No state has figures of requests. For all but the controller, its Problem is their record.
 std::optional<BadRequests> bad_requests_of(View& view, const Object& route) {
   if (auto* indexes = dynamic_cast<Indexes*>(&view)) return indexes->bad_requests(route);
@@ -174,6 +192,7 @@ Verdict check_route(View& view, const Object& route, bool consequences) {
                                              "Pages that used to answer no longer do",
                                              "Too many of its requests are slow"};
   constexpr int64_t kUnrelatedSeconds = 60;
+  if (route.kind().builtin_name() == "Gateway") return check_gateway(view, route);
   bool is_ingress = route.kind().builtin_name() == "Ingress";
   Verdict found = is_ingress ? check_ingress(view, route, consequences) : Verdict();
   bool refuses = found && found->reason == Reason::kNoBackends;

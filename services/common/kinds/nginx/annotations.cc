@@ -21,9 +21,10 @@ constexpr std::string_view kTargetCharacters = "-._~:/?@!&'()*+,;=%$";
 constexpr std::string_view kControllers[] = {"ingress.", "haproxy", "nginx",
                                              "traefik",  "konghq",  "apisix"};
 constexpr std::string_view kProtections[] = {
-    "auth",        "allowlist", "allow-list",    "whitelist",   "denylist",    "deny-list",
-    "blacklist",   "blocklist", "inbound-cidrs", "jwt",         "middlewares", "plugins",
-    "modsecurity", "owasp",     "ssl-verify",    "tls.options", "waf"};
+    "auth",        "allowlist", "allow-list",  "whitelist",     "denylist",
+    "deny-list",   "blacklist", "blocklist",   "inbound-cidrs", "jwt",
+    "middlewares", "plugins",   "modsecurity", "owasp",         "ssl-verify",
+    "tls.options", "waf",       "client-ca",   "allowed_"};
 // These only adjust a protection that another annotation switches on.
 constexpr std::string_view kAdjustments[] = {"auth-always-set-cookie",
                                              "auth-cache-",
@@ -226,7 +227,8 @@ class AnnotationReader {
     key_ = key;
     std::string_view name = key.substr(slash + 1);
     bool off = value.empty() || value == "false" || value == "off" || value == "none";
-    bool protects = contains_any(name, kProtections) && !contains_any(name, kAdjustments);
+    bool protects = (contains_any(name, kProtections) && !contains_any(name, kAdjustments)) ||
+                    name == "policy" || name == "policies";
     if (!off && protects) return close("asks for a protection that can't be enforced");
     if (!off && name.find("snippet") != name.npos && !is_harmless_snippet(value))
       return close("may restrict access, and snippets aren't supported");

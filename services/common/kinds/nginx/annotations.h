@@ -73,6 +73,11 @@ struct Annotations {
   // 0: not set.
   uint64_t max_body_bytes = 0, header_bytes = 0;
   uint64_t connect_seconds = 0, read_seconds = 0, send_seconds = 0;
+
+  // Whether only some clients may pass.
+  bool has_guards() const {
+    return !allowed.empty() || !denied.empty() || !password_secret.empty() || auth;
+  }
 };
 
 // `all`: the annotations of an Ingress in the namespace `ns`.

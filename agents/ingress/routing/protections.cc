@@ -1,0 +1,89 @@
+#include "agents/ingress/routing/protections.h"
+
+#include <algorithm>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/nginx/annotations.h"
+
+namespace kubus::ingress {
+namespace {
+
+std::string unenforced(std::string_view field) {
+  return std::string(field) +
+         " asks for a protection that can't be enforced, so Kubus refuses the requests";
+}
+
+// Annotations that protect an Ingress have no such effect on other kinds.
+bool is_protecting_annotation(std::string_view key, std::string_view value) {
+  if (key.ends_with("/load-balancer-source-ranges")) return !value.empty();
+  nginx::Annotations a = nginx::read_annotations({{key, value}}, "");
+  return a.closed || a.has_guards();
+}
+
+std::string unenforced_in_annotations(const Object& object) {
+  for (const auto* a : Elements(object.meta().annotations())) {
+    if (is_protecting_annotation(text_of(a->key()), text_of(a->value())))
+      return unenforced("the annotation " + string_of(a->key()));
+  }
+  return "";
+}
+
+bool demands_client_certificates(const boost::json::value& validation) {
+  return !validation.is_null() && text_in(validation, "mode") != "AllowInsecureFallback";
+}
+
+// The options belong to other controllers, so only their names show what they mean.
+bool is_protecting_option(std::string_view key, const boost::json::value& value) {
+  constexpr std::string_view kWords[] = {"auth", "client", "mtls", "mutual", "verify"};
+  std::string name = to_lower(key.substr(key.find('/') + 1));
+  bool has_word =
+      std::ranges::any_of(kWords, [&](auto word) { return name.find(word) != name.npos; });
+  return value == "MUTUAL" || (has_word && value != "false" && value != "off" && value != "none");
+}
+
+// Only the Gateway API's own definition has these fields, so the typed object doesn't show them.
+std::string unenforced_in_tls(const boost::json::value& spec, const boost::json::value& listener) {
+  const boost::json::object& frontend = object_in(object_in(spec, "tls"), "frontend");
+  const boost::json::value* settings = &value_in(frontend, "default");
+  for (const boost::json::value& entry : array_in(frontend, "perPort")) {
+    if (value_in(entry, "port") == value_in(listener, "port")) settings = &value_in(entry, "tls");
+  }
+  if (demands_client_certificates(value_in(settings, "validation")))
+    return unenforced("spec.tls.frontend, which demands client certificates,");
+  const boost::json::object& own = object_in(listener, "tls");
+  if (demands_client_certificates(value_in(own, "frontendValidation")))
+    return unenforced("tls.frontendValidation, which demands client certificates,");
+  for (const auto& option : object_in(own, "options")) {
+    if (is_protecting_option(option.key(), option.value()))
+      return unenforced("the TLS option " + std::string(option.key()));
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string unenforced_in_route(const Object& route) {
+  return unenforced_in_annotations(route);
+}
+
+std::vector<std::string> unenforced_in_listeners(const Object& gateway) {
+  const boost::json::value spec = codec::part_to_value(gateway.kind(), gateway.bytes(), "spec");
+  std::string for_all = unenforced_in_annotations(gateway);
+  const boost::json::object& annotations =
+      object_in(object_in(spec, "infrastructure"), "annotations");
+  for (const auto& a : annotations) {
+    if (is_protecting_annotation(a.key(), text_in(annotations, a.key())))
+      for_all = unenforced("the annotation " + std::string(a.key()));
+  }
+  std::vector<std::string> out;
+  for (const boost::json::value& listener : array_in(spec, "listeners")) {
+    bool reads_tls = for_all.empty() && text_in(listener, "protocol") == "HTTPS";
+    out.push_back(reads_tls ? unenforced_in_tls(spec, listener) : for_all);
+  }
+  return out;
+}
+
+}  // namespace kubus::ingress

@@ -1,0 +1,11 @@
+// The reasons in the status of a route or Gateway whose requests Kubus refuses.
+#pragma once
+
+namespace kubus::requests {
+
+// haproxy refuses each configuration that has the object.
+inline constexpr const char* kRefusedByProxy = "RefusedByProxy";
+// The object asks for a protection that Kubus can't enforce.
+inline constexpr const char* kUnsupportedProtection = "UnsupportedProtection";
+
+}  // namespace kubus::requests
