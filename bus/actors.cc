@@ -98,7 +98,7 @@ const std::vector<ActorInfo>& actors() {
       {.name = "kubelet", .place = kNode, .role = Role::kKubelet,
        .lanes = {{.node = ActorInfo::kOwnNode}},
        .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
-                   {{"get"}, {"namespaces/*", "runtimeclasses"}},
+                   {{"get"}, {"namespaces/*", "runtimeclasses"}}, {{"list"}, {"networkpolicies"}, "", kNetworking},
                    {{"apply"}, {"lastoutputs"}, "", kKubus}, {{"list"}, {"pushedimages"}, "", kKubus},
                    {{"create"}, {"tokenreviews", "subjectaccessreviews"}}}},
       {.name = "dns", .place = kNode, .role = Role::kReader,

@@ -1,3 +1,3 @@
 optimize_less()
 pkg_check_modules(NETLINK REQUIRED IMPORTED_TARGET libnl-3.0)
-component(cni SEPARATE DEPS kubus_base kubus_os Boost::json PkgConfig::NETLINK)
+component(cni SEPARATE DEPS kubus_base kubus_os kubus_pod_addresses Boost::json PkgConfig::NETLINK)

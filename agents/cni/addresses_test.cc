@@ -16,12 +16,18 @@ class PodAddresses : public ::testing::Test {
   void TearDown() override { std::filesystem::remove_all(folder_); }
 
   // The subnet has five addresses for Pods.
-  std::string reserve(const std::string& sandbox) {
-    ip::Range subnet = ip::parse_range("10.0.0.0/29").value_or(ip::Range());
-    auto address = reserve_address(folder_, subnet, {sandbox, "eth0"});
-    return address ? ip::text_of(*address) : address.error().message;
+  std::string reserve(const std::string& sandbox, const std::string& pod = "") {
+    auto addresses = reserve_addresses(folder_, subnets_, {sandbox, "eth0", pod}, recorded_);
+    if (!addresses) return addresses.error().message;
+    std::string out;
+    for (const ip::Address& address : *addresses)
+      out += (out.empty() ? "" : " ") + ip::text_of(address);
+    return out;
   }
+  void record(const char* json) { recorded_ = agents::decode_addressed_pods(json).value(); }
 
+  std::vector<ip::Range> subnets_{ip::parse_range("10.0.0.0/29").value()};
+  agents::AddressedPods recorded_;
   std::string folder_ = ::testing::TempDir() + "addresses-XXXXXX";
 };
 
@@ -47,6 +53,39 @@ TEST_F(PodAddresses, StayInTheSubnetAfterAnotherOneWasUsed) {
     EXPECT_EQ(reserve("a"), "10.0.0.2") << last;
     ASSERT_TRUE(release_addresses(folder_, {"a", "eth0"}));
   }
+}
+
+TEST_F(PodAddresses, ReturnToTheirPodInAnyOrderOfStarts) {
+  subnets_.push_back(ip::parse_range("fd00::/64").value());
+  record(
+      R"({"db":{"addresses":["10.0.0.2","fd00::3"]},"web":{"addresses":["10.0.0.3","fd00::2"]}})");
+  EXPECT_EQ(reserve("a", "new"), "10.0.0.4 fd00::4");
+  EXPECT_EQ(reserve("b", "web"), "10.0.0.3 fd00::2");
+  EXPECT_EQ(reserve("c", "db"), "10.0.0.2 fd00::3");
+}
+
+TEST_F(PodAddresses, DoNotReturnIfTheyAreInUseOrOfAnotherSubnet) {
+  ASSERT_EQ(reserve("a"), "10.0.0.2");
+  record(R"({"db":{"addresses":["10.0.0.2"]},"web":{"addresses":["10.9.0.3","10.0.0.1"]}})");
+  EXPECT_EQ(reserve("b", "db"), "10.0.0.3");
+  EXPECT_EQ(reserve("c", "web"), "10.0.0.4");
+}
+
+TEST_F(PodAddresses, AreReservedInAllSubnetsOrInNone) {
+  subnets_.push_back(ip::parse_range("fd00::/126").value());
+  ASSERT_EQ(reserve("a"), "10.0.0.2 fd00::2");
+  EXPECT_EQ(reserve("b"), "all addresses of fd00::/126 are in use");
+  EXPECT_FALSE(exists(folder_ + "/10.0.0.3"));
+}
+
+TEST_F(PodAddresses, AreAllReleasedAfterAPowerCut) {
+  ASSERT_EQ(reserve("a"), "10.0.0.2");
+  ASSERT_TRUE(write_in_place(folder_ + "/10.0.0.6", ""));
+  ASSERT_TRUE(release_all_addresses(folder_, [] { return false; }));
+  EXPECT_TRUE(exists(folder_ + "/10.0.0.2"));
+  ASSERT_TRUE(release_all_addresses(folder_, [] { return true; }));
+  EXPECT_FALSE(exists(folder_ + "/10.0.0.2") || exists(folder_ + "/10.0.0.6"));
+  EXPECT_EQ(reserve("b"), "10.0.0.3") << "the order goes on";
 }
 
 }  // namespace

@@ -1,14 +1,24 @@
-// Recognizes the configuration of the plugin "bridge" that Kubus writes for an IPv4 cluster. Pure.
+// Recognizes the configurations that Kubus writes for the plugins "bridge" and "host-local". Pure.
 #pragma once
 
 #include <boost/json/object.hpp>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "schemas/lib/base/ip.h"
 
 namespace kubus::cni {
 
+struct AddressSettings {
+  std::string folder;  // see addresses.h
+  std::vector<ip::Range> subnets;
+};
+
+// Returns nullopt if "ipam" has any other field, or a range that isn't one entire subnet.
+std::optional<AddressSettings> usual_address_settings(const boost::json::object& config);
+
+// Of an IPv4 cluster.
 struct BridgeSettings {
   std::string bridge;
   uint32_t mtu = 0;

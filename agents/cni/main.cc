@@ -1,10 +1,13 @@
-// kubus-cni: the usual calls of the CNI plugins "loopback", "bridge" and "portmap", by the name
-// that it is started with. It passes all other calls to the standard plugin of that name.
+// kubus-cni: the usual calls of the CNI plugins "loopback", "bridge", "host-local" and "portmap",
+// by the name that it is started with. It passes all other calls to the standard plugin of that
+// name.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <net/if.h>
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
+#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -14,6 +17,7 @@
 #include "agents/cni/bridge_settings.h"
 #include "agents/cni/links.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 
@@ -27,10 +31,20 @@ std::string variable(const char* name) {
   return value != nullptr ? value : "";
 }
 
+// The runtime passes "NAME=VALUE;NAME=VALUE".
+std::string pod_uid() {
+  for (const std::string& argument : split(variable("CNI_ARGS"), ';')) {
+    std::string_view value = argument;
+    if (take_until(&value, '=') == "K8S_POD_UID") return std::string(value);
+  }
+  return "";
+}
+
 struct Call {
   bool adds = false;  // otherwise it deletes
   json::object config;
-  AddressOwner owner{variable("CNI_CONTAINERID"), variable("CNI_IFNAME")};
+  std::string kubelet_state;
+  AddressOwner owner{variable("CNI_CONTAINERID"), variable("CNI_IFNAME"), pod_uid()};
   std::string network_namespace = variable("CNI_NETNS");
 };
 
@@ -50,6 +64,41 @@ Answer run_loopback(const Call& call) {
       {{"cniVersion", text_in(call.config, "cniVersion")}, {"interfaces", interfaces}});
 }
 
+Result<std::vector<ip::Address>> reserve(const Call& call, const AddressSettings& settings) {
+  auto recorded =
+      agents::decode_addressed_pods(read_or_empty(call.kubelet_state + agents::kPodAddressesFile));
+  return reserve_addresses(settings.folder, settings.subnets, call.owner,
+                           recorded.value_or(agents::AddressedPods()));
+}
+
+json::object address_result(const ip::Address& address, const ip::Range& subnet) {
+  return {{"version", address.family == ip::Family::kV4 ? "4" : "6"},
+          {"address", fmt::format("{}/{}", ip::text_of(address), ip::bits_of(subnet))},
+          {"gateway", ip::text_of(subnet.first + 1)}};
+}
+
+// The standard plugin "bridge" calls this one.
+Answer run_host_local(const Call& call, const AddressSettings& settings) {
+  if (!call.adds) return answer_of(release_addresses(settings.folder, call.owner));
+  auto reserved = reserve(call, settings);
+  if (!reserved) return reserved.error();
+  json::array addresses;
+  for (size_t i = 0; i < reserved->size(); ++i)
+    addresses.push_back(address_result((*reserved)[i], settings.subnets[i]));
+  return json::object{{"cniVersion", "0.4.0"},
+                      {"ips", addresses},
+                      {"routes", array_in(object_in(call.config, "ipam"), "routes")}};
+}
+
+// An address is reserved only after the bridge was created. So without the bridge, all
+// reservations are left from before the boot.
+Status release_leftovers(const Call& call, const AddressSettings& settings) {
+  auto lacks_bridge = [&] {
+    return ::if_nametoindex(string_in(call.config, "bridge").c_str()) == 0 && errno == ENODEV;
+  };
+  return lacks_bridge() ? release_all_addresses(settings.folder, lacks_bridge) : Status();
+}
+
 json::object bridge_result(const Call& call, const BridgeSettings& settings, const PodLink& link,
                            const ip::Address& address) {
   auto mac = [](const LinkEnd& end) { return fmt::format("{:02x}", fmt::join(end.mac, ":")); };
@@ -58,11 +107,9 @@ json::object bridge_result(const Call& call, const BridgeSettings& settings, con
   interfaces.push_back(json::object{{"name", link.on_bridge.name}, {"mac", mac(link.on_bridge)}});
   interfaces.push_back(json::object{
       {"name", link.in_pod.name}, {"mac", mac(link.in_pod)}, {"sandbox", call.network_namespace}});
-  addresses.push_back(json::object{
-      {"version", "4"},
-      {"interface", interfaces.size() - 1},
-      {"address", fmt::format("{}/{}", ip::text_of(address), ip::bits_of(settings.subnet))},
-      {"gateway", ip::text_of(settings.gateway())}});
+  json::object own = address_result(address, settings.subnet);
+  own["interface"] = interfaces.size() - 1;
+  addresses.push_back(std::move(own));
   return {{"cniVersion", "0.4.0"},
           {"interfaces", interfaces},
           {"ips", addresses},
@@ -78,20 +125,24 @@ Status remove_from_bridge(const Call& call, const BridgeSettings& settings) {
 Answer add_to_bridge(const Call& call, const BridgeSettings& settings) {
   auto link = choose_link(call.owner.interface);
   if (!link) return link.error();
-  auto address = reserve_address(settings.address_folder, settings.subnet, call.owner);
-  if (!address) return address.error();
-  Status connected = connect_pod(settings, *link, *address, call.network_namespace);
+  auto reserved = reserve(call, {settings.address_folder, {settings.subnet}});
+  if (!reserved) return reserved.error();
+  Status connected = connect_pod(settings, *link, reserved->front(), call.network_namespace);
   if (!connected) (void)remove_from_bridge(call, settings);
-  return answer_of(connected, bridge_result(call, settings, *link, *address));
+  return answer_of(connected, bridge_result(call, settings, *link, reserved->front()));
 }
 
-// Returns nullopt, before any change, if the call needs the standard plugin.
+// Returns nullopt, before any change for this Pod, if the call needs the standard plugin.
 std::optional<Answer> try_call(const std::string& plugin, const Call& call) {
   if (plugin == "loopback" && !call.config.contains("prevResult")) return run_loopback(call);
   if (plugin == "portmap" &&
       array_in(object_in(call.config, "runtimeConfig"), "portMappings").empty())
     return call.adds ? object_in(call.config, "prevResult") : json::object();
-  auto settings = plugin == "bridge" ? usual_bridge_settings(call.config) : std::nullopt;
+  auto addresses = usual_address_settings(call.config);
+  if (addresses && plugin == "host-local") return run_host_local(call, *addresses);
+  if (!addresses || plugin != "bridge") return std::nullopt;
+  if (Status s = release_leftovers(call, *addresses); !s) return Answer(s.error());
+  auto settings = usual_bridge_settings(call.config);
   if (!settings) return std::nullopt;
   if (!call.adds) return answer_of(remove_from_bridge(call, *settings));
   if (!is_bridge_ready(*settings)) return std::nullopt;  // the first Pod creates it
@@ -124,7 +175,10 @@ int run_plugin(const std::filesystem::path& own) {
   boost::system::error_code code;
   json::value config = json::parse(input, code);
   if (config.is_object() && (command == "ADD" || command == "DEL")) {
-    Call call{.adds = command == "ADD", .config = std::move(config.get_object())};
+    // This program is STATE/containerd/plugins/NAME.
+    Call call{.adds = command == "ADD",
+              .config = std::move(config.get_object()),
+              .kubelet_state = own.parent_path().parent_path().parent_path() / "kubelet"};
     if (auto answer = try_call(own.filename(), call)) return print_answer(*answer);
   }
   auto ended =

@@ -5,6 +5,7 @@
 #include "agents/kubelet/backups/backup_service.h"
 #include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/moves/mover.h"
+#include "agents/kubelet/network/policy_gate.h"
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
@@ -74,11 +75,12 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
              options_.key_file),
       devices_(make_devices()),
       csi_(make_csi()),
+      gate_(make_gate()),
       workers_(
-          ports,
+          store_link_.ports(),
           {runtime, network, client_, known_, devices_.get(),
            [this](const Object& pod) { return rejection_of(pod); },
-           [this](Revision seen) { return node_.view(seen); }, csi_.get(), &keeper_},
+           [this](Revision seen) { return node_.view(seen); }, csi_.get(), &keeper_, gate_.get()},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir, &pods_),
@@ -151,6 +153,17 @@ std::unique_ptr<CsiVolumes> Kubelet::make_csi() {
                         [this] { return node_.view({}).first; },
                         [this](const std::string& uid) { workers_.retry_volumes(uid); }},
       options_.node.name, options_.state_dir);
+}
+
+std::unique_ptr<PolicyGate> Kubelet::make_gate() {
+  if (options_.enforced_file.empty()) return nullptr;
+  return std::make_unique<PolicyGate>(
+      ports_, client_,
+      PolicyGateOptions{.state_dir = options_.state_dir,
+                        .proxy_state_dir = options_.proxy_state_dir,
+                        .enforced_file = options_.enforced_file,
+                        .retry = [this](const std::string& uid) { workers_.retry_network(uid); }},
+      known_.all(schema::builtin_kind("", "pods")));
 }
 
 std::vector<Object> Kubelet::all_pods() const {

@@ -13,6 +13,7 @@
 #include "agents/kubelet/node/node_agent.h"
 #include "agents/kubelet/node/usage.h"
 #include "agents/kubelet/offline/last_known.h"
+#include "agents/kubelet/offline/store_link.h"
 #include "agents/kubelet/reclaim/reclaimer.h"
 #include "agents/kubelet/stream/stream_service.h"
 #include "agents/kubelet/volumes/volume_keeper.h"
@@ -59,7 +60,8 @@ struct KubeletOptions {
   bool old_crun = false;                     // see Identity
   bool trial = false;                        // see Identity
   SysctlOptions sysctls = {};
-  std::shared_ptr<MoveFiles> move_files = {};  // null: the node takes no part in moves
+  std::shared_ptr<MoveFiles> move_files = {};            // null: the node takes no part in moves
+  std::string proxy_state_dir = {}, enforced_file = {};  // see PolicyGate; "" : there is no proxy
 };
 
 class WebAccess;
@@ -96,6 +98,7 @@ class Kubelet {
   bool pods_checked() const;
   std::unique_ptr<DeviceManager> make_devices();
   std::unique_ptr<CsiVolumes> make_csi();
+  std::unique_ptr<PolicyGate> make_gate();
   std::vector<Object> all_pods() const;
   void start_reclaimer();
   void start_backups();
@@ -122,6 +125,8 @@ class Kubelet {
   LastKnown known_;
   std::unique_ptr<DeviceManager> devices_;
   std::unique_ptr<CsiVolumes> csi_;  // null without plugins
+  StoreLink store_link_{ports_, client_, pods_};
+  std::unique_ptr<PolicyGate> gate_;  // null without a proxy
   PodWorkers workers_;
   std::unique_ptr<Reclaimer> reclaimer_;
   VolumeKeeper volumes_;

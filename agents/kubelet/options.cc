@@ -12,6 +12,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
 #include "services/common/host/node/disk_limits.h"
+#include "services/common/host/node/pod_addresses.h"
 #include "services/common/host/os/installation.h"
 
 namespace kubus::kubelet {
@@ -228,6 +229,10 @@ void declare_options(kubus::Options* options) {
   options->text("log-root", "DIR",
                 "Keep the logs of Pods in DIR/pods, with links in DIR/containers; \"\": in --state",
                 "");
+  options->text("proxy-id", "ID",
+                "The --id of kubus-proxy; Pods then wait until it enforces their NetworkPolicies",
+                "");
+  options->text("proxy-state", "DIR", "The --state of kubus-proxy", "");
   options->text("cni-conf-dir", "DIR",
                 "Directory in which a network plugin writes its configuration; the node's status "
                 "names it until then");
@@ -306,6 +311,9 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   out.kubelet.log_root = given.text("log-root");
   if (!out.kubelet.log_root.empty() && !out.kubelet.log_root.starts_with('/'))
     return Error(Code::kBadRequest, "--log-root must be an absolute path");
+  out.kubelet.proxy_state_dir = given.text("proxy-state");
+  if (std::string id = given.text("proxy-id"); !id.empty())
+    out.kubelet.enforced_file = agents::enforced_pods_file(id);
   out.kubelet.may_mount = true;
   out.kubelet.old_crun = given.flag("old-crun");
   out.kubelet.trial = given.flag("trial");

@@ -7,7 +7,7 @@ component(proxy_rules SRCS free_ports.cc listeners.cc rules.cc ranges.cc proxy.c
   TEST_DEPS kubus_bus_kit_testing)
 pkg_check_modules(LIBNL REQUIRED IMPORTED_TARGET libnl-3.0 libnl-genl-3.0)
 component(proxy_policy
-  SRCS policy/address_sets.cc policy/enforcer.cc policy/isolation.cc policy/ruleset.cc
+  SRCS policy/address_sets.cc policy/enforcer.cc policy/holders.cc policy/isolation.cc policy/ruleset.cc
   TESTS policy/enforcer_test.cc policy/ruleset_test.cc
   DEPS kubus_bus_kit kubus_object kubus_pods kubus_policy kubus_proxy_rules kubus_schema_api fmt::fmt
   TEST_DEPS kubus_bus_kit_testing)

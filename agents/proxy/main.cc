@@ -173,7 +173,9 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
        .services = v4.service_cidr,
        .ingress =
            given.flag("foreign-network") ? std::nullopt : std::optional(ingress_controller(pods)),
-       .state = state});
+       .state = state,
+       .kubelet_state = given.text("kubelet-state"),
+       .enforced_file = agents::enforced_pods_file(given.text("id"))});
   proxy::Lan lan(proxy::balancer_interface(given.text("id")), proxy::Nftables::run);
   proxy::Announcer announcer(
       ports, lan,
@@ -198,7 +200,7 @@ int remove(const bus::HostProgram& program) {
     if (all) all = std::move(s);
   };
   for (proxy::Mode mode : proxy::kModes) add(proxy::remove_rules(mode, name));
-  add(proxy::remove_policies(name));
+  add(proxy::remove_policies(name, agents::enforced_pods_file(given.text("id"))));
   add(proxy::remove_upkept_rules(name));
   add(proxy::hold_balancer_addresses(proxy::balancer_interface(given.text("id")), {},
                                      proxy::Nftables::run));
@@ -224,6 +226,7 @@ int main(int argc, char** argv) {
   program.options.text("id", "ID",
                        "Tells this cluster from others of the same name on this machine", "");
   program.options.text("state", "DIR", "Directory for the rules, which are kept across restarts");
+  program.options.text("kubelet-state", "DIR", "The --state of kubus-kubelet", "");
   program.options.text("pod-cidr", "CIDR", "Address ranges of Pods, IPV4 or IPV4,IPV6",
                        "10.244.0.0/16");
   program.options

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# NetworkPolicies between Pods of containerd: default deny, selectors, a Service, Pods that connect as soon as they start, and rules
-# that outlive the proxy. Needs root.
+# NetworkPolicies between Pods of containerd: default deny, selectors, a Service, Pods that connect as soon as they start, also
+# while the proxy is down, and rules that outlive the proxy. Needs root.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
 
@@ -33,6 +33,17 @@ ip=$(kubus get service web -o json | sed -n 's/.*"clusterIP": "\(.*\)".*/\1/p')
 # get POD ADDRESS PORT
 get() { kubus exec "$1" -- /bin/sh -c "printf 'GET /index.html HTTP/1.0\r\n\r\n' | nc -w 2 $2 $3"; }
 eventually 10 hello get client "$ip" 80
+
+say "a Pod waits for a proxy that has missed the cluster's first policy, and other Pods don't"
+proxy=$(pid_of proxy)
+kill -STOP "$proxy"
+policy first '{podSelector: {matchLabels: {app: early}}, policyTypes: [Egress]}'
+for name in early free; do pod "$name" "nc -w 1 $pod_ip 8080 </dev/null && echo reached; echo done"; done | kubus apply -f - >/dev/null
+eventually 30 reached kubus logs free
+eventually 30 "until the node enforces NetworkPolicies" field early status.containerStatuses.0.state.waiting.message
+kill -CONT "$proxy"
+eventually 30 "done" kubus logs early
+lacks reached kubus logs early
 
 say "default deny, except for the node"
 policy deny '{podSelector: {}, policyTypes: [Ingress, Egress]}'

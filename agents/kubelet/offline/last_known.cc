@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <utility>
 
+#include "bus/kit/aside.h"
 #include "services/common/host/node/kept_file.h"
+#include "services/common/host/os/files.h"
 #include "services/common/host/secrets/seal.h"
 
 namespace kubus::kubelet {
@@ -11,7 +14,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::chrono::milliseconds kFlushDelay{100};
+constexpr std::chrono::milliseconds kFlushDelay{100}, kSyncDelay{1000};
 constexpr uintmax_t kLargest = 16 << 20;
 
 constexpr secrets::Place kKeptByNode{.cluster = "node"};
@@ -49,10 +52,26 @@ Status LastKnown::write_secret(const std::string& path, std::string_view text) {
     keys.add_newest(secrets::make_key(ports_.random, ""));
     if (Status s = agents::write_kept_file(key_file_, keys.render()); !s) return s;
     keys_ = std::move(keys);
+    sync_soon(key_file_);
   }
   Buffer encrypted =
       secrets::seal(&keys_.newest(), kKeptByNode, as_bytes(text), secrets::fresh_of(ports_.random));
+  sync_soon(path);
   return agents::write_kept_file(path, as_text(encrypted));
+}
+
+void LastKnown::sync_soon(const std::string& path) {
+  unsynced_.insert(path);
+  unsynced_.insert(fs::path(path).parent_path());
+  if (!sync_timer_) sync_timer_ = ports_.clock.after(kSyncDelay, [this] { sync(); });
+}
+
+void LastKnown::sync() {
+  sync_timer_.reset();
+  kit::run_aside(ports_, "last known", [paths = std::exchange(unsynced_, {})] {
+    for (const std::string& path : paths) (void)sync_file(path);  // it may have been removed
+    return Status();
+  });
 }
 
 std::optional<std::string> LastKnown::read_secret(const std::string& path) const {
@@ -101,6 +120,7 @@ void LastKnown::flush() {
   fs::permissions(dir_, fs::perms::owner_all, code);
   Status trouble;
   for (const auto& [key, object] : pending_) {
+    sync_soon(path_of(key));
     if (!object) {
       fs::path file = path_of(key);
       fs::remove(file, code);

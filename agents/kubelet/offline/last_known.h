@@ -41,18 +41,22 @@ class LastKnown {
   // its key is lost.
   Status write_secret(const std::string& path, std::string_view text);
   std::optional<std::string> read_secret(const std::string& path) const;
+  // Makes a file survive a power cut, within about a second. All files of this class get that.
+  void sync_soon(const std::string& path);
 
  private:
   Object read(const schema::KindInfo& kind, const std::string& path) const;
   std::string path_of(const ObjectKey& key) const;
   void write_soon();
   void flush();
+  void sync();
 
   bus::Ports ports_;
   std::string dir_, key_file_;
   secrets::KeyRing keys_;
   std::map<ObjectKey, Object> pending_;  // empty: to be removed
-  std::unique_ptr<bus::Timer> timer_;
+  std::set<std::string> unsynced_;
+  std::unique_ptr<bus::Timer> timer_, sync_timer_;
   bool warned_ = false;
 };
 

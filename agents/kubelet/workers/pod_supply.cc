@@ -145,7 +145,11 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
     if (!volumes) return done(volumes.error());
     show_old_volumes(pod);
     supplies.volumes.merge(*volumes);
-    if (whole && identity_.on_disk()) save_links(links_file(std::string(pod.uid())), links);
+    if (whole && identity_.on_disk()) {
+      std::string file = links_file(std::string(pod.uid()));
+      save_links(file, links);
+      known_.sync_soon(file);
+    }
     supplies.links = std::move(links);
     done(std::move(supplies));
   };

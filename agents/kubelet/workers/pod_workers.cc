@@ -5,6 +5,7 @@
 #include <fstream>
 
 #include "agents/kubelet/kept/keeper.h"
+#include "agents/kubelet/network/policy_gate.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/disk_limits.h"
 #include "agents/kubelet/pods/pod_cgroup.h"
@@ -90,6 +91,7 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       runtime_(edges.runtime),
       devices_(edges.devices),
       keeper_(edges.keeper),
+      gate_(edges.gate),
       refusal_(edges.refusal),
       node_view_(edges.node_view),
       identity_(std::move(identity)),
@@ -149,6 +151,7 @@ void PodWorkers::unset(const std::string& uid, bool forced) {
 
 void PodWorkers::all_known() {
   all_known_ = true;
+  if (gate_) gate_->on_store_found();
   drop_references();
   retry_resizes("");
   on_runtime_change("");
@@ -210,6 +213,9 @@ void PodWorkers::on_runtime_change(const std::string& uid) {
   if (identity_.on_disk()) left = std::filesystem::directory_iterator(identity_.pod_dir(""), code);
   for (const auto& entry : left) workers_.try_emplace(entry.path().filename().string());
   for (const std::string& user : supply_.users_of_plugins()) workers_.try_emplace(user);
+  if (gate_) {
+    for (const auto& [holder, pod] : gate_->recorded()) workers_.try_emplace(holder);
+  }
   for (const auto& [each, worker] : workers_) mark(each);
 }
 
@@ -336,6 +342,7 @@ void PodWorkers::step(const std::string& uid) {
   grace = grace_in_pause(*worker, grace);
   Plan next = plan(desired, grace, observed, worker->memory, now);
   note_interrupted(uid, *worker, next);
+  track_network(uid, *worker, next, observed);
   worker->gone = next.gone;
   worker->looked_at = true;
   int64_t since = worker->memory.ending_since;
@@ -389,6 +396,7 @@ void PodWorkers::act(const std::string& uid, const Action& action) {
     case Action::Kind::kResolve:
       return resolve(uid, action.container);
     case Action::Kind::kCreateContainer:
+      if (awaits_policies(uid, action.container)) return;
       return create(uid, action);
     case Action::Kind::kStartContainer:
       return start_container(uid, action);

@@ -27,6 +27,7 @@
 namespace kubus::kubelet {
 
 class Keeper;
+class PolicyGate;
 
 class PodWorkers {
  public:
@@ -53,8 +54,9 @@ class PodWorkers {
     std::function<std::optional<Eviction>(const Object&)> refusal = {};
     // Returns the Node, and whether all its changes up to that revision are known.
     std::function<std::pair<Object, bool>(Revision)> node_view = {};
-    CsiVolumes* csi = nullptr;  // null: the node has no CSI plugins
-    Keeper* keeper = nullptr;   // null: logs end with their containers
+    CsiVolumes* csi = nullptr;   // null: the node has no CSI plugins
+    Keeper* keeper = nullptr;    // null: logs end with their containers
+    PolicyGate* gate = nullptr;  // null: the node has no proxy
   };
 
   PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty, Record record);
@@ -76,6 +78,8 @@ class PodWorkers {
   void renew_tokens(std::function<void()> done) { supply_.renew_tokens(std::move(done)); }
   // A volume of the Pod may be available or gone now, or fails for another reason.
   void retry_volumes(const std::string& uid);
+  // The gate may let the Pod pass now.
+  void retry_network(const std::string& uid) { mark(uid); }
   // Returns whether the first complete list of the runtime has arrived.
   bool has_listed() const { return runtime_view_.synced(); }
   std::string list_failure() const { return runtime_view_.list_failure(); }
@@ -206,6 +210,11 @@ class PodWorkers {
   void copy_from_image(const std::string& uid, const std::string& container,
                        const std::vector<Mount>& mounts);
 
+  // ---- addresses and NetworkPolicies: pod_network.cc ----
+  void track_network(const std::string& uid, const Worker& worker, const Plan& plan,
+                     const ObservedPod& observed);
+  bool awaits_policies(const std::string& uid, const std::string& container);
+
   // ---- whether a new Pod fits: pod_admission.cc ----
   void admit_arrivals();
   // Leaves the Pod waiting while the Node's labels aren't known, or while Pods that are ending
@@ -257,6 +266,7 @@ class PodWorkers {
   Runtime& runtime_;
   DeviceManager* devices_;
   Keeper* keeper_;
+  PolicyGate* gate_;
   std::function<std::optional<Eviction>(const Object&)> refusal_;
   std::function<std::pair<Object, bool>(Revision)> node_view_;
   Identity identity_;

@@ -84,7 +84,7 @@ Status link_own_plugins(const std::string& dir) {
   for (const auto& entry : fs::directory_iterator(cni_plugins_folder(), code))
     links[entry.path().filename()] = entry.path();
   if (std::string own = find_program("kubus-cni"); !own.empty())
-    links["loopback"] = links["bridge"] = links["portmap"] = own;
+    links["loopback"] = links["bridge"] = links["portmap"] = links["host-local"] = own;
   const fs::path folder = dir + "/plugins", next = folder / ".new";
   for (const auto& [name, target] : links) {
     if (fs::read_symlink(folder / name, code) == target) continue;
@@ -233,20 +233,24 @@ std::string with_masquerading(const std::string& text, const PodNetwork& network
 }
 
 // containerd renders the template only if it has no network yet. All Pods of a bridge need the same
-// MTU, and Pods that started with "ipMasq" need it for the removal of their rules. Other changes
+// MTU, and Pods that started with "ipMasq" need it for the removal of their rules. All changes
 // happen in place: without the file, no Pod starts until the control plane answers.
 Status update_rendered_network(const std::string& dir, const PodNetwork& network) {
   std::string path = dir + "/cni/10-containerd-net.conflist";
   std::string rendered = read_or_empty(path);
   bool has_bridge = ::if_nametoindex(bridge_name(dir).c_str()) != 0;
-  if (!has_bridge && rendered.find(mtu_setting(network.mtu)) == std::string::npos) {
+  size_t mtu = rendered.find("\"mtu\": ");
+  if (!has_bridge && mtu == std::string::npos) {
     std::error_code code;
     fs::remove(path, code);
     return {};
   }
   std::string wanted = with_host_port_conditions(rendered, network);
-  if (!has_bridge) wanted = with_masquerading(wanted, network);
-  return wanted == rendered ? Status() : write_atomically(path, wanted);
+  if (!has_bridge) {
+    std::string former = rendered.substr(mtu, rendered.find(',', mtu) + 1 - mtu);
+    wanted = with_masquerading(replaced(wanted, former, mtu_setting(network.mtu)), network);
+  }
+  return wanted == rendered ? Status() : write_file(path, wanted);
 }
 
 // containerd fills in the node's ranges when the kubelet sends them. The network has the bridge's

@@ -173,7 +173,7 @@ TEST(Leftovers, NothingToRemove) {
   EXPECT_EQ(undo_rules("", "kb01"), "");
 }
 
-TEST(Containerd, RendersTheNetworkAgainForAnotherMtu) {
+TEST(Containerd, KeepsTheRenderedNetworkForAnotherMtu) {
   std::string pattern = ::testing::TempDir() + "mtu-XXXXXX";
   std::string dir = ::mkdtemp(pattern.data()), rendered = dir + "/cni/10-containerd-net.conflist";
   ASSERT_TRUE(prepare_containerd(dir, {.mtu = 9000}));
@@ -182,7 +182,7 @@ TEST(Containerd, RendersTheNetworkAgainForAnotherMtu) {
   EXPECT_NE(read(rendered).find(R"("mtu": 9000,)"), std::string::npos);
   EXPECT_NE(read(rendered).find(R"("conditionsV6": ["!", "-d", "fd96::/112"])"), std::string::npos);
   ASSERT_TRUE(prepare_containerd(dir, {.mtu = 1400}));
-  EXPECT_FALSE(std::filesystem::exists(rendered));
+  EXPECT_NE(read(rendered).find(R"("mtu": 1400,)"), std::string::npos);
   remove_with_state(dir);
 }
 

@@ -301,6 +301,7 @@ ChildSpec kubelet_of(const ClusterConfig& c, const Layout& layout) {
     kubelet.insert(kubelet.end(), {"--stream-port", std::to_string(c.stream_port)});
   kubelet.insert(kubelet.end(), {"--cert", layout.pki("node.crt"), "--key", layout.pki("node.key"),
                                  "--client-ca", layout.pki("ca.crt")});
+  kubelet.insert(kubelet.end(), {"--proxy-id", layout.id(), "--proxy-state", layout.proxy()});
   if (has_usual_logs(layout)) kubelet.insert(kubelet.end(), {"--log-root", UsualPaths().logs});
   if (c.runtime_endpoint.empty())
     kubelet.insert(kubelet.end(),
@@ -335,9 +336,10 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
     if (exists(layout.pki("node.crt"))) out->push_back(images_of(c, layout));
   }
   out->push_back(kubelet_of(c, layout));
-  out->push_back(own("proxy", layout, "proxy:" + c.node,
-                     {"--node", c.node, "--id", layout.id(), "--state", layout.proxy(), "--mode",
-                      c.proxy_mode, "--service-cidr", c.service_cidr}));
+  out->push_back(
+      own("proxy", layout, "proxy:" + c.node,
+          {"--node", c.node, "--id", layout.id(), "--state", layout.proxy(), "--mode", c.proxy_mode,
+           "--service-cidr", c.service_cidr, "--kubelet-state", layout.kubelet()}));
   add_pod_ranges(c, layout, &out->back());
   if (c.network == "none" || !c.runtime_endpoint.empty())
     out->back().argv.emplace_back("--foreign-network");

@@ -11,8 +11,33 @@ namespace {
 
 // How long new rules wait for AddressSets that don't exist yet. Then they count as empty.
 constexpr bus::Duration kAddressPatience = std::chrono::milliseconds(500);
+constexpr bus::Duration kReadRecordEvery = std::chrono::seconds(1);
+// Begins the last line of a copy. For nftables it is a comment.
+constexpr std::string_view kPodsComment = "# pods ";
+
+bool needs_rules(const Object& pod) {
+  return pods::has_own_network(pod) && !pods::is_finished(pod);
+}
+
+StoredPod stored_pod(const Object& pod, const PoliciesByNamespace& policies) {
+  StoredPod out{.uid = std::string(pod.uid()), .terminating = pod.terminating()};
+  for (ip::Family family : ip::kFamilies) {
+    if (auto address = ip::parse_address(pods::address_of(pod, family)))
+      out.addresses.push_back(*address);
+  }
+  if (auto own = policies.find(std::string(pod.ns())); own != policies.end())
+    out.isolation = isolation_of(pod, own->second);
+  return out;
+}
 
 }  // namespace
+
+agents::AddressedPods pods_in_copy(std::string_view copy) {
+  size_t comment = copy.rfind(kPodsComment);
+  if (comment == std::string_view::npos) return {};
+  return agents::decode_addressed_pods(copy.substr(comment + kPodsComment.size()))
+      .value_or(agents::AddressedPods());
+}
 
 Enforcer::Local::Local(Enforcer* owner, const std::string& node)
     : pods(owner->ports_, owner->client_,
@@ -44,7 +69,7 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
       writer_(ports, dataplane,
               {.what = "the rules of NetworkPolicies",
                .commands = [this](bool whole) { return next_commands(whole); },
-               .written = {},
+               .written = [this](bool) { on_enforced(); },
                .keep = options_.keep ? [this] { keep(); } : std::function<void()>(),
                .restore = options_.restore}) {
   policies_.on_change([this](const kit::Informer::Change& c) { on_policy(c); });
@@ -95,6 +120,7 @@ std::string Enforcer::next_commands(bool whole) {
   Object node = local_->nodes.find("", options_.node);
   auto node_pods = node ? agents::pod_range_of(node, ip::Family::kV4) : node_pods_;
   whole |= node_pods != node_pods_;
+  changed_ |= update_record();
   changed_ |= update_pods() || whole || current_.empty();
   if (changed_) follow_sets();
   if ((!changed_ && dirty_sets_.empty()) || !has_addresses()) return "";
@@ -107,12 +133,15 @@ std::string Enforcer::next_commands(bool whole) {
     return out;
   }
   node_pods_ = node_pods;
-  std::vector<PolicyRules> before = std::exchange(current_, {});
-  current_.push_back(rules(ip::Family::kV4));
-  if (!options_.ipv6_pods.empty()) current_.push_back(rules(ip::Family::kV6));
-  if (whole || before.empty()) return whole_tables();
+  AddressHolders holders(pods_, recorded_);
+  std::vector<PolicyRules> before = std::exchange(current_, rules(holders));
+  agents::AddressedPods ruled_before = std::exchange(ruled_, holders.by_uid());
+  unreported_ = true;
+  if (whole || before.empty()) return whole_tables(current_);
   for (size_t i = 0; i < current_.size(); ++i)
     out += changes(options_.table, before[i], current_[i]);
+  // A Pod can be new although no rule changes.
+  if (out.empty() && ruled_ != ruled_before) on_enforced();
   return out;
 }
 
@@ -123,6 +152,8 @@ std::string Enforcer::remove_table(bool whole) {
   dirty_sets_.clear();
   bool may_exist = !std::exchange(current_, {}).empty() || whole;
   if (!may_exist) return "";
+  ruled_.clear();
+  unreported_ = true;
   return removal(options_.table);
 }
 
@@ -132,22 +163,24 @@ bool Enforcer::update_pods() {
   for (const std::string& key : std::exchange(dirty_, {})) {
     std::string ns = key.substr(0, key.find('/'));
     Object pod = local_->pods.find(ns, key.substr(ns.size() + 1));
-    if (!pod || !pods::has_own_network(pod) || pods::is_finished(pod)) {
+    if (!pod || !needs_rules(pod)) {
       any |= pods_.erase(key) > 0;
       continue;
     }
-    Known now{{}, {}, pod.terminating()};
-    for (ip::Family family : ip::kFamilies) {
-      std::string address = pods::address_of(pod, family);
-      if (!address.empty()) now.addresses[family] = std::move(address);
-    }
-    if (auto policies = by_namespace_.find(ns); policies != by_namespace_.end())
-      now.isolation = isolation_of(pod, policies->second);
-    auto [at, fresh] = pods_.try_emplace(key);
-    any |= fresh || at->second != now;
-    at->second = std::move(now);
+    StoredPod now = stored_pod(pod, by_namespace_);
+    any |= std::exchange(pods_[key], now) != now;
   }
   return any;
+}
+
+// Returns whether the kubelet's record changed. No event announces that.
+bool Enforcer::update_record() {
+  if (!options_.recorded) return false;
+  local_->record_timer = ports_.clock.after(kReadRecordEvery, [this] {
+    if (update_record()) arm_changed();
+  });
+  agents::AddressedPods now = options_.recorded();
+  return std::exchange(recorded_, now) != now;
 }
 
 // Follows the sets that the Pods refer to.
@@ -177,18 +210,14 @@ bool Enforcer::has_addresses() {
   return left <= bus::Duration();
 }
 
-PolicyRules Enforcer::rules(ip::Family family) const {
-  std::map<std::string, const Known*> by_address;
-  std::vector<LocalPod> pods;
-  for (const auto& [name, pod] : pods_) {
-    if (pod.addresses.empty()) pods.push_back({"", pod.isolation});
-    if (!pod.addresses.contains(family)) continue;
-    // The address of a terminating Pod may already belong to another one.
-    const Known*& holder = by_address[pod.addresses.at(family)];
-    if (!holder || holder->terminating) holder = &pod;
+std::vector<PolicyRules> Enforcer::rules(const AddressHolders& holders) const {
+  std::vector<PolicyRules> out;
+  for (ip::Family family : ip::kFamilies) {
+    if (family == ip::Family::kV6 && options_.ipv6_pods.empty()) continue;
+    out.push_back(
+        ruleset_of(family, holders.pods(family), pod_range(family), lookup(), options_.ingress));
   }
-  for (const auto& [address, pod] : by_address) pods.push_back({address, pod->isolation});
-  return ruleset_of(family, pods, pod_range(family), lookup(), options_.ingress);
+  return out;
 }
 
 AddressLookup Enforcer::lookup() const {
@@ -204,15 +233,24 @@ std::string Enforcer::pod_range(ip::Family family) const {
   return range ? ip::text_of(range->first) + "-" + ip::text_of(range->last) : "";
 }
 
-std::string Enforcer::whole_tables() const {
+std::string Enforcer::whole_tables(const std::vector<PolicyRules>& families) const {
   return whole(
       options_.table,
       {options_.bridge, options_.ipv6_pods, options_.services, options_.ingress, node_pods_},
-      current_);
+      families);
+}
+
+void Enforcer::on_enforced() {
+  if (!std::exchange(unreported_, false)) return;
+  if (options_.enforced) options_.enforced(ruled_);
+  if (options_.keep) keep();
 }
 
 void Enforcer::keep() const {
-  options_.keep(current_.empty() ? "" : whole_tables());
+  if (!writer_.known()) return;  // the kernel may refuse these rules
+  if (current_.empty()) return options_.keep("");
+  options_.keep(whole_tables(current_) + std::string(kPodsComment) +
+                agents::encode_addressed_pods(ruled_) + "\n");
 }
 
 }  // namespace kubus::proxy

@@ -10,10 +10,13 @@
 #include <string>
 
 #include "agents/proxy/policy/address_sets.h"
+#include "agents/proxy/policy/holders.h"
 #include "agents/proxy/policy/ruleset.h"
 #include "agents/proxy/rule_writer.h"
 
 namespace kubus::proxy {
+
+using PoliciesByNamespace = std::map<std::string, std::map<std::string, policy::Policy>>;
 
 struct EnforcerOptions {
   kit::ClientOptions client;
@@ -23,13 +26,21 @@ struct EnforcerOptions {
   std::string ipv6_pods = {};  // as in Surroundings
   std::string services = {};   // the cluster's IPv4 range of Services
   std::optional<IngressController> ingress = {};
-  // Called with the whole table some seconds after it changed, to keep it for a start without a
-  // bus; "" : there is no table. May be empty.
+  // Called with the whole table, to keep it for a start without a bus: at once after the rules of
+  // a Pod changed, and some seconds after other changes. "" : there is no table. May be empty.
   std::function<void(std::string whole)> keep;
   // Called to write that copy if the kernel loses the table before the policies are known. May be
   // empty.
   std::function<void()> restore = {};
+  // Returns the kubelet's record of addresses. Called at least once a second while there are
+  // policies. May be empty.
+  std::function<agents::AddressedPods()> recorded = {};
+  // Called with the Pods that the kernel's rules know, after they changed. May be empty.
+  std::function<void(const agents::AddressedPods&)> enforced = {};
 };
+
+// Returns the Pods that a copy from `keep` knows. Copies of earlier releases name none.
+agents::AddressedPods pods_in_copy(std::string_view copy);
 
 class Enforcer {
  public:
@@ -45,12 +56,7 @@ class Enforcer {
     Local(Enforcer* owner, const std::string& node);
     kit::Informer pods, nodes;
     AddressSets sets;
-  };
-  struct Known {
-    std::map<ip::Family, std::string> addresses;  // empty: not reported yet
-    Isolation isolation;
-    bool terminating = false;
-    friend bool operator==(const Known&, const Known&) = default;
+    std::unique_ptr<bus::Timer> record_timer;
   };
 
   void on_policy(const kit::Informer::Change& change);
@@ -60,27 +66,32 @@ class Enforcer {
   std::string next_commands(bool whole);
   std::string remove_table(bool whole);
   bool update_pods();
+  bool update_record();
   void follow_sets();
   bool has_addresses();
-  PolicyRules rules(ip::Family family) const;
+  std::vector<PolicyRules> rules(const AddressHolders& holders) const;
   AddressLookup lookup() const;
   std::string pod_range(ip::Family family) const;
-  std::string whole_tables() const;
+  std::string whole_tables(const std::vector<PolicyRules>& families) const;
+  void on_enforced();
   void keep() const;
 
   bus::Ports ports_;
   EnforcerOptions options_;
   kit::Client client_;
   kit::Informer policies_;
-  std::map<std::string, std::map<std::string, policy::Policy>> by_namespace_;
+  PoliciesByNamespace by_namespace_;
   std::unique_ptr<Local> local_;
-  std::map<std::string, Known> pods_;  // by "namespace/name"
-  std::set<std::string> dirty_;        // Pods
-  std::set<std::string> dirty_sets_;   // AddressSets
-  bool changed_ = false;               // anything else that the rules depend on
+  StoredPods pods_;
+  agents::AddressedPods recorded_;
+  std::set<std::string> dirty_;       // Pods
+  std::set<std::string> dirty_sets_;  // AddressSets
+  bool changed_ = false;              // anything else that the rules depend on
   std::optional<bus::Instant> incomplete_since_;
   std::optional<ip::Range> node_pods_;  // as in the kernel's table
   std::vector<PolicyRules> current_;    // the kernel's, for each family; empty: it has no table
+  agents::AddressedPods ruled_;         // the Pods that `current_` knows
+  bool unreported_ = false;             // `current_` was built again since on_enforced()
   RuleWriter writer_;
 };
 

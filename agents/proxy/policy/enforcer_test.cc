@@ -37,12 +37,15 @@ struct EnforcerTest : ::testing::Test {
   void start(const std::string& ipv6_pods = "") {
     enforcer = std::make_unique<Enforcer>(
         ports, kernel,
-        EnforcerOptions{.client = c.client_options("proxy:n1"),
-                        .node = "n1",
-                        .table = "t",
-                        .bridge = "",
-                        .ipv6_pods = ipv6_pods,
-                        .keep = [this](std::string whole) { kept = std::move(whole); }});
+        EnforcerOptions{
+            .client = c.client_options("proxy:n1"),
+            .node = "n1",
+            .table = "t",
+            .bridge = "",
+            .ipv6_pods = ipv6_pods,
+            .keep = [this](std::string whole) { kept = std::move(whole); },
+            .recorded = [this] { return recorded; },
+            .enforced = [this](const agents::AddressedPods& pods) { enforced = pods; }});
     c.world.settle();
   }
   void pod(const std::string& name, const std::string& status, const std::string& node = "n1") {
@@ -66,6 +69,12 @@ struct EnforcerTest : ::testing::Test {
                                     R"("},"spec":{"addresses":[)" + addresses +
                                     R"(],"continued":)" + (continued ? "true" : "false") + "}}"));
   }
+  std::string uid_of(const std::string& name) {
+    return std::string(c.store.find(kit::testing::key("pods", "d", name)).uid());
+  }
+  static agents::AddressedPod selected_at(const char* address) {
+    return {{ip::parse_address(address).value()}, true};
+  }
   bool last_has(const std::string& text) {
     return !kernel.written.empty() && kernel.written.back().find(text) != std::string::npos;
   }
@@ -74,6 +83,7 @@ struct EnforcerTest : ::testing::Test {
   bus::Ports ports = c.host("proxy").ports();
   Recorder kernel{ports.clock};
   std::string kept;
+  agents::AddressedPods recorded, enforced;
   std::unique_ptr<Enforcer> enforcer;
 };
 
@@ -176,7 +186,35 @@ TEST_F(EnforcerTest, WritesTheWholeTableAgainIfItIsUnknown) {
   c.world.run_for(seconds(20));
   EXPECT_TRUE(kernel.written.back().starts_with(removal("t")));
   EXPECT_TRUE(last_has("10.0.0.2 : goto i"));
-  EXPECT_EQ(kept, kernel.written.back());
+  EXPECT_TRUE(kept.starts_with(kernel.written.back()));
+}
+
+TEST_F(EnforcerTest, ReportsAndKeepsAPodOnceTheKernelHasItsRules) {
+  set("web", "");
+  policy("web");
+  start();
+  kernel.refuse = 1000;
+  pod("a", R"("podIP":"10.0.0.2")");
+  c.world.run_for(seconds(20));
+  EXPECT_TRUE(enforced.empty());
+  EXPECT_EQ(kept.find("10.0.0.2"), std::string::npos) << "a boot couldn't load such a copy";
+  kernel.refuse = 0;
+  ASSERT_TRUE(c.world.run_until([&] { return !enforced.empty(); }, seconds(60)));
+  EXPECT_EQ(enforced, (agents::AddressedPods{{uid_of("a"), selected_at("10.0.0.2")}}));
+  EXPECT_EQ(pods_in_copy(kept), enforced);
+  EXPECT_TRUE(pods_in_copy(kernel.written.back()).empty()) << "as in a copy of 0.3.0";
+}
+
+TEST_F(EnforcerTest, ReportsANewPodAtAnAddressWithEqualRules) {
+  pod("a", R"("podIP":"10.0.0.2")");
+  set("web", "");
+  policy("web");
+  start();
+  pod("b", R"("podIP":"10.0.0.2")");
+  c.world.settle();
+  recorded = {{uid_of("b"), selected_at("10.0.0.2")}};
+  c.world.run_for(seconds(2));
+  EXPECT_EQ(enforced, recorded);
 }
 
 TEST_F(EnforcerTest, RulesStayWithoutABus) {

@@ -1,41 +1,67 @@
 #include "agents/proxy/policy/policies.h"
 
-#include "bus/kit/aside.h"
+#include <cstdio>
+
 #include "services/common/host/node/kept_file.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::proxy {
 namespace {
-
-constexpr uintmax_t kMaxKeptBytes = 256 << 20;
 
 std::string policy_table(const std::string& services_table) {
   return services_table + "-policy";
 }
 
-Status restore_policies(const std::string& file, const std::string& table) {
-  auto whole = agents::read_kept_file(file, kMaxKeptBytes);
-  if (!whole || !whole->starts_with(removal(table))) return {};
-  bool present = bool(Nftables::run("list chain ip " + table + " forward\n"));
-  return present ? Status() : Nftables::run(*whole);
+Status report_enforced(const std::string& file, const agents::AddressedPods& pods) {
+  if (file.empty()) return {};
+  return write_atomically(file, agents::encode_addressed_pods(pods), {.mode = kSecretMode});
 }
 
-void keep_policies(const bus::Ports& ports, const std::string& file, std::string whole) {
-  kit::run_aside(ports, "keep policies",
-                 [=, whole = std::move(whole)] { return agents::write_kept_file(file, whole); });
+// Writes the copy unless the kernel has a table, and reports the Pods that the kernel knows then.
+Status restore_policies(const PoliciesOptions& options) {
+  std::string table = policy_table(options.services_table);
+  bool present = bool(Nftables::run("list chain ip " + table + " forward\n"));
+  if (present && exists(options.enforced_file)) return {};
+  std::remove(options.enforced_file.c_str());
+  auto whole = agents::read_kept_file(options.state + agents::kKeptPoliciesFile,
+                                      agents::kMaxKeptPoliciesBytes);
+  if (!whole || !whole->starts_with(removal(table)))
+    return report_enforced(options.enforced_file, {});
+  if (Status s = present ? Status() : Nftables::run(*whole); !s) return s;
+  return report_enforced(options.enforced_file, pods_in_copy(*whole));
+}
+
+// A power cut leaves the former copy or the new one.
+Status keep_policies(const std::string& state, const std::string& whole) {
+  std::string file = state + agents::kKeptPoliciesFile, next = file + ".next";
+  if (Status s = agents::write_kept_file(next, whole); !s) return s;
+  if (Status s = sync_file(next); !s) return s;
+  if (std::rename(next.c_str(), file.c_str()) != 0) return errno_error("cannot write " + file);
+  return sync_directory(state);
+}
+
+agents::AddressedPods read_recorded(const std::string& kubelet_state) {
+  if (kubelet_state.empty()) return {};
+  return agents::decode_addressed_pods(read_or_empty(kubelet_state + agents::kPodAddressesFile))
+      .value_or(agents::AddressedPods());
 }
 
 }  // namespace
 
 Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
                    const PoliciesOptions& options)
-    : nftables_(host.ports().workers) {
-  std::string table = policy_table(options.services_table), file = options.state + "/policy.nft";
+    : nftables_(host.ports().workers), copies_(host.ports(), "keep policies") {
+  std::string table = policy_table(options.services_table);
   bus::Ports ports = host.ports();
-  auto restore = [=] {
-    if (Status s = restore_policies(file, table); !s) ports.log.warn(s.error().message);
+  auto warn = [ports](const Status& s) {
+    if (!s) ports.log.warn(s.error().message);
+  };
+  auto restore = [=] { warn(restore_policies(options)); };
+  auto keep = [this, state = options.state](std::string whole) {
+    copies_.run([state, whole = std::move(whole)] { return keep_policies(state, whole); });
   };
   restore();
-  if (Status s = nftables_.watch(host.loop(), table); !s) ports.log.warn(s.error().message);
+  warn(nftables_.watch(host.loop(), table));
   restore();  // a firewall may have removed the rules before the watch began
   enforcer_ = std::make_unique<Enforcer>(
       ports, nftables_,
@@ -48,11 +74,15 @@ Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
           .ipv6_pods = options.ipv6_pods,
           .services = options.services,
           .ingress = options.ingress,
-          .keep = [=](std::string whole) { keep_policies(ports, file, std::move(whole)); },
-          .restore = restore});
+          .keep = keep,
+          .restore = restore,
+          .recorded = [=] { return read_recorded(options.kubelet_state); },
+          .enforced =
+              [=](const auto& pods) { warn(report_enforced(options.enforced_file, pods)); }});
 }
 
-Status remove_policies(const std::string& services_table) {
+Status remove_policies(const std::string& services_table, const std::string& enforced_file) {
+  std::remove(enforced_file.c_str());
   return Nftables::run(removal(policy_table(services_table)));
 }
 

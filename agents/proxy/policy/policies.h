@@ -7,6 +7,7 @@
 #include "agents/proxy/nft/nftables.h"
 #include "agents/proxy/policy/enforcer.h"
 #include "bus/host/host.h"
+#include "services/common/host/node/latest_write.h"
 
 namespace kubus::proxy {
 
@@ -17,7 +18,9 @@ struct PoliciesOptions {
   std::string ipv6_pods = {};  // as in Surroundings
   std::string services = {};   // the cluster's IPv4 range of Services
   std::optional<IngressController> ingress = {};
-  std::string state;  // directory for a copy of the rules
+  std::string state;               // directory for a copy of the rules
+  std::string kubelet_state = {};  // "" : only the store knows the addresses of Pods
+  std::string enforced_file = {};  // see agents::enforced_pods_file(); "" : none
 };
 
 class Policies {
@@ -27,10 +30,11 @@ class Policies {
 
  private:
   Nftables nftables_;
+  agents::LatestWrite copies_;
   std::unique_ptr<Enforcer> enforcer_;
 };
 
-// Removes the rules from the kernel.
-Status remove_policies(const std::string& services_table);
+// Removes the rules from the kernel, and the file that reports them.
+Status remove_policies(const std::string& services_table, const std::string& enforced_file);
 
 }  // namespace kubus::proxy

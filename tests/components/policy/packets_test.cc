@@ -155,7 +155,8 @@ class PolicyPackets : public testing::Test {
             .ingress = proxy::IngressController{kIngressUser,
                                                 {*ip::parse_range("10.9.0.0/16"),
                                                  *ip::parse_range("10.0.0.0/15")}},
-            .keep = [this](std::string whole) { kept = std::move(whole); }});
+            .keep = [this](std::string whole) { kept = std::move(whole); },
+            .recorded = [this] { return recorded; }});
     settle();
   }
   void TearDown() override {
@@ -180,6 +181,11 @@ class PolicyPackets : public testing::Test {
                             R"(","podIPs":[{"ip":")" + space.address() + R"("}]}})",
                         "status");
     ASSERT_TRUE(told) << told.message();
+  }
+  // Records the address of a Pod of the namespace shop, as the kubelet does.
+  void record(const std::string& name, const Space& space) {
+    std::string uid = w.get("pods", "shop", name).text("metadata.uid");
+    recorded[uid].addresses = {ip::parse_address(space.address()).value()};
   }
   void policy(const std::string& name, const std::string& spec) {
     w.remove("networkpolicies", "shop", name);
@@ -255,7 +261,8 @@ class PolicyPackets : public testing::Test {
   proxy::Nftables nftables{ports.workers};
   std::unique_ptr<controllers::testing::Process> controllers;
   std::unique_ptr<proxy::Enforcer> enforcer;
-  std::string kept;  // the enforcer's copy of its table
+  std::string kept;                // the enforcer's copy of its table
+  agents::AddressedPods recorded;  // the kubelet's
   std::vector<int> files_;
 };
 bool PolicyPackets::separate_ = false;
@@ -405,6 +412,31 @@ TEST_F(PolicyPackets, APodIsClosedBeforeItsAddressIsReported) {
   report("shop", "late", *spaces_[3]);
   settle();
   EXPECT_FALSE(reaches(*spaces_[1], address, 80));
+  EXPECT_EQ(clients(), "wton");
+}
+
+TEST_F(PolicyPackets, ARestoreOfFormerAddressesOpensNoPod) {
+  record("db", *spaces_[0]);
+  record("web", *spaces_[1]);
+  policy("p", R"({"podSelector":{"matchLabels":{"app":"db"}}})");
+  report("shop", "db", *spaces_[3]);
+  report("test", "web", *spaces_[0]);
+  settle();
+  EXPECT_EQ(clients(), "n");
+}
+
+TEST_F(PolicyPackets, APodThatRunsWithoutItsObjectIsClosedUntilItHasEnded) {
+  record("db", *spaces_[0]);
+  policy("p", R"({"podSelector":{"matchLabels":{"app":"db"}}})");
+  ASSERT_TRUE(w.patch("pods", "shop", "db", R"({"status":{"phase":"Failed"}})", "status"));
+  settle();
+  EXPECT_EQ(clients(), "n");
+  ASSERT_TRUE(w.remove("pods", "shop", "db"));
+  ASSERT_FALSE(w.get("pods", "shop", "db"));
+  settle();
+  EXPECT_EQ(clients(), "n");
+  recorded.clear();
+  settle();
   EXPECT_EQ(clients(), "wton");
 }
 

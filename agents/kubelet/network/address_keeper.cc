@@ -1,0 +1,77 @@
+#include "agents/kubelet/network/address_keeper.h"
+
+#include <algorithm>
+
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/pods/pods.h"
+
+namespace kubus::kubelet {
+namespace {
+
+Status write_addresses(const std::string& state_dir, const std::string& text) {
+  Status written = kubus::write_file(state_dir + agents::kPodAddressesFile, text, kSecretMode);
+  return written ? sync_directory(state_dir) : written;
+}
+
+}  // namespace
+
+std::vector<ip::Address> sorted_addresses(const std::vector<std::string>& texts) {
+  std::vector<ip::Address> out;
+  for (const std::string& text : texts) {
+    if (auto address = ip::parse_address(text)) out.push_back(*address);
+  }
+  std::ranges::sort(out);
+  return out;
+}
+
+AddressKeeper::AddressKeeper(bus::Ports ports, const std::string& state_dir,
+                             const std::vector<Object>& last_known)
+    : state_dir_(state_dir), writes_(ports, "addresses") {
+  if (auto kept =
+          agents::decode_addressed_pods(read_or_empty(state_dir + agents::kPodAddressesFile))) {
+    pods_ = *std::move(kept);
+    return;
+  }
+  for (const Object& pod : last_known) {
+    std::vector<ip::Address> addresses = sorted_addresses(
+        {pods::address_of(pod, ip::Family::kV4), pods::address_of(pod, ip::Family::kV6)});
+    if (!addresses.empty()) pods_[std::string(pod.uid())].addresses = std::move(addresses);
+  }
+  if (pods_.empty()) return;
+  // The file must exist before the first sandbox starts.
+  if (Status s = write_addresses(state_dir, agents::encode_addressed_pods(pods_)); !s)
+    ports.log.error(s.error().message);
+}
+
+const agents::AddressedPod* AddressKeeper::find(const std::string& uid) const {
+  auto found = pods_.find(uid);
+  return found == pods_.end() ? nullptr : &found->second;
+}
+
+void AddressKeeper::set(const std::string& uid, const agents::AddressedPod& pod) {
+  if (const agents::AddressedPod* kept = find(uid); kept && *kept == pod) return;
+  pods_[uid] = pod;
+  write_aside();
+}
+
+void AddressKeeper::take_from_others(const std::string& uid,
+                                     const std::vector<ip::Address>& addresses) {
+  size_t taken = 0;
+  for (auto& [other, pod] : pods_) {
+    if (other == uid) continue;
+    for (const ip::Address& address : addresses) taken += std::erase(pod.addresses, address);
+  }
+  if (taken > 0) write_aside();
+}
+
+void AddressKeeper::erase(const std::string& uid) {
+  if (pods_.erase(uid) > 0) write_aside();
+}
+
+void AddressKeeper::write_aside() {
+  writes_.run([dir = state_dir_, text = agents::encode_addressed_pods(pods_)] {
+    return write_addresses(dir, text);
+  });
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,41 @@
+// How PodWorkers keep the addresses of Pods, and wait for their NetworkPolicies.
+#include <algorithm>
+
+#include "agents/kubelet/network/policy_gate.h"
+#include "agents/kubelet/workers/pod_workers.h"
+
+namespace kubus::kubelet {
+namespace {
+
+constexpr std::chrono::seconds kReportHeldAfter{5};
+constexpr const char* kHeldMessage =
+    "waiting until the node enforces NetworkPolicies for the Pod's address; read proxy.log there";
+
+}  // namespace
+
+void PodWorkers::track_network(const std::string& uid, const Worker& worker, const Plan& plan,
+                               const ObservedPod& observed) {
+  if (!gate_) return;
+  bool ended = plan.ending && !worker.memory.paused &&
+               std::ranges::none_of(observed.sandboxes, &SandboxStatus::ready) &&
+               std::ranges::none_of(observed.containers, may_run);
+  if (ended || plan.gone) return gate_->release(uid);
+  gate_->observe(uid, observed);
+  if (std::ranges::count(plan.actions, Action::Kind::kRunSandbox, &Action::kind) > 0)
+    gate_->prepare(*worker.pod, worker.known_since);
+}
+
+bool PodWorkers::awaits_policies(const std::string& uid, const std::string& container) {
+  if (!gate_) return false;
+  const Worker& worker = workers_.at(uid);
+  auto held = gate_->hold(*worker.pod, *runtime_view_.of(uid), worker.known_since);
+  ContainerMemory& memory = memory_of(uid, container);
+  if (held && *held >= kReportHeldAfter && memory.reason.empty()) {
+    memory.reason = "ContainerCreating";
+    memory.message = kHeldMessage;
+    record(uid, "", true, "NetworkNotReady", kHeldMessage);
+  }
+  return held.has_value();
+}
+
+}  // namespace kubus::kubelet
