@@ -54,7 +54,7 @@ class Parser {
     Pieces out;
     while (!ended()) {
       if (!take("{")) {
-        out.list.push_back({std::string(take_until("{"))});
+        out.list.emplace_back().what = std::string(take_until("{"));
         continue;
       }
       skip_spaces();

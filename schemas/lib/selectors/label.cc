@@ -168,7 +168,8 @@ bool satisfied(const Requirement& r, const std::optional<std::string_view>& v) {
       return !v.has_value();
     case Op::kGreater:
     case Op::kLess: {
-      std::optional<int64_t> have = v ? parse_integer<int64_t>(*v) : std::nullopt;
+      if (!v) return false;
+      std::optional<int64_t> have = parse_integer<int64_t>(*v);
       std::optional<int64_t> bound = parse_integer<int64_t>(r.values.front());
       if (!have || !bound) return false;
       return r.op == Op::kGreater ? *have > *bound : *have < *bound;
