@@ -109,7 +109,7 @@ STEPS = {
     "recover-majority": Step(outages.recover_majority, lambda c: replicated(c) and serving(c) and backed_up(c), stops=DATABASE),
     "boot-in-any-order": Step(outages.cut_all, always, 5),
     "reboot-in-turn": Step(outages.reboot_in_turn, always, 4),
-    "full-disk": Step(outages.full_disk, serving),
+    "full-disk": Step(outages.full_disk, serving, stops=DATABASE),  # PostgreSQL ends when it can't write its log
     "neighbour-wrong-key": Step(neighbour.wrong_key, always),
     "neighbour-odd-objects": Step(neighbour.odd_objects, always, 3),
     "neighbour-fills-volume": Step(partial(neighbour.fill_disk, claim=True), serving, 1),
