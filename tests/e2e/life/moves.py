@@ -62,7 +62,13 @@ def move_and_go_back(c: Cluster) -> None:
     restores.restore_objects(c, backup)
     wait_for("outcome 1: nothing says that the files have moved", lambda: f"moved to node {target.name}" in c.kubus(f"get pod {POD} -n shop -o json", quiet=True).out, 60)
     wait_for("the database still runs on the target", lambda: target.run("pgrep", "-x", "postgres", check=False, quiet=True).code)
-    directory(c, target).rename(directory(c, source))
+    source.run("kubus", "doctor", check=False)
+    files = directory(c, target)
+    if target in c.peers:  # it has joined again, which renames the directory
+        files = max(files.parent.glob(f"{files.name}.stale-*"), key=lambda path: path.stat().st_ctime)
+    host("mv", files, source.disk / "files")  # the files must appear at once
+    (source.disk / "files").rename(directory(c, source))
+    host("sync", "--file-system", source.disk)
     check_runs_on(c, source)
 
 
@@ -123,7 +129,8 @@ class HeldMove:
             self.c.apply(BUDGET)
             begin()
             self.await_report("Copied")
-        (directory(self.c, self.source) / "ballast").write_bytes(self.ballast)
+        (ballast := directory(self.c, self.source) / "ballast").write_bytes(self.ballast)
+        host("sync", ballast, ballast.parent)
         if in_last_pass or moment == "copying":
             self.limit_link("2mbit")
         if in_last_pass:
