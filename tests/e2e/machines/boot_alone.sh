@@ -4,7 +4,6 @@
 here=$(cd "$(dirname "$0")" && pwd)
 [[ -n ${LAB:-} ]] || exec "$here/../life/in-lab" "$0"
 source "$here/../lib.sh"
-state=$LAB/disks/m1/state
 trap 'rc=$?; ((rc == 0)) || on m1 sh -c "tail -n 15 $state/logs/*.log"; rm -rf "$work"; exit $rc' EXIT
 
 # The Pods request /NAME/ADDRESS/ADDRESS from this server.
@@ -42,6 +41,7 @@ serves_as_before() {
 }
 
 power_on m1 m2 m3
+state=$(on m1 printenv KUBUS_STATE)
 on m1 kubus up --schedulable --pod-cidr 10.244.0.0/16,fd44::/56 --service-cidr 10.96.0.0/16,fd96::/112 >/dev/null
 read -ra join < <(on m1 kubus token create --control-plane --api-address 10.77.0.200)
 for host in m2 m3; do on $host "${join[@]}" >/dev/null; done
