@@ -178,6 +178,31 @@ spec:
 YAML
 eventually 10 "from two" ask "http://far.example:$other/"
 
+say "a route that haproxy refuses is closed alone, also after a restart, until it is repaired"
+# guarded HEADER: a route for /admin that another route's / would serve too.
+guarded() {
+  route guarded <<YAML | kubus apply -f - >/dev/null
+  hostnames: [shop.example]
+  rules:
+    - matches: [{path: {value: /admin}, headers: [{name: $1, value: a}]}]
+      filters: [{type: RequestHeaderModifier, requestHeaderModifier: {remove: [X-User]}}]
+      backendRefs: [{name: two, port: 80}]
+YAML
+}
+url=http://shop.example:$http
+guarded "$(printf 'x%.0s' {1..40000})"
+eventually 30 " 500 " ask "$url/admin"
+eventually 20 "haproxy refuses it" eval 'kubus why httproute/guarded || true'
+kill "$(<"$KUBUS_STATE/ingress/haproxy.pid")"
+kill_component ingress
+route later <<<'  hostnames: [later.example]
+  rules: [{backendRefs: [{name: two, port: 80}]}]' | kubus apply -f - >/dev/null
+eventually 30 "from two" ask "http://later.example:$http/"
+expect "from one" ask "$url/"
+expect " 500 " ask "$url/admin"
+guarded X-Key
+eventually 30 "from two" ask "$url/admin" -H "X-Key: a"
+
 say "a Gateway that demands client certificates refuses its requests"
 kubus apply -f - >/dev/null <<'YAML'
 apiVersion: apiextensions.k8s.io/v1

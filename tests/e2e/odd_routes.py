@@ -42,7 +42,7 @@ def text() -> str:
 
 
 def word() -> str:
-    return rng.choice(["a", "host", "content-length", "if", "-m", ".", "--", "x" * 300, text()])
+    return rng.choice(["a", "host", "content-length", "if", "-m", ".", "--", "x" * 300, "x" * 40000, text()])
 
 
 def host() -> str:
