@@ -222,6 +222,8 @@ eventually 10 " 500 " ask "https://shop.example:$https/"
 expect "from one" ask "http://shop.example:$http/"
 eventually 20 "demands client certificates" eval 'kubus why gateway/outside || true'
 eventually 20 NotServed kubus get problem gateway.outside
+rests
+expect NotServed kubus get problem gateway.outside
 set_frontend "{\"perPort\": [{\"port\": $https, \"tls\": {}}]}" >/dev/null
 eventually 10 "from one" ask "https://shop.example:$https/"
 

@@ -68,8 +68,10 @@ ObjectKey subject_of(const Object& problem, const schema::Registry& kinds) {
   const schema::KindInfo* kind =
       subject ? kind_of_owner(kinds, text_of(subject->api_version()), text_of(subject->kind()))
               : nullptr;
-  if (kind == nullptr ||
-      (!diagnosis::is_custom(*kind) && std::ranges::count(diagnosis::subject_kinds(), kind) == 0))
+  // By number, because a definition can take over a built-in kind.
+  auto is_its_kind = [&](const schema::KindInfo* one) { return one->number == kind->number; };
+  if (kind == nullptr || (!diagnosis::is_custom(*kind) &&
+                          std::ranges::none_of(diagnosis::subject_kinds(), is_its_kind)))
     return problem.key();
   ObjectKey key{kind, std::string(problem.ns()), string_of(subject->name())};
   return diagnosis::problem_key(key) == problem.key() ? key : problem.key();
