@@ -113,6 +113,17 @@ std::vector<std::string> command_of(int process) {
   return words;
 }
 
+// Whether any process has the arguments with which start() runs haproxy in the directory.
+bool has_daemon(const std::string& directory) {
+  const std::string arguments = std::string("-D") + '\0' + "-C" + '\0' + directory + '\0';
+  std::error_code code;
+  for (fs::directory_iterator at("/proc", code), end; !code && at != end; at.increment(code)) {
+    if (read_or_empty((at->path() / "cmdline").string()).find(arguments) != std::string::npos)
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 int Control::pid() const {
@@ -141,6 +152,10 @@ bool Control::serves(int process) const {
 }
 
 Result<Running> Control::resume() {
+  // An earlier agent may have ended while haproxy started. A second haproxy would share the ports
+  // with that one, which would keep its old routes.
+  for (int i = 0; i < kMaxPolls && pid() == 0 && has_daemon(directory_); ++i)
+    ::poll(nullptr, 0, kPollMs);
   if (pid() != 0) return inspect();
   // What keeps these files from being served is reported when the next ones are.
   if (!fs::exists(path(kMainFile)) || !start_again()) return Running();
