@@ -1,5 +1,7 @@
 #include "agents/machine/members/api_address.h"
 
+#include <poll.h>
+
 #include <algorithm>
 
 #include "services/common/host/interface/addresses.h"
@@ -12,7 +14,7 @@ namespace {
 constexpr auto kRenewEvery = std::chrono::milliseconds(900);
 constexpr uint32_t kLeaseSeconds = 4;
 constexpr int kLogFailureEvery = 10;  // renewals
-// The first call can't have an answer yet, and two questions may be lost.
+// Some questions may be lost, or answered late.
 constexpr size_t kUnansweredCalls = 4;
 // Enough to hear that the member before has taken it.
 constexpr size_t kCallsPerRank = 2;
@@ -56,14 +58,17 @@ AskForHolder listen_for_holder(const std::string& text) {
   if (!network || !opened) return nullptr;
   std::shared_ptr<agents::NeighbourSocket> socket = std::move(*opened);
   return [socket, network = *network, address = *ip::parse_address(text)] {
+    // A member whose cable has just returned must hear the leader before it announces the address
+    // again, which would end the clients' connections. Slower answers count in the next call.
+    constexpr int kAnswerMs = 10;
+    socket->send(network.interface, {address, network.mac}, false);
+    ::poll(nullptr, 0, kAnswerMs);
     // Another interface of this machine can be in the same network.
     const std::vector<agents::AttachedNetwork> own = agents::attached_networks();
-    bool heard = std::ranges::any_of(socket->receive(), [&](const agents::Neighbour& other) {
+    return std::ranges::any_of(socket->receive(), [&](const agents::Neighbour& other) {
       return other.address == address &&
              std::ranges::count(own, other.mac, &agents::AttachedNetwork::mac) == 0;
     });
-    socket->send(network.interface, {address, network.mac}, false);
-    return heard;
   };
 }
 
