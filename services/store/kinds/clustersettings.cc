@@ -160,19 +160,16 @@ class SettingsRules final : public KindBehaviour {
 
  private:
   static std::string owner_of(const Context& ctx, std::string_view address) {
-    auto part = [](const Object& object, const char* name) {
-      return codec::part_to_value(object.kind(), object.bytes(), name);
-    };
     for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
-      const json::value status = part(node, "status");
+      const json::value status = codec::part_to_value(node.kind(), node.bytes(), "status");
       for (const json::value& one : array_in(status, "addresses")) {
         if (text_in(one, "address") == address) return "node/" + std::string(node.name());
       }
     }
     auto api = ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"});
-    const json::value subsets = api ? part(*api, "subsets") : json::value();
-    if (!subsets.is_array()) return "";
-    for (const json::value& subset : subsets.get_array()) {
+    if (!api) return "";
+    const json::value endpoints = codec::to_value(api->kind(), api->bytes());
+    for (const json::value& subset : array_in(endpoints, "subsets")) {
       for (const json::value& one : array_in(subset, "addresses")) {
         if (text_in(one, "ip") == address) return "the API";
       }
