@@ -93,7 +93,7 @@ expect deleted kubus delete pod reader
 disk=$work/disk images=$KUBUS_STATE/containerd/root/extra
 mkdir "$disk" "$images"
 mv "$volumes/$volume"/* "$disk"
-trap 'rc=$?; set +e; umount -ql "$volumes/$volume" "$images"; (exit $rc); cleanup' EXIT
+trap 'rc=$?; set +e; umount -l "$volumes/$volume" "$images" 2>/dev/null; (exit $rc); cleanup' EXIT
 mount --bind "$disk" "$volumes/$volume"
 mount -t tmpfs -o size=1m disk "$images"
 pod reader data "cat /data/file && sleep 1000"
