@@ -55,8 +55,8 @@ equal 1 echo "${#repositories[@]}"
 expect "$last" record
 eventually_gone 20 kubus get problem configmap.manual-backup -n kube-system
 
-say "a file that is lost is still damage"
-rm "$(find "${repositories[0]}/data" -type f -print -quit)"
+say "a file that is altered is still damage"
+flip "$(find "${repositories[0]}/index" -type f -print -quit)" 50
 refuse "can't be restored" kubus backup --verify far:backups
 lacks "$last" record
 say passed

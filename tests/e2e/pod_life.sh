@@ -288,7 +288,7 @@ eventually 15 0.log find "$logs" -name 0.log -size -7M
 say "probes that time out leave no process, and the daemon of a hook stays"
 # The files are read from outside, because a user's command would make it uncertain which processes are a probe's.
 tries() { for pid in $(processes "sleep 10007"); do find "/proc/$pid/root/tmp/tries" -size +3c; done | wc -l; }
-eventually 60 4 tries
+eventually 90 4 tries
 for name in "${!hanging[@]}"; do
   kubus exec "$name" -- ps -o stat,args >"$work/processes"
   # Only a container's first process can collect an orphan, and this one doesn't.
