@@ -120,10 +120,13 @@ SharedElements AddressSets::elements(const std::set<std::string>& keys, ip::Fami
   Union& u = unions_[{family, keys}];
   u.used = true;
   std::vector<SharedElements> parts;
-  for (const std::string& key : keys) parts.push_back(elements_of(&followed_.at(key), family));
+  for (const std::string& key : keys) {
+    if (auto followed = followed_.find(key); followed != followed_.end())
+      parts.push_back(elements_of(&followed->second, family));
+  }
   if (u.parts == parts) return u.all;
   u.parts = std::move(parts);
-  if (keys.size() == 1) return u.all = u.parts.front();
+  if (u.parts.size() == 1) return u.all = u.parts.front();
   std::vector<std::string> all;
   for (const SharedElements& part : u.parts) all.insert(all.end(), part->begin(), part->end());
   return u.all = share(std::move(all));

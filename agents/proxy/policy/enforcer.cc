@@ -15,6 +15,17 @@ constexpr bus::Duration kReadRecordEvery = std::chrono::seconds(1);
 // Begins the last line of a copy. For nftables it is a comment.
 constexpr std::string_view kPodsComment = "# pods ";
 
+// A policy that is left out isolates its Pods and allows nothing. If it can't even be read, it
+// selects all Pods of its namespace.
+policy::Policy policy_to_enforce(const Object& object, bool accepted) {
+  const std::vector<policy::Rule> nothing;
+  auto read = policy::read_policy(object);
+  if (!read) return {.pods = {}, .ingress = nothing, .egress = nothing};
+  if (!accepted && read->ingress) read->ingress = nothing;
+  if (!accepted && read->egress) read->egress = nothing;
+  return *std::move(read);
+}
+
 bool needs_rules(const Object& pod) {
   return pods::has_own_network(pod) && !pods::is_finished(pod);
 }
@@ -71,7 +82,8 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
                .commands = [this](bool whole) { return next_commands(whole); },
                .written = [this](bool) { on_enforced(); },
                .keep = options_.keep ? [this] { keep(); } : std::function<void()>(),
-               .restore = options_.restore}) {
+               .restore = options_.restore,
+               .suspects = suspects()}) {
   policies_.on_change([this](const kit::Informer::Change& c) { on_policy(c); });
   policies_.on_synced([this] { arm_changed(); });
   policies_.start();
@@ -81,15 +93,15 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
 
 void Enforcer::on_policy(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
-  std::string ns(any.ns()), name(any.name());
+  writer_.on_change(namespaced_name(any));
+  update_policy(std::string(any.ns()), std::string(any.name()));
+}
+
+void Enforcer::update_policy(const std::string& ns, const std::string& name) {
   auto& policies = by_namespace_[ns];
   policies.erase(name);
-  if (change.now) {
-    auto policy = policy::read_policy(change.now);
-    policy
-        ? void(policies.emplace(name, *std::move(policy)))
-        : ports_.log.error("NetworkPolicy " + namespaced_name(any) + ": " + policy.error().message);
-  }
+  if (Object object = policies_.find(ns, name))
+    policies[name] = policy_to_enforce(object, !writer_.is_refused(namespaced_name(object)));
   if (policies.empty()) by_namespace_.erase(ns);
   if (!local_) return arm_changed();
   const auto& all = local_->pods.all();
@@ -143,6 +155,37 @@ std::string Enforcer::next_commands(bool whole) {
   // A Pod can be new although no rule changes.
   if (out.empty() && ruled_ != ruled_before) on_enforced();
   return out;
+}
+
+Suspects Enforcer::suspects() {
+  auto all = [this] {
+    std::vector<Object> out;
+    for (const auto& [name, object] : policies_.all()) out.push_back(object);
+    return out;
+  };
+  auto changed = [this](const std::string& key) {
+    size_t slash = key.find('/');
+    update_policy(key.substr(0, slash), key.substr(slash + 1));
+  };
+  return {.all = all,
+          .trial = [this](const std::set<std::string>& accepted) { return trial(accepted); },
+          .changed = changed,
+          .client = &client_,
+          .node = options_.node};
+}
+
+std::string Enforcer::trial(const std::set<std::string>& accepted) const {
+  if (!local_) return "";
+  PoliciesByNamespace policies;
+  for (const auto& [name, object] : policies_.all()) {
+    policies[name.first][name.second] =
+        policy_to_enforce(object, accepted.contains(namespaced_name(object)));
+  }
+  StoredPods pods;
+  for (const auto& [name, pod] : local_->pods.all()) {
+    if (needs_rules(pod)) pods[namespaced_name(pod)] = stored_pod(pod, policies);
+  }
+  return whole_tables(rules(AddressHolders(pods, recorded_)));
 }
 
 std::string Enforcer::remove_table(bool whole) {

@@ -60,10 +60,13 @@ class Enforcer {
   };
 
   void on_policy(const kit::Informer::Change& change);
+  void update_policy(const std::string& ns, const std::string& name);
   void on_pod(const kit::Informer::Change& change);
   void arm_changed();
 
   std::string next_commands(bool whole);
+  Suspects suspects();
+  std::string trial(const std::set<std::string>& accepted) const;
   std::string remove_table(bool whole);
   bool update_pods();
   bool update_record();

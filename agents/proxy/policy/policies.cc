@@ -2,7 +2,7 @@
 
 #include <cstdio>
 
-#include "services/common/host/node/kept_file.h"
+#include "services/common/host/node/synced_kept_file.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::proxy {
@@ -31,15 +31,6 @@ Status restore_policies(const PoliciesOptions& options) {
   return report_enforced(options.enforced_file, pods_in_copy(*whole));
 }
 
-// A power cut leaves the former copy or the new one.
-Status keep_policies(const std::string& state, const std::string& whole) {
-  std::string file = state + agents::kKeptPoliciesFile, next = file + ".next";
-  if (Status s = agents::write_kept_file(next, whole); !s) return s;
-  if (Status s = sync_file(next); !s) return s;
-  if (std::rename(next.c_str(), file.c_str()) != 0) return errno_error("cannot write " + file);
-  return sync_directory(state);
-}
-
 agents::AddressedPods read_recorded(const std::string& kubelet_state) {
   if (kubelet_state.empty()) return {};
   return agents::decode_addressed_pods(read_or_empty(kubelet_state + agents::kPodAddressesFile))
@@ -57,8 +48,9 @@ Policies::Policies(bus::Host& host, const bus::Credentials& credentials,
     if (!s) ports.log.warn(s.error().message);
   };
   auto restore = [=] { warn(restore_policies(options)); };
-  auto keep = [this, state = options.state](std::string whole) {
-    copies_.run([state, whole = std::move(whole)] { return keep_policies(state, whole); });
+  auto keep = [this, file = options.state + agents::kKeptPoliciesFile](std::string whole) {
+    copies_.run(
+        [file, whole = std::move(whole)] { return agents::write_synced_kept_file(file, whole); });
   };
   restore();
   warn(nftables_.watch(host.loop(), table));

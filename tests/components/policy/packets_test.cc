@@ -19,9 +19,11 @@
 #include "agents/proxy/policy/enforcer.h"
 #include "agents/proxy/policy/policies.h"
 #include "agents/proxy/testing/network.h"
+#include "schemas/lib/base/replaced.h"
 #include "services/common/host/node/kept_file.h"
 #include "services/controllers/testing/process.h"
 #include "services/store/testing/store_fixture.h"
+#include "tests/components/policy/random_policy.h"
 
 namespace kubus {
 namespace {
@@ -117,6 +119,29 @@ std::vector<uint8_t> first_packet(int protocol, uint16_t from, uint16_t to) {
   return out;
 }
 
+// The kernel's nftables. No valid policy is known that it refuses, so the rules for one port are
+// spoiled on their way.
+class SpoilingNftables : public proxy::Nftables {
+ public:
+  using Nftables::Nftables;
+  void apply(std::string commands, std::function<void(Status)> done) override {
+    Nftables::apply(spoiled(commands), [this, done = std::move(done)](const Status& status) {
+      if (!status) complaints.push_back(status.error().message);
+      done(status);
+    });
+  }
+  void check(std::string commands, std::function<void(Status)> done) override {
+    Nftables::check(spoiled(commands), std::move(done));
+  }
+
+  std::vector<std::string> complaints;
+
+ private:
+  static std::string spoiled(const std::string& commands) {
+    return replaced(commands, "dport { 666,", "dport { 666666,");
+  }
+};
+
 class PolicyPackets : public testing::Test {
  protected:
   static void SetUpTestSuite() {
@@ -144,6 +169,10 @@ class PolicyPackets : public testing::Test {
     controllers = std::make_unique<controllers::testing::Process>(
         w.host("controllers").ports(), w.client_options("controllers"),
         std::vector<std::string_view>{"networkpolicy"});
+    start_enforcer("");
+  }
+  void start_enforcer(const std::string& ipv6_pods) {
+    enforcer.reset();
     enforcer = std::make_unique<proxy::Enforcer>(
         ports, nftables,
         proxy::EnforcerOptions{
@@ -151,6 +180,7 @@ class PolicyPackets : public testing::Test {
             .node = "n1",
             .table = kTable,
             .bridge = "",
+            .ipv6_pods = ipv6_pods,
             .services = "10.96.0.0/16",
             .ingress = proxy::IngressController{kIngressUser,
                                                 {*ip::parse_range("10.9.0.0/16"),
@@ -258,7 +288,7 @@ class PolicyPackets : public testing::Test {
   store::testing::StoreWorld w{1};
   bus::Ports ports = w.host("proxy").ports();
   boost::asio::io_context loop;
-  proxy::Nftables nftables{ports.workers};
+  SpoilingNftables nftables{ports.workers};
   std::unique_ptr<controllers::testing::Process> controllers;
   std::unique_ptr<proxy::Enforcer> enforcer;
   std::string kept;                // the enforcer's copy of its table
@@ -438,6 +468,52 @@ TEST_F(PolicyPackets, APodThatRunsWithoutItsObjectIsClosedUntilItHasEnded) {
   recorded.clear();
   settle();
   EXPECT_EQ(clients(), "wton");
+}
+
+TEST_F(PolicyPackets, ARefusedPolicyIsolatesItsPodsAndHarmsNoOther) {
+  auto allow = [](const std::string& ports) {
+    return R"({"podSelector":{"matchLabels":{"app":"db"}},"ingress":[{"ports":[)" + ports + "]}]}";
+  };
+  auto reports = [&] { return w.list("events", "shop").items; };
+  policy("bad", allow(R"({"port":666},{"port":5432})"));
+  EXPECT_EQ(clients(), "n");
+  ASSERT_EQ(reports().size(), 1u);
+  EXPECT_EQ(reports()[0].at("involvedObject").at("name"), "bad");
+  policy("good", R"({"podSelector":{},"ingress":[{"from":[{"podSelector":{}}]}]})");
+  EXPECT_EQ(clients(), "wn");
+  ASSERT_TRUE(proxy::Nftables::run(proxy::removal(kTable)));
+  start_enforcer("");
+  settle();
+  EXPECT_EQ(clients(), "wn") << "after a restart";
+  EXPECT_TRUE(proxy::Nftables::run(kept));
+  policy("bad", allow(R"({"port":5432})"));
+  EXPECT_EQ(clients(), "wton");
+  EXPECT_TRUE(reports().empty());
+}
+
+TEST_F(PolicyPackets, RandomPoliciesOfANeighbourAreAcceptedAndChangeNothing) {
+  constexpr int kPolicies = 60, kAtOnce = 3;
+  // The neighbour's Pod has an address of each family.
+  ASSERT_TRUE(w.create("pods", "test", R"({"metadata":{"name":"x","labels":{"app":"x"}},"spec":{
+      "nodeName":"n1","containers":[{"name":"c","image":"i","ports":[{"name":"sql","containerPort":1}]}]}})"));
+  ASSERT_TRUE(
+      w.patch("pods", "test", "x",
+              R"({"status":{"podIP":"10.0.9.2","podIPs":[{"ip":"10.0.9.2"},{"ip":"fd00::2"}]}})",
+              "status"));
+  start_enforcer("fd00::/56");
+  policy("p", R"({"podSelector":{},"ingress":[{"from":[{"podSelector":{}}]}]})");
+  RandomPolicies random(1);
+  int accepted = 0;
+  for (int i = 0; i < kPolicies; ++i) {
+    std::string name = "r" + std::to_string(i % kAtOnce), spec = random.spec();
+    w.remove("networkpolicies", "test", name);
+    accepted += bool(w.create("networkpolicies", "test",
+                              R"({"metadata":{"name":")" + name + R"("},"spec":)" + spec + "}"));
+    settle();
+    ASSERT_EQ(nftables.complaints, std::vector<std::string>()) << spec;
+  }
+  EXPECT_GT(accepted, kPolicies / 2);
+  EXPECT_EQ(clients(), "wn");
 }
 
 TEST_F(PolicyPackets, AChangeBetweenEqualRulesRefusesAndAdmitsNobody) {
