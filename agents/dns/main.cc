@@ -7,6 +7,7 @@
 #include "schemas/lib/base/numbers.h"
 #include "services/common/host/interface/addresses.h"
 #include "services/common/host/node/dns_ports.h"
+#include "services/common/host/node/stop_request.h"
 #include "services/common/host/node/synced_kept_file.h"
 #include "services/common/host/os/files.h"
 
@@ -89,7 +90,10 @@ int serve(const bus::HostProgram& program) {
        .serve = [&](const std::string& address) { return front.move_to(address); },
        .keep =
            [&](dns::Kept now) {
-             keep(host.ports(), path, std::move(now));
+             // The Pods that a shutdown stops run again after the boot, so the copy keeps them.
+             std::string kubelet = given.text("kubelet-state");
+             if (kubelet.empty() || !read_stop_request(kubelet))
+               keep(host.ports(), path, std::move(now));
              if (!std::exchange(port_changes, false)) return;
              front.set_former_port(port);
              kit::run_aside(host.ports(), "keep",
@@ -108,6 +112,7 @@ int main(int argc, char** argv) {
   bus::HostProgram program("kubus-dns", "Answers the DNS questions of Pods on this node");
   program.credentials_are_optional();
   program.options.text("state", "DIR", "Directory for the names, which are kept across restarts");
+  program.options.text("kubelet-state", "DIR", "The --state of kubus-kubelet", "");
   program.options
       .text("interface", "NAME",
             "Network interface for the address of the Service kube-dns; created if necessary")

@@ -20,6 +20,7 @@
 #include "bus/ports/lanes.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
+#include "services/common/host/node/stop_request.h"
 #include "services/common/host/os/haproxy_user.h"
 
 namespace {
@@ -106,16 +107,19 @@ proxy::ProxyOptions proxy_options(const bus::HostProgram& program, const bus::Po
                                   proxy::Mode mode, const std::string& name,
                                   const ip::ClusterRanges& services) {
   const OptionValues& given = program.values();
-  std::string state = given.text("state");
+  std::string state = given.text("state"), kubelet = given.text("kubelet-state");
+  // The Pods that a shutdown stops run again after the boot, so the copies keep their endpoints.
+  auto keep = [=](std::function<Status()> write) {
+    if (kubelet.empty() || !read_stop_request(kubelet))
+      kit::run_aside(ports, "keep", std::move(write));
+  };
   return {.client = {.cluster = ClusterName(program.credentials().cluster),
                      .actor = Actor(program.credentials().actor)},
           .node = given.text("node"),
           .dual_stack = services.v6.has_value(),
           .keep =
               [=](std::string rules) {
-                kit::run_aside(ports, "keep", [=, rules = std::move(rules)] {
-                  return proxy::keep(state, mode, rules);
-                });
+                keep([=, rules = std::move(rules)] { return proxy::keep(state, mode, rules); });
               },
           .written = [=] { kit::run_aside(ports, "modes", [=] { return finish(mode, name); }); },
           .end_flows =
@@ -125,9 +129,7 @@ proxy::ProxyOptions proxy_options(const bus::HostProgram& program, const bus::Po
           .services = {services.v4, services.v6.value_or(services.v4)},
           .keep_frontends =
               [=](proxy::FrontendsByService all) {
-                kit::run_aside(ports, "keep", [=, all = std::move(all)] {
-                  return proxy::keep_frontends(state, all);
-                });
+                keep([=, all = std::move(all)] { return proxy::keep_frontends(state, all); });
               },
           .kept = proxy::kept_frontends(state)};
 }

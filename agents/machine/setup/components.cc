@@ -355,9 +355,9 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   bool keeps_port = !c.free_dns_port || !translates;
   std::string dns_port = std::to_string(keeps_port ? agents::kDnsPort : agents::kOwnDnsPort);
   out->back().argv.insert(out->back().argv.end(), {"--dns-port", dns_port});
-  out->push_back(
-      own("dns", layout, "dns:" + c.node,
-          {"--state", layout.dns(), "--interface", layout.dns_interface(), "--port", dns_port}));
+  out->push_back(own("dns", layout, "dns:" + c.node,
+                     {"--state", layout.dns(), "--interface", layout.dns_interface(), "--port",
+                      dns_port, "--kubelet-state", layout.kubelet()}));
   if (translates) out->back().argv.emplace_back("--all-ports");
   if (connects_machines(c)) out->push_back(network_of(c, layout));
   if (!c.ingress) return;
