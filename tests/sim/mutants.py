@@ -44,7 +44,7 @@ MUTANTS = [
     ("removes a Service's last endpoints", "services/controllers/endpointslice/plan.cc", "dead-machine", 10,
      "      if (!std::ranges::includes(served, port_names(ports))) continue;\n", ""),
     ("deletes a Pod before its replacement is ready", "services/controllers/replicaset/plan.cc", "early-replacement", 20,
-     "if (!ready(p) || o_.unreachable", "if (o_.unreachable"),
+     "!ready(p) || o_.unreachable.contains(p.name()) || leaving", "o_.unreachable.contains(p.name()) || leaving"),
     ("starts a Pod behind the fence of a move", "agents/kubelet/workers/persistent_mounts.cc", "moves", 100,
      "claim ? marks_->check_usable(", "false ? marks_->check_usable("),
     ("verifies a copy while containers write", "agents/kubelet/moves/mover.cc", "moves", 10,

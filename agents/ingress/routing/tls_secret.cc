@@ -13,6 +13,7 @@
 #include "schemas/lib/object_meta.h"
 #include "schemas/lib/validation/validation.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/requests/refusals.h"
 
 namespace kubus::ingress {
 namespace {
@@ -113,7 +114,8 @@ TlsSecret read_tls_secret(const Object& secret) {
   }
   std::string wrong = check(chain, key);
   if (!wrong.empty())
-    return {"", "InvalidCertificate", "the Secret " + namespaced_name(secret) + ": " + wrong};
+    return {"", "InvalidCertificate",
+            kubus::requests::kAboutSecret + namespaced_name(secret) + ": " + wrong};
   X509Certificate first(
       PEM_read_bio_X509_AUX(reader_of(chain).get(), nullptr, no_password, nullptr));
   return {.pem = pem_of(chain, key),

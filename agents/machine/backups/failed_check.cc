@@ -11,7 +11,8 @@ namespace kubus::machine {
 // "Load(<data/0624bc5453>, 249, 252) returned error, retrying after …"
 void FailedCheck::add(std::string_view line) {
   constexpr size_t kNameDigits = 10, kMaxFiles = 8;
-  is_disturbed_ |= has_phrase(line, "no space left on device");
+  constexpr std::string_view kDiskFull = "no space left on device";  // Go's text for ENOSPC
+  is_disturbed_ |= has_phrase(line, kDiskFull);
   if (!line.starts_with("Load(<") || unloaded_.size() >= kMaxFiles) return;
   if (take_until(&line, '/').ends_with("config")) {
     unloaded_.emplace("config");

@@ -158,7 +158,7 @@ Verdict check_gateway(View& view, const Object& gateway) {
       std::string_view reason = text_in(condition, "reason");
       std::string_view message = text_in(condition, "message");
       if (reason != requests::kRefusedByProxy && reason != requests::kUnsupportedProtection &&
-          (reason != "InvalidCertificateRef" || !message.starts_with("the Secret ")))
+          (reason != "InvalidCertificateRef" || !message.starts_with(requests::kAboutSecret)))
         continue;
       if (Verdict out = check_conditions(view, gateway, listener, text_in(condition, "type")))
         return out;

@@ -27,9 +27,10 @@ using inquiry::UndoStep;
 
 std::string placement_advice(const diagnosis::Finding& finding) {
   constexpr std::string_view kLostTaint = "node.kubernetes.io/unreachable";
+  constexpr std::string_view kEndOfPressureTaints = "-pressure";
   if (mentions(finding.message, kLostTaint))
     return "a node is lost: ask an administrator to check it";
-  if (mentions(finding.message, "-pressure"))
+  if (mentions(finding.message, kEndOfPressureTaints))
     return "a node is or was short of memory, disk space or processes: see `kubus why -A`";
   // A node's room is checked after its labels, so a full node has them.
   if (has_phrase(finding.message, phrase::kTooManyPods))

@@ -7,5 +7,7 @@ namespace kubus::requests {
 inline constexpr const char* kRefusedByProxy = "RefusedByProxy";
 // The object asks for a protection that Kubus can't enforce.
 inline constexpr const char* kUnsupportedProtection = "UnsupportedProtection";
+// Begins the message about a Secret that can't be used. Never change it: statuses have these words.
+inline constexpr const char* kAboutSecret = "the Secret ";
 
 }  // namespace kubus::requests
