@@ -130,8 +130,14 @@ int Control::pid() const {
   int process = 0;
   std::ifstream(path(kPidFile)) >> process;
   if (serves(process)) return process;
-  // The agent may have ended before it wrote the file.
-  return find_listener();
+  // The agent may have ended before it wrote the file. haproxy doesn't listen while it starts or
+  // reloads, and a second one would share its ports.
+  process = find_listener();
+  for (int i = 0; i < kMaxPolls && process == 0 && has_daemon(directory_); ++i) {
+    ::poll(nullptr, 0, kPollMs);
+    process = find_listener();
+  }
+  return process;
 }
 
 // Returns the process that keeps the master's socket open; 0: none. While haproxy starts, that is
@@ -152,10 +158,6 @@ bool Control::serves(int process) const {
 }
 
 Result<Running> Control::resume() {
-  // An earlier agent may have ended while haproxy started. A second haproxy would share the ports
-  // with that one, which would keep its old routes.
-  for (int i = 0; i < kMaxPolls && pid() == 0 && has_daemon(directory_); ++i)
-    ::poll(nullptr, 0, kPollMs);
   if (pid() != 0) return inspect();
   // What keeps these files from being served is reported when the next ones are.
   if (!fs::exists(path(kMainFile)) || !start_again()) return Running();
