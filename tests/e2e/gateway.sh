@@ -193,8 +193,8 @@ url=http://shop.example:$http
 guarded "$(printf 'x%.0s' {1..40000})"
 eventually 30 " 500 " ask "$url/admin"
 eventually 20 "haproxy refuses it" eval 'kubus why httproute/guarded || true'
-kill_component ingress
 kill "$(<"$KUBUS_STATE/ingress/haproxy.pid")"
+kill_component ingress
 route later <<<'  hostnames: [later.example]
   rules: [{backendRefs: [{name: two, port: 80}]}]' | kubus apply -f - >/dev/null
 eventually 30 "from two" ask "http://later.example:$http/"
