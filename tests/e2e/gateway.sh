@@ -231,5 +231,6 @@ say "haproxy ends with the last Gateway"
 kubus delete gateway outside >/dev/null
 refused() { ask "http://far.example:$other/" || echo "ended with $?"; }
 eventually 20 "ended with 7" refused
-! grep "signal" "$KUBUS_STATE/logs/supervisor.log" || { say "FAILED: a component has crashed"; exit 1; }
+# The test has killed the agent once; no other component may have crashed.
+equal "ingress ended (signal 9)" grep -o ".*(signal [0-9]*)" "$KUBUS_STATE/logs/supervisor.log"
 say passed
