@@ -149,7 +149,7 @@ services:
     mem_reservation: ${MEMORY:-8m}
     x-kubus-domain: web.test:8000
 YAML
-page() { curl -fsS -m 5 --noproxy '*' -H 'Host: web.test' http://192.0.2.10/; }
+page() { curl -fsS -m 5 --noproxy '*' --insecure --resolve web.test:443:192.0.2.10 https://web.test/; }
 V=one up >/dev/null
 V=two expect "the changes stay" up --guard 2s
 eventually 20 two page
