@@ -25,7 +25,7 @@ const json::object& metadata_of(const json::value& object) {
   return meta && meta->is_object() ? meta->get_object() : kNone;
 }
 
-std::string key_of(const json::object& meta) {
+std::string key_in(const json::object& meta) {
   return text_in(meta, "namespace") + "/" + text_in(meta, "name");
 }
 
@@ -79,7 +79,7 @@ void ApiWatcher::read_list() {
   if (call->status != 200 || code) return;
   cache_.clear();
   for (const json::value& item : list.at("items").as_array())
-    cache_[key_of(metadata_of(item))] = revision_of(metadata_of(item));
+    cache_[key_in(metadata_of(item))] = revision_of(metadata_of(item));
   revision_ = revision_of(metadata_of(list));
 }
 
@@ -101,7 +101,7 @@ void ApiWatcher::on_event(std::string_view line) {
   std::string type = text_in(event.get_object(), "type");
   if (type == "ERROR") return (void)(revision_ = 0);
   const json::object& meta = metadata_of(event.at("object"));
-  take(type, key_of(meta), revision_of(meta));
+  take(type, key_in(meta), revision_of(meta));
 }
 
 void ApiWatcher::take(std::string_view type, const std::string& key, uint64_t revision) {
