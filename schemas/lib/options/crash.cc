@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <atomic>
 #include <csignal>
 #include <cstring>
 #include <string_view>
@@ -17,11 +18,13 @@ extern "C" [[gnu::weak]] void __sanitizer_print_stack_trace();  // NOLINT
 namespace kubus {
 namespace {
 
+std::atomic<const char*> crash_note = "";
+
 // The heap may be damaged, so nothing here allocates or locks.
 void on_fatal_signal(int number) {
   constexpr int kMaxFrames = 64;
-  for (std::string_view text :
-       {"crashed with SIG", ::sigabbrev_np(number), " in Kubus ", version(), "; its stack:\n"})
+  for (std::string_view text : {crash_note.load(), "crashed with SIG", ::sigabbrev_np(number),
+                                " in Kubus ", version(), "; its stack:\n"})
     std::ignore = ::write(STDERR_FILENO, text.data(), text.size());
   std::array<void*, kMaxFrames> frames{};
   ::backtrace_symbols_fd(frames.data(), ::backtrace(frames.data(), kMaxFrames), STDERR_FILENO);
@@ -29,6 +32,14 @@ void on_fatal_signal(int number) {
 }
 
 }  // namespace
+
+CrashNote::CrashNote(const char* line) {
+  crash_note = line;
+}
+
+CrashNote::~CrashNote() {
+  crash_note = "";
+}
 
 void log_stack_on_crash() {
   if (__sanitizer_print_stack_trace != nullptr) return;

@@ -8,4 +8,14 @@ namespace kubus {
 // nothing under a sanitizer, which has reports of its own.
 void log_stack_on_crash();
 
+// While it lives, such a report begins with this line, which names the likely cause. `line` must
+// outlive the process' threads. Of several notes, only the newest counts.
+class CrashNote {
+ public:
+  explicit CrashNote(const char* line);
+  ~CrashNote();
+  CrashNote(const CrashNote&) = delete;
+  CrashNote& operator=(const CrashNote&) = delete;
+};
+
 }  // namespace kubus

@@ -1,1 +1,1 @@
-component(store_engine DEPS kubus_base kubus_os kubus_store_journal ${KUBUS_LMDB_LIBRARY})
+component(store_engine DEPS kubus_base kubus_options kubus_os kubus_store_journal ${KUBUS_LMDB_LIBRARY})

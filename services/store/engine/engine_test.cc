@@ -13,6 +13,7 @@
 #include <map>
 #include <random>
 
+#include "schemas/lib/options/crash.h"
 #include "services/store/engine/lmdb.h"
 #include "services/store/engine/memory.h"
 
@@ -307,6 +308,27 @@ TEST(Lmdb, ReportsDamageWhenOpened) {
         << engine.error().message;
     EXPECT_NE(engine.error().message.find("objects"), std::string::npos) << engine.error().message;
   }
+}
+
+TEST(Lmdb, NamesDamageThatCrashesIt) {
+  TempDir dir;
+  Put put{Keyspace::kObjects, false, as_bytes("the-key"), as_bytes("a value")};
+  ASSERT_TRUE(open_lmdb({dir.path(), 1 << 20, 16}).value()->write(std::span(&put, 1)).ok());
+  std::string path = dir.path() + "/data.mdb";
+  std::ifstream in(path, std::ios::binary);
+  std::string bytes(std::istreambuf_iterator<char>(in), {});
+  // The value's size is in the four bytes that begin eight before the key. It now ends behind the
+  // file.
+  bytes[bytes.rfind("the-key") - 6] = 4;
+  std::ofstream(path, std::ios::binary) << bytes;
+  auto open = [&] {
+    log_stack_on_crash();
+    (void)open_lmdb({dir.path(), 1 << 20, 16});
+  };
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+  GTEST_SKIP() << "sanitizers write their own reports";
+#endif
+  EXPECT_DEATH(open(), "data.mdb is probably damaged; restore a backup");
 }
 
 }  // namespace

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "schemas/lib/base/check.h"
+#include "schemas/lib/options/crash.h"
 #include "services/common/host/os/files.h"
 #include "services/store/journal/crc32c.h"
 
@@ -629,6 +630,10 @@ Result<std::unique_ptr<Engine>> open_read_only(const LmdbOptions& options) {
 }  // namespace
 
 Result<std::unique_ptr<Engine>> open_lmdb(const LmdbOptions& options) {
+  // LMDB trusts its pages, so damage to their offsets and sizes can end the process.
+  static const auto* const kLikelyCause =
+      new std::string(std::string("data.mdb is probably damaged") + kRemedy + "\n");
+  const CrashNote note(kLikelyCause->c_str());
   if (options.read_only) return open_read_only(options);
   if (Status s = make_durable_directory(options.directory); !s.ok()) return s.error();
   if (Status s = make_environment(options); !s.ok()) return s.error();
