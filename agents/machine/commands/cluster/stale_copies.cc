@@ -103,7 +103,9 @@ std::vector<Finding> stale_copy_warnings(const Layout& layout, const ClusterConf
       out.push_back(
           {path + " is a stale copy: its claim has continued on another node, or its move didn't "
                   "finish",
-           "it may have writes that the backup lacked; take what you need, and delete it"});
+           "after a restore, it may have the newest files; delete it only when the claim's Pod "
+           "runs "
+           "with all its data"});
     } else if (removed) {
       out.push_back({path + " may be a stale copy: the cluster refuses this machine",
                      "join again; it is then used only if its claim wasn't restored elsewhere"});

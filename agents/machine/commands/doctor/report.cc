@@ -104,8 +104,9 @@ Finding finding_of_lost_directory(const std::string& dir, const std::string& nam
           fmt::format("once their containers on {0} have ended, run this here as root, with the "
                       "address and the state directory of {0}: "
                       "`rsync -aHAXS --numeric-ids --delete ADDRESS:STATE/kubelet/volumes/{1}/ "
-                      "{2}.copy && sync -f {2}.copy && mv -T {2}.copy {2}`",
-                      target, name, path)};
+                      "{2}.copy && sync -f {2}.copy && mv -T {2}.copy {2}`. If {0} has joined "
+                      "again since the restore, the directory there is {1}{3}N, with the highest N",
+                      target, name, path, kStaleInfix)};
 }
 
 // Compares this machine's directories of volumes with the PersistentVolumes.
