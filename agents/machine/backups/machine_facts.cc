@@ -54,6 +54,7 @@ Status set_key_aside(const Layout& layout, const SigningKey& key) {
 void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool with_volumes,
                        boost::json::object* settings) {
   boost::json::object& facts = make_object(*settings, "machine");
+  facts["address"] = config.address;
   facts["apiPort"] = config.api_port;
   if (auto ids = secrets_key_ids(layout.pki("")); !ids.empty()) facts["secretsKey"] = ids.front();
   facts["withVolumes"] = with_volumes;
@@ -69,8 +70,11 @@ void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool w
 
 MachineFacts read_machine_facts(const std::string& settings) {
   const boost::json::value facts = facts_in(settings);
-  return {string_in(facts, "apiAddress"), static_cast<uint16_t>(number_in(facts, "apiPort")),
-          flag_in(facts, "withVolumes"), string_in(facts, "secretsKey")};
+  return {.api_address = string_in(facts, "apiAddress"),
+          .address = string_in(facts, "address"),
+          .api_port = static_cast<uint16_t>(number_in(facts, "apiPort")),
+          .with_volumes = flag_in(facts, "withVolumes"),
+          .secrets_key = string_in(facts, "secretsKey")};
 }
 
 Status check_secrets_key(const MachineFacts& facts, const std::string& saved,

@@ -16,6 +16,7 @@ void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool w
 
 struct MachineFacts {
   std::string api_address;  // the control plane's shared one; "": it had none
+  std::string address;      // the machine's own; "": not known
   uint16_t api_port = 0;
   bool with_volumes = false;  // false also for archives of earlier releases
   std::string secrets_key;    // the id of the newest key of Secrets; "": not known

@@ -14,6 +14,7 @@
 #include "agents/machine/commands/cluster/pod_network.h"
 #include "agents/machine/commands/cluster/readiness.h"
 #include "agents/machine/commands/cluster/starting.h"
+#include "agents/machine/commands/cluster/visitors_address.h"
 #include "agents/machine/interface/commands.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/settings/choices.h"
@@ -93,6 +94,9 @@ Result<Settings> take_options(const Command& call, ClusterConfig* c) {
   if (changed && for_kubelet) {
     if (Status s = check_kubelet_args(*c, layout_of(call.options.text("state"))); !s)
       return s.error();
+  }
+  if (changed && c->ingress_address != before.ingress_address) {
+    if (Status s = check_new_visitors_address(*c); !s) return s.error();
   }
   if (!changed || call.options.text("queues-server").empty()) return changed;
   std::string problem = queue_server_problem(*c);
@@ -256,6 +260,7 @@ Status create(const Command& call, const Layout& layout) {
       config->replace_pods_early = true;
     if (!has_history && !call.options.given("move-pods-at-shutdown"))
       config->move_pods_at_shutdown = true;
+    if (!call.options.given("ingress-address")) leave_visitors_to_original(layout, &*config);
     Status s = take_back_api_address(layout, &*config, &claims);
     if (s) s = start(call, layout, *config);
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;

@@ -21,6 +21,10 @@ Check check_ingress_address(const Layout& layout, const ClusterConfig& config) {
   Check out{"visitors"};
   if (network == own.end() || !socket) {
     out.summary = fmt::format("not tried: this machine can't ask the network of {}", text);
+    if (network == own.end() && config.ingress && !config.node.empty())
+      out.warnings.push_back(
+          {fmt::format("this machine can't hold {}, which is in none of its networks", text),
+           "unless other nodes are in that network, choose another --ingress-address"});
     return out;
   }
   (*socket)->send(network->interface, {address, network->mac}, false);
