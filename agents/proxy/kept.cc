@@ -28,15 +28,16 @@ std::string table_in(const std::string& rules) {
 Status keep(const std::string& state_dir, Mode mode, const std::string& rules) {
   std::error_code code;
   std::filesystem::create_directories(state_dir, code);
-  if (Status s = write_file(file_in(state_dir, mode), rules); !s) return s;
-  for (Mode other : kModes) {
-    if (other != mode) std::filesystem::remove(file_in(state_dir, other), code);
-  }
-  return {};
+  return write_file(file_in(state_dir, mode), rules);
 }
 
 Status restore(const std::string& state_dir, Mode mode, const std::string& name,
                const std::string& former) {
+  // A later return to another mode must not bring back the endpoints of today.
+  for (Mode other : kModes) {
+    std::error_code code;
+    if (other != mode) std::filesystem::remove(file_in(state_dir, other), code);
+  }
   std::string rules = read_or_empty(file_in(state_dir, mode));
   if (mode == Mode::kNftables) {
     std::string kept = table_in(rules);

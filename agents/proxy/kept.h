@@ -9,10 +9,10 @@
 
 namespace kubus::proxy {
 
-// Replaces the copy atomically, and removes those of other modes.
+// Replaces the copy atomically.
 Status keep(const std::string& state_dir, Mode mode, const std::string& rules);
 // Gives the kernel what was kept, unless it has rules of that name: then its own are newer. Removes
-// the nftables table `former`, the name that earlier versions used.
+// the copies of other modes, and the nftables table `former`, the name that earlier versions used.
 Status restore(const std::string& state_dir, Mode mode, const std::string& name,
                const std::string& former);
 

@@ -165,5 +165,13 @@ TEST_F(KernelTest, AStartRemovesTheTableOfAnEarlierVersion) {
   std::filesystem::remove_all(state);
 }
 
+TEST_F(KernelTest, AQuickReturnToAModeDoesNotRestoreItsOutdatedCopy) {
+  std::string pattern = ::testing::TempDir() + "kept-XXXXXX", state = ::mkdtemp(pattern.data());
+  ASSERT_TRUE(keep(state, Mode::kNftables, "add table ip k\nadd chain ip k services\n"));
+  for (Mode mode : {Mode::kIptables, Mode::kNftables}) ASSERT_TRUE(restore(state, mode, "k", "k"));
+  EXPECT_FALSE(Nftables::present("k"));
+  std::filesystem::remove_all(state);
+}
+
 }  // namespace
 }  // namespace kubus::proxy
