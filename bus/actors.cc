@@ -110,7 +110,6 @@ const std::vector<ActorInfo>& actors() {
       {.name = "proxy", .place = kNode, .role = Role::kReader,
        .lanes = {kServices, kSlices, {kNetworking, "networkpolicies"}, {kKubus, "addresssets"},
                  {.node = ActorInfo::kOwnNode}, {kKubus, "loadbalanceraddresses"}},
-       .permits = {{{"create", "patch", "delete"}, {"events"}}},
        .announces = true},
       {.name = "network", .place = kNode, .role = Role::kReader,
        .lanes = {{"", "nodes"}, {.node = kNetworkSelection}}},

@@ -51,6 +51,7 @@ class Dataplane {
   // for each kernel table. `done` runs on the loop. Only one call at a time.
   virtual void apply(std::string commands, std::function<void(Status)> done) = 0;
   // A dry run of commands that write all rules. It may be requested while apply() is under way.
+  // `done` may run after the dataplane has ended.
   virtual void check(std::string /*commands*/, std::function<void(Status)> done) { done({}); }
   // Calls `handler` on the loop after another program changed or removed what apply() wrote.
   virtual void on_foreign_change(std::function<void()> handler) = 0;

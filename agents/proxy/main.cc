@@ -17,7 +17,6 @@
 #include "agents/proxy/proxy.h"
 #include "bus/host/program.h"
 #include "bus/kit/aside.h"
-#include "bus/ports/lanes.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/common/host/node/stop_request.h"
@@ -86,14 +85,10 @@ void end_flows(const bus::Ports& ports, std::vector<proxy::Frontend> changed) {
 }
 
 // Other clusters on this machine have routes of their own.
-agents::MachineWatchOptions watch_options(const bus::Ports& ports, proxy::Proxy& services,
+agents::MachineWatchOptions watch_options(proxy::Proxy& services, proxy::ConnectionCheck& check,
                                           const ip::ClusterRanges& pods) {
   return {.changed = [&services](const agents::Silence& silence) { services.on_silence(silence); },
-          .outages =
-              [ports](const agents::Outages& outages) {
-                kit::run_aside(ports, bus::hanging_lane("resets").c_str(),
-                               [outages] { return proxy::reset_connections(outages); });
-              },
+          .check_connections = std::bind_front(&proxy::ConnectionCheck::begin, &check),
           .ranges =
               [pods] {
                 std::set<ip::Range> all = agents::routed_node_ranges();
@@ -163,9 +158,11 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
     warn(health.set(service, check));
   };
   options.restore = restore;
+  const kit::ClientOptions client = options.client;
   proxy =
       std::make_unique<proxy::Proxy>(ports, *adapter.rules, *adapter.dataplane, std::move(options));
-  agents::MachineWatch machines(ports, watch_options(ports, *proxy, pods));
+  proxy::ConnectionCheck connections(ports);
+  agents::MachineWatch machines(ports, watch_options(*proxy, connections, pods));
   proxy::Policies policies(
       host, credentials,
       {.node = given.text("node"),
@@ -179,16 +176,15 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
        .kubelet_state = given.text("kubelet-state"),
        .enforced_file = agents::enforced_pods_file(given.text("id"))});
   proxy::Lan lan(proxy::balancer_interface(given.text("id")), proxy::Nftables::run);
-  proxy::Announcer announcer(
-      ports, lan,
-      {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
-       .node = given.text("node")});
-  proxy::Upkeep upkeep(ports, {.name = name,
-                               .mode = mode,
-                               .traffic = traffic_of(given, mode, pods, services),
-                               .tunnel = given.text("tunnel"),
-                               .services_lost = [&] { proxy->on_rules_lost(); },
-                               .tables_lost = [&] { warn(lan.restore()); }});
+  proxy::Announcer announcer(ports, lan, {.client = client, .node = given.text("node")});
+  proxy::Upkeep upkeep(ports,
+                       {.name = name,
+                        .mode = mode,
+                        .traffic = traffic_of(given, mode, pods, services),
+                        .tunnel = given.text("tunnel"),
+                        .services_lost = [&] { proxy->on_rules_lost(); },
+                        .tables_lost = [&] { warn(lan.restore()); },
+                        .refused = std::bind_front(&proxy::Proxy::report_refused, proxy.get())});
   restore();  // a firewall may have removed the rules before anything watched them
   return host.run();
 }

@@ -12,6 +12,7 @@
 #include "agents/proxy/conntrack/stale.h"
 #include "agents/proxy/dataplane.h"
 #include "agents/proxy/free_ports.h"
+#include "agents/proxy/refused/report.h"
 #include "agents/proxy/rule_writer.h"
 #include "agents/proxy/steering.h"
 #include "bus/kit/client.h"
@@ -61,6 +62,10 @@ class Proxy {
   void on_rules_lost() { writer_.on_foreign_change(); }
   // Sends no new connections to these machines while a Service has endpoints elsewhere.
   void on_silence(const agents::Silence& silence);
+  // Writes the Event for an object whose rules another part of the program can't apply.
+  void report_refused(const RefusedObject& about, const std::string& complaint) {
+    report_refusal(clock_, client_, options_.node, about, complaint);
+  }
 
  private:
   void mark(const std::string& service);

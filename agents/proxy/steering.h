@@ -17,7 +17,7 @@ std::vector<Frontend> avoiding(const std::set<ip::Range>& machines,
 
 using FrontendsByService = std::map<std::string, std::vector<Frontend>>;
 
-// The form of the copy on disk. Reading returns nothing if the text isn't one.
+// The copy on disk, in JSON. Reading returns nothing if the text isn't one.
 std::string to_text(const FrontendsByService& all);
 FrontendsByService frontends_from_text(std::string_view text);
 

@@ -26,7 +26,8 @@ TEST(Steering, TheCopyHasEveryField) {
                    .family = ip::Family::kV6,
                    .distant = {{"fd44::2", 0}}}};
   EXPECT_EQ(frontends_from_text(to_text(all)), all);
-  EXPECT_TRUE(frontends_from_text(to_text(all) + "d/cut 10.96.0.1").empty());
+  EXPECT_TRUE(frontends_from_text(to_text(all).substr(0, 1000)).empty());
+  EXPECT_TRUE(frontends_from_text(R"({"d/cut":[{"address":"10.96.0.1"}]})").empty());
 }
 
 // The machine N has the range 10.0.N.0/24.
@@ -36,25 +37,21 @@ struct MachineWatchTest : ::testing::Test {
   }
   void start(int machines) {
     for (int n = 0; n < machines; ++n) routed.insert(range(n));
-    watch.emplace(c.host("proxy").ports(),
-                  agents::MachineWatchOptions{
-                      .changed = [this](const agents::Silence& now) { silence = now; },
-                      .outages =
-                          [this](const agents::Outages& now) {
-                            dead += now.dead.size();
-                            returned += now.returned.size();
-                          },
-                      .ranges = [this] { return routed; },
-                      .probe =
-                          [this](const std::set<ip::Address>& targets, std::chrono::milliseconds) {
-                            std::map<ip::Address, agents::ProbeAnswer> out;
-                            for (const ip::Address& to : targets)
-                              out[to] = down.contains(ip::network_of(to, 24))
-                                            ? failure
-                                            : agents::ProbeAnswer::kPresent;
-                            probes += targets.size();
-                            return out;
-                          }});
+    watch.emplace(
+        c.host("proxy").ports(),
+        agents::MachineWatchOptions{
+            .changed = [this](const agents::Silence& now) { silence = now; },
+            .check_connections = [this](const std::set<ip::Range>& now) { checks += now.size(); },
+            .ranges = [this] { return routed; },
+            .probe =
+                [this](const std::set<ip::Address>& targets, std::chrono::milliseconds) {
+                  std::map<ip::Address, agents::ProbeAnswer> out;
+                  for (const ip::Address& to : targets)
+                    out[to] = down.contains(ip::network_of(to, 24)) ? failure
+                                                                    : agents::ProbeAnswer::kPresent;
+                  probes += targets.size();
+                  return out;
+                }});
     pass(30);
   }
   void pass(int seconds) { c.world.run_for(std::chrono::seconds(seconds)); }
@@ -63,7 +60,7 @@ struct MachineWatchTest : ::testing::Test {
   std::set<ip::Range> routed, down;
   agents::ProbeAnswer failure = agents::ProbeAnswer::kNone;
   agents::Silence silence;
-  size_t dead = 0, returned = 0, probes = 0;
+  size_t checks = 0, probes = 0;
   std::optional<agents::MachineWatch> watch;
 };
 
@@ -73,14 +70,13 @@ TEST_F(MachineWatchTest, OnlyAMachineThatHasAnsweredCanDie) {
   down.insert(range(1));
   pass(4);
   EXPECT_EQ(silence, (agents::Silence{.all = down, .lost = {range(1)}}));
-  pass(4);
-  EXPECT_EQ(dead, 0U);
+  EXPECT_EQ(checks, 0U);
   pass(60);
-  EXPECT_EQ(dead, 2U);
+  EXPECT_EQ(checks, 2U);
   down.erase(range(1));
   pass(60);
   EXPECT_TRUE(silence.lost.empty());
-  EXPECT_EQ(returned, 6U);
+  EXPECT_EQ(checks, 3U);
 }
 
 TEST_F(MachineWatchTest, AFaultOfThisMachineBlamesNoOther) {
@@ -95,7 +91,7 @@ TEST_F(MachineWatchTest, ARemovedMachineIsDeadAndThenDropped) {
   start(3);
   routed.erase(range(1));
   pass(60);
-  EXPECT_EQ(dead, 2U);
+  EXPECT_EQ(checks, 2U);
   EXPECT_EQ(silence, agents::Silence());
 }
 

@@ -15,14 +15,21 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "agents/proxy/conntrack/resets.h"
 #include "agents/proxy/conntrack/stale.h"
 #include "agents/proxy/host.h"
 #include "schemas/lib/base/range_list.h"
+#include "services/common/host/interface/machines.h"
 
 namespace kubus::proxy {
 namespace {
+
+// Packets can get lost, so a server is asked again. Linux ignores prompts that follow each other
+// within half a second.
+constexpr int kQuestions = 5;
+constexpr bus::Duration kQuestionPause = std::chrono::seconds(1);
 
 struct Message {
   Message(int type, int flags, uint8_t address_family) : raw(nlmsg_alloc()) {
@@ -51,22 +58,25 @@ std::optional<SocketAddress> end_of(uint8_t protocol, nlattr* tuple, int address
       ntohs(nla_get_u16(l4[port]))};
 }
 
-// An entry of the kernel's table, while it is being listed.
+// An entry of the kernel's table.
 struct Tracked {
   Flow flow;
   SocketAddress client;
-  bool answered = false, marked_dead = false;
-  nlattr** attributes = nullptr;
-
-  // Returns a message about it: by its tuple, and by its id because a client may have started
-  // another one with the same tuple.
-  std::unique_ptr<Message> message(int type) const {
-    auto out = std::make_unique<Message>(type, NLM_F_ACK, ip::socket_family(client.address.family));
-    for (nlattr* part : {attributes[CTA_TUPLE_ORIG], attributes[CTA_ID]})
-      nla_put(out->raw, part->nla_type, nla_len(part), nla_data(part));
-    return out;
-  }
+  bool answered = false, established = false;
+  uint32_t mark = 0;
+  // Its original tuple, and its id because a client may have started another one with that tuple.
+  std::string tuple;
+  uint32_t id = 0;
 };
+
+// A client that has closed only its own direction may still wait for an answer.
+bool is_established(nlattr* info) {
+  for (int part : {int{CTA_PROTOINFO_TCP}, int{CTA_PROTOINFO_TCP_STATE}}) {
+    if (info) info = nla_find(static_cast<nlattr*>(nla_data(info)), nla_len(info), part);
+  }
+  return info && nla_get_u8(info) >= TCP_CONNTRACK_ESTABLISHED &&
+         nla_get_u8(info) <= TCP_CONNTRACK_CLOSE_WAIT;
+}
 
 Error failed(const char* doing, int error) {
   return Error(Code::kUnavailable, std::string("can't ") + doing + ": " + nl_geterror(error));
@@ -81,9 +91,10 @@ class Tracker {
   Tracker(const Tracker&) = delete;
 
   // `only_unanswered`: lets the kernel leave out the many others, if it can.
-  Status list(uint8_t protocol, bool only_unanswered, std::function<void(const Tracked&)> visit) {
+  Result<std::vector<Tracked>> list(uint8_t protocol, bool only_unanswered,
+                                    std::function<bool(const Tracked&)> wanted) {
     protocol_ = protocol;
-    visit_ = std::move(visit);
+    wanted_ = std::move(wanted);
     Message request(IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC);
     if (only_unanswered) {
       nla_put_u32(request.raw, CTA_STATUS, 0);
@@ -91,11 +102,18 @@ class Tracker {
     }
     int error = connected_ < 0 ? connected_ : nl_send_auto(socket_.get(), request.raw);
     if (error >= 0) error = nl_recvmsgs_default(socket_.get());
-    return error < 0 ? Status(failed("list the kernel's connections", error)) : Status();
+    if (error < 0) return failed("list the kernel's connections", error);
+    return std::exchange(found_, {});
   }
 
-  // Returns whether the entry still existed.
-  Result<bool> change(const Message& message) {
+  // Sets the entry's mark, or deletes the entry without one. Returns whether it still existed.
+  Result<bool> change(const Tracked& entry, std::optional<uint32_t> mark) {
+    Message message(mark ? IPCTNL_MSG_CT_NEW : IPCTNL_MSG_CT_DELETE, NLM_F_ACK,
+                    ip::socket_family(entry.client.address.family));
+    nla_put(message.raw, CTA_TUPLE_ORIG | NLA_F_NESTED, static_cast<int>(entry.tuple.size()),
+            entry.tuple.data());
+    nla_put_u32(message.raw, CTA_ID, entry.id);
+    if (mark) nla_put_u32(message.raw, CTA_MARK, htonl(*mark));
     int error = nl_send_auto(socket_.get(), message.raw);
     if (error >= 0) error = nl_wait_for_ack(socket_.get());
     if (error < 0 && error != -NLE_OBJ_NOTFOUND) return failed("end a connection", error);
@@ -104,7 +122,7 @@ class Tracker {
 
  private:
   static int on_entry(nl_msg* message, void* context) {
-    const auto* self = static_cast<Tracker*>(context);
+    auto* self = static_cast<Tracker*>(context);
     nlattr* a[CTA_MAX + 1];
     if (nlmsg_parse(nlmsg_hdr(message), sizeof(nfgenmsg), a, CTA_MAX, nullptr) < 0) return NL_SKIP;
     bool six =
@@ -114,69 +132,62 @@ class Tracker {
     auto to = end_of(self->protocol_, a[CTA_TUPLE_ORIG], target, CTA_PROTO_DST_PORT);
     auto by = end_of(self->protocol_, a[CTA_TUPLE_REPLY], source, CTA_PROTO_SRC_PORT);
     if (!from || !to || !by || !a[CTA_ID]) return NL_OK;
-    self->visit_(
-        {.flow = {*to, *by},
-         .client = *from,
-         .answered = !a[CTA_STATUS] || (ntohl(nla_get_u32(a[CTA_STATUS])) & IPS_SEEN_REPLY) != 0,
-         .marked_dead = a[CTA_MARK] && ntohl(nla_get_u32(a[CTA_MARK])) == kDeadMark,
-         .attributes = a});
+    Tracked entry{
+        .flow = {*to, *by},
+        .client = *from,
+        .answered = !a[CTA_STATUS] || (ntohl(nla_get_u32(a[CTA_STATUS])) & IPS_SEEN_REPLY) != 0,
+        .established = is_established(a[CTA_PROTOINFO]),
+        .mark = a[CTA_MARK] ? ntohl(nla_get_u32(a[CTA_MARK])) : 0,
+        .tuple = std::string(static_cast<const char*>(nla_data(a[CTA_TUPLE_ORIG])),
+                             static_cast<size_t>(nla_len(a[CTA_TUPLE_ORIG]))),
+        .id = nla_get_u32(a[CTA_ID])};
+    if (self->wanted_(entry)) self->found_.push_back(std::move(entry));
     return NL_OK;
   }
 
   std::unique_ptr<nl_sock, void (*)(nl_sock*)> socket_{nl_socket_alloc(), nl_socket_free};
   int connected_ = 0;
   uint8_t protocol_ = 0;
-  std::function<void(const Tracked&)> visit_;
+  std::function<bool(const Tracked&)> wanted_;
+  std::vector<Tracked> found_;
 };
 
-struct Connection {
-  Flow flow;
-  SocketAddress client;
-  std::unique_ptr<Message> marking;
-};
-
-ip::Range machine_of(const ip::Address& pod) {
-  return ip::network_of(pod, ip::node_bits(pod.family));
+// Gives the connection a mark, and makes its client send a packet.
+Status prompt(Tracker& tracker, const Tracked& connection, uint32_t mark) {
+  auto existed = tracker.change(connection, mark);
+  if (!existed) return existed.error();
+  agents::send_segment(connection.flow.sent_to.address, connection.client.address,
+                       prompt_segment(connection.flow.sent_to, connection.client));
+  return {};
 }
 
-bool is_established(const Tracked& tracked) {
-  nlattr* info = tracked.attributes[CTA_PROTOINFO];
-  for (int part : {int{CTA_PROTOINFO_TCP}, int{CTA_PROTOINFO_TCP_STATE}}) {
-    if (info) info = nla_find(static_cast<nlattr*>(nla_data(info)), nla_len(info), part);
+ip::Range machine_of(const Tracked& connection) {
+  const ip::Address& server = connection.flow.served_by.address;
+  return ip::network_of(server, ip::node_bits(server.family));
+}
+
+// Asks all servers at first, then those that haven't answered, and at last resets their clients.
+Status ask_servers(const std::map<ip::Range, int>& asked) {
+  Tracker tracker;
+  auto open = tracker.list(IPPROTO_TCP, false, [&](const Tracked& t) {
+    auto times = asked.find(machine_of(t));
+    return t.established && times != asked.end() &&
+           (times->second == 0 || t.mark == kPromptedMark || t.mark == kAskedMark);
+  });
+  if (!open) return open.error();
+  for (const Tracked& connection : *open) {
+    Status status;
+    if (connection.mark == kDeadMark) {
+      // It was reset before. Older kernels don't notice that, and would keep the entry for days.
+      status = prompt(tracker, connection, kDeadMark);
+      (void)tracker.change(connection, std::nullopt);
+    } else if (asked.at(machine_of(connection)) < kQuestions) {
+      status = prompt(tracker, connection, kPromptedMark);
+    } else if (connection.mark == kAskedMark) {
+      status = prompt(tracker, connection, kDeadMark);
+    }
+    if (!status) return status;
   }
-  // A client that has closed only its own direction may still wait for an answer.
-  return info && nla_get_u8(info) >= TCP_CONNTRACK_ESTABLISHED &&
-         nla_get_u8(info) <= TCP_CONNTRACK_CLOSE_WAIT;
-}
-
-// Returns the servers for which their own machine reports that nobody has the address.
-std::set<ip::Address> vacant_servers(const std::vector<Connection>& connections) {
-  constexpr std::chrono::seconds kNeighbourTimeout{4};  // the kernel searches for three
-  constexpr size_t kMaxServers = 500;
-  std::set<ip::Address> targets, out;
-  for (const Connection& c : connections) {
-    const ip::Address& server = c.flow.served_by.address;
-    if (targets.size() < kMaxServers)
-      targets.insert({server, agents::bridge_address(machine_of(server))});
-  }
-  auto answers = agents::probe(targets, kNeighbourTimeout);
-  for (const auto& [address, answer] : answers) {
-    if (answer == agents::ProbeAnswer::kUnreachable &&
-        answers.at(agents::bridge_address(machine_of(address))) == agents::ProbeAnswer::kPresent)
-      out.insert(address);
-  }
-  return out;
-}
-
-void prompt(const Connection& c) {
-  agents::send_segment(c.flow.sent_to.address, c.client.address,
-                       prompt_segment(c.flow.sent_to, c.client));
-}
-
-Status reset(Tracker& tracker, const Connection& c) {
-  auto marked = tracker.change(*c.marking);
-  if (!marked) return marked.error();
-  if (*marked) prompt(c);
   return {};
 }
 
@@ -185,50 +196,37 @@ Status reset(Tracker& tracker, const Connection& c) {
 Result<int> end_stale_flows(const std::vector<Frontend>& frontends) {
   StaleFlows stale(frontends, own_addresses());
   bool tcp = !frontends.empty() && frontends.front().protocol == "tcp";
-  std::vector<std::unique_ptr<Message>> deletions;
   Tracker tracker;
-  Status listed = tracker.list(tcp ? IPPROTO_TCP : IPPROTO_UDP, tcp, [&](const Tracked& t) {
-    if (stale.contains(t.flow) && !(tcp && t.answered))
-      deletions.push_back(t.message(IPCTNL_MSG_CT_DELETE));
+  auto found = tracker.list(tcp ? IPPROTO_TCP : IPPROTO_UDP, tcp, [&](const Tracked& t) {
+    return stale.contains(t.flow) && !(tcp && t.answered);
   });
-  if (!listed) return listed.error();
+  if (!found) return found.error();
   int removed = 0;
-  for (const auto& deletion : deletions) {
-    auto existed = tracker.change(*deletion);
+  for (const Tracked& entry : *found) {
+    auto existed = tracker.change(entry, std::nullopt);
     if (!existed) return existed.error();
     removed += *existed;
   }
   return removed;
 }
 
-Status reset_connections(const agents::Outages& outages) {
-  std::vector<Connection> dead, doubtful;
-  std::vector<std::unique_ptr<Message>> deletions;
-  Tracker tracker;
-  Status status = tracker.list(IPPROTO_TCP, false, [&](const Tracked& t) {
-    ip::Range machine = machine_of(t.flow.served_by.address);
-    bool is_dead = outages.dead.contains(machine);
-    if ((!is_dead && !outages.returned.contains(machine)) || !is_established(t)) return;
-    // It was reset before. Older kernels don't notice that, and would keep the entry for days.
-    if (t.marked_dead) deletions.push_back(t.message(IPCTNL_MSG_CT_DELETE));
-    Connection c{t.flow, t.client, t.message(IPCTNL_MSG_CT_NEW)};
-    nla_put_u32(c.marking->raw, CTA_MARK, htonl(kDeadMark));
-    (is_dead || t.marked_dead ? dead : doubtful).push_back(std::move(c));
-  });
-  for (const Connection& c : dead) {
-    if (status) status = reset(tracker, c);
-  }
-  // Each client gets one prompt: it would ignore another within half a second.
-  std::set<ip::Address> vacant = vacant_servers(doubtful);
-  for (const Connection& c : doubtful) {
-    if (!vacant.contains(c.flow.served_by.address)) {
-      prompt(c);
-    } else if (status) {
-      status = reset(tracker, c);
-    }
-  }
-  for (const auto& deletion : deletions) (void)tracker.change(*deletion);
-  return status;
+void ConnectionCheck::begin(const std::set<ip::Range>& machines) {
+  for (const ip::Range& machine : machines) asked_[machine] = 0;
+  if (!running_) next_round();
+}
+
+void ConnectionCheck::next_round() {
+  running_ = !asked_.empty();
+  if (!running_) return;
+  auto result = std::make_shared<Status>();
+  ports_.workers.run(
+      "conntrack", [result, asked = asked_] { *result = ask_servers(asked); },
+      lifetime_.bind([this, result] {
+        if (!*result) ports_.log.warn(result->error().message);
+        timer_ = ports_.clock.after(kQuestionPause, [this] { next_round(); });
+      }));
+  for (auto& [machine, times] : asked_) ++times;
+  std::erase_if(asked_, [](const auto& one) { return one.second > kQuestions; });
 }
 
 }  // namespace kubus::proxy

@@ -1,11 +1,15 @@
 // The kernel's connection tracking, through netlink.
 #pragma once
 
+#include <map>
+#include <memory>
+#include <set>
 #include <vector>
 
 #include "agents/proxy/rules.h"
+#include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/result.h"
-#include "services/common/host/interface/machine_watch.h"
 
 namespace kubus::proxy {
 
@@ -14,8 +18,24 @@ namespace kubus::proxy {
 // have one protocol; for TCP only unanswered attempts to connect are removed.
 Result<int> end_stale_flows(const std::vector<Frontend>& frontends);
 
-// Resets the TCP connections to the Pods of dead machines. Of those to machines that have returned,
-// it resets the ones whose Pod is gone or has started again. See resets.h. Blocks for some seconds.
-Status reset_connections(const agents::Outages& outages);
+// Resets the TCP connections whose server doesn't answer for five seconds. See resets.h. Loop
+// thread only.
+class ConnectionCheck {
+ public:
+  explicit ConnectionCheck(bus::Ports ports) : ports_(ports) {}
+  ConnectionCheck(const ConnectionCheck&) = delete;
+
+  // Begins a check of the connections to the Pods of these machines.
+  void begin(const std::set<ip::Range>& machines);
+
+ private:
+  void next_round();
+
+  bus::Ports ports_;
+  std::map<ip::Range, int> asked_;  // how often, by machine
+  bool running_ = false;
+  std::unique_ptr<bus::Timer> timer_;
+  Lifetime lifetime_;
+};
 
 }  // namespace kubus::proxy

@@ -30,17 +30,46 @@ std::vector<uint8_t> prompt_segment(const SocketAddress& server, const SocketAdd
 
 // After the tracking of connections, and before policies and firewalls. IPVS uses the hook input.
 std::string reset_chains(ip::Family family, const std::string& pods) {
-  std::string out;
+  std::string out = fmt::format(
+      R"( chain question {{
+ }}
+ chain marked {{
+  ct direction original ct mark {dead} meta l4proto tcp reject with tcp reset
+  ct direction original ct mark {prompted} tcp flags & (psh | fin) != 0 ct mark set {asked}
+  ct direction original ct mark {prompted} tcp flags == ack goto question
+  ct direction reply ct mark != {dead} tcp flags & (syn | rst) == 0 ct mark set 0
+ }}
+)",
+      fmt::arg("prompted", kPromptedMark), fmt::arg("asked", kAskedMark),
+      fmt::arg("dead", kDeadMark));
   for (std::string_view hook : {"input", "forward", "output"}) {
     out += fmt::format(
         " chain reset_{0} {{\n  type filter hook {0} priority -140;\n"
-        "  ct mark {1} ct direction original meta l4proto tcp reject with tcp reset\n",
-        hook, kDeadMark);
+        "  ct mark {{ {1}, {2}, {3} }} jump marked\n",
+        hook, kPromptedMark, kAskedMark, kDeadMark);
     if (hook == "input") {
       out += fmt::format("  tcp dport {} {} daddr {} reject with tcp reset\n", agents::kProbePort,
                          nft_family(family), pods);
     }
     out += " }\n";
+  }
+  return out;
+}
+
+// Only segments without data are changed: their length is that of the headers. A small step keeps
+// the number in the window that firewalls accept.
+std::string question_rules(ip::Family family, const std::string& table) {
+  constexpr int kMinTcpWords = 5, kMaxTcpWords = 15;
+  const int ip_header_bytes = family == ip::Family::kV6 ? 40 : 20;
+  std::string out;
+  for (int words = kMinTcpWords; words <= kMaxTcpWords; ++words) {
+    for (std::string_view change :
+         {"tcp sequence & 0xfff != 0 tcp sequence set tcp sequence & 0xfffff000",
+          "tcp sequence set 0"}) {
+      out += fmt::format(
+          "add rule {} {} question tcp doff {} meta length {} {} ct mark set {} accept\n",
+          nft_family(family), table, words, ip_header_bytes + 4 * words, change, kAskedMark);
+    }
   }
   return out;
 }

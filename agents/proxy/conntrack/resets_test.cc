@@ -5,10 +5,13 @@
 #include <sched.h>
 
 #include "agents/proxy/conntrack/flows.h"
+#include "agents/proxy/conntrack/resets.h"
 #include "agents/proxy/firewall/pod_nat.h"
 #include "agents/proxy/nft/nftables.h"
 #include "agents/proxy/nft/table.h"
 #include "agents/proxy/testing/network.h"
+#include "bus/kit/testing/cluster.h"
+#include "services/common/host/interface/machine_watch.h"
 
 namespace kubus::proxy {
 namespace {
@@ -40,7 +43,8 @@ class Resets : public ::testing::Test {
     node_port.address = "";
     node_port.hides_pods = true;
     table.set("d/db", {inside, node_port});
-    ASSERT_TRUE(Nftables::run(table.whole() + pods_table));
+    ASSERT_TRUE(
+        Nftables::run(table.whole() + pods_table + question_rules(ip::Family::kV4, "t-pods")));
     sockaddr_in any = at("0.0.0.0");
     server_.in([&] { listener_ = ::socket(AF_INET, SOCK_STREAM, 0); });
     ASSERT_EQ(::bind(listener_, reinterpret_cast<sockaddr*>(&any), sizeof any), 0);
@@ -75,6 +79,28 @@ class Resets : public ::testing::Test {
     }
     return out;
   }
+  // Runs a whole check. The kernel's limit for prompts needs real time, which passes while the last
+  // client waits for a reset.
+  void check(const ip::Range& machine, int wait_ms = 300) {
+    kit::testing::Cluster c;
+    ConnectionCheck connections(c.host("proxy").ports());
+    connections.begin({machine});
+    for (int halves = 0; halves < 12; ++halves) {
+      c.world.run_for(std::chrono::milliseconds(500));
+      pollfd last{clients_.back(), POLLIN, 0};
+      ::poll(&last, 1, wait_ms);
+    }
+  }
+  void expect_working_connections() {
+    ASSERT_EQ(states(50), "----");
+    for (int fd : clients_) {
+      int accepted = ::accept(listener_, nullptr, nullptr);
+      char byte = 0;
+      EXPECT_EQ(::write(accepted, "x", 1), 1);
+      EXPECT_EQ(::read(fd, &byte, 1), 1);
+      ::close(accepted);
+    }
+  }
 
   const ip::Range range_ = *ip::parse_range("10.0.2.0/24");
   testing::Namespace pod_, outside_, machine_, server_;
@@ -83,23 +109,29 @@ class Resets : public ::testing::Test {
 };
 
 TEST_F(Resets, AllConnectionsToADeadMachineEnd) {
-  EXPECT_TRUE(reset_connections({.dead = {*ip::parse_range("10.0.3.0/24")}}));
   machine_.in([] { testing::run("ip address flush dev eth0"); });
+  check(*ip::parse_range("10.0.3.0/24"), 0);
   EXPECT_EQ(states(10), "----");
-  EXPECT_TRUE(reset_connections({.dead = {range_}}));
+  check(range_);
   EXPECT_EQ(states(5000), "rrrr");
 }
 
 TEST_F(Resets, ConnectionsOutlastAnInterruption) {
-  EXPECT_TRUE(reset_connections({.returned = {range_}}));
-  EXPECT_EQ(states(50), "----");
-  for (int fd : clients_) {
-    int accepted = ::accept(listener_, nullptr, nullptr);
-    char byte = 0;
-    EXPECT_EQ(::write(accepted, "x", 1), 1);
-    EXPECT_EQ(::read(fd, &byte, 1), 1);
-    ::close(accepted);
-  }
+  check(range_);
+  expect_working_connections();
+}
+
+TEST_F(Resets, ConnectionsOutlastAFirewallThatDropsOnlyTheProbes) {
+  machine_.in([] {
+    EXPECT_TRUE(Nftables::run(
+        "table ip wall {\n chain in { type filter hook input priority -500; policy drop; }\n"
+        " chain through { type filter hook forward priority 0; ct state invalid drop; }\n}\n"));
+  });
+  ip::Address bridge = agents::bridge_address(range_);
+  ASSERT_EQ(agents::probe({bridge}, std::chrono::milliseconds(50)).at(bridge),
+            agents::ProbeAnswer::kNone);
+  check(range_);
+  expect_working_connections();
 }
 
 TEST_F(Resets, APodWithTheSameAddressEndsTheConnectionsOfItsFormerRun) {
@@ -111,14 +143,14 @@ TEST_F(Resets, APodWithTheSameAddressEndsTheConnectionsOfItsFormerRun) {
     EXPECT_TRUE(Nftables::run("delete table ip cut\n"));
   });
   EXPECT_EQ(states(10), "----");
-  EXPECT_TRUE(reset_connections({.returned = {range_}}));
+  check(range_);
   EXPECT_EQ(states(5000), "rrrr");
 }
 
 TEST_F(Resets, ConnectionsToAPodThatHasNotReturnedWithItsMachineEnd) {
   server_.in([] { testing::run("ip address flush dev eth0"); });
   machine_.in([] { testing::run("ip neighbour flush dev pod"); });
-  EXPECT_TRUE(reset_connections({.returned = {range_}}));
+  check(range_);
   EXPECT_EQ(states(5000), "rrrr");
 }
 

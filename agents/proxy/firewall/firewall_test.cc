@@ -36,8 +36,9 @@ ClusterTraffic test_traffic() {
 }
 
 std::string cached_result(const std::string& mapping, const std::string& sandbox = "") {
-  return R"({"capabilityArgs":{"portMappings":[)" + mapping +
-         R"(]},"result":{"interfaces":[{},{"sandbox":")" + sandbox +
+  return R"({"cniArgs":[["K8S_POD_NAME","web"],["K8S_POD_UID","u1"],["K8S_POD_NAMESPACE","d"],[1]],)"
+         R"("capabilityArgs":{"portMappings":[)" +
+         mapping + R"(]},"result":{"interfaces":[{},{"sandbox":")" + sandbox +
          R"("}],"ips":[{"address":"10.244.0.2/24"},{"address":"fd44::2/64"}]}})";
 }
 
@@ -205,6 +206,7 @@ TEST(HostPorts, OnlyAddressesNumbersAndProtocolsAreTaken) {
   auto any = ports(R"("HostPort":1,"Protocol":"tcp","HostIP":"0.0.0.0")");
   ASSERT_EQ(any.size(), 1U);
   EXPECT_FALSE(any[0].address);
+  EXPECT_EQ(any[0].owner, (RefusedObject{kit::testing::key("pods", "d", "web"), "u1"}));
   EXPECT_TRUE(ports(R"("HostPort":65536,"Protocol":"tcp")").empty());
   EXPECT_TRUE(ports(R"("HostPort":1,"Protocol":"tcp; flush ruleset")").empty());
   EXPECT_TRUE(ports(R"("HostPort":1,"Protocol":"tcp","HostIP":"x")").empty());
@@ -214,10 +216,13 @@ TEST(HostPorts, OnlyAddressesNumbersAndProtocolsAreTaken) {
 TEST_F(Node, RefusedHostPortsLeaveThoseOfOtherPods) {
   ip::Address good = traffic.pods.v4.first + 2, bad = good + 1;
   std::vector<HostPort> ports{{"tcp", {}, 81, good, 80}, {"unknown", {}, 82, bad, 80}};
+  RefusedObject bad_pod{kit::testing::key("pods", "d", "bad"), "u2"};
+  ports.front().owner = {kit::testing::key("pods", "d", "good"), "u1"};
+  ports.back().owner = bad_pod;
   Complaints refused = drop_refused(
       [&](const auto& some) { return Nftables::dry_run(pod_nat_commands("t", traffic, some)); },
       &ports);
-  EXPECT_TRUE(refused.contains(ip::text_of(bad)));
+  EXPECT_TRUE(refused.contains(bad_pod));
   ASSERT_EQ(ports.size(), 1U);
   EXPECT_EQ(ports.front().pod, good);
 }

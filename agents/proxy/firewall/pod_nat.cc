@@ -8,6 +8,7 @@
 #include "agents/proxy/nft/family.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/host/node/refusal_search.h"
 
 namespace kubus::proxy {
 namespace {
@@ -16,6 +17,19 @@ namespace {
 uint16_t port_at(const boost::json::value& mapping, std::string_view key) {
   int64_t n = number_in(mapping, key);
   return n > 0 && n <= UINT16_MAX ? static_cast<uint16_t>(n) : uint16_t{0};
+}
+
+RefusedObject owner_in(const boost::json::value& cached) {
+  RefusedObject out{{&schema::builtin_kind("", "pods"), "", ""}, ""};
+  for (const boost::json::value& argument : array_in(cached, "cniArgs")) {
+    const auto* pair = argument.if_array();
+    if (!pair || pair->size() != 2 || !pair->back().is_string()) continue;
+    std::string_view value = pair->back().get_string();
+    if (pair->front() == "K8S_POD_NAMESPACE") out.key.ns = value;
+    if (pair->front() == "K8S_POD_NAME") out.key.name = value;
+    if (pair->front() == "K8S_POD_UID") out.uid = value;
+  }
+  return out;
 }
 
 std::string host_port_rules(const HostPort& p) {
@@ -86,6 +100,7 @@ std::vector<HostPort> parse_host_ports(const std::string& cached) {
                port_at(mapping, "HostPort"), ip::Address(), port_at(mapping, "ContainerPort")};
     if (p.protocol != "tcp" && p.protocol != "udp" && p.protocol != "sctp") continue;
     if (p.port == 0 || p.pod_port == 0 || (!host.empty() && !p.address)) continue;
+    p.owner = owner_in(all);
     for (const boost::json::value& interface : array_in(object_in(all, "result"), "interfaces"))
       p.sandbox += string_in(interface, "sandbox");
     for (const boost::json::value& given : array_in(object_in(all, "result"), "ips")) {
@@ -109,17 +124,17 @@ std::string pod_nat_commands(const std::string& table, const ClusterTraffic& tra
 
 Complaints drop_refused(const std::function<Status(const std::vector<HostPort>&)>& dry_run,
                         std::vector<HostPort>* ports) {
-  std::set<std::string> pods;
-  for (const HostPort& p : *ports) pods.insert(ip::text_of(p.pod));
+  using Search = agents::RefusalSearch<RefusedObject>;
+  std::set<RefusedObject> pods;
+  for (const HostPort& p : *ports) pods.insert(p.owner);
   Search search({pods.begin(), pods.end()});
   while (search.state() == Search::State::kRunning) {
-    std::set<std::string> tried = search.trial();
+    std::set<RefusedObject> tried = search.trial();
     std::vector<HostPort> some = *ports;
-    std::erase_if(some, [&](const HostPort& p) { return !tried.contains(ip::text_of(p.pod)); });
+    std::erase_if(some, [&](const HostPort& p) { return !tried.contains(p.owner); });
     search.record(dry_run(some));
   }
-  std::erase_if(*ports,
-                [&](const HostPort& p) { return search.refused().contains(ip::text_of(p.pod)); });
+  std::erase_if(*ports, [&](const HostPort& p) { return search.refused().contains(p.owner); });
   return search.refused();
 }
 

@@ -5,12 +5,13 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "agents/proxy/firewall/openings.h"
-#include "agents/proxy/refused/search.h"
+#include "agents/proxy/refused/report.h"
 
 namespace kubus::proxy {
 
@@ -21,7 +22,9 @@ struct HostPort {
   ip::Address pod;
   uint16_t pod_port = 0;
   std::string sandbox = {};  // the path of the Pod's network namespace
+  RefusedObject owner = {};  // the Pod
 };
+using Complaints = std::map<RefusedObject, std::string>;
 
 // Returns the hostPorts in a file of the CNI library's cache of results. Skips what is malformed.
 std::vector<HostPort> parse_host_ports(const std::string& cached);
@@ -31,8 +34,7 @@ std::vector<HostPort> parse_host_ports(const std::string& cached);
 std::string pod_nat_commands(const std::string& table, const ClusterTraffic& traffic,
                              const std::vector<HostPort>& ports);
 
-// Removes the hostPorts of Pods whose rules `dry_run` refuses. Returns its complaints by the Pod's
-// address.
+// Removes the hostPorts of Pods whose rules `dry_run` refuses. Returns its complaints.
 Complaints drop_refused(const std::function<Status(const std::vector<HostPort>&)>& dry_run,
                         std::vector<HostPort>* ports);
 

@@ -7,11 +7,13 @@
 #include <set>
 #include <utility>
 
+#include "agents/proxy/conntrack/resets.h"
 #include "agents/proxy/firewall/kernel.h"
 #include "agents/proxy/firewall/pod_nat.h"
 #include "agents/proxy/nft/family.h"
 #include "agents/proxy/nft/localnet.h"
 #include "agents/proxy/nft/nftables.h"
+#include "services/common/host/node/refused_rules.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::proxy {
@@ -58,7 +60,7 @@ class Upkeep::Check {
 
   UpkeepOptions options;
   Status status;
-  Complaints refused;  // hostPorts that are left out since the last check
+  Complaints refused;  // found by this check
   bool services_lost = false, tables_lost = false;
 
  private:
@@ -69,8 +71,9 @@ class Upkeep::Check {
     auto modified = fs::last_write_time(options.cni_results, code);
     // A file is created first and written then, so they are read twice.
     if (std::exchange(results_modified_, modified) != modified) reads_left_ = 2;
-    if (reads_left_ == 0) return pod_nat_;
-    --reads_left_;
+    // Refused hostPorts are tried again.
+    if (reads_left_ == 0 && round_ % agents::kRefusalRepeatSeconds != 0) return pod_nat_;
+    if (reads_left_ > 0) --reads_left_;
     std::set<fs::path> files;
     for (fs::directory_iterator at(options.cni_results, code), end; at != end; at.increment(code)) {
       if (at->path().filename().string().starts_with(options.traffic.bridge + "-"))
@@ -104,6 +107,9 @@ class Upkeep::Check {
     if (pod_nat_.empty()) return {};
     if (written_ == pod_nat_ && !listed_.empty() && listed_ == listed_pod_nat()) return {};
     if (Status s = Nftables::run(pod_nat_); !s) return s;
+    // These may fail, also for a family that has no table.
+    for (ip::Family family : ip::kFamilies)
+      (void)Nftables::run(question_rules(family, pod_nat_name(options.name)));
     written_ = pod_nat_;
     listed_ = listed_pod_nat();
     return {};
@@ -129,9 +135,11 @@ void Upkeep::check() {
       "upkeep", [check = check_] { check->run(); }, lifetime_.bind([this] {
         std::string error = check_->status ? "" : check_->status.error().message;
         if (std::exchange(reported_, error) != error && !error.empty()) ports_.log.warn(error);
-        for (const auto& [pod, complaint] : std::exchange(check_->refused, {}))
-          ports_.log.error("the hostPorts of the Pod at " + pod + " are left out: " + complaint);
         const UpkeepOptions& options = check_->options;
+        for (const auto& [pod, complaint] : std::exchange(check_->refused, {})) {
+          ports_.log.error("the hostPorts of " + pod.key.str() + " are left out: " + complaint);
+          if (options.refused) options.refused(pod, "hostPort: " + complaint);
+        }
         if (check_->services_lost && options.services_lost) options.services_lost();
         if (check_->tables_lost && options.tables_lost) options.tables_lost();
         timer_ = ports_.clock.after(kUpkeepInterval, [this] { check(); });

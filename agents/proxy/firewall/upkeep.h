@@ -8,6 +8,7 @@
 
 #include "agents/proxy/firewall/openings.h"
 #include "agents/proxy/mode.h"
+#include "agents/proxy/refused/report.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
 
@@ -23,6 +24,8 @@ struct UpkeepOptions {
   std::function<void()> services_lost = {};
   // Called after another program has removed tables of nftables.
   std::function<void()> tables_lost = {};
+  // Called for a Pod whose hostPorts nftables refuses, and each minute while that lasts.
+  std::function<void(const RefusedObject& pod, const std::string& complaint)> refused = {};
 };
 
 class Upkeep {

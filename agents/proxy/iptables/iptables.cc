@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "agents/proxy/iptables/frame.h"
-#include "agents/proxy/refused/scratch.h"
+#include "agents/proxy/refused/dry_run.h"
 #include "services/common/host/os/programs.h"
 
 namespace kubus::proxy {
@@ -49,13 +49,8 @@ void Iptables::apply(std::string commands, std::function<void(Status)> done) {
 
 // The option --test of iptables-legacy doesn't ask the kernel.
 void Iptables::check(std::string commands, std::function<void(Status)> done) {
-  auto result = std::make_shared<Status>();
-  workers_.run(
-      kLane,
-      [result, name = name_, commands = std::move(commands)] {
-        *result = in_scratch_network([&] { return run(name, commands); });
-      },
-      lifetime_.bind([result, done = std::move(done)] { done(*result); }));
+  run_in_scratch_network(workers_, std::bind_front(&Iptables::run, name_, std::move(commands)),
+                         std::move(done));
 }
 
 void Iptables::on_foreign_change(std::function<void()> handler) {

@@ -16,7 +16,7 @@
 #include "agents/proxy/ipvs/messages.h"
 #include "agents/proxy/ipvs/servers.h"
 #include "agents/proxy/nft/nftables.h"
-#include "agents/proxy/refused/scratch.h"
+#include "agents/proxy/refused/dry_run.h"
 #include "services/common/host/os/programs.h"
 
 namespace kubus::proxy {
@@ -84,13 +84,9 @@ void Ipvs::apply(std::string commands, std::function<void(Status)> done) {
 }
 
 void Ipvs::check(std::string commands, std::function<void(Status)> done) {
-  auto result = std::make_shared<Status>();
-  ports_.workers.run(
-      kIpvsLane,
-      [result, commands = "ip link set lo up\n" + commands] {
-        *result = in_scratch_network([&] { return run(commands); });
-      },
-      lifetime_.bind([result, done = std::move(done)] { done(*result); }));
+  run_in_scratch_network(ports_.workers,
+                         std::bind_front(&Ipvs::run, "ip link set lo up\n" + commands),
+                         std::move(done));
 }
 
 // Deletes drained endpoints, and repeats that while others still have connections.

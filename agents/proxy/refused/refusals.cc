@@ -62,7 +62,7 @@ void Refusals::try_next() {
       try_next();
     }));
   }
-  if (search_->state() == Search::State::kComplete) adopt(search_->refused());
+  if (search_->state() == Search::State::kComplete) adopt_result();
   search_.reset();
   searched_.clear();
   pause_ = std::clamp(kPausePerSearchTime * (ports_.clock.now() - began_), kMinSearchPause,
@@ -70,19 +70,20 @@ void Refusals::try_next() {
   if (!refused_.empty()) search_in(outdated_ ? pause_ : kSearchInterval);
 }
 
-void Refusals::adopt(const Complaints& found) {
+void Refusals::adopt_result() {
   std::vector<std::string> changed;
   std::map<std::string, Object> before = std::exchange(refused_, {});
-  for (const auto& [key, complaint] : found) {
+  for (const auto& [key, complaint] : search_->refused()) {
     const Object& object = refused_[key] = searched_.at(key);
-    report_refusal(ports_, *suspects_.client, suspects_.node, object, complaint);
+    report_refusal(ports_.clock, *suspects_.client, suspects_.node,
+                   {object.key(), std::string(object.uid())}, complaint);
     if (before.contains(key)) continue;
     ports_.log.error(object.kind().kind + " " + key + " is left out: " + complaint);
     changed.push_back(key);
   }
   for (const auto& [key, object] : before) {
     if (contains(key)) continue;
-    withdraw_refusal(*suspects_.client, suspects_.node, object);
+    withdraw_refusal(*suspects_.client, suspects_.node, {object.key(), std::string(object.uid())});
     changed.push_back(key);
   }
   for (const std::string& key : changed) suspects_.changed(key);

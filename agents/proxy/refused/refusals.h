@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "agents/proxy/dataplane.h"
-#include "agents/proxy/refused/search.h"
 #include "bus/kit/client.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
+#include "services/common/host/node/refusal_search.h"
 
 namespace kubus::proxy {
 
@@ -45,9 +45,11 @@ class Refusals {
   void on_change(const std::string& key);
 
  private:
+  using Search = agents::RefusalSearch<std::string>;
+
   void search_in(bus::Duration delay);
   void try_next();
-  void adopt(const Complaints& found);
+  void adopt_result();
 
   bus::Ports ports_;
   Dataplane& dataplane_;

@@ -5,7 +5,6 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "agents/proxy/rules.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/node/refused_rules.h"
@@ -13,28 +12,27 @@
 namespace kubus::proxy {
 namespace {
 
-// The same after a restart of the proxy.
-ObjectKey refusal_key(const std::string& node, const Object& about) {
-  return {&schema::builtin_kind("", "events"), std::string(about.ns()),
-          fmt::format("rules-refused.{:016x}", stable_hash(about.uid(), stable_hash(node)))};
+ObjectKey refusal_key(const std::string& node, const RefusedObject& about) {
+  return {&schema::builtin_kind("", "events"), about.key.ns,
+          agents::refusal_event_name(node, about.uid)};
 }
 
 }  // namespace
 
-void report_refusal(const bus::Ports& ports, kit::Client& client, const std::string& node,
-                    const Object& about, const std::string& complaint) {
+void report_refusal(bus::Clock& clock, kit::Client& client, const std::string& node,
+                    const RefusedObject& about, const std::string& complaint) {
   using boost::json::object;
   ObjectKey key = refusal_key(node, about);
-  std::string now = codec::format_time(ports.clock.wall_seconds());
+  std::string now = codec::format_time(clock.wall_seconds());
   // Further lines quote the command, which may have the addresses of other namespaces.
   std::string message = fmt::format("node {} refuses its rules: {}", node,
                                     repaired_utf8(complaint.substr(0, complaint.find('\n'))));
   object event{{"metadata", object{{"name", key.name}}},
-               {"involvedObject", object{{"apiVersion", about.kind().api_version()},
-                                         {"kind", about.kind().kind},
-                                         {"namespace", about.ns()},
-                                         {"name", about.name()},
-                                         {"uid", about.uid()}}},
+               {"involvedObject", object{{"apiVersion", about.key.kind->api_version()},
+                                         {"kind", about.key.kind->kind},
+                                         {"namespace", about.key.ns},
+                                         {"name", about.key.name},
+                                         {"uid", about.uid}}},
                {"type", "Warning"},
                {"reason", agents::kRulesRefused},
                {"message", message},
@@ -50,7 +48,7 @@ void report_refusal(const bus::Ports& ports, kit::Client& client, const std::str
                      create_if_missing);
 }
 
-void withdraw_refusal(kit::Client& client, const std::string& node, const Object& about) {
+void withdraw_refusal(kit::Client& client, const std::string& node, const RefusedObject& about) {
   client.remove(refusal_key(node, about), std::nullopt, {}, [](const Status&) {});
 }
 

@@ -8,10 +8,16 @@
 
 namespace kubus::proxy {
 
+struct RefusedObject {
+  ObjectKey key;
+  std::string uid;
+  friend auto operator<=>(const RefusedObject&, const RefusedObject&) = default;
+};
+
 // Creates or renews the Event.
-void report_refusal(const bus::Ports& ports, kit::Client& client, const std::string& node,
-                    const Object& about, const std::string& complaint);
+void report_refusal(bus::Clock& clock, kit::Client& client, const std::string& node,
+                    const RefusedObject& about, const std::string& complaint);
 // Deletes it.
-void withdraw_refusal(kit::Client& client, const std::string& node, const Object& about);
+void withdraw_refusal(kit::Client& client, const std::string& node, const RefusedObject& about);
 
 }  // namespace kubus::proxy

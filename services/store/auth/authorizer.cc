@@ -13,6 +13,7 @@
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
 #include "schemas/lib/validation/validation.h"
+#include "services/common/host/node/refused_rules.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/common/kinds/pods/last_output.h"
@@ -161,7 +162,7 @@ class FixedRoles final : public Authorizer {
       return a.kind->builtin_resource() == "nodes" && a.verb == Verb::Patch &&
              a.subresource.empty() && a.name == bus::node_of_agent(a.actor);
     }
-    return row->name == "proxy" && lists_own_node(a);
+    return row->name == "proxy" && (lists_own_node(a) || reports_refusal(a));
   }
 
   bool may_user(const Access& a, const View& view) const {
@@ -213,6 +214,14 @@ class FixedRoles final : public Authorizer {
   static bool lists_own_node(const Access& a) {
     return (a.kind->builtin_resource() == "pods" || a.kind->builtin_resource() == "nodes") &&
            a.verb == Verb::List && a.selected_node == bus::node_of_agent(a.actor);
+  }
+
+  // The name of a node can have dots, and a uid has none.
+  static bool reports_refusal(const Access& a) {
+    std::string_view uid = a.name.substr(a.name.rfind('.') + 1);
+    return a.kind->builtin_resource() == "events" &&
+           (a.verb == Verb::Create || a.verb == Verb::Patch || a.verb == Verb::Delete) &&
+           a.name == agents::refusal_event_name(bus::node_of_agent(a.actor), uid);
   }
 
   // Node restriction: a kubelet can access its own Node and Lease, the Pods bound to it, and the

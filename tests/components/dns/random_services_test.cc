@@ -283,5 +283,23 @@ TEST_P(RandomServices, ARefusedOneHasAProblemUntilItIsRepaired) {
   EXPECT_EQ(testing::ask(&client_, "203.0.113.7", 80), "a 10.0.1.1");
 }
 
+TEST(RefusalEvents, AProxyCanWriteOnlyThoseOfItsNode) {
+  store::testing::StoreWorld w{1};
+  // Returns a letter for each write that the store accepts from the proxy of n1.
+  auto accepted_writes = [&](const std::string& name) {
+    std::string event = fmt::format(
+        R"({{"metadata":{{"name":"{}"}},"involvedObject":{{"namespace":"default"}}}})", name);
+    std::string out = w.create("events", "default", event, "proxy:n1") ? "c" : "";
+    if (out.empty() && !w.create("events", "default", event)) return std::string("invalid");
+    if (w.patch("events", "default", name, R"({"message":"x"})", "", "proxy:n1")) out += "p";
+    if (w.remove("events", "default", name, "proxy:n1")) out += "d";
+    return out;
+  };
+  EXPECT_EQ(accepted_writes("rules-refused.n1.uid"), "cpd");
+  for (const char* name :
+       {"rules-refused.n2.uid", "rules-refused.n1.example.uid", "web.17ab", "n1"})
+    EXPECT_EQ(accepted_writes(name), "") << name;
+}
+
 }  // namespace
 }  // namespace kubus::proxy

@@ -30,9 +30,7 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
       "get volumeattachments", "get volumemoves"}},
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
-      "follow loadbalanceraddresses",
-      // It reports refused rules, and withdraws the report.
-      "create events", "patch events", "delete events"}},
+      "follow loadbalanceraddresses"}},
     {"dns", {"follow services", "follow endpointslices", "follow clustersettings"}},
     {"network", {"follow nodes"}},
     {"images",

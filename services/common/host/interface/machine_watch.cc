@@ -11,8 +11,7 @@ namespace {
 constexpr std::chrono::milliseconds kProbeRound{1000};
 constexpr size_t kProbedInTurn = 50, kMaxProbed = 250;
 // In rounds, not in seconds: a pause of this process says nothing about other machines.
-constexpr int kMissesOfBoot = 2, kMissesOfSilent = 3, kMissesOfDead = 10;
-constexpr int kCheckEvery = 5, kChecksAfterReturn = 30, kLastMiss = kMissesOfDead + kCheckEvery;
+constexpr int kMissesOfBoot = 2, kMissesOfSilent = 3, kMissesOfDead = 5, kLastMiss = 15;
 
 }  // namespace
 
@@ -54,7 +53,7 @@ void MachineWatch::begin_round() {
 }
 
 void MachineWatch::end_round(const Round& round) {
-  Outages outages;
+  std::set<ip::Range> doubtful;
   for (const ip::Range& range : round.routed) machines_.try_emplace(range);
   for (auto& [range, machine] : machines_) {
     machine.routed = round.routed.contains(range);
@@ -63,22 +62,18 @@ void MachineWatch::end_round(const Round& round) {
     if (auto at = round.answers.find(bridge_address(range)); at != round.answers.end())
       answer = at->second;
     if (answer == ProbeAnswer::kPresent) {
-      if (std::exchange(machine.misses, 0) >= kMissesOfBoot)
-        machine.checks_left = kChecksAfterReturn;
+      if (std::exchange(machine.misses, 0) >= kMissesOfBoot) doubtful.insert(range);
       machine.has_answered = true;
     } else if (answer != ProbeAnswer::kNotSent && machine.misses <= kLastMiss) {
       ++machine.misses;
       if (machine.has_answered && (machine.misses == kMissesOfDead || machine.misses == kLastMiss))
-        outages.dead.insert(range);
+        doubtful.insert(range);
     }
-    if (machine.checks_left > 0 && machine.checks_left-- % kCheckEvery == 0)
-      outages.returned.insert(range);
   }
   std::erase_if(machines_,
                 [](const auto& m) { return !m.second.routed && m.second.misses > kLastMiss; });
   report();
-  if (options_.outages && !(outages.dead.empty() && outages.returned.empty()))
-    options_.outages(std::move(outages));
+  if (options_.check_connections && !doubtful.empty()) options_.check_connections(doubtful);
 }
 
 void MachineWatch::report() {

@@ -10,7 +10,6 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <vector>
 
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
@@ -35,17 +34,11 @@ struct Silence {
 // Whether the text is an address in one of these ranges of nodes.
 bool is_on(const std::set<ip::Range>& machines, std::string_view address);
 
-// The machines whose connections need a check.
-struct Outages {
-  std::set<ip::Range> dead;      // lost for ten seconds
-  std::set<ip::Range> returned;  // they may have booted
-};
-
 struct MachineWatchOptions {
   std::function<void(const Silence&)> changed;
-  // Called every five seconds: twice for a dead machine, and for half a minute after a return. May
-  // be empty.
-  std::function<void(Outages)> outages = {};
+  // Called with the machines whose Pods may be gone: they are lost for 5 or 15 seconds, or have
+  // returned and may have booted. May be empty.
+  std::function<void(const std::set<ip::Range>&)> check_connections = {};
   // The kernel. These run on a worker.
   std::function<std::set<ip::Range>()> ranges = routed_node_ranges;
   std::function<decltype(agents::probe)> probe = agents::probe;
@@ -59,8 +52,7 @@ class MachineWatch {
  private:
   struct Machine {
     bool routed = true, has_answered = false;
-    int misses = 0;       // in a row
-    int checks_left = 0;  // rounds, after its return
+    int misses = 0;  // in a row
   };
   struct Round {
     std::set<ip::Range> routed;

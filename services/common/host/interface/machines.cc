@@ -40,7 +40,6 @@ ProbeAnswer answer_of(int error) {
     case ECONNRESET:
       return ProbeAnswer::kPresent;
     case EHOSTUNREACH:
-      return ProbeAnswer::kUnreachable;
     case EINPROGRESS:
     case ENETUNREACH:
       return ProbeAnswer::kNone;
@@ -96,21 +95,21 @@ std::map<ip::Address, ProbeAnswer> probe(const std::set<ip::Address>& addresses,
   return out;
 }
 
-bool send_segment(const ip::Address& from, const ip::Address& to,
+void send_segment(const ip::Address& from, const ip::Address& to,
                   const std::vector<uint8_t>& segment) {
   auto source = socket_address_of(from, 0), target = socket_address_of(to, 0);
   int fd = ::socket(source.protocol().family(), SOCK_RAW | SOCK_CLOEXEC, IPPROTO_TCP), on = 1;
-  if (fd < 0) return false;
+  if (fd < 0) return;
   if (from.family == ip::Family::kV6) {
     ::setsockopt(fd, SOL_IPV6, IPV6_TRANSPARENT, &on, sizeof on);
   } else {
     ::setsockopt(fd, SOL_IP, IP_TRANSPARENT, &on, sizeof on);
   }
-  bool sent = ::bind(fd, source.data(), static_cast<socklen_t>(source.size())) == 0 &&
-              ::sendto(fd, segment.data(), segment.size(), MSG_DONTWAIT, target.data(),
-                       static_cast<socklen_t>(target.size())) > 0;
+  if (::bind(fd, source.data(), static_cast<socklen_t>(source.size())) == 0) {
+    ::sendto(fd, segment.data(), segment.size(), MSG_DONTWAIT, target.data(),
+             static_cast<socklen_t>(target.size()));
+  }
   ::close(fd);
-  return sent;
 }
 
 }  // namespace kubus::agents

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <vector>
 
 #include "schemas/lib/base/ip.h"
 
@@ -17,9 +18,8 @@ inline constexpr uint16_t kProbePort = 9;
 
 enum class ProbeAnswer : uint8_t {
   kNone,
-  kPresent,      // it has refused or accepted the connection
-  kUnreachable,  // a router, or this machine, has found nobody at the address
-  kNotSent,      // a fault of this machine
+  kPresent,  // it has refused or accepted the connection
+  kNotSent,  // a fault of this machine
 };
 
 // Returns the Pod ranges of single nodes to which a network agent has added a route.
@@ -30,8 +30,8 @@ std::map<ip::Address, ProbeAnswer> probe(const std::set<ip::Address>& addresses,
                                          std::chrono::milliseconds timeout);
 
 // Sends one IP packet with this TCP segment, and with a source address that needn't be this
-// machine's. Returns false if the kernel refuses it.
-bool send_segment(const ip::Address& from, const ip::Address& to,
+// machine's. One that the kernel refuses is lost.
+void send_segment(const ip::Address& from, const ip::Address& to,
                   const std::vector<uint8_t>& segment);
 
 }  // namespace kubus::agents
