@@ -240,6 +240,24 @@ TEST_F(GatewaysTest, ProtectionsThatCannotBeEnforcedRefuseTheirRequests) {
   EXPECT_TRUE(parent("annotated").starts_with("Accepted=False UnsupportedProtection"));
 }
 
+TEST_F(GatewaysTest, TheBuiltInKindKeepsADemandForClientCertificates) {
+  world.secrets["shop/cert"].pem = "PEM";
+  const std::string demand = R"({"caCertificateRefs":[{"kind":"ConfigMap","name":"ca"}]})";
+  auto https = [](const std::string& port, const std::string& tls = "") {
+    return R"({"name":"p)" + port + R"(","port":)" + port +
+           R"(,"protocol":"HTTPS","tls":{"certificateRefs":[{"name":"cert"}])" + tls + "}}";
+  };
+  objects.gateways.push_back(testing::gateway_object(
+      "gateways", "g",
+      R"("gatewayClassName":"kubus","tls":{"frontend":{"default":{"validation":)" + demand +
+          R"(},"perPort":[{"port":444,"tls":{}},{"port":445,"tls":{}}]}},"listeners":[)" +
+          https("443") + "," + https("444") + "," +
+          https("445", R"(,"frontendValidation":)" + demand) + "]"));
+  route("r", R"("parentRefs":[{"name":"g"}],)" + rules(kWeb));
+  run();
+  EXPECT_EQ(routes(), "443 / closed\n444 / shop/web/80\n445 / closed\n");
+}
+
 TEST(RoughPatterns, MatchAtLeastWhatThePathWould) {
   for (auto [path, rough] : {std::pair("/admin(/|$)(.*)", "(?is)/admin.*"),
                              {"^/items?/(", "(?is)/item.*"},

@@ -3092,6 +3092,16 @@ type Fraction struct {
 	Denominator int32 `json:"denominator,omitempty" fb:"1"`
 }
 
+type FrontendTLS struct {
+	Default *TLSConfig      `json:"default,omitempty" fb:"0"`
+	PerPort []TLSPortConfig `json:"perPort,omitempty" fb:"1"`
+}
+
+type FrontendTLSValidation struct {
+	CaCertificateRefs []ParametersReference `json:"caCertificateRefs,omitempty" fb:"0"`
+	Mode              string                `json:"mode,omitempty" fb:"1"`
+}
+
 type Gateway struct {
 	TypeMeta
 	Metadata ObjectMeta     `json:"metadata" fb:"0"`
@@ -3137,12 +3147,17 @@ type GatewaySpec struct {
 	Listeners        []Listener             `json:"listeners,omitempty" fb:"1"`
 	Addresses        []GatewayAddress       `json:"addresses,omitempty" fb:"2"`
 	Infrastructure   *GatewayInfrastructure `json:"infrastructure,omitempty" fb:"3"`
+	TLS              *GatewayTLS            `json:"tls,omitempty" fb:"4"`
 }
 
 type GatewayStatus struct {
 	Addresses  []GatewayAddress `json:"addresses,omitempty" fb:"0"`
 	Conditions []Condition      `json:"conditions,omitempty" fb:"1"`
 	Listeners  []ListenerStatus `json:"listeners,omitempty" fb:"2"`
+}
+
+type GatewayTLS struct {
+	Frontend *FrontendTLS `json:"frontend,omitempty" fb:"0"`
 }
 
 type HTTPBackendRef struct {
@@ -3274,9 +3289,10 @@ type ListenerStatus struct {
 }
 
 type ListenerTLS struct {
-	Mode            string                  `json:"mode,omitempty" fb:"0"`
-	CertificateRefs []SecretObjectReference `json:"certificateRefs,omitempty" fb:"1"`
-	Options         map[string]string       `json:"options,omitempty" fb:"2"`
+	Mode               string                  `json:"mode,omitempty" fb:"0"`
+	CertificateRefs    []SecretObjectReference `json:"certificateRefs,omitempty" fb:"1"`
+	Options            map[string]string       `json:"options,omitempty" fb:"2"`
+	FrontendValidation *FrontendTLSValidation  `json:"frontendValidation,omitempty" fb:"3"`
 }
 
 type GatewayLocalObjectReference struct {
@@ -3351,6 +3367,15 @@ type SecretObjectReference struct {
 
 type SupportedFeature struct {
 	Name string `json:"name" fb:"0"`
+}
+
+type TLSConfig struct {
+	Validation *FrontendTLSValidation `json:"validation,omitempty" fb:"0"`
+}
+
+type TLSPortConfig struct {
+	Port int32      `json:"port" fb:"0"`
+	TLS  *TLSConfig `json:"tls,omitempty" fb:"1"`
 }
 
 type Guard struct {

@@ -399,14 +399,17 @@ export interface UserSubject { name: string }
 export interface AllowedRoutes { namespaces?: RouteNamespaces; kinds?: Array<RouteGroupKind> }
 export interface BackendObjectReference { group?: string; kind?: string; name: string; namespace?: string; port?: number }
 export interface Fraction { numerator: number; denominator?: number }
+export interface FrontendTLS { default?: TLSConfig; perPort?: Array<TLSPortConfig> }
+export interface FrontendTLSValidation { caCertificateRefs?: Array<ParametersReference>; mode?: string }
 export interface Gateway { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GatewaySpec; status?: GatewayStatus }
 export interface GatewayAddress { type?: string; value?: string }
 export interface GatewayClass { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GatewayClassSpec; status?: GatewayClassStatus }
 export interface GatewayClassSpec { controllerName: string; parametersRef?: ParametersReference; description?: string }
 export interface GatewayClassStatus { conditions?: Array<Condition>; supportedFeatures?: Array<SupportedFeature> }
 export interface GatewayInfrastructure { labels?: Record<string, string>; annotations?: Record<string, string>; parametersRef?: ParametersReference }
-export interface GatewaySpec { gatewayClassName: string; listeners?: Array<Listener>; addresses?: Array<GatewayAddress>; infrastructure?: GatewayInfrastructure }
+export interface GatewaySpec { gatewayClassName: string; listeners?: Array<Listener>; addresses?: Array<GatewayAddress>; infrastructure?: GatewayInfrastructure; tls?: GatewayTLS }
 export interface GatewayStatus { addresses?: Array<GatewayAddress>; conditions?: Array<Condition>; listeners?: Array<ListenerStatus> }
+export interface GatewayTLS { frontend?: FrontendTLS }
 export interface HTTPBackendRef { group?: string; kind?: string; name: string; namespace?: string; port?: number; weight?: number; filters?: Array<HTTPRouteFilter> }
 export interface GatewayHTTPHeader { name: string; value: string }
 export interface HTTPHeaderFilter { set?: Array<GatewayHTTPHeader>; add?: Array<GatewayHTTPHeader>; remove?: Array<string> }
@@ -426,7 +429,7 @@ export interface HTTPRouteTimeouts { request?: string; backendRequest?: string }
 export interface HTTPURLRewriteFilter { hostname?: string; path?: HTTPPathModifier }
 export interface Listener { name: string; hostname?: string; port: number; protocol: string; tls?: ListenerTLS; allowedRoutes?: AllowedRoutes }
 export interface ListenerStatus { name: string; supportedKinds?: Array<RouteGroupKind>; attachedRoutes: number; conditions?: Array<Condition> }
-export interface ListenerTLS { mode?: string; certificateRefs?: Array<SecretObjectReference>; options?: Record<string, string> }
+export interface ListenerTLS { mode?: string; certificateRefs?: Array<SecretObjectReference>; options?: Record<string, string>; frontendValidation?: FrontendTLSValidation }
 export interface GatewayLocalObjectReference { group: string; kind: string; name: string }
 export interface ParametersReference { group: string; kind: string; name: string; namespace?: string }
 export interface ParentReference { group?: string; kind?: string; namespace?: string; name: string; sectionName?: string; port?: number }
@@ -439,6 +442,8 @@ export interface RouteNamespaces { from?: string; selector?: LabelSelector }
 export interface RouteParentStatus { parentRef: ParentReference; controllerName: string; conditions?: Array<Condition> }
 export interface SecretObjectReference { group?: string; kind?: string; name: string; namespace?: string }
 export interface SupportedFeature { name: string }
+export interface TLSConfig { validation?: FrontendTLSValidation }
+export interface TLSPortConfig { port: number; tls?: TLSConfig }
 export interface Guard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GuardSpec; status: GuardStatus }
 export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; canary?: boolean }
 export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string> }
@@ -985,14 +990,17 @@ export const layouts = {
   AllowedRoutes: '0:namespaces:RouteNamespaces 1:kinds:*RouteGroupKind',
   BackendObjectReference: '0:group:string 1:kind:string 2:name:string:0 3:namespace:string 4:port:i32',
   Fraction: '0:numerator:i32:0 1:denominator:i32',
+  FrontendTLS: '0:default:TLSConfig 1:perPort:*TLSPortConfig',
+  FrontendTLSValidation: '0:caCertificateRefs:*ParametersReference 1:mode:string',
   Gateway: '0:metadata:ObjectMeta:0 1:spec:GatewaySpec:0 2:status:GatewayStatus',
   GatewayAddress: '0:type:string 1:value:string',
   GatewayClass: '0:metadata:ObjectMeta:0 1:spec:GatewayClassSpec:0 2:status:GatewayClassStatus',
   GatewayClassSpec: '0:controllerName:string:0 1:parametersRef:ParametersReference 2:description:string',
   GatewayClassStatus: '0:conditions:*Condition 1:supportedFeatures:*SupportedFeature',
   GatewayInfrastructure: '0:labels:%string 1:annotations:%string 2:parametersRef:ParametersReference',
-  GatewaySpec: '0:gatewayClassName:string:0 1:listeners:*Listener 2:addresses:*GatewayAddress 3:infrastructure:GatewayInfrastructure',
+  GatewaySpec: '0:gatewayClassName:string:0 1:listeners:*Listener 2:addresses:*GatewayAddress 3:infrastructure:GatewayInfrastructure 4:tls:GatewayTLS',
   GatewayStatus: '0:addresses:*GatewayAddress 1:conditions:*Condition 2:listeners:*ListenerStatus',
+  GatewayTLS: '0:frontend:FrontendTLS',
   HTTPBackendRef: '0:group:string 1:kind:string 2:name:string:0 3:namespace:string 4:port:i32 5:weight:i32 6:filters:*HTTPRouteFilter',
   GatewayHTTPHeader: '0:name:string:0 1:value:string:0',
   HTTPHeaderFilter: '0:set:*GatewayHTTPHeader 1:add:*GatewayHTTPHeader 2:remove:*string',
@@ -1012,7 +1020,7 @@ export const layouts = {
   HTTPURLRewriteFilter: '0:hostname:string 1:path:HTTPPathModifier',
   Listener: '0:name:string:0 1:hostname:string 2:port:i32:0 3:protocol:string:0 4:tls:ListenerTLS 5:allowedRoutes:AllowedRoutes',
   ListenerStatus: '0:name:string:0 1:supportedKinds:*RouteGroupKind 2:attachedRoutes:i32:0 3:conditions:*Condition',
-  ListenerTLS: '0:mode:string 1:certificateRefs:*SecretObjectReference 2:options:%string',
+  ListenerTLS: '0:mode:string 1:certificateRefs:*SecretObjectReference 2:options:%string 3:frontendValidation:FrontendTLSValidation',
   GatewayLocalObjectReference: '0:group:string:0 1:kind:string:0 2:name:string:0',
   ParametersReference: '0:group:string:0 1:kind:string:0 2:name:string:0 3:namespace:string',
   ParentReference: '0:group:string 1:kind:string 2:namespace:string 3:name:string:0 4:sectionName:string 5:port:i32',
@@ -1025,6 +1033,8 @@ export const layouts = {
   RouteParentStatus: '0:parentRef:ParentReference:0 1:controllerName:string:0 2:conditions:*Condition',
   SecretObjectReference: '0:group:string 1:kind:string 2:name:string:0 3:namespace:string',
   SupportedFeature: '0:name:string:0',
+  TLSConfig: '0:validation:FrontendTLSValidation',
+  TLSPortConfig: '0:port:i32:0 1:tls:TLSConfig',
   Guard: '0:metadata:ObjectMeta:0 1:spec:GuardSpec:0 2:status:GuardStatus:0',
   GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32 2:canary:bool',
   GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string',
