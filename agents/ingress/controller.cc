@@ -6,9 +6,12 @@
 #include "bus/list_failure.h"
 #include "bus/metrics/metrics.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/acme/tls_entries.h"
 #include "services/common/kinds/requests/names.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 
 namespace kubus::ingress {
 namespace {
@@ -37,6 +40,7 @@ Controller::Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions
       client_(ports, options_.client),
       classes_(ports, client_, {.kind = &schema::builtin_kind(kGroup, "ingressclasses")}),
       ingresses_(ports, client_, {.kind = &schema::builtin_kind(kGroup, "ingresses")}),
+      cluster_settings_(ports, client_, {.kind = settings::key().kind}),
       nodes_(ports, client_, options_.node, options_.settings.address, [this] { arm(); }),
       gateways_(ports, client_, nodes_.addresses(), [this] { on_objects(); }),
       secrets_(ports, client_, [this] { arm(); }),
@@ -58,7 +62,24 @@ Controller::Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions
     known_ = false;
     resume();
   });
+  cluster_settings_.on_change(std::bind_front(&Controller::on_settings, this));
+  follow_settings();
   resume();
+}
+
+// A store of 0.3.0 refuses this agent, and an informer would make it unhealthy during the upgrade.
+void Controller::follow_settings() {
+  client_.get(settings::key(), lifetime_.bind([this](const Result<Object>& answer) {
+    if (answer || answer.error().code == Code::kNotFound) return cluster_settings_.start();
+    settings_timer_ = ports_.clock.after(std::chrono::seconds(5), [this] { follow_settings(); });
+  }));
+}
+
+void Controller::on_settings(const kit::Informer::Change& change) {
+  if (!change.now) return;
+  const boost::json::object spec = settings::spec_of(change.now);
+  const std::string address = ip::canonical(text_in(spec, "ingressAddress"), ip::Family::kV4);
+  if (std::exchange(options_.settings.shared_address, address) != address) arm();
 }
 
 void Controller::resume() {

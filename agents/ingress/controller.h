@@ -19,6 +19,7 @@
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/lifetime.h"
 #include "services/common/host/node/service_watch.h"
 
 namespace kubus::ingress {
@@ -26,7 +27,7 @@ namespace kubus::ingress {
 struct ControllerOptions {
   kit::ClientOptions client;
   std::string node;
-  Settings settings;
+  Settings settings;  // its shared address counts until the ClusterSettings are known
   std::function<void(Targets)> on_targets = {};  // gets them before haproxy does
 };
 
@@ -35,12 +36,9 @@ class Controller {
   Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions options);
   Controller(const Controller&) = delete;
 
-  void set_shared_address(std::string address) {
-    options_.settings.shared_address = std::move(address);
-    arm();
-  }
-
  private:
+  void follow_settings();
+  void on_settings(const kit::Informer::Change& change);
   void resume();
   void on_resumed(Result<Running> running);
   void on_objects();
@@ -64,7 +62,7 @@ class Controller {
   Dataplane& dataplane_;
   ControllerOptions options_;
   kit::Client client_;
-  kit::Informer classes_, ingresses_;
+  kit::Informer classes_, ingresses_, cluster_settings_;
   ServingNodes nodes_;
   GatewayWatch gateways_;
   Secrets secrets_;
@@ -85,7 +83,8 @@ class Controller {
   bool busy_ = false;
   int failures_in_a_row_ = 0;
   std::string trouble_;  // the last failure; logged once
-  std::unique_ptr<bus::Timer> timer_, report_timer_, port_timer_;
+  std::unique_ptr<bus::Timer> timer_, report_timer_, port_timer_, settings_timer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::ingress

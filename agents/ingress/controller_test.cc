@@ -12,6 +12,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/networking/v1/networking_generated.h"
 #include "services/common/host/pki/pki.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 
 namespace kubus::ingress {
 namespace {
@@ -116,6 +117,19 @@ TEST_F(ControllerTest, TakesOverWhatRuns) {
   c.world.run_for(seconds(10));
   EXPECT_EQ(haproxy.plans.size(), 1u) << "without the bus everything stays";
   EXPECT_GE(haproxy.resumed, 4);
+}
+
+TEST_F(ControllerTest, TheSharedAddressFollowsTheSettings) {
+  ingress("mine", "");
+  start();
+  for (const std::string address : {"192.0.2.101", ""}) {
+    c.store.put(*settings::key().kind, "",
+                kit::testing::parse(R"({"metadata":{"name":"cluster"},"spec":{"ingressAddress":")" +
+                                    address + "\"}}"));
+    c.world.run_for(seconds(1));
+    const std::string& main = haproxy.plans.back().files.texts.at(kMainFile);
+    EXPECT_EQ(main.find(address + ":80 transparent") == main.npos, address.empty());
+  }
 }
 
 TEST_F(ControllerTest, AFailedChangeIsRepeated) {
@@ -443,6 +457,28 @@ TEST_F(TwoNodesTest, DifferentRefusalsComeToRest) {
   start_both();
   EXPECT_EQ(listed(), "12/12");
   expect_rest();
+}
+
+TEST_F(GatewayTest, ANodeThatInsistsOnAnotherStatusOfARouteKeepsIt) {
+  put("httproutes", kGroup, "shop", R"({"metadata":{"name":"r","generation":2,"annotations":{
+      "nginx.ingress.kubernetes.io/whitelist-source-range":"10.0.0.0/8"}},"spec":{
+      "parentRefs":[{"name":"g"}],"rules":[{"backendRefs":[{"name":"web","port":80}]}]}})");
+  start();
+  c.world.run_for(seconds(5));
+  auto is_refused = [&] {
+    return read("httproutes", "shop", "r").find("UnsupportedProtection") != std::string::npos;
+  };
+  ASSERT_TRUE(is_refused());
+  boost::json::value route = kit::testing::parse(read("httproutes", "shop", "r"));
+  auto overwrite = [&](const char* pointer, const boost::json::value& value) {
+    route.at_pointer(pointer) = value;
+    put("httproutes", kGroup, "shop", boost::json::serialize(route));
+    c.world.run_for(seconds(60));
+  };
+  overwrite("/status/parents/0/conditions/0/reason", "Accepted");  // as a node of 0.3.0 does
+  EXPECT_FALSE(is_refused());
+  overwrite("/status/parents", boost::json::array());
+  EXPECT_TRUE(is_refused()) << "a missing status returns";
 }
 
 TEST_F(TwoNodesTest, AnUnavailableStoreRemovesNoAddress) {

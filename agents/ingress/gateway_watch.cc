@@ -26,17 +26,19 @@ bool is_own(const Object& gateway_class) {
   return text_of(spec->controller_name()) == kController && !spec->parameters_ref();
 }
 
-// Whether the route's status or the findings have a refusal by haproxy.
-bool involves_refusal(const Object& route, const std::vector<ParentFindings>& parents) {
+size_t parents_in_status(const Object& route) {
   const auto* status = route.as<gateway::v1::HTTPRoute>()->status();
-  for (const auto* parent : Elements(get(status, &gateway::v1::HTTPRouteStatus::parents))) {
-    for (const auto* condition : Elements(parent->conditions())) {
-      if (text_of(condition->reason()) == requests::kRefusedByProxy) return true;
-    }
-  }
-  return std::ranges::any_of(parents, [](const ParentFindings& p) {
-    return std::ranges::count(p.conditions, requests::kRefusedByProxy, &Finding::reason) > 0;
-  });
+  return Elements(get(status, &gateway::v1::HTTPRouteStatus::parents)).size();
+}
+
+// Whether an object whose status was right needs no new check. Nodes can disagree about a route:
+// their versions of Kubus or of haproxy may differ, and nodes of 0.3.0 never yield. So a node
+// reports its findings once, and leaves it at that if another one overwrites them.
+bool is_still_checked(const Object& checked, const Object& now) {
+  if (checked.revision() == now.revision()) return true;
+  return now.kind().builtin_resource() == "httproutes" && checked.uid() == now.uid() &&
+         checked.generation() == now.generation() &&
+         parents_in_status(checked) == parents_in_status(now);
 }
 
 }  // namespace
@@ -102,11 +104,11 @@ std::set<std::string> GatewayWatch::secrets() const {
 
 void GatewayWatch::report(Findings findings) {
   if (std::exchange(serving_, addresses_.serving) != addresses_.serving) checked_.clear();
-  std::map<std::string, Revision> checked;
+  std::map<std::string, Object> checked;
   auto check = [&](const Object& object, bool same) {
     std::string key = object.key().str();
     auto known = checked_.find(key);
-    if (same && known != checked_.end() && known->second == object.revision()) {
+    if (same && known != checked_.end() && is_still_checked(known->second, object)) {
       checked.insert(*known);
     } else {
       status_.add(key);
@@ -141,10 +143,7 @@ std::string GatewayWatch::status_of(const Object& object) const {
     return controller == kController ? class_status(object, now) : "";
   }
   if (resource == "httproutes") {
-    const auto parents = value_or_empty(findings_.routes, namespaced_name(object));
-    // Versions of haproxy differ in what they refuse, so only the first node reports that.
-    bool follows = addresses_.is_known() && *addresses_.serving.begin() != addresses_.own;
-    return follows && involves_refusal(object, parents) ? "" : route_status(object, parents, now);
+    return route_status(object, value_or_empty(findings_.routes, namespaced_name(object)), now);
   }
   auto gateway = findings_.gateways.find(namespaced_name(object));
   bool known = gateway != findings_.gateways.end() && !gateway->second.conditions.empty();
@@ -156,7 +155,7 @@ void GatewayWatch::write_status(kit::Pass& pass) {
   if (!object) return;
   std::string patch = status_of(object);
   if (patch.empty()) {
-    checked_[pass.key()] = object.revision();
+    checked_[pass.key()] = object;
   } else {
     // Other nodes and controllers write the status, too.
     pass.merge_patch(object.key(), patch, "status", object.uid(), object.revision());

@@ -49,7 +49,7 @@ class GatewayWatch {
   kit::Reconciler status_;
   GatewayObjects objects_;
   Findings findings_;
-  std::map<std::string, Revision> checked_;  // objects that have their status, by ObjectKey::str()
+  std::map<std::string, Object> checked_;  // objects that have their status, by ObjectKey::str()
 };
 
 }  // namespace kubus::ingress

@@ -2,9 +2,9 @@
 
 #include "agents/ingress/controller.h"
 #include "agents/ingress/haproxy/haproxy.h"
+#include "agents/ingress/haproxy/main_file.h"
 #include "agents/ingress/haproxy/report_reader.h"
 #include "agents/ingress/requests/counter.h"
-#include "agents/ingress/visitors/address_watch.h"
 #include "agents/ingress/visitors/keepalived.h"
 #include "agents/ingress/visitors/leaving.h"
 #include "agents/ingress/visitors/upkeep.h"
@@ -26,7 +26,8 @@ int serve(const bus::HostProgram& program) {
     return program.fail(Error(Code::kBadRequest, "--trusted-proxies takes addresses and networks"),
                         2);
   bus::Host host(program.host_options());
-  ingress::Haproxy haproxy(host.ports(), bus::socket_watcher(host.loop()), given.text("state"));
+  const std::string state = given.text("state");
+  ingress::Haproxy haproxy(host.ports(), bus::socket_watcher(host.loop()), state);
   std::shared_ptr<requests::Appender> files;
   if (given.has("requests"))
     files = std::make_shared<requests::Appender>(
@@ -35,17 +36,23 @@ int serve(const bus::HostProgram& program) {
                                   given.text("node"), files);
   ingress::ReportReader reports(host.ports().clock, bus::socket_watcher(host.loop()),
                                 [&](std::string_view lines) { counter.add(lines); });
+  auto listen = [&] {
+    if (Status s = reports.listen(state); !s) host.ports().log.warn(s.error().message);
+  };
+  // haproxy runs with these values until the store answers.
+  const ingress::Listening last = ingress::read_listening(state);
+  if (!last.ports.empty()) listen();
+  ingress::visitors::Upkeep upkeep(host.ports(), state);
   // Reports mean nothing until the rules are known.
   auto on_targets = [&](ingress::Targets targets) {
     counter.set_targets(std::move(targets));
-    if (Status s = reports.listen(given.text("state")); !s)
-      host.ports().log.warn(s.error().message);
+    listen();
+    reports.start();
+    upkeep.trust_endpoints();
   };
-  const kit::ClientOptions client{ClusterName(credentials.cluster), Actor(credentials.actor)};
-  ingress::visitors::Upkeep upkeep(host.ports(), {given.text("state")});
   ingress::Controller controller(
       host.ports(), haproxy,
-      {.client = client,
+      {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
        .node = given.text("node"),
        .settings = {.address = given.text("address"),
                     .http_port = static_cast<uint16_t>(given.number("http-port")),
@@ -53,13 +60,8 @@ int serve(const bus::HostProgram& program) {
                     .user = ::geteuid() == 0 ? haproxy_user().name : "",
                     .trusted_proxies = *trusted,
                     .all_addresses = given.flag("all-addresses"),
-                    .shared_address = upkeep.address()},
+                    .shared_address = last.shared_address},
        .on_targets = on_targets});
-  ingress::visitors::AddressWatch watch(host.ports(), client, [&](const std::string& address) {
-    if (address == upkeep.address()) return;
-    upkeep.set_address(address);
-    controller.set_shared_address(address);
-  });
   return host.run();
 }
 
@@ -82,14 +84,14 @@ int main(int argc, char** argv) {
   program.options.flag("leave", "Send visitors to other machines, let requests finish, then exit");
   program.options.flag("remove", "Stop haproxy and keepalived, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
-  const ingress::visitors::Folder folder{program.values().text("state")};
+  const std::string state = program.values().text("state");
   if (program.values().flag("leave")) {
-    Status s = ingress::visitors::leave(folder);
+    Status s = ingress::visitors::leave(state, ::getppid());
     return s ? 0 : program.fail(s.error());
   }
   if (program.values().flag("remove")) {
-    ingress::visitors::stop_keepalived(folder);
-    Status s = ingress::Control(program.values().text("state"), 0).stop();
+    ingress::visitors::stop_keepalived(state);
+    Status s = ingress::Control(state, 0).stop();
     return s ? 0 : program.fail(s.error());
   }
   for (const char* name : {"credentials", "node", "address"}) {

@@ -9,6 +9,8 @@ namespace {
 constexpr bus::Duration kReviewAfter = std::chrono::minutes(10);
 constexpr size_t kMaxLoggedBytes = 1000;
 
+using SearchState = agents::RefusalSearch<Suspect>::State;
+
 }  // namespace
 
 Quarantine::Quarantine(bus::Ports ports, Dataplane& dataplane, const Settings& settings,
@@ -59,33 +61,46 @@ std::string Quarantine::fingerprint_of(const Inputs& inputs) const {
 void Quarantine::start(SharedInputs inputs, bool follows_failure) {
   trials_.end_callbacks();
   searched_ = fingerprint_of(*inputs);
-  Bisection bisection(suspects_in(*inputs));
-  search_.emplace(Search{std::move(inputs), std::move(bisection), follows_failure});
+  std::vector<Suspect> suspects = suspects_in(*inputs);
+  agents::RefusalSearch steps(suspects, static_cast<int>(Exclusion::kAbsent));
+  search_.emplace(
+      Search{std::move(inputs), std::move(suspects), std::move(steps), follows_failure});
   run_trial();
 }
 
-void Quarantine::run_trial() {
-  dataplane_.try_out(trial_files(*search_->inputs, search_->bisection.next_trial()),
-                     trials_.bind([this](const Result<Trial>& trial) { on_trial(trial); }));
+// Returns what a configuration with only these objects leaves out.
+Exclusions Quarantine::Search::exclusions_for(const std::set<Suspect>& tried) const {
+  Exclusions out;
+  for (const Suspect& suspect : suspects) {
+    const auto exclusion = static_cast<Exclusion>(steps.times_blamed(suspect));
+    if (exclusion != Exclusion::kNone) out[suspect] = exclusion;
+    if (!tried.contains(suspect)) out[suspect] = Exclusion::kAbsent;
+  }
+  return out;
 }
 
-void Quarantine::on_trial(const Result<Trial>& trial) {
-  if (!trial) return finish();
-  Bisection& bisection = search_->bisection;
-  std::optional<Suspect> blamed = bisection.record(trial->accepted);
-  if (blamed && !exclusions_.contains(*blamed)) {
-    ports_.log.error("leaving out " + blamed->text() + ": " +
-                     printable(trial->alerts.substr(0, kMaxLoggedBytes)));
-  }
-  bisection.state() == Bisection::State::kSearching ? run_trial() : finish();
+void Quarantine::run_trial() {
+  if (search_->steps.state() != SearchState::kRunning) return finish();
+  dataplane_.try_out(trial_files(*search_->inputs, search_->exclusions_for(search_->steps.trial())),
+                     trials_.bind([this](const Status& result) {
+                       if (!result && result.error().code != Code::kInvalid) return finish();
+                       search_->steps.record(result);
+                       run_trial();
+                     }));
 }
 
 void Quarantine::finish() {
-  Search search = *std::exchange(search_, std::nullopt);
-  if (search.bisection.state() == Bisection::State::kDone &&
-      search.bisection.found() != exclusions_) {
-    exclusions_ = search.bisection.found();
-    if (search.follows_failure) accepted_ = search.inputs;
+  const Search search = *std::exchange(search_, std::nullopt);
+  if (search.steps.state() == SearchState::kComplete) {
+    for (const auto& [suspect, alerts] : search.steps.refused()) {
+      if (exclusions_.contains(suspect)) continue;
+      ports_.log.error("leaving out " + suspect.text() + ": " +
+                       printable(alerts.substr(0, kMaxLoggedBytes)));
+    }
+    const Exclusions found =
+        search.exclusions_for({search.suspects.begin(), search.suspects.end()});
+    if (std::exchange(exclusions_, found) != found && search.follows_failure)
+      accepted_ = search.inputs;
   }
   // The present objects may have a new fault already. These changes must not wait for that too.
   serves_accepted_next_ = search.follows_failure;

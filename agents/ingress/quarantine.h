@@ -7,11 +7,11 @@
 #include <optional>
 #include <string>
 
-#include "agents/ingress/config/bisection.h"
 #include "agents/ingress/config/dataplane.h"
 #include "agents/ingress/routing/inputs.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
+#include "services/common/host/node/refusal_search.h"
 
 namespace kubus::ingress {
 
@@ -37,15 +37,17 @@ class Quarantine {
  private:
   struct Search {
     SharedInputs inputs;
-    Bisection bisection;
+    std::vector<Suspect> suspects;
+    agents::RefusalSearch<Suspect> steps;
     bool follows_failure = false;  // otherwise it checks whether excluded objects can return
+
+    Exclusions exclusions_for(const std::set<Suspect>& tried) const;
   };
 
   Files trial_files(const Inputs& inputs, const Exclusions& exclusions) const;
   std::string fingerprint_of(const Inputs& inputs) const;
   void start(SharedInputs inputs, bool follows_failure);
   void run_trial();
-  void on_trial(const Result<Trial>& trial);
   void finish();
 
   bus::Ports ports_;

@@ -11,11 +11,6 @@
 
 namespace kubus::ingress {
 
-struct Trial {
-  bool accepted = false;
-  std::string alerts = {};  // why not; they can quote Secrets and objects of any namespace
-};
-
 class Dataplane {
  public:
   virtual ~Dataplane() = default;
@@ -26,8 +21,9 @@ class Dataplane {
   // error, only resume() knows what haproxy runs.
   virtual void apply(Plan plan, std::function<void(Status)> done) = 0;
   // Finds out whether haproxy starts with the files, in a process of its own that serves nobody.
-  // An error says nothing about the files.
-  virtual void try_out(Files files, std::function<void(Result<Trial>)> done) = 0;
+  // kInvalid: it refuses them, in words that can quote Secrets and objects of any namespace. Other
+  // errors say nothing about the files.
+  virtual void try_out(Files files, std::function<void(Status)> done) = 0;
   // Returns those of the ports that haproxy could not use.
   virtual void find_busy(const std::string& address, std::set<uint16_t> ports,
                          std::function<void(Result<std::set<uint16_t>>)> done) = 0;

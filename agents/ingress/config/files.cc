@@ -145,7 +145,7 @@ class Renderer {
   // "transparent" lets haproxy listen on an address that another machine holds at the moment.
   std::string binds(uint16_t port, const std::string& options) const {
     std::string out = fmt::format("  bind {}:{}{}\n", settings_.listen_address(), port, options);
-    if (settings_.all_addresses || settings_.shared_address.empty()) return out;
+    if (settings_.shared_address.empty()) return out;
     return out +
            fmt::format("  bind {}:{} transparent{}\n", settings_.shared_address, port, options);
   }

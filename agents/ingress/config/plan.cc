@@ -60,11 +60,12 @@ std::vector<std::string> commands_for(const Slots& before, const Slots& after) {
 }
 
 // The columns of "show servers state", version 1.
-constexpr size_t kBackend = 1, kServer = 3, kAddress = 4, kAdminState = 6, kPort = 18;
-// In kAdminState. A server that is only down, because its Pod is silent, keeps its endpoint.
+constexpr size_t kBackend = 1, kServer = 3, kAddress = 4, kState = 5, kAdminState = 6, kPort = 18;
+// In kAdminState. A server that is only down, because its machine is dead, keeps its endpoint.
 constexpr uint16_t kInMaintenance = 1;
 
-void add_server(std::string_view line, Slots* to) {
+// `down` gets BACKEND/NUMBER if the server is down.
+void add_server(std::string_view line, Slots* to, std::set<std::string>* down) {
   std::vector<std::string_view> columns;
   while (!line.empty()) columns.push_back(take_until(&line, ' '));
   if (columns.size() <= kPort) return;
@@ -75,6 +76,8 @@ void add_server(std::string_view line, Slots* to) {
   servers.resize(std::max(servers.size(), server));
   if ((number(kAdminState) & kInMaintenance) == 0)
     servers[server - 1] = {std::string(columns[kAddress]), number(kPort)};
+  if (down && number(kState) == 0)
+    down->insert(std::string(columns[kBackend]) + "/" + std::to_string(server));
 }
 
 }  // namespace
@@ -101,7 +104,29 @@ Running parse_running(std::string_view answers) {
     if (line.starts_with(kDescription)) {
       out.id = line.substr(kDescription.size());
     } else if (!line.starts_with('#')) {
-      add_server(line, &out.slots);
+      add_server(line, &out.slots, nullptr);
+    }
+  }
+  return out;
+}
+
+std::vector<std::string> health_commands(std::string_view answer,
+                                         const std::function<bool(const Endpoint&)>& is_dead) {
+  Slots slots;
+  std::set<std::string> down;
+  while (!answer.empty()) add_server(take_until(&answer, '\n'), &slots, &down);
+  std::vector<std::string> out;
+  for (const auto& [backend, servers] : slots) {
+    const bool has_others = std::ranges::any_of(
+        servers, [&](const Endpoint& e) { return !e.address.empty() && !is_dead(e); });
+    for (size_t i = 0; i < servers.size(); ++i) {
+      if (servers[i].address.empty()) continue;
+      const std::string name = backend + "/" + std::to_string(i + 1);
+      const bool avoid = has_others && is_dead(servers[i]);
+      if (avoid && !down.contains(name)) out.push_back("set server " + name + " health down");
+      // These are first, so that a backend isn't without a server in between.
+      if (!avoid && down.contains(name))
+        out.insert(out.begin(), "set server " + name + " health up");
     }
   }
   return out;

@@ -2,6 +2,7 @@
 // servers, or by a reload. Pure.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,5 +30,10 @@ Plan make_plan(const Running& running, const Model& model, const Settings& setti
 
 // Reads the answers to "show info" and "show servers state", one after the other.
 Running parse_running(std::string_view answers);
+
+// Returns the commands that keep requests from dead Pods, and let them reach all others. `answer`:
+// to "show servers state". If all Pods of a backend seem dead, all stay: the probes can be wrong.
+std::vector<std::string> health_commands(std::string_view answer,
+                                         const std::function<bool(const Endpoint&)>& is_dead);
 
 }  // namespace kubus::ingress

@@ -12,8 +12,10 @@
 #include <fstream>
 #include <sstream>
 
+#include "agents/ingress/config/health.h"
+#include "agents/ingress/haproxy/main_file.h"
 #include "agents/ingress/haproxy/socket.h"
-#include "agents/ingress/haproxy/variants.h"
+#include "agents/ingress/haproxy/waiting.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/installation.h"
 #include "services/common/host/os/programs.h"
@@ -34,7 +36,8 @@ constexpr const char* kTrialDirectory = "trial";
 constexpr const char* kQuitFile = "quit.lua";
 constexpr const char* kQuitScript = "core.register_task(function() os.exit(0) end)\n";
 constexpr int kStopMs = 5000;
-constexpr int kPollMs = 10, kMaxPolls = 1000;
+constexpr int kMaxPolls = 1000;
+constexpr std::chrono::seconds kHaproxyWait{10};
 // haproxy takes lines of up to 16 KiB.
 constexpr size_t kMaxLine = 8 << 10;
 
@@ -57,25 +60,21 @@ std::string haproxy_program() {
   return own_bundle().empty() ? "/usr/sbin/haproxy" : own_bundle() + "/helpers/haproxy";
 }
 
-Status run_haproxy(std::vector<std::string> arguments) {
-  arguments.insert(arguments.begin(), haproxy_program());
-  auto ended = run_program(arguments);
+// Runs a command that starts haproxy to its end. kInvalid: haproxy has failed.
+Status run_haproxy(const std::vector<std::string>& command) {
+  auto ended = run_program(command);
   if (!ended) return ended.error();
   if (ended->succeeded()) return {};
-  return Error(Code::kInternal, "haproxy: " + alerts_of(ended->output));
+  if (WIFSIGNALED(ended->status))
+    return Error(Code::kInvalid, "haproxy has crashed, or has computed for over 30 seconds");
+  return Error(Code::kInvalid, "haproxy: " + alerts_of(ended->output));
 }
 
-// Runs haproxy to its end. A configuration that takes too long counts as refused. The limit is one
-// of processor time, so the load of the machine doesn't matter.
-Result<Trial> judge(const std::string& mode, const std::string& directory,
-                    const std::string& file) {
-  auto ended = run_program({"/bin/sh", "-c", R"(ulimit -c 0; ulimit -t 30; exec "$@")", "sh",
-                            haproxy_program(), mode, "-C", directory, "-f", file});
-  if (!ended) return ended.error();
-  if (ended->succeeded()) return Trial{true};
-  if (WIFSIGNALED(ended->status))
-    return Trial{false, "haproxy has crashed, or has computed for over 30 seconds"};
-  return Trial{false, "haproxy: " + alerts_of(ended->output)};
+// A configuration that takes too long counts as refused. The limit is one of processor time, so the
+// load of the machine doesn't matter.
+Status judge(const std::string& mode, const std::string& directory, const std::string& file) {
+  return run_haproxy({"/bin/sh", "-c", R"(ulimit -c 0; ulimit -t 30; exec "$@")", "sh",
+                      haproxy_program(), mode, "-C", directory, "-f", file});
 }
 
 // Returns the line with the worker's process from the answer to "show info".
@@ -95,17 +94,11 @@ Result<std::string> make_default_certificate(int64_t now) {
   return made->certificate_pem + made->key_pem;
 }
 
-bool runs(int process) {
-  std::string text = read_or_empty("/proc/" + std::to_string(process) + "/stat");
-  size_t name_end = text.rfind(") ");
-  return name_end != text.npos && text[name_end + 2] != 'Z';
-}
-
 // Returns a process's arguments. It has none for a moment while it executes another program, as
 // haproxy does after its start.
 std::vector<std::string> command_of(int process) {
   std::vector<std::string> words;
-  for (int i = 0; i < kMaxPolls && words.empty() && runs(process); ++i) {
+  for (int i = 0; i < kMaxPolls && words.empty() && is_alive(process); ++i) {
     if (i > 0) ::poll(nullptr, 0, 1);
     std::ifstream file("/proc/" + std::to_string(process) + "/cmdline");
     for (std::string word; std::getline(file, word, '\0');) words.push_back(word);
@@ -126,29 +119,34 @@ bool has_daemon(const std::string& directory) {
 
 }  // namespace
 
+bool is_alive(int process) {
+  std::string text = read_or_empty("/proc/" + std::to_string(process) + "/stat");
+  size_t name_end = text.rfind(") ");
+  return name_end != text.npos && text[name_end + 2] != 'Z';
+}
+
 int Control::pid() const {
   int process = 0;
   std::ifstream(path(kPidFile)) >> process;
   if (serves(process)) return process;
   // The agent may have ended before it wrote the file. haproxy doesn't listen while it starts or
   // reloads, and a second one would share its ports.
-  process = find_listener();
-  for (int i = 0; i < kMaxPolls && process == 0 && has_daemon(directory_); ++i) {
-    ::poll(nullptr, 0, kPollMs);
+  wait_until(kHaproxyWait, [&] {
     process = find_listener();
-  }
+    return process != 0 || !has_daemon(directory_);
+  });
   return process;
 }
 
 // Returns the process that keeps the master's socket open; 0: none. While haproxy starts, that is
 // one that has ended: its child opens the socket again.
 int Control::find_listener() const {
-  for (int i = 0; i < kMaxPolls; ++i) {
-    int listener = listener_of(directory_, kMasterSocket);
-    if (listener == 0 || serves(listener)) return listener;
-    ::poll(nullptr, 0, kPollMs);
-  }
-  return 0;
+  int listener = 0;
+  auto is_settled = [&] {
+    listener = listener_of(directory_, kMasterSocket);
+    return listener == 0 || serves(listener);
+  };
+  return wait_until(kHaproxyWait, is_settled) ? listener : 0;
 }
 
 // Whether the process is the haproxy of this directory.
@@ -188,8 +186,8 @@ Result<Running> Control::inspect() const {
 // A machine that shuts down stops its Pods. It keeps the files of the time before, so that these
 // Pods get requests again after a boot without the control plane.
 bool Control::machine_leaves() const {
-  auto answer = ask(directory_, kAdminSocket, "experimental-mode on;get var proc.leaving");
-  return answer && answer->find("value=<1>") != answer->npos;
+  auto process = get_variable(directory_, kLeavingVariable);
+  return process && *process != 0;
 }
 
 // Commands come before the files, so that a slow or full disk doesn't hold up changes of endpoints.
@@ -199,12 +197,8 @@ Status Control::apply(const Plan& plan) {
   const bool sent = runs && !plan.reload && send(plan).ok();
   if (sent && machine_leaves()) return {};
   if (Status s = write_next(plan.files); !s) return s;
-  if (!sent) {
-    auto checked = judge("-c", directory_, kNextFile);
-    if (!checked) return checked.error();
-    if (!checked->accepted) return Error(Code::kInternal, checked->alerts);
-  }
-  Status done = replace_main();
+  Status done = sent ? Status() : judge("-c", directory_, kNextFile);
+  if (done) done = replace_main();
   if (done && !sent) done = runs ? reload(plan.files.id) : start();
   if (done) remove_files_except(plan.files);
   return done;
@@ -244,52 +238,57 @@ Status Control::replace_main() const {
   return sync_directory(directory_);
 }
 
-Result<Trial> Control::try_out(const Files& files) const {
+Status Control::try_out(const Files& files) const {
   Control trial(path(kTrialDirectory), now_);
   trial.is_trial_ = true;
-  Result<Trial> out = trial.run_trial(files);
+  Status out = trial.run_trial(files);
   std::error_code code;
   fs::remove_all(trial.directory_, code);
   return out;
 }
 
 // Only a start shows the faults that haproxy finds after it has read the files.
-Result<Trial> Control::run_trial(const Files& files) const {
-  Status written = write_next(files);
-  if (written) written = write(kQuitFile, kQuitScript);
-  if (written) written = write(kMainFile, for_trial(files.texts.at(kMainFile), kQuitFile));
-  if (!written) return written.error();
-  Result<Trial> checked = judge("-c", directory_, kNextFile);
-  return checked && checked->accepted ? judge("-db", directory_, kMainFile) : checked;
+Status Control::run_trial(const Files& files) const {
+  // haproxy 3 accepts the number of threads only before all other sections.
+  const std::string main = "global\n  nbthread 1\n" + on_unix_sockets(files.texts.at(kMainFile)) +
+                           "global\n  lua-load " + kQuitFile + "\n";
+  if (Status s = write_next(files); !s) return s;
+  if (Status s = write(kQuitFile, kQuitScript); !s) return s;
+  if (Status s = write(kMainFile, main); !s) return s;
+  if (Status s = judge("-c", directory_, kNextFile); !s) return s;
+  return judge("-db", directory_, kMainFile);
 }
 
 Status Control::start() const {
   Status started =
-      run_haproxy({"-W", "-D", "-C", directory_, "-S",
+      run_haproxy({haproxy_program(), "-W", "-D", "-C", directory_, "-S",
                    std::string("unix@") + kMasterSocket + ",mode,600", "-f", kMainFile});
   if (!started) return started;
-  int process = find_listener();
-  for (int i = 0; i < kMaxPolls && process == 0; ++i) {
-    ::poll(nullptr, 0, kPollMs);
-    process = find_listener();
-  }
-  if (process == 0) return Error(Code::kTimeout, "haproxy doesn't answer after its start");
+  int process = 0;
+  if (!wait_until(kHaproxyWait, [&] { return (process = find_listener()) != 0; }))
+    return Error(Code::kTimeout, "haproxy doesn't answer after its start");
   return write(kPidFile, std::to_string(process));
 }
 
 Status Control::reload(const std::string& id) const {
   int process = pid();
   if (process == 0) return Error(Code::kUnavailable, "haproxy has ended");
+  std::map<std::string, int> variables;  // the new worker starts without them
+  for (const char* name : {kLeavingVariable, kCheckedVariable}) {
+    if (auto value = get_variable(directory_, name); value && *value != 0) variables[name] = *value;
+  }
   // The id stays the same if the reload replaces commands.
   auto before = ask(directory_, kAdminSocket, "show info");
   const std::string old_worker = before ? worker_in(*before) : "";
   ::kill(process, SIGUSR2);
-  for (int i = 0; i < kMaxPolls; ++i) {
+  auto has_reloaded = [&] {
     auto info = ask(directory_, kAdminSocket, "show info");
-    if (info && parse_running(*info).id == id && worker_in(*info) != old_worker) return {};
-    ::poll(nullptr, 0, kPollMs);
-  }
-  return Error(Code::kTimeout, "haproxy didn't take the new configuration");
+    return info && parse_running(*info).id == id && worker_in(*info) != old_worker;
+  };
+  if (!wait_until(kHaproxyWait, has_reloaded))
+    return Error(Code::kTimeout, "haproxy didn't take the new configuration");
+  for (const auto& [name, value] : variables) (void)set_variable(directory_, name, value);
+  return {};
 }
 
 Status Control::send(const Plan& plan) const {
@@ -297,8 +296,7 @@ Status Control::send(const Plan& plan) const {
   for (size_t i = 0; i < plan.commands.size(); ++i) {
     line += ";" + plan.commands[i];
     if (line.size() < kMaxLine && i + 1 < plan.commands.size()) continue;
-    auto answer = ask_current(plan.files.id, line);
-    if (!answer) return answer.error();
+    if (Status s = send_to_current(plan.files.id, line); !s) return s;
     line.clear();
   }
   auto running = inspect();
@@ -308,12 +306,12 @@ Status Control::send(const Plan& plan) const {
 }
 
 // The process before a reload may still answer for a moment. Changing its servers has no effect.
-Result<std::string> Control::ask_current(const std::string& id, const std::string& commands) const {
-  for (int i = 0; i < kMaxPolls; ++i) {
+Status Control::send_to_current(const std::string& id, const std::string& commands) const {
+  auto reaches_current = [&] {
     auto answer = ask(directory_, kAdminSocket, "show info" + commands);
-    if (answer && parse_running(*answer).id == id) return answer;
-    ::poll(nullptr, 0, kPollMs);
-  }
+    return answer && parse_running(*answer).id == id;
+  };
+  if (wait_until(kHaproxyWait, reaches_current)) return {};
   return Error(Code::kTimeout, "haproxy didn't take the new configuration");
 }
 

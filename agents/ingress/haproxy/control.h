@@ -11,6 +11,9 @@
 
 namespace kubus::ingress {
 
+// Whether the process exists, and isn't a zombie.
+bool is_alive(int process);
+
 class Control {
  public:
   // `now`: from when the default certificate is valid, in unix seconds.
@@ -19,7 +22,7 @@ class Control {
   // See Dataplane.
   Result<Running> resume();
   Status apply(const Plan& plan);
-  Result<Trial> try_out(const Files& files) const;
+  Status try_out(const Files& files) const;
   Status stop();
 
   // The process; 0: it doesn't run.
@@ -34,12 +37,12 @@ class Control {
   Status write(const std::string& name, const std::string& text) const;
   Status write_next(const Files& files) const;
   Status replace_main() const;
-  Result<Trial> run_trial(const Files& files) const;
+  Status run_trial(const Files& files) const;
   Status start() const;
   bool start_again() const;
   Status reload(const std::string& id) const;
   Status send(const Plan& plan) const;
-  Result<std::string> ask_current(const std::string& id, const std::string& commands) const;
+  Status send_to_current(const std::string& id, const std::string& commands) const;
   void remove_files_except(const Files& files) const;
   std::string path(const std::string& name) const { return directory_ + "/" + name; }
 

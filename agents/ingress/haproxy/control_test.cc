@@ -112,7 +112,7 @@ TEST_F(ControlTest, StartsAgainWithTheEndpointsFromBeforeAShutdown) {
   route("a.b", PathMatch::kPrefix, "/", "s/w/80");
   model.backends["s/w/80"] = {{"127.0.0.1", server.port}};
   apply();
-  ASSERT_TRUE(ask(directory, kAdminSocket, kSetLeaving));
+  ASSERT_TRUE(set_variable(directory, kLeavingVariable, ::getpid()));
   model.backends["s/w/80"].clear();
   apply();
   ASSERT_TRUE(control.stop());
@@ -126,11 +126,11 @@ TEST_F(ControlTest, ATrialFindsWhatOnlyAStartShows) {
   settings.shared_address = "127.0.0.2";
   apply();
   Files files = make_plan({}, model, settings).files;
-  EXPECT_TRUE(control.try_out(files)->accepted) << "beside the haproxy that has the ports";
+  EXPECT_TRUE(control.try_out(files)) << "beside the haproxy that has the ports";
   files.texts[kMainFile] += "global\n  stats socket unix@missing/socket\n";
-  EXPECT_NE(control.try_out(files)->alerts.find("cannot bind"), std::string::npos);
+  EXPECT_NE(control.try_out(files).error().message.find("cannot bind"), std::string::npos);
   files.texts[kMainFile] += "nonsense\n";
-  EXPECT_NE(control.try_out(files)->alerts.find("nonsense"), std::string::npos);
+  EXPECT_NE(control.try_out(files).error().message.find("nonsense"), std::string::npos);
 }
 
 TEST_F(ControlTest, AReloadReplacesCommandsThatHaproxyRefuses) {

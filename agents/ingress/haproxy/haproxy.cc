@@ -41,8 +41,8 @@ void Haproxy::apply(Plan plan, std::function<void(Status)> done) {
 }
 
 // In a lane of its own, so that changes don't wait for it.
-void Haproxy::try_out(Files files, std::function<void(Result<Trial>)> done) {
-  auto trial = std::make_shared<Result<Trial>>(Trial());
+void Haproxy::try_out(Files files, std::function<void(Status)> done) {
+  auto trial = std::make_shared<Status>();
   ports_.workers.run(
       "haproxy-trial",
       [control = control_, trial, files = std::move(files)] { *trial = control->try_out(files); },

@@ -21,7 +21,7 @@ class Haproxy : public Dataplane {
 
   void resume(std::function<void(Result<Running>)> done) override;
   void apply(Plan plan, std::function<void(Status)> done) override;
-  void try_out(Files files, std::function<void(Result<Trial>)> done) override;
+  void try_out(Files files, std::function<void(Status)> done) override;
   void find_busy(const std::string& address, std::set<uint16_t> ports,
                  std::function<void(Result<std::set<uint16_t>>)> done) override;
   void stop(std::function<void(Status)> done) override;

@@ -15,22 +15,28 @@
 namespace kubus::ingress {
 
 ReportReader::~ReportReader() {
+  if (socket_ >= 0 && !listener_) ::close(socket_);
   for (const Connection& connection : connections_) ::close(connection.descriptor);
 }
 
 Status ReportReader::listen(const std::string& directory) {
-  if (listener_) return {};
+  if (socket_ >= 0) return {};
   std::string root = directory + "/" + kEmptyDirectory;
   if (Status s = make_directories(directory, 0700); !s) return s;
   if (Status s = make_directories(root); !s) return s;
   auto socket = listen_at(root, kReportSocket);
   if (!socket) return socket.error();
-  listener_ = watch_(*socket, [this, listening = *socket] {
+  socket_ = *socket;
+  return {};
+}
+
+void ReportReader::start() {
+  if (socket_ < 0 || listener_) return;
+  listener_ = watch_(socket_, [this] {
     for (int fd = 0;
-         (fd = ::accept4(listening, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0;)
+         (fd = ::accept4(socket_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0;)
       read(connections_.insert(connections_.end(), Connection{fd}));
   });
-  return {};
 }
 
 // While reports come, a timer reads them in bulk. Waking up for each would cost more than the

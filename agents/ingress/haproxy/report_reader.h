@@ -1,5 +1,6 @@
 // The socket to which haproxy sends its reports of requests. haproxy never waits for it: it holds
-// some megabytes, drops the rest, and connects again each second. Loop thread only.
+// some megabytes, and drops the rest. While nobody listens, haproxy 2.6 tries to connect without a
+// pause, which takes a whole processor. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -23,6 +24,8 @@ class ReportReader {
 
   // `directory`: haproxy's. Does nothing if it listens already.
   Status listen(const std::string& directory);
+  // Begins to pass lines on. Until then they wait in the socket and in haproxy.
+  void start();
 
  private:
   struct Connection {
@@ -36,6 +39,7 @@ class ReportReader {
   bus::Clock& clock_;
   bus::WatchSocket watch_;
   OnLines on_lines_;
+  int socket_ = -1;  // belongs to `listener_` once there is one
   std::unique_ptr<bus::SocketWatch> listener_;
   std::list<Connection> connections_;  // two for a moment after a reload
 };

@@ -11,6 +11,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "agents/ingress/config/files.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::ingress {
@@ -69,6 +71,20 @@ Result<std::string> ask(const std::string& directory, const std::string& socket,
     out.append(room.data(), static_cast<size_t>(n));
   if (n < 0) return failed();
   return out;
+}
+
+Result<int> get_variable(const std::string& directory, const std::string& name) {
+  auto answer = ask(directory, kAdminSocket, "experimental-mode on;get var " + name);
+  if (!answer) return answer.error();
+  // "proc.leaving: type=sint value=<7>"
+  const size_t value = answer->find('<');
+  return value == answer->npos ? 0 : leading_integer<int>(answer->substr(value + 1));
+}
+
+Status set_variable(const std::string& directory, const std::string& name, int value) {
+  auto answer = ask(directory, kAdminSocket,
+                    "experimental-mode on;set var " + name + " int(" + std::to_string(value) + ")");
+  return answer ? Status() : answer.error();
 }
 
 Result<int> listen_at(const std::string& directory, const std::string& socket) {

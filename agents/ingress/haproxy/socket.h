@@ -12,6 +12,10 @@ namespace kubus::ingress {
 Result<std::string> ask(const std::string& directory, const std::string& socket,
                         const std::string& commands);
 
+// Read and write one of haproxy's variables. One that isn't set is 0.
+Result<int> get_variable(const std::string& directory, const std::string& name);
+Status set_variable(const std::string& directory, const std::string& name, int value);
+
 // Returns a descriptor that listens without blocking, for any user who can reach the directory.
 Result<int> listen_at(const std::string& directory, const std::string& socket);
 

@@ -68,7 +68,7 @@ class RuleReader {
     const auto* rules = route_.as<HTTPRoute>()->spec()->rules();
     size_t dropped = 0, all = rules ? rules->size() : 0;
     const Suspect self{Suspect::Kind::kHttpRoute, namespaced_name(route_)};
-    const std::string unenforced = unenforced_in_route(route_);
+    const std::string unenforced = unenforced_in_annotations(route_);
     exclusion_ = sources_.exclusion_of(self);
     is_protected_ = !unenforced.empty();
     if (is_protected_) return refuse_all(requests::kUnsupportedProtection, unenforced);

@@ -123,11 +123,12 @@ class Router {
   void add_rules() {
     if (!spec_->rules()) return;
     for (const auto* rule : *spec_->rules()) {
-      if (!rule->http() || !rule->http()->paths()) continue;
+      const auto* paths = rule->http() ? rule->http()->paths() : nullptr;
+      if (!paths && !spec_->default_backend()) continue;
       const std::string host = to_lower(text_of(rule->host()));
       out_.certificates.add_user(0, host, ingress_,
                                  ingress_.meta().creation_timestamp().value_or(0));
-      for (const auto* p : *rule->http()->paths()) add_path(host, *p);
+      for (const auto* p : Elements(paths)) add_path(host, *p);
     }
   }
 

@@ -23,14 +23,6 @@ bool is_protecting_annotation(std::string_view key, std::string_view value) {
   return a.closed || a.has_guards();
 }
 
-std::string unenforced_in_annotations(const Object& object) {
-  for (const auto* a : Elements(object.meta().annotations())) {
-    if (is_protecting_annotation(text_of(a->key()), text_of(a->value())))
-      return unenforced("the annotation " + string_of(a->key()));
-  }
-  return "";
-}
-
 bool demands_client_certificates(const boost::json::value& validation) {
   return !validation.is_null() && text_in(validation, "mode") != "AllowInsecureFallback";
 }
@@ -44,7 +36,8 @@ bool is_protecting_option(std::string_view key, const boost::json::value& value)
   return value == "MUTUAL" || (has_word && value != "false" && value != "off" && value != "none");
 }
 
-// Only the Gateway API's own definition has these fields, so the typed object doesn't show them.
+// Reads JSON, because the typed fields of an object that 0.3.0 stored under the Gateway API's own
+// definition don't show these.
 std::string unenforced_in_tls(const boost::json::value& spec, const boost::json::value& listener) {
   const boost::json::object& frontend = object_in(object_in(spec, "tls"), "frontend");
   const boost::json::value* settings = &value_in(frontend, "default");
@@ -65,8 +58,12 @@ std::string unenforced_in_tls(const boost::json::value& spec, const boost::json:
 
 }  // namespace
 
-std::string unenforced_in_route(const Object& route) {
-  return unenforced_in_annotations(route);
+std::string unenforced_in_annotations(const Object& object) {
+  for (const auto* a : Elements(object.meta().annotations())) {
+    if (is_protecting_annotation(text_of(a->key()), text_of(a->value())))
+      return unenforced("the annotation " + string_of(a->key()));
+  }
+  return "";
 }
 
 std::vector<std::string> unenforced_in_listeners(const Object& gateway) {

@@ -8,10 +8,10 @@
 
 namespace kubus::ingress {
 
-// Returns why the requests of the HTTPRoute must be refused; "": they need not.
-std::string unenforced_in_route(const Object& route);
+// Returns why the requests of the HTTPRoute or Gateway must be refused; "": they need not.
+std::string unenforced_in_annotations(const Object& object);
 
-// The same for each listener of the Gateway.
+// The same for each listener of the Gateway, also because of its TLS settings.
 std::vector<std::string> unenforced_in_listeners(const Object& gateway);
 
 }  // namespace kubus::ingress

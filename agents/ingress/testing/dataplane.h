@@ -29,9 +29,9 @@ class FakeHaproxy : public Dataplane {
       done({});
     });
   }
-  void try_out(Files files, std::function<void(Result<Trial>)> done) override {
+  void try_out(Files files, std::function<void(Status)> done) override {
     ++trials;
-    Trial trial{!refuses(files), "a secret line"};
+    const Status trial = refuses(files) ? Error(Code::kInvalid, "a secret line") : Status();
     trial_timer_ = clock_.after(trial_time, [trial, done = std::move(done)] { done(trial); });
   }
   void find_busy(const std::string&, std::set<uint16_t> ports,

@@ -4,23 +4,26 @@
 #include <fmt/format.h>
 #include <nftables/libnftables.h>
 #include <poll.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <functional>
+#include <memory>
 #include <sstream>
 
-#include "agents/ingress/config/files.h"
 #include "agents/ingress/config/health.h"
+#include "agents/ingress/haproxy/control.h"
+#include "agents/ingress/haproxy/main_file.h"
 #include "agents/ingress/haproxy/socket.h"
+#include "agents/ingress/haproxy/waiting.h"
 #include "agents/ingress/visitors/keepalived.h"
+#include "services/common/host/interface/interfaces.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::ingress::visitors {
 namespace {
 
-constexpr int kConnectionPollMs = 50;
-constexpr int kBalancerMs = 10'000, kRequestsMs = 10'000, kLastRequestsMs = 2000;
+constexpr int kBalancerMs = 10'000;  // for a load balancer to notice the failing health URL
+constexpr std::chrono::seconds kRequestsTime{10}, kLastRequestsTime{2};
+constexpr std::chrono::milliseconds kConnectionsPause{50};
 
 // The element's timeout ends the pause even if this process dies.
 constexpr const char* kPauseTable = R"(table ip {0} {{
@@ -35,11 +38,13 @@ constexpr const char* kPauseTable = R"(table ip {0} {{
 using Connections = std::set<std::string>;
 
 // Returns the connections to haproxy on which data may still have to be sent.
-Connections connections_to(const std::set<Endpoint>& listeners) {
+Connections connections_to(const Listening& haproxy) {
   static const std::set<std::string> kOpenStates{"01", "03", "04", "08", "09"};
   std::set<std::string> locals;
-  for (const Endpoint& e : listeners)
-    locals.insert(fmt::format("{:08X}:{:04X}", ::inet_addr(e.address.c_str()), e.port));
+  for (uint16_t port : haproxy.ports) {
+    for (const std::string& address : {haproxy.address, haproxy.shared_address})
+      locals.insert(fmt::format("{:08X}:{:04X}", ::inet_addr(address.c_str()), port));
+  }
   Connections out;
   for (const std::string& line : read_lines("/proc/net/tcp")) {
     std::string number, local, remote, state;
@@ -51,9 +56,21 @@ Connections connections_to(const std::set<Endpoint>& listeners) {
   return out;
 }
 
-void wait_for(int milliseconds, const std::function<bool()>& done) {
-  for (int waited = 0; waited < milliseconds && !done(); waited += kConnectionPollMs)
-    ::poll(nullptr, 0, kConnectionPollMs);
+// Waits for the present connections, and returns those that haven't ended in time.
+Connections drain(const Listening& haproxy) {
+  Connections earlier = connections_to(haproxy);
+  auto have_ended = [&] {
+    const Connections now = connections_to(haproxy);
+    std::erase_if(earlier, [&](const std::string& one) { return !now.contains(one); });
+    return earlier.empty();
+  };
+  wait_until(kRequestsTime, have_ended, kConnectionsPause);
+  return earlier;
+}
+
+bool holds(const std::string& address) {
+  return std::ranges::any_of(agents::interface_addresses(),
+                             [&](const auto& own) { return ip::text_of(own.address) == address; });
 }
 
 Status run_nftables(const std::string& commands) {
@@ -63,44 +80,39 @@ Status run_nftables(const std::string& commands) {
   return Error(Code::kInternal, fmt::format("nftables: {}", nft_ctx_get_error_buffer(nft.get())));
 }
 
-// A move of the address ends its connections, so there must be none. This machine ignores new ones
-// for a moment; their clients try again after a second, and reach the next holder. `lasting`: those
-// that aren't worth waiting for.
-Status hand_over(const Folder& folder, const ip::Address& shared, const Connections& lasting) {
-  const std::string address = ip::text_of(shared), table = "kubus-leaving-" + address;
-  std::set<Endpoint> listeners;
-  for (const Endpoint& e : folder.listeners()) listeners.insert({address, e.port});
-  Status paused = run_nftables(fmt::format(kPauseTable, table, address));
-  wait_for(kLastRequestsMs,
-           [&] { return std::ranges::includes(lasting, connections_to(listeners)); });
-  stop_keepalived(folder);
+}  // namespace
+
+Status leave(const std::string& directory, int process) {
+  if (!set_variable(directory, kLeavingVariable, process)) {
+    stop_keepalived(directory);
+    return {};
+  }
+  if (auto checked = get_variable(directory, kCheckedVariable); checked && *checked != 0)
+    ::poll(nullptr, 0, kBalancerMs);
+  Listening haproxy = read_listening(directory);
+  const Connections lasting = drain(haproxy);
+  if (!holds(haproxy.shared_address)) {
+    stop_keepalived(directory);
+    return {};
+  }
+  // A move of the address ends its connections, so there must be none. This machine ignores new
+  // ones for a moment; their clients try again after a second, and reach the next holder.
+  haproxy.address = haproxy.shared_address;
+  const std::string table = "kubus-leaving-" + haproxy.address;
+  Status paused = run_nftables(fmt::format(kPauseTable, table, haproxy.address));
+  auto is_quiet = [&] { return std::ranges::includes(lasting, connections_to(haproxy)); };
+  wait_until(kLastRequestsTime, is_quiet, kConnectionsPause);
+  stop_keepalived(directory);
   return paused ? run_nftables("delete table ip " + table) : paused;
 }
 
-}  // namespace
-
-Status leave(const Folder& folder) {
-  // Without the file, as on a full disk, the agent may undo this. It is still worth doing.
-  Status noted = make_directories(folder.path());
-  if (noted) noted = write_in_place(folder.leaving(), std::to_string(::getppid()));
-  if (!ask(folder.haproxy, kAdminSocket, kSetLeaving)) {
-    stop_keepalived(folder);
-    return {};
-  }
-  if (exists(folder.checked())) ::poll(nullptr, 0, kBalancerMs);
-  const std::set<Endpoint> listeners = folder.listeners();
-  Connections earlier = connections_to(listeners);
-  wait_for(kRequestsMs, [&] {
-    const Connections now = connections_to(listeners);
-    std::erase_if(earlier, [&](const std::string& one) { return !now.contains(one); });
-    return earlier.empty();
-  });
-  auto shared = ip::parse_address(read_or_empty(folder.address()));
-  if (shared && !holding_interface(*shared).empty()) {
-    if (Status s = hand_over(folder, *shared, earlier); !s) return s;
-  }
-  stop_keepalived(folder);
-  return noted;
+Result<bool> check_leaving(const std::string& directory) {
+  auto process = get_variable(directory, kLeavingVariable);
+  if (!process) return process.error();
+  // A command that has lost its parent names the first process, which never ends.
+  if (*process > 1 && is_alive(*process)) return true;
+  if (*process != 0) (void)set_variable(directory, kLeavingVariable, 0);
+  return false;
 }
 
 }  // namespace kubus::ingress::visitors

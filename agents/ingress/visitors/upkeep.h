@@ -1,34 +1,36 @@
-// What keeps visitors served without the store. About once a second, it asks haproxy for its
-// servers, takes those of silent Pods out, and lets keepalived run only if haproxy has answered.
-// Loop thread only.
+// What keeps visitors served without the store. Each second, it takes the Pods of dead machines out
+// of haproxy's backends, and lets keepalived run only if haproxy answers. Loop thread only.
 #pragma once
 
 #include <memory>
 #include <string>
 
-#include "agents/ingress/visitors/folder.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
+#include "services/common/host/interface/machine_watch.h"
 
 namespace kubus::ingress::visitors {
 
 class Upkeep {
  public:
-  Upkeep(bus::Ports ports, const Folder& folder);
+  // `directory`: haproxy's.
+  Upkeep(bus::Ports ports, std::string directory);
   Upkeep(const Upkeep&) = delete;
 
-  // The visitors' address; "": none. It stays on the disk.
-  const std::string& address() const { return address_; }
-  void set_address(std::string address) { address_ = std::move(address); }
+  // Call it once the store has sent the endpoints. From then on, a machine that has never answered
+  // counts as one behind a firewall, and not as a dead one.
+  void trust_endpoints() { trusts_endpoints_ = true; }
 
  private:
-  class Rounds;
+  void on_silence(const agents::Silence& silence);
   void begin_round();
 
   bus::Ports ports_;
-  std::string address_;
-  std::shared_ptr<Rounds> rounds_;  // a job may outlive this object
-  std::string trouble_;             // logged once
+  std::string directory_;
+  agents::Silence silence_;
+  bool trusts_endpoints_ = false;
+  agents::MachineWatch machines_;
+  std::string trouble_;  // logged once
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

@@ -69,6 +69,8 @@ power_on "$last"
 on "$last" kubus up --wait 0 >/dev/null
 eventually 60 200 health $front
 eventually 20 200 health $api
+# Without this socket, haproxy 2.6 takes a whole processor.
+expect requests.sock on "$last" ss -xlH
 
 step "the API's address returns to the leader"
 for host in "${dead[@]}"; do
