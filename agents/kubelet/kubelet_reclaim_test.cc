@@ -240,6 +240,12 @@ TEST_F(ReclaimTest, AClaimThatFillsTheDiskIsNamedAndEvictsNoPod) {
   world_.run_for(seconds(600));
   EXPECT_TRUE(phase_is("web", "Running"));
 
+  kubelet_.reset();
+  runtime_.wipe();
+  start();
+  world_.run_for(seconds(30));
+  EXPECT_EQ(runtime_.running(), 1U) << "it runs again after a boot";
+
   runtime_.use_memory("web", 100 * kMi);
   fake_->set(Signal::kMemory, 50);
   EXPECT_TRUE(becomes("web", "Failed")) << "this eviction helps";

@@ -43,25 +43,13 @@ AddressKeeper::AddressKeeper(bus::Ports ports, const std::string& state_dir,
     ports.log.error(s.error().message);
 }
 
-const agents::AddressedPod* AddressKeeper::find(const std::string& uid) const {
-  auto found = pods_.find(uid);
-  return found == pods_.end() ? nullptr : &found->second;
-}
-
 void AddressKeeper::set(const std::string& uid, const agents::AddressedPod& pod) {
-  if (const agents::AddressedPod* kept = find(uid); kept && *kept == pod) return;
+  if (auto kept = pods_.find(uid); kept != pods_.end() && kept->second == pod) return;
+  for (auto& [other, record] : pods_) {
+    for (const ip::Address& address : pod.addresses) std::erase(record.addresses, address);
+  }
   pods_[uid] = pod;
   write_aside();
-}
-
-void AddressKeeper::take_from_others(const std::string& uid,
-                                     const std::vector<ip::Address>& addresses) {
-  size_t taken = 0;
-  for (auto& [other, pod] : pods_) {
-    if (other == uid) continue;
-    for (const ip::Address& address : addresses) taken += std::erase(pod.addresses, address);
-  }
-  if (taken > 0) write_aside();
 }
 
 void AddressKeeper::erase(const std::string& uid) {

@@ -21,12 +21,8 @@ class AddressKeeper {
                 const std::vector<Object>& last_known);
 
   const agents::AddressedPods& all() const { return pods_; }
-  // Null: no container of the Pod has started.
-  const agents::AddressedPod* find(const std::string& uid) const;
-
+  // Also removes the Pod's addresses from all other Pods.
   void set(const std::string& uid, const agents::AddressedPod& pod);
-  // Removes these addresses from all Pods but this one.
-  void take_from_others(const std::string& uid, const std::vector<ip::Address>& addresses);
   void erase(const std::string& uid);
 
  private:

@@ -6,14 +6,14 @@
 #include "services/common/host/node/kept_file.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/policy.h"
 
 namespace kubus::kubelet {
 namespace {
 
-// The proxy's report is read often only while a Pod has just begun to wait for it.
 constexpr bus::Duration kReadRulesSoon = std::chrono::milliseconds(10);
 constexpr bus::Duration kReadRulesEvery = std::chrono::seconds(1);
-constexpr bus::Duration kRulesAreLate = std::chrono::seconds(2);
+constexpr std::chrono::seconds kPoliciesFresh{10}, kPoliciesRetry{1};
 
 bool has_containers_in(const SandboxStatus& sandbox, const ObservedPod& observed) {
   return std::ranges::count(observed.containers, sandbox.id, &ContainerStatus::sandbox_id) > 0;
@@ -21,6 +21,11 @@ bool has_containers_in(const SandboxStatus& sandbox, const ObservedPod& observed
 
 bool shares_address(const agents::AddressedPod& other, const StartingPod& pod) {
   return std::ranges::find_first_of(other.addresses, pod.addresses) != other.addresses.end();
+}
+
+bool is_selected_in(const agents::AddressedPods& pods, const std::string& uid) {
+  auto found = pods.find(uid);
+  return found != pods.end() && found->second.selected;
 }
 
 }  // namespace
@@ -40,114 +45,93 @@ bool rules_cover(const StartingPod& pod, const EnforcedRules& rules) {
 PolicyGate::PolicyGate(bus::Ports ports, kit::Client& client, PolicyGateOptions options,
                        const std::vector<Object>& last_known)
     : ports_(ports),
+      client_(client),
       options_(std::move(options)),
-      addresses_(ports, options_.state_dir, last_known),
-      selections_(ports, client, [this] { retry_all(); }) {
+      addresses_(ports, options_.state_dir, last_known) {
   auto kept = agents::read_kept_file(options_.proxy_state_dir + agents::kKeptPoliciesFile,
                                      agents::kMaxKeptPoliciesBytes);
   rules_.kept = kept && !kept->empty();
-  poll_after(kReadRulesEvery);
+  timer_ = ports_.clock.after(kReadRulesEvery, [this] { on_poll(); });
 }
 
-void PolicyGate::prepare(const Object& pod, bus::Instant since) {
-  if (pods::has_own_network(pod)) selections_.of(pod, since);
+void PolicyGate::prepare(const Object& pod) {
+  if (!pods::has_own_network(pod) || !store_found_ || !ports_.bus.connected()) return;
+  Start& start = starts_[std::string(pod.uid())];
+  if (ports_.clock.now() < start.ask_at || std::exchange(start.pending, true)) return;
+  client_.list_all(
+      schema::builtin_kind("networking.k8s.io", "networkpolicies"), std::string(pod.ns()), "", "",
+      lifetime_.bind([this, pod](const Result<kit::Page>& page) { on_policies(pod, page); }));
 }
 
-std::optional<bus::Duration> PolicyGate::hold(const Object& pod, const ObservedPod& observed,
-                                              bus::Instant since) {
-  std::string uid(pod.uid());
+void PolicyGate::on_policies(const Object& pod, const Result<kit::Page>& page) {
+  auto found = starts_.find(std::string(pod.uid()));
+  if (found == starts_.end()) return;
+  Start& start = found->second;
+  start.pending = false;
+  start.failed = !page && page.error().code != Code::kForbidden;
+  start.ask_at = ports_.clock.now() + (start.failed ? kPoliciesRetry : kPoliciesFresh);
+  start.answered |= !start.failed;
+  if (page) {
+    // A policy that can't be read selects all Pods, as in the proxy.
+    start.selected = std::ranges::any_of(page->items, [&](const Object& object) {
+      auto read = policy::read_policy(object);
+      return !read || policy::matches(read->pods, pod);
+    });
+  }
+  if (start.held_since) options_.retry(found->first);
+}
+
+std::optional<bus::Duration> PolicyGate::hold(const Object& pod, const ObservedPod& observed) {
   const SandboxStatus& sandbox = *observed.sandbox();
-  if (!pods::has_own_network(pod) || has_containers_in(sandbox, observed) ||
-      passes(pod, sandbox, since)) {
-    held_since_.erase(uid);
-    return std::nullopt;
-  }
-  auto [held, fresh] = held_since_.try_emplace(uid, ports_.clock.now());
-  if (fresh) poll_after(kReadRulesSoon);
-  return ports_.clock.now() - held->second;
+  if (!pods::has_own_network(pod) || has_containers_in(sandbox, observed)) return std::nullopt;
+  prepare(pod);
+  const std::string uid(pod.uid());
+  Start& start = starts_[uid];
+  if (passes(uid, start, sandbox)) return std::nullopt;
+  if (!start.held_since) start.held_since = ports_.clock.now();
+  const bus::Duration held = ports_.clock.now() - *start.held_since;
+  // No event announces the proxy's report. It is read often only at first, when it is likely.
+  start.timer = ports_.clock.after(std::clamp(held / 4, kReadRulesSoon, kReadRulesEvery),
+                                   [this, uid] { options_.retry(uid); });
+  return held;
 }
 
-bool PolicyGate::passes(const Object& pod, const SandboxStatus& sandbox, bus::Instant since) {
-  StartingPod starting{.uid = std::string(pod.uid()), .addresses = sorted_addresses(sandbox.ips)};
-  const agents::AddressedPod* before = addresses_.find(starting.uid);
-  switch (selections_.of(pod, since)) {
-    case PolicySelection::kAwaited:
-      return false;
-    case PolicySelection::kSelected:
-      starting.selected = true;
-      break;
-    case PolicySelection::kNotSelected:
-      starting.selected = false;
-      break;
-    case PolicySelection::kNoAnswer:
-      // The proxy may have missed the policy of a Pod that has never started, or lost its copy.
-      if (!before || before->selected) starting.selected = true;
-      break;
-    case PolicySelection::kForbidden:
-      break;
-  }
+bool PolicyGate::passes(const std::string& uid, const Start& start, const SandboxStatus& sandbox) {
+  if (start.pending && !start.failed) return false;
+  StartingPod starting{uid, sorted_addresses(sandbox.ips), start.selected};
+  // The proxy may have missed the policy of a new Pod, or lost its copy of the rules.
+  if (!start.answered && (!recorded().contains(uid) || is_selected_in(recorded(), uid)))
+    starting.selected = true;
+  addresses_.set(uid, {starting.addresses, starting.selected.value_or(false)});
   read_rules();
-  if (!rules_cover(starting, rules_)) return false;
-  addresses_.set(starting.uid, {starting.addresses, starting.selected.value_or(false)});
-  return true;
+  return rules_cover(starting, rules_);
 }
 
 void PolicyGate::observe(const std::string& uid, const ObservedPod& observed) {
-  started_.erase(uid);
   const SandboxStatus* sandbox = observed.sandbox();
-  if (!sandbox || !sandbox->ready || sandbox->ips.empty()) return;
-  std::vector<ip::Address> addresses = sorted_addresses(sandbox->ips);
-  addresses_.take_from_others(uid, addresses);
-  const agents::AddressedPod* before = addresses_.find(uid);
-  bool started = has_containers_in(*sandbox, observed);
-  if (started) started_.insert(uid);
-  if (started || before) addresses_.set(uid, {std::move(addresses), before && before->selected});
+  if (!sandbox || !sandbox->ready || sandbox->ips.empty() || !has_containers_in(*sandbox, observed))
+    return;
+  starts_.erase(uid);
+  const bool selected = is_selected_in(rules_.pods ? *rules_.pods : recorded(), uid);
+  addresses_.set(uid, {sorted_addresses(sandbox->ips), selected});
 }
 
 void PolicyGate::release(const std::string& uid) {
   addresses_.erase(uid);
-  started_.erase(uid);
-  held_since_.erase(uid);
+  starts_.erase(uid);
 }
 
 void PolicyGate::read_rules() {
-  std::string text = read_or_empty(options_.enforced_file);
-  if (text == rules_text_) return;
-  rules_.pods = agents::decode_addressed_pods(text);
-  rules_text_ = std::move(text);
-  rules_changed_ = true;
-}
-
-void PolicyGate::poll_after(bus::Duration delay) {
-  timer_ = ports_.clock.after(delay, [this] { on_poll(); });
+  rules_.pods = agents::decode_addressed_pods(read_or_empty(options_.enforced_file));
 }
 
 void PolicyGate::on_poll() {
-  bus::Instant now = ports_.clock.now();
+  timer_ = ports_.clock.after(kReadRulesEvery, [this] { on_poll(); });
   read_rules();
-  if (rules_changed_ || now - retried_ >= kReadRulesEvery) {
-    record_selections();
-    retry_all();
-  }
-  bool soon = std::ranges::any_of(
-      held_since_, [&](const auto& held) { return now - held.second < kRulesAreLate; });
-  poll_after(soon ? kReadRulesSoon : kReadRulesEvery);
-}
-
-// Policies and labels change while a Pod runs.
-void PolicyGate::record_selections() {
   if (!rules_.pods) return;
-  for (const std::string& uid : started_) {
-    auto enforced = rules_.pods->find(uid);
-    bool selected = enforced != rules_.pods->end() && enforced->second.selected;
-    addresses_.set(uid, {addresses_.all().at(uid).addresses, selected});
+  for (const auto& [uid, pod] : recorded()) {
+    if (pod.selected != is_selected_in(*rules_.pods, uid)) options_.retry(uid);
   }
-}
-
-void PolicyGate::retry_all() {
-  rules_changed_ = false;
-  retried_ = ports_.clock.now();
-  for (const auto& [uid, since] : held_since_) options_.retry(uid);
 }
 
 }  // namespace kubus::kubelet

@@ -6,12 +6,12 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "agents/kubelet/network/address_keeper.h"
-#include "agents/kubelet/network/selections.h"
 #include "agents/kubelet/pods/model.h"
+#include "bus/kit/client.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::kubelet {
 
@@ -33,7 +33,7 @@ bool rules_cover(const StartingPod& pod, const EnforcedRules& rules);
 struct PolicyGateOptions {
   std::string state_dir, proxy_state_dir;
   std::string enforced_file;  // see agents::enforced_pods_file()
-  // Called for a Pod that was held, when it may pass and at least once a second.
+  // Called for a Pod that needs another call of hold() or observe().
   std::function<void(const std::string& uid)> retry;
 };
 
@@ -42,36 +42,45 @@ class PolicyGate {
   PolicyGate(bus::Ports ports, kit::Client& client, PolicyGateOptions options,
              const std::vector<Object>& last_known);
 
-  void on_store_found() { selections_.on_store_found(); }
-  // Sends the request that hold() needs, while the sandbox starts. `since`: the Pod's arrival.
-  void prepare(const Object& pod, bus::Instant since);
+  // No request is sent before this call.
+  void on_store_found() { store_found_ = true; }
+  // Asks the store whether a policy selects the Pod, unless that answer is recent. The proxy can't
+  // answer that, because it may be down. Call it as the sandbox starts, so that nothing waits.
+  void prepare(const Object& pod);
   // Returns how long the Pod has been held; nullopt: its containers may start.
-  std::optional<bus::Duration> hold(const Object& pod, const ObservedPod& observed,
-                                    bus::Instant since);
+  std::optional<bus::Duration> hold(const Object& pod, const ObservedPod& observed);
+  // Updates the record of a Pod that runs: its policies and labels can change.
   void observe(const std::string& uid, const ObservedPod& observed);
   // Frees the addresses of a Pod that will never run again.
   void release(const std::string& uid);
   const agents::AddressedPods& recorded() const { return addresses_.all(); }
 
  private:
-  bool passes(const Object& pod, const SandboxStatus& sandbox, bus::Instant since);
+  // A Pod whose sandbox has no container yet.
+  struct Start {
+    bool pending = false, failed = false;  // the last request
+    bus::Instant ask_at;                   // the earliest time for the next one
+    bool answered = false;
+    // Not set after an answer: the store is of an earlier release, and refuses kubelets.
+    std::optional<bool> selected;
+    std::optional<bus::Instant> held_since;
+    std::unique_ptr<bus::Timer> timer;
+  };
+
+  void on_policies(const Object& pod, const Result<kit::Page>& page);
+  bool passes(const std::string& uid, const Start& start, const SandboxStatus& sandbox);
   void read_rules();
-  void poll_after(bus::Duration delay);
   void on_poll();
-  void record_selections();
-  void retry_all();
 
   bus::Ports ports_;
+  kit::Client& client_;
   PolicyGateOptions options_;
   AddressKeeper addresses_;
-  PolicySelections selections_;
   EnforcedRules rules_;
-  std::string rules_text_;
-  bool rules_changed_ = false;                      // since retry_all()
-  std::set<std::string> started_;                   // Pods with containers in a ready sandbox
-  std::map<std::string, bus::Instant> held_since_;  // by uid
-  bus::Instant retried_;
+  std::map<std::string, Start> starts_;  // by uid
+  bool store_found_ = false;
   std::unique_ptr<bus::Timer> timer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::kubelet

@@ -21,14 +21,11 @@ void PodWorkers::track_network(const std::string& uid, const Worker& worker, con
                std::ranges::none_of(observed.containers, may_run);
   if (ended || plan.gone) return gate_->release(uid);
   gate_->observe(uid, observed);
-  if (std::ranges::count(plan.actions, Action::Kind::kRunSandbox, &Action::kind) > 0)
-    gate_->prepare(*worker.pod, worker.known_since);
 }
 
 bool PodWorkers::awaits_policies(const std::string& uid, const std::string& container) {
   if (!gate_) return false;
-  const Worker& worker = workers_.at(uid);
-  auto held = gate_->hold(*worker.pod, *runtime_view_.of(uid), worker.known_since);
+  auto held = gate_->hold(*workers_.at(uid).pod, *runtime_view_.of(uid));
   ContainerMemory& memory = memory_of(uid, container);
   if (held && *held >= kReportHeldAfter && memory.reason.empty()) {
     memory.reason = "ContainerCreating";

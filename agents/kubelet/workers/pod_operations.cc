@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "agents/kubelet/network/policy_gate.h"
 #include "agents/kubelet/pods/container_status.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/images.h"
@@ -53,7 +54,9 @@ ContainerStatus status_of_new(const ContainerConfig& config, const std::string& 
 
 void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   Worker& worker = workers_[uid];
-  if (auto refused = refusal_ && action.attempt == 0 ? refusal_(*worker.pod) : std::nullopt)
+  // A Pod that has started keeps its place, also if the runtime has lost its sandbox.
+  const bool is_new = action.attempt == 0 && worker.desired.started_at == 0;
+  if (auto refused = refusal_ && is_new ? refusal_(*worker.pod) : std::nullopt)
     return reject(uid, *std::move(refused));
   if (starting_ >= kMaxStarting) {
     if (!std::exchange(worker.waits_for_turn, true)) waiting_.push_back(uid);
@@ -75,6 +78,7 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
   if (auto own = pod_resources_of(*worker.pod); own && identity_.on_disk()) {
     if (Status s = create_pod_cgroup(uid, *own); !s) return on_sandbox_run(uid, s.error());
   }
+  if (gate_) gate_->prepare(*worker.pod);
   supply_.find_dns(worker.known_since, [this, uid, pod = *worker.pod,
                                         attempt = action.attempt](const std::string& dns) {
     identity_.dns.server = dns;
