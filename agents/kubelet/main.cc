@@ -72,15 +72,6 @@ class StopListener {
   std::unique_ptr<bus::Timer> timer_;
 };
 
-kubelet::LayerOptions layer_options(const bus::Ports& ports,
-                                    const kubelet::KubeletOptions& settings) {
-  return {.workers = ports.workers,
-          .log = ports.log,
-          .socket = settings.runtime_socket,
-          .file = settings.state_dir + "/synced-layers",
-          .is_own_runtime = settings.tries_runtime};
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -106,8 +97,11 @@ int main(int argc, char** argv) {
     std::filesystem::path credentials = program.values().text("credentials");
     settings.key_file = credentials.replace_filename("kubelet.key").string();
   }
-  auto runtime = kubelet::make_cri_runtime(host.loop(), options->endpoint, post,
-                                           layer_options(host.ports(), settings));
+  kubelet::LayerOptions layers{.ports = host.ports(),
+                               .socket = settings.runtime_socket,
+                               .file = settings.state_dir + "/synced-layers",
+                               .is_own_runtime = settings.tries_runtime};
+  auto runtime = kubelet::make_cri_runtime(host.loop(), options->endpoint, post, layers);
   kubelet::WebServer* web = nullptr;  // set before the loop runs
   stream::ServerOptions port{.address = settings.node.address, .port = options->stream_port};
   if (!options->certificate_file.empty())

@@ -111,21 +111,8 @@ class CriRuntime final : public Runtime {
 
   // ---- sandboxes ----
 
-  // The runtime may unpack the sandbox's image only now, so there is a second sync afterwards.
-  void run_sandbox(const SandboxConfig& config, Done<std::string> done) override {
-    auto started = [this, done](const Result<std::string>& id) {
-      if (!id || !layers_) return done(id);
-      layers_->sync(*id, [done, id] { done(id); });
-    };
-    if (has_synced_sandbox_image_) return start_sandbox(config, started);
-    after_sync("", done, [this, config, started] {
-      has_synced_sandbox_image_ = true;
-      start_sandbox(config, started);
-    });
-  }
-
   // The runtime's configuration is read each time: it may have restarted with another.
-  void start_sandbox(const SandboxConfig& config, Done<std::string> done) {
+  void run_sandbox(const SandboxConfig& config, Done<std::string> done) override {
     pb::StatusRequest request;
     request.set_verbose(true);
     auto known = [this, config, done = std::move(done)](const Result<bool>& systemd) {
@@ -137,8 +124,10 @@ class CriRuntime final : public Runtime {
       pb::RunPodSandboxRequest run;
       fill_sandbox(config, *systemd, run.mutable_config());
       run.set_runtime_handler(config.runtime_handler);
-      unary(&RuntimeStub::PrepareAsyncRunPodSandbox, run, kSandbox, "run sandbox", done,
-            [](const pb::RunPodSandboxResponse& r) { return r.pod_sandbox_id(); });
+      after_recovery(done, [this, run, done] {
+        unary(&RuntimeStub::PrepareAsyncRunPodSandbox, run, kSandbox, "run sandbox", done,
+              [](const pb::RunPodSandboxResponse& r) { return r.pod_sandbox_id(); });
+      });
     };
     unary(&RuntimeStub::PrepareAsyncStatus, request, kUsual, "status", Done<bool>(std::move(known)),
           [handler = config.runtime_handler](const pb::StatusResponse& r) {
@@ -205,10 +194,8 @@ class CriRuntime final : public Runtime {
   }
 
   void start_container(const std::string& id, Done<void> done) override {
-    after_sync(id, done, [this, id, done] {
-      nothing(&RuntimeStub::PrepareAsyncStartContainer, named<pb::StartContainerRequest>(id),
-              kUsual, "start container", done);
-    });
+    nothing(&RuntimeStub::PrepareAsyncStartContainer, named<pb::StartContainerRequest>(id), kUsual,
+            "start container", std::move(done));
   }
 
   void stop_container(const std::string& id, const std::string& signal, int64_t grace,
@@ -264,18 +251,16 @@ class CriRuntime final : public Runtime {
 
   void exec(const std::string& id, const std::vector<std::string>& command, int64_t timeout,
             Done<ExecResult> done) override {
-    execute({.container = id, .command = command, .requested = commands_.note(id)}, timeout,
-            std::move(done));
+    execute({.container = id, .command = command}, timeout, std::move(done));
   }
 
   void probe(const std::string& id, const std::vector<std::string>& command, int64_t timeout,
              Done<ExecResult> done) override {
-    execute({.container = id, .command = command, .requested = process_clock(), .is_probe = true},
-            timeout, std::move(done));
+    execute({.container = id, .command = command, .is_probe = true}, timeout, std::move(done));
   }
 
   void open_exec(const std::string& id, const StreamOptions& o, StreamResult done) override {
-    commands_.note(id);
+    commands_.note_stream(id);
     auto request = named<pb::ExecRequest>(id);
     for (const std::string& word : o.command) request.add_cmd(word);
     request.set_tty(o.tty);
@@ -341,7 +326,11 @@ class CriRuntime final : public Runtime {
 
   void list_images(Done<std::vector<Image>> done) override {
     unary(&ImageStub::PrepareAsyncListImages, pb::ListImagesRequest(), kUsual, "list images",
-          std::move(done), [](const pb::ListImagesResponse& r) { return all(r.images()); });
+          std::move(done), [this](const pb::ListImagesResponse& r) {
+            std::vector<Image> images = all(r.images());
+            if (layers_) layers_->keep_only(images);
+            return images;
+          });
   }
 
   void remove_image(const std::string& image, Done<void> done) override {
@@ -418,23 +407,18 @@ class CriRuntime final : public Runtime {
                      "stop container", std::move(done));
   }
 
-  // These two call `next`, or pass an error to `done`. See LayerKeeper.
+  // Calls `next`, or passes an error to `done`. See LayerKeeper.
   template <class T>
   void after_recovery(Done<T> done, std::function<void()> next) {
     if (!layers_) return next();
     layers_->recover([done, next](const Status& s) { s ? next() : done(s.error()); });
   }
 
-  template <class T>
-  void after_sync(const std::string& id, Done<T> done, std::function<void()> next) {
-    if (!layers_) return next();
-    after_recovery(done, [this, id, next] { layers_->sync(id, next); });
-  }
-
   // It can take as long as a pull, because the runtime unpacks the layers that it lacks. If it
   // lacks their downloads too, the image is removed, so that the next attempt pulls it.
   void create(const pb::CreateContainerRequest& request, Done<std::string> done) {
     auto created = [this, image = request.config().image().image(), done](Result<std::string> id) {
+      if (id && layers_) return layers_->sync(image, [done, id] { done(id); });
       if (id || !containerd_error::matches(id.error().message, kDownloadMissing))
         return done(std::move(id));
       remove_image(image, [done, id](const Status&) { done(id); });
@@ -447,35 +431,33 @@ class CriRuntime final : public Runtime {
   void execute(OverdueExec exec, int64_t timeout, Done<ExecResult> done) {
     auto request = named<pb::ExecSyncRequest>(exec.container);
     for (const std::string& word : exec.command) request.add_cmd(word);
-    if (timeout > 0) {
-      request.set_timeout(timeout + 1);  // a second for kill_overdue()
-      done = within_time(std::move(exec), seconds(timeout), std::move(done));
-    }
+    if (timeout > 0) request.set_timeout(timeout + 1);  // a second for kill_overdue()
+    exec.requested = process_clock();
     unary(&RuntimeStub::PrepareAsyncExecSync, request, kUsual + seconds(timeout), "exec",
-          std::move(done), [](const pb::ExecSyncResponse& r) {
+          within_time(exec, seconds(timeout), std::move(done)), [](const pb::ExecSyncResponse& r) {
             return ExecResult{r.stdout(), r.stderr(), r.exit_code()};
           });
   }
 
-  // Returns the callback for the runtime's answer. Once the time is over, no result counts.
+  // Returns the callback for the runtime's answer. Once the time is over, no result counts. A time
+  // of 0 is never over.
   Done<ExecResult> within_time(OverdueExec exec, seconds time, Done<ExecResult> done) {
     auto timer = std::make_shared<boost::asio::steady_timer>(loop_, time);
-    auto overdue = std::make_shared<bool>(false);
-    timer->async_wait(lifetime_.bind(
-        [this, exec = std::move(exec), overdue](boost::system::error_code cancelled) mutable {
-          if (cancelled) return;
-          *overdue = true;
-          exec.due = process_clock();
-          exec.is_alone = commands_.is_alone(exec);
-          try {
-            std::thread(kill_overdue, std::move(exec)).detach();
-          } catch (const std::system_error&) {
-            return;  // the node is out of threads; the runtime still kills the command
-          }
-        }));
-    return [timer, overdue, time, done = std::move(done)](Result<ExecResult> result) {
+    const uint64_t number = commands_.begin(exec.container);
+    auto on_timeout = [this, number, exec = std::move(exec)](boost::system::error_code) mutable {
+      if (!commands_.end(number)) return;  // it was answered
+      exec.due = process_clock();
+      exec.is_alone = commands_.is_alone(exec);
+      try {
+        std::thread(kill_overdue, std::move(exec)).detach();
+      } catch (const std::system_error&) {
+        return;  // the node is out of threads; the runtime still kills the command
+      }
+    };
+    if (time.count() > 0) timer->async_wait(lifetime_.bind(std::move(on_timeout)));
+    return [this, number, timer, time, done = std::move(done)](Result<ExecResult> result) {
       timer->cancel();
-      if (!*overdue || !result) return done(std::move(result));
+      if (commands_.end(number) || !result) return done(std::move(result));
       done(Error(Code::kTimeout, fmt::format("exec: no result within {} s", time.count())));
     };
   }
@@ -502,8 +484,7 @@ class CriRuntime final : public Runtime {
   std::unique_ptr<ImageStub> images_;
   GrpcCalls calls_;
   std::optional<LayerKeeper> layers_;
-  bool has_synced_sandbox_image_ = false;
-  RecentCommands commands_;
+  RunningCommands commands_;
 };
 
 }  // namespace

@@ -15,7 +15,7 @@ struct OverdueExec {
   std::vector<std::string> command;
   uint64_t requested = 0, due = 0;  // by process_clock()
   bool is_probe = false;
-  // Whether no other hook, and no command of a user, can have started in that time.
+  // Whether no other probe or hook runs, and no command of a user can have started in that time.
   bool is_alone = false;
 };
 

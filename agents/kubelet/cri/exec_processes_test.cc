@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "agents/kubelet/cri/overdue_exec.h"
+
 namespace kubus::kubelet {
 namespace {
 
@@ -60,6 +62,20 @@ TEST_F(ExecProcesses, OfACommandThatHasEndedAreThoseThatKeepItsOutputOpen) {
   all_.by_pid[31] = {kFirst, 30, 103, {"client"}, {"out"}};
   all_.by_pid[32] = {kFirst, 30, 103, {"filter"}, {"out"}};
   EXPECT_EQ(found(), (Pids{31, 32}));
+}
+
+// Otherwise a readiness probe that the runtime starts late would have a liveness probe killed.
+TEST(RunningCommands, NoneIsAloneBesideAnotherProbeOrAUsersCommand) {
+  RunningCommands commands;
+  const OverdueExec overdue{.container = "web", .command = {}, .requested = process_clock()};
+  commands.begin("database");
+  const uint64_t liveness = commands.begin("web");
+  EXPECT_FALSE(commands.is_alone(overdue));
+  EXPECT_TRUE(commands.end(liveness));
+  EXPECT_FALSE(commands.end(liveness));
+  EXPECT_TRUE(commands.is_alone(overdue));
+  commands.note_stream("web");
+  EXPECT_FALSE(commands.is_alone(overdue));
 }
 
 }  // namespace

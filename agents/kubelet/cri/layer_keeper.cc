@@ -4,15 +4,12 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <mutex>
-#include <optional>
 #include <utility>
 
 #include "agents/kubelet/cri/calls.h"
 #include "agents/kubelet/cri/layer_plan.h"
 #include "bus/ports/lanes.h"
 #include "cri.grpc.pb.h"
-#include "schemas/lib/base/check.h"
 #include "services/common/host/image/content.h"
 #include "services/common/host/image/image.h"
 #include "services/common/host/os/file_system.h"
@@ -23,8 +20,9 @@ namespace {
 
 namespace snapshots = ::containerd::services::snapshots::v1;
 
-// A sync can take long, and must not delay the containers whose layers are synced already.
-constexpr const char *kCheckLayersLane = "check layers", *kSyncLayersLane = "sync layers";
+using NameSet = std::set<std::string>;
+
+constexpr const char* kLayersLane = "layers";
 
 struct LayerCall : grpc::ClientContext {
   LayerCall() {
@@ -42,75 +40,61 @@ LayerSnapshot snapshot_of(const snapshots::Info& info) {
   return out;
 }
 
-// Runs the job on a lane, and passes its result to `done` on the loop.
-template <class Job, class Done>
-void run_on_lane(bus::Workers& workers, const char* lane, Job job, Done done) {
-  auto result = std::make_shared<std::optional<decltype(job())>>();
-  workers.run(
-      bus::hanging_lane(lane), [result, job] { result->emplace(job()); },
-      [result, done] { done(**result); });
+NameSet stamps_except(const std::vector<LayerSnapshot>& all, const NameSet& left_out) {
+  NameSet out;
+  for (const LayerSnapshot& layer : all) {
+    if (!layer.stamp.empty() && !left_out.contains(layer.stamp)) out.insert(layer.stamp);
+  }
+  return out;
 }
 
 }  // namespace
 
-// The blocking part. is_synced() runs on one lane, and the other functions on the other.
+// The blocking part, which runs on one lane. The file has a line for the stamp of each synced
+// layer, and for the id of each synced image. Only a stamp contains a space.
 class LayerKeeper::Disk {
  public:
-  Disk(const std::shared_ptr<grpc::Channel>& channel, const LayerOptions& options)
+  Disk(const std::shared_ptr<grpc::Channel>& channel, LayerOptions options)
       : runtime_(::runtime::v1::RuntimeService::NewStub(channel)),
         images_(::runtime::v1::ImageService::NewStub(channel)),
         snapshots_(snapshots::Snapshots::NewStub(channel)),
-        socket_(options.socket),
-        file_(options.file),
-        is_own_runtime_(options.is_own_runtime) {}
+        options_(std::move(options)) {}
 
-  // Returns the number of snapshots that it has removed.
-  Result<size_t> recover() {
+  // Returns the images that need no sync.
+  Result<NameSet> recover() {
     if (Status s = find_snapshotter(); !s) return s.error();
-    std::vector<std::string> lines = read_lines(file_);
-    synced_ = {lines.begin(), lines.end()};
-    if (!is_own_runtime_ || snapshotter_.empty()) return size_t{0};
+    if (snapshotter_.empty()) return NameSet();
     auto all = list();
     if (!all) return all.error();
+    NameSet images;
+    for (const std::string& line : read_lines(options_.file))
+      (line.find(' ') == std::string::npos ? images : synced_).insert(line);
+    const NameSet unlisted = stamps_except(*all, synced_);
+    if (!unlisted.empty()) images.clear();  // they may be of any image
+    if (!options_.is_own_runtime) return images;
     // The layers of an earlier release are in no list. They are probably sound, so they are removed
     // only if that needs no pull, which could fail.
-    if (!exists(file_) && !all->empty() && !has_all_downloads()) {
-      if (Status s = sync(); !s) return Error(Code::kInternal, s.error().message);
-      return size_t{0};
-    }
-    for (const LayerSnapshot& layer : *all) {
-      if (!layer.stamp.empty() && !synced_.contains(layer.stamp)) doubtful_.insert(layer.stamp);
-    }
-    auto removed = remove_doubtful(*all);
-    if (!removed || exists(file_)) return removed;
-    if (Status s = write_file(file_, ""); !s) return Error(Code::kInternal, s.error().message);
-    return removed;
-  }
-
-  bool is_synced(const std::string& id) {
-    if (snapshotter_.empty()) return true;
-    std::string stamp = stat(stat(id).parent).stamp;
-    std::lock_guard lock(mutex_);
-    return synced_.contains(stamp) || doubtful_.contains(stamp);
+    const bool has_list = exists(options_.file);
+    if (has_list || (!unlisted.empty() && has_all_downloads())) doubtful_ = unlisted;
+    if (!has_list) (void)sync({});  // the first container's sync repeats this
+    if (Status s = remove_doubtful(*all); !s) return s.error();
+    return images;
   }
 
   // The layers are listed first: one that is unpacked during the sync may miss it.
-  Status sync() {
+  Status sync(const NameSet& images) {
     if (snapshotter_.empty()) return {};
     auto all = list();
     if (!all) return all.error();
-    std::set<std::string> stamps;
-    for (const LayerSnapshot& layer : *all) {
-      if (!layer.stamp.empty() && !doubtful_.contains(layer.stamp)) stamps.insert(layer.stamp);
+    NameSet stamps = stamps_except(*all, doubtful_);
+    if (!std::ranges::includes(synced_, stamps)) {
+      if (Status s = sync_file_system(directory_); !s) return s;
     }
-    if (std::ranges::includes(synced_, stamps)) return {};
-    if (Status s = sync_file_system(directory_); !s) return s;
-    std::string text;
-    for (const std::string& stamp : stamps) text += stamp + "\n";
-    if (Status s = write_file(file_, text); !s) return s;
-    std::lock_guard lock(mutex_);
     synced_ = std::move(stamps);
-    return {};
+    std::string text;
+    for (const std::string& stamp : synced_) text += stamp + "\n";
+    for (const std::string& image : images) text += image + "\n";
+    return write_file(options_.file, text);
   }
 
  private:
@@ -127,30 +111,33 @@ class LayerKeeper::Disk {
     return {};
   }
 
-  Result<size_t> remove_doubtful(const std::vector<LayerSnapshot>& all) {
+  Status remove_doubtful(const std::vector<LayerSnapshot>& all) {
+    if (doubtful_.empty()) return {};
     auto live = live_ids();
     if (!live) return live.error();
-    const std::vector<std::string> names = doubtful_snapshots(all, synced_, *live);
-    for (const std::string& name : names) {
+    snapshots::KeyRequest request;
+    request.set_snapshotter(snapshotter_);
+    for (const std::string& name : doubtful_snapshots(all, synced_, *live)) {
       LayerCall call;
       snapshots::Empty none;
-      grpc::Status s = snapshots_->Remove(&call, key_of(name), &none);
+      request.set_key(name);
+      grpc::Status s = snapshots_->Remove(&call, request, &none);
       if (!s.ok() && s.error_code() != grpc::StatusCode::NOT_FOUND)
         return error_of(s, "remove a layer");
     }
-    return names.size();
+    return {};
   }
 
   // containerd doesn't download a layer that it has unpacked from another image's file.
   bool has_all_downloads() const {
     const agents::ContentStore content(directory_.parent_path());
-    auto images = agents::list_images(socket_);
+    auto images = agents::list_images(options_.socket);
     return images && std::ranges::all_of(*images, [&](const agents::NamedImage& image) {
              return content.contents_of(image.digest).complete;
            });
   }
 
-  Result<std::set<std::string>> live_ids() {
+  Result<NameSet> live_ids() {
     namespace v1 = ::runtime::v1;
     LayerCall first, second;
     v1::ListPodSandboxResponse sandboxes;
@@ -158,7 +145,7 @@ class LayerKeeper::Disk {
     grpc::Status s = runtime_->ListPodSandbox(&first, {}, &sandboxes);
     if (s.ok()) s = runtime_->ListContainers(&second, {}, &containers);
     if (!s.ok()) return error_of(s, "list containers");
-    std::set<std::string> out;
+    NameSet out;
     for (const auto& sandbox : sandboxes.items()) {
       if (sandbox.state() == v1::SANDBOX_READY) out.insert(sandbox.id());
     }
@@ -181,78 +168,69 @@ class LayerKeeper::Disk {
     return out;
   }
 
-  // Returns an empty snapshot after an error.
-  LayerSnapshot stat(const std::string& name) {
-    LayerCall call;
-    snapshots::StatResponse found;
-    if (name.empty() || !snapshots_->Stat(&call, key_of(name), &found).ok()) return {};
-    return snapshot_of(found.info());
-  }
-
-  snapshots::KeyRequest key_of(const std::string& name) const {
-    snapshots::KeyRequest out;
-    out.set_snapshotter(snapshotter_);
-    out.set_key(name);
-    return out;
-  }
-
   std::unique_ptr<::runtime::v1::RuntimeService::Stub> runtime_;
   std::unique_ptr<::runtime::v1::ImageService::Stub> images_;
   std::unique_ptr<snapshots::Snapshots::Stub> snapshots_;
-  const std::string socket_, file_;
-  const bool is_own_runtime_;
-  // These three don't change after the recovery.
+  const LayerOptions options_;
   std::filesystem::path directory_;
   std::string snapshotter_;  // "": the runtime isn't containerd
+  NameSet synced_;
   // Layers that weren't listed at the start. No sync repairs them, so those that are still in use
   // stay out of the list, and a later start removes them.
-  std::set<std::string> doubtful_;
-  std::mutex mutex_;  // for changes of `synced_`, and for reads on the other lane
-  std::set<std::string> synced_;
+  NameSet doubtful_;
 };
 
 LayerKeeper::LayerKeeper(const std::shared_ptr<grpc::Channel>& channel, const LayerOptions& options)
-    : workers_(options.workers),
-      log_(options.log),
-      disk_(std::make_shared<Disk>(channel, options)) {}
+    : ports_(options.ports), disk_(std::make_shared<Disk>(channel, options)) {}
 
-void LayerKeeper::recover(Done done) {
+void LayerKeeper::recover(std::function<void(Status)> done) {
   if (has_recovered_) return done({});
   waiting_.push_back(std::move(done));
   if (waiting_.size() > 1) return;
-  run_on_lane(
-      workers_, kSyncLayersLane, [disk = disk_] { return disk->recover(); },
-      lifetime_.bind([this](const Result<size_t>& removed) { on_recovered(removed); }));
+  auto result = std::make_shared<Result<NameSet>>(NameSet());
+  ports_.workers.run(
+      bus::hanging_lane(kLayersLane), [result, disk = disk_] { *result = disk->recover(); },
+      lifetime_.bind([this, result] { on_recovered(*result); }));
 }
 
 // Only a runtime that is away is asked again. Any other failure must not keep all Pods from
 // running.
-void LayerKeeper::on_recovered(const Result<size_t>& removed) {
+void LayerKeeper::on_recovered(const Result<NameSet>& synced_images) {
   Status result;
-  if (removed) {
-    if (*removed > 0) log_.info("image layers that may not be on the disk will be unpacked again");
-  } else if (removed.error().code == Code::kUnavailable || removed.error().code == Code::kTimeout) {
-    result = removed.error();
+  if (synced_images) {
+    synced_images_ = *synced_images;
+  } else if (const Error& error = synced_images.error();
+             error.code == Code::kUnavailable || error.code == Code::kTimeout) {
+    result = error;
   } else {
-    log_.warn("image layers may be spoiled: " + removed.error().message);
+    ports_.log.warn("image layers may be spoiled: " + error.message);
   }
   has_recovered_ = result.ok();
-  for (const Done& done : std::exchange(waiting_, {})) done(result);
+  for (const auto& done : std::exchange(waiting_, {})) done(result);
 }
 
-void LayerKeeper::sync(const std::string& id, std::function<void()> done) {
-  if (!KUBUS_HOLDS(log_, has_recovered_)) return done();
-  auto synced = lifetime_.bind([this, done](const Status& s) {
-    if (!s) log_.warn("can't sync the layers of images: " + s.error().message);
-    done();
-  });
-  run_on_lane(
-      workers_, kCheckLayersLane, [disk = disk_, id] { return disk->is_synced(id); },
-      lifetime_.bind([this, done, synced](bool is_synced) {
-        if (is_synced) return done();
-        run_on_lane(
-            workers_, kSyncLayersLane, [disk = disk_] { return disk->sync(); }, synced);
+void LayerKeeper::sync(const std::string& image, std::function<void()> done) {
+  if (synced_images_.contains(image)) return done();
+  NameSet images = synced_images_;
+  images.insert(image);
+  auto result = std::make_shared<Status>();
+  ports_.workers.run(
+      bus::hanging_lane(kLayersLane),
+      [result, images, disk = disk_] { *result = disk->sync(images); },
+      lifetime_.bind([this, result, image, done = std::move(done)] {
+        if (*result) {
+          synced_images_.insert(image);
+        } else {
+          ports_.log.warn("can't sync the layers of images: " + result->error().message);
+        }
+        done();
       }));
+}
+
+void LayerKeeper::keep_only(const std::vector<Image>& present) {
+  std::erase_if(synced_images_, [&](const std::string& id) {
+    return std::ranges::count(present, id, &Image::id) == 0;
+  });
 }
 
 }  // namespace kubus::kubelet

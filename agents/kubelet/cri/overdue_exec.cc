@@ -84,21 +84,25 @@ uint64_t process_clock() {
   return ticks_in(std::strtod(read_or_empty("/proc/uptime").c_str(), nullptr));
 }
 
-uint64_t RecentCommands::note(const std::string& container) {
-  const uint64_t now = process_clock(), day = ticks_in(24 * 3600);
-  std::erase_if(times_, [&](const auto& entry) { return entry.second.last + day < now; });
-  Times& times = times_[container];
-  times = {.last = now, .before = times.last};
-  return now;
+uint64_t RunningCommands::begin(const std::string& container) {
+  containers_[++last_number_] = container;
+  return last_number_;
 }
 
-bool RecentCommands::is_alone(const OverdueExec& exec) const {
+void RunningCommands::note_stream(const std::string& container) {
+  const uint64_t now = process_clock(), day = ticks_in(24 * 3600);
+  std::erase_if(last_stream_, [&](const auto& entry) { return entry.second + day < now; });
+  last_stream_[container] = now;
+}
+
+bool RunningCommands::is_alone(const OverdueExec& exec) const {
   constexpr int kSlowStartSeconds = 10;
-  auto found = times_.find(exec.container);
-  if (found == times_.end()) return true;
-  const Times& times = found->second;
-  const bool last_is_own = !exec.is_probe && times.last == exec.requested;
-  return (last_is_own ? times.before : times.last) + ticks_in(kSlowStartSeconds) < exec.requested;
+  auto stream = last_stream_.find(exec.container);
+  if (stream != last_stream_.end() &&
+      stream->second + ticks_in(kSlowStartSeconds) >= exec.requested)
+    return false;
+  return std::ranges::none_of(containers_,
+                              [&](const auto& other) { return other.second == exec.container; });
 }
 
 void kill_overdue(const OverdueExec& exec) {

@@ -12,18 +12,22 @@ namespace kubus::kubelet {
 // Returns the time since the boot, in the unit of the start times in /proc.
 uint64_t process_clock();
 
-// The times of the last hooks and commands of users in each container. Probes don't count.
-class RecentCommands {
+// The commands that may run in each container, so that none is killed in place of another.
+class RunningCommands {
  public:
-  // Records one that is requested now, and returns the time.
-  uint64_t note(const std::string& container);
+  // Adds a probe or hook, and returns its number.
+  uint64_t begin(const std::string& container);
+  // Removes it at its answer or timeout. Returns false if the other of the two came first.
+  bool end(uint64_t number) { return containers_.erase(number) > 0; }
+  // Records the start of a user's command, whose end isn't reported.
+  void note_stream(const std::string& container);
+  // See OverdueExec::is_alone. Call it after the command's end().
   bool is_alone(const OverdueExec& exec) const;
 
  private:
-  struct Times {
-    uint64_t last = 0, before = 0;
-  };
-  std::map<std::string, Times> times_;
+  uint64_t last_number_ = 0;
+  std::map<uint64_t, std::string> containers_;   // by the numbers of commands
+  std::map<std::string, uint64_t> last_stream_;  // by container
 };
 
 // Kills the command's processes. Those of a probe end the deepest first, so that their parents
