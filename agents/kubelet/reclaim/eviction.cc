@@ -151,11 +151,13 @@ const Candidate* first_needed(const std::vector<Candidate>& ranked, int64_t want
 }
 
 // A claim or a file of the machine may have filled the disk, and no eviction deletes those.
-const Candidate* choose_for_disk(const std::vector<Candidate>& ranked, const Threshold& crossed,
+const Candidate* choose_for_disk(std::vector<Candidate>& ranked, const Threshold& crossed,
                                  const Gauge& gauge, const PodsUse* earlier) {
   // Without a margin, any Pod would end a shortage that has just begun, for a moment.
   const int64_t level = crossed.of(gauge.total), margin = level / 10;
   const int64_t wanted = level - gauge.available + margin;
+  // Many Pods with a few logs each would make up that margin, too.
+  std::erase_if(ranked, [&](const Candidate& c) { return c.used < margin; });
   // `wanted` is less than the margin while only the minimum reclaim is missing.
   if (const Candidate* needed = first_needed(ranked, std::max(wanted, margin))) return needed;
   if (!earlier) return nullptr;

@@ -113,6 +113,7 @@ std::string chosen_for_disk(int64_t available, const std::vector<PodCase>& pods,
 TEST(Eviction, ForADiskOnlyOneThatHelps) {
   EXPECT_EQ(chosen_for_disk(50, {{"web", 1}, {"cache", 30}}), "") << "a claim has the rest";
   EXPECT_EQ(chosen_for_disk(99, {{"web", 2}}), "") << "it would help for a moment";
+  EXPECT_EQ(chosen_for_disk(99, {{"a", 4}, {"b", 4}, {"c", 4}}), "") << "each frees too little";
   EXPECT_EQ(chosen_for_disk(0, {{"web", 1}}), "");
   EXPECT_EQ(chosen_for_disk(50, {{"web", 30, 0, -1}, {"hog", 500, 0, 9}}), "hog");
   EXPECT_EQ(chosen_for_disk(50, {{"enough", 70, 0, -1}, {"hog", 500, 0, 9}}), "enough");
