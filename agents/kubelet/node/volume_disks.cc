@@ -50,61 +50,52 @@ MountEntry mount_with(const std::vector<MountEntry>& table, const std::string& p
   return found == table.end() ? MountEntry() : *found;
 }
 
-class DiskSurvey {
- public:
-  explicit DiskSurvey(const std::string& state_dir) : state_dir_(state_dir) {}
-
-  VolumeDisks run() && {
-    std::error_code code, ignored;
-    const std::string state = fs::weakly_canonical(state_dir_, ignored);
-    node_device_ = mount_with(table_, state).device;
-    for (fs::directory_iterator at(state + "/volumes", code), end; !code && at != end;
-         at.increment(code)) {
-      std::string name = at->path().filename(), path = fs::canonical(at->path(), ignored);
-      if (name == "lost+found" || !at->is_directory(ignored)) continue;
-      bool deletable = !at->is_symlink(ignored) && !is_mount_root(path);
-      if (check_disk_of(state_dir_, path)) add({name, path, deletable}, mount_with(table_, path));
-    }
-    for (const MountEntry& entry : table_) {
-      fs::path view = entry.point;
-      // A silent server would stop the survey for all volumes.
-      if (entry.point.starts_with(state + "/pods/") && !entry.has_server &&
-          view.parent_path().filename() == agents::kLocalVolumesDirectory)
-        add({view.filename(), view, false}, entry);
-    }
-    VolumeDisks out{.missing = find_missing_disks(state_dir_)};
-    for (auto& [device, disk] : disks_) out.mounted.push_back(std::move(disk));
-    return out;
+std::vector<VolumeDirectory> volume_directories(const std::string& state_dir,
+                                                const std::vector<MountEntry>& table) {
+  std::vector<VolumeDirectory> out;
+  std::error_code code, ignored;
+  for (fs::directory_iterator at(state_dir + "/volumes", code), end; !code && at != end;
+       at.increment(code)) {
+    std::string name = at->path().filename(), path = fs::canonical(at->path(), ignored);
+    if (name == "lost+found" || !at->is_directory(ignored)) continue;
+    bool deletable = !at->is_symlink(ignored) && !is_mount_root(path);
+    if (check_disk_of(state_dir, path)) out.push_back({name, path, deletable});
   }
-
- private:
-  void add(VolumeDirectory directory, const MountEntry& mount) {
-    struct stat info {};
-    if (mount.device.empty() || mount.read_only || ::stat(directory.path.c_str(), &info) != 0 ||
-        !seen_.emplace(info.st_dev, info.st_ino).second)
-      return;
-    auto [at, fresh] = disks_.try_emplace(mount.device);
-    VolumeDisk& disk = at->second;
-    disk.volumes.push_back(std::move(directory));
-    if (!fresh) return;
-    // The oldest mount is the administrator's, and no view.
-    disk.mount_point = std::ranges::find(table_, mount.device, &MountEntry::device)->point;
-    disk.is_node_disk = mount.device == node_device_;
-    // In a volume's directory, the numbers could be those of its quota.
-    read_disk(mount.point, &disk.bytes, &disk.inodes);
+  const std::string pods = fs::weakly_canonical(state_dir, ignored) / "pods/";
+  for (const MountEntry& entry : table) {
+    fs::path view = entry.point;
+    // A silent server would stop the survey for all volumes.
+    if (entry.point.starts_with(pods) && !entry.has_server &&
+        view.parent_path().filename() == agents::kLocalVolumesDirectory)
+      out.push_back({view.filename(), view, false});
   }
-
-  const std::string& state_dir_;
-  const std::vector<MountEntry> table_ = read_mount_table();
-  std::string node_device_;
-  std::set<std::pair<dev_t, ino_t>> seen_;   // directories
-  std::map<std::string, VolumeDisk> disks_;  // by device
-};
+  return out;
+}
 
 }  // namespace
 
 VolumeDisks survey_volume_disks(const std::string& state_dir) {
-  return DiskSurvey(state_dir).run();
+  const std::vector<MountEntry> table = read_mount_table();
+  std::set<std::pair<dev_t, ino_t>> seen;   // a directory can have many views
+  std::map<std::string, VolumeDisk> disks;  // by device
+  for (const VolumeDirectory& directory : volume_directories(state_dir, table)) {
+    const MountEntry mount = mount_with(table, directory.path);
+    struct stat info {};
+    if (mount.device.empty() || mount.read_only || ::stat(directory.path.c_str(), &info) != 0 ||
+        !seen.emplace(info.st_dev, info.st_ino).second)
+      continue;
+    VolumeDisk& disk = disks[mount.device];
+    disk.volumes.push_back(directory);
+    if (disk.volumes.size() > 1) continue;
+    // The oldest mount is the administrator's, and no view.
+    disk.mount_point = std::ranges::find(table, mount.device, &MountEntry::device)->point;
+    disk.is_node_disk = mount.device == mount_with(table, state_dir).device;
+    // In a volume's directory, the numbers could be those of its quota.
+    read_disk(mount.point, &disk.bytes, &disk.inodes);
+  }
+  VolumeDisks out{.missing = find_missing_disks(state_dir)};
+  for (auto& [device, disk] : disks) out.mounted.push_back(std::move(disk));
+  return out;
 }
 
 }  // namespace kubus::kubelet

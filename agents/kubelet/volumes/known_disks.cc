@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include <filesystem>
-#include <map>
 #include <tuple>
 
+#include "services/common/host/node/disk_records.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/kinds/nodes/conditions.h"
@@ -18,23 +18,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* kRecordsSuffix = ".disks";
-
-// Returns the paths of the records by their mount points.
-std::map<std::string, std::string> read_disk_records(const std::string& state_dir) {
-  std::map<std::string, std::string> out;
-  std::error_code code;
-  for (fs::directory_iterator at(state_dir + kRecordsSuffix, code), end; !code && at != end;
-       at.increment(code)) {
-    std::string mount_point = read_or_empty(at->path());
-    if (!mount_point.empty() && !at->path().has_extension()) out[mount_point] = at->path();
-  }
-  return out;
-}
-
 void record_disk(const std::string& state_dir, const std::string& mount_point) {
   std::error_code code;
-  std::string records = fs::weakly_canonical(state_dir + kRecordsSuffix, code);
+  std::string records = fs::weakly_canonical(state_dir + agents::kDiskRecordsSuffix, code);
   // The records can't be read without the disk that they are on.
   if (code || mount_point == "/" || records.starts_with(mount_point + "/")) return;
   std::string path = fmt::format("{}/{:x}", records, std::hash<std::string>()(mount_point));
@@ -60,7 +46,7 @@ Status check_disk_of(const std::string& state_dir, const std::string& directory)
   std::error_code code;
   const fs::path real = fs::weakly_canonical(directory, code);
   if (code || !real.is_absolute()) return {};  // using the directory shows what is wrong
-  const auto records = read_disk_records(state_dir);
+  const auto records = agents::read_disk_records(state_dir);
   fs::path at = real;
   for (; at.has_relative_path() && !is_mount_root(at); at = at.parent_path()) {
     auto record = records.find(at);
@@ -79,7 +65,7 @@ Status check_disk_of(const std::string& state_dir, const std::string& directory)
 
 std::set<std::string> find_missing_disks(const std::string& state_dir) {
   std::set<std::string> out;
-  for (const auto& [mount_point, record] : read_disk_records(state_dir)) {
+  for (const auto& [mount_point, record] : agents::read_disk_records(state_dir)) {
     if (is_mount_root(mount_point)) {
       ::utimensat(AT_FDCWD, record.c_str(), nullptr, 0);
     } else {

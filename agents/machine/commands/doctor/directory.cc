@@ -22,7 +22,9 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/node/disk_limits.h"
+#include "services/common/host/node/disk_records.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/host/system/distribution.h"
@@ -75,11 +77,15 @@ Check check_processes(const Layout& layout, const ClusterConfig& config) {
   return out;
 }
 
+// Returns the prefix for paths: the supervisor may have a mount namespace of its own.
+std::string root_of_supervisor(const Layout& layout) {
+  std::string root = fmt::format("/proc/{}/root", lock_owner(layout.lock()));
+  return exists(root + "/sys") ? root : "";
+}
+
 // Adds the checks "system" and, for a node with its own containerd, "runtime".
 void check_own_system(const Layout& layout, const ClusterConfig& config, std::vector<Check>* out) {
-  // The supervisor may have a mount namespace of its own.
-  std::string root = fmt::format("/proc/{}/root", lock_owner(layout.lock()));
-  if (!exists(root + "/sys")) root.clear();
+  std::string root = root_of_supervisor(layout);
   SystemFindings found = check_system(config, root);
   out->push_back({.subject = "system",
                   .problems = std::move(found.obstacles),
@@ -129,6 +135,11 @@ Check check_disk(const Layout& layout, const ClusterConfig& config) {
   if (!config.joined())
     check(layout.store(), false,
           "free some, or the store will refuse writes; --keep-mib limits its history");
+  for (const auto& [mount_point, record] : agents::read_disk_records(layout.kubelet())) {
+    if (is_mount_root(root_of_supervisor(layout) + mount_point)) continue;
+    out.problems.push_back({"a disk with volumes isn't mounted at " + printable(mount_point),
+                            "mount it; if its files aren't needed any more, `rm " + record + "`"});
+  }
   return out;
 }
 

@@ -1,3 +1,4 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -6,6 +7,7 @@
 
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/commands/doctor/checks.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine::commands {
 namespace {
@@ -19,6 +21,22 @@ TEST(CheckDirectory, GivesANewScheduleTimeForItsFirstBackup) {
   };
   EXPECT_EQ(problems_after(5), 0U);
   EXPECT_EQ(problems_after(65), 1U);
+  std::filesystem::remove_all(layout.dir);
+}
+
+TEST(CheckDirectory, ReportsADiskOfVolumesThatIsNotMounted) {
+  Layout layout{::testing::TempDir() + "doctor-XXXXXX"};
+  ASSERT_NE(::mkdtemp(layout.dir.data()), nullptr);
+  const std::string records = layout.kubelet() + ".disks";
+  ASSERT_TRUE(make_directories(records));
+  ASSERT_TRUE(write_file(records + "/mounted", "/proc"));
+  ASSERT_TRUE(write_file(records + "/missing", layout.dir));
+  std::vector<std::string> problems;
+  for (const Check& check : check_directory(layout, {}, std::time(nullptr))) {
+    if (check.subject != "disk") continue;
+    for (const Finding& problem : check.problems) problems.push_back(problem.what);
+  }
+  EXPECT_THAT(problems, testing::ElementsAre(testing::EndsWith("isn't mounted at " + layout.dir)));
   std::filesystem::remove_all(layout.dir);
 }
 
