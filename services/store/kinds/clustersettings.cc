@@ -6,7 +6,6 @@
 #include "bus/actors.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/range_list.h"
-#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -14,6 +13,7 @@
 #include "services/common/kinds/settings/values.h"
 #include "services/history/records/retention.h"
 #include "services/store/kinds/kinds.h"
+#include "services/store/kinds/own_addresses.h"
 
 namespace kubus::store::kinds {
 namespace {
@@ -135,10 +135,10 @@ class SettingsRules final : public KindBehaviour {
     if (address.empty() || !before ||
         address == text_in(object_in(*before, "spec"), "ingressAddress"))
       return {};
-    std::string owner = owner_of(ctx, address);
-    if (owner.empty()) return {};
+    auto owner = owner_of_address(ctx, address);
+    if (!owner) return {};
     return forbidden(ctx.kind, object,
-                     "spec.ingressAddress belongs to " + owner + "; choose an unused one");
+                     "spec.ingressAddress belongs to " + owner->name + "; choose an unused one");
   }
 
   void warn(const json::object* before, const json::object& object,
@@ -159,24 +159,6 @@ class SettingsRules final : public KindBehaviour {
   }
 
  private:
-  static std::string owner_of(const Context& ctx, std::string_view address) {
-    for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
-      const json::value status = codec::part_to_value(node.kind(), node.bytes(), "status");
-      for (const json::value& one : array_in(status, "addresses")) {
-        if (text_in(one, "address") == address) return "node/" + std::string(node.name());
-      }
-    }
-    auto api = ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"});
-    if (!api) return "";
-    const json::value endpoints = codec::to_value(api->kind(), api->bytes());
-    for (const json::value& subset : array_in(endpoints, "subsets")) {
-      for (const json::value& one : array_in(subset, "addresses")) {
-        if (text_in(one, "ip") == address) return "the API";
-      }
-    }
-    return "";
-  }
-
   static std::string contradiction_in(const json::object& spec) {
     for (const json::value& field : array_in(spec, "undecided")) {
       // Only each machine has the values that count.

@@ -1,6 +1,7 @@
 // Pod: what admission fills in, and the rules for new and existing ones.
 #include "services/common/kinds/admission/pod_resources.h"
 #include "services/store/kinds/limit_ranges.h"
+#include "services/store/kinds/own_addresses.h"
 #include "services/store/kinds/pod_admission.h"
 #include "services/store/kinds/pod_rules.h"
 #include "services/store/kinds/pod_security.h"
@@ -83,6 +84,7 @@ class Pod : public KindBehaviour {
   Status approve(Context& ctx, const json::object* before,
                  const json::object& object) const override {
     if (Status s = enforce_pod_security(ctx, before, object); !s || before != nullptr) return s;
+    if (Status s = check_visitors_ports(ctx, object); !s) return s;
     return check_pod_limits(ctx, object);
   }
 

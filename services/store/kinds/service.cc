@@ -5,6 +5,7 @@
 
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/kinds.h"
+#include "services/store/kinds/own_addresses.h"
 #include "services/store/kinds/service_rules.h"
 
 namespace kubus::store::kinds {
@@ -256,6 +257,11 @@ class Service final : public KindBehaviour {
   void validate_status(const json::object&, const json::object& after,
                        FieldErrors* errors) const override {
     check_load_balancer_status(object_in(after, "status"), errors);
+  }
+
+  Status approve(Context& ctx, const json::object* before,
+                 const json::object& object) const override {
+    return check_external_ips(ctx, before, object);
   }
 
   void warn(const json::object*, const json::object& object,

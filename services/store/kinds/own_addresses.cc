@@ -1,0 +1,119 @@
+#include "services/store/kinds/own_addresses.h"
+
+#include <set>
+
+#include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/nodes/control_plane.h"
+#include "services/common/kinds/settings/cluster_settings.h"
+
+namespace kubus::store::kinds {
+namespace {
+
+bool is_visitors_port(int64_t port) {
+  constexpr int64_t kHttp = 80, kHttps = 443;
+  return port == kHttp || port == kHttps;
+}
+
+// The usual ones, as in docs/concepts/ports.md.
+bool is_control_plane_port(int64_t port) {
+  static const std::set<int64_t> kPorts{4223, 4224, 4225, 4226, 4227, 6443, 10250, 10270};
+  return kPorts.contains(port);
+}
+
+std::string visitors_address(const Context& ctx) {
+  auto found = ctx.lookup.get(settings::key());
+  return found ? string_in(settings::spec_of(*found), "ingressAddress") : "";
+}
+
+struct ExternalPort {
+  std::string address;
+  int64_t port = 0;
+  auto operator<=>(const ExternalPort&) const = default;
+};
+
+std::set<ExternalPort> external_tcp_ports(const json::object& service) {
+  std::set<ExternalPort> out;
+  const json::object& spec = object_in(service, "spec");
+  for (const json::value& port : array_in(spec, "ports")) {
+    if (text_in(port, "protocol") != "TCP") continue;
+    int64_t number = number_in(port, "port");
+    if (!is_visitors_port(number) && !is_control_plane_port(number)) continue;
+    for (const json::value& address : array_in(spec, "externalIPs"))
+      out.insert({std::string(address.as_string()), number});
+  }
+  return out;
+}
+
+bool is_privileged_namespace(const Context& ctx) {
+  auto ns = ctx.lookup.get({&schema::builtin_kind("", "namespaces"), "", std::string(ctx.ns)});
+  return ns && ns->label("pod-security.kubernetes.io/enforce") == "privileged";
+}
+
+bool takes_visitors(const Context& ctx, const json::value& port) {
+  if (!is_visitors_port(number_in(port, "hostPort")) || text_in(port, "protocol") != "TCP")
+    return false;
+  const std::string address = visitors_address(ctx);
+  std::string_view own = text_in(port, "hostIP");
+  return !address.empty() && (own.empty() || own == "0.0.0.0" || own == address);
+}
+
+}  // namespace
+
+std::optional<AddressOwner> owner_of_address(const Context& ctx, std::string_view address) {
+  if (auto api =
+          ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"})) {
+    const json::value endpoints = codec::to_value(api->kind(), api->bytes());
+    for (const json::value& subset : array_in(endpoints, "subsets")) {
+      for (const json::value& one : array_in(subset, "addresses")) {
+        if (text_in(one, "ip") == address) return AddressOwner{"the API", true};
+      }
+    }
+  }
+  for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
+    const json::value status = codec::part_to_value(node.kind(), node.bytes(), "status");
+    for (const json::value& one : array_in(status, "addresses")) {
+      if (text_in(one, "address") == address)
+        return AddressOwner{"node/" + std::string(node.name()),
+                            node.label(control_plane::kRole).has_value()};
+    }
+  }
+  return std::nullopt;
+}
+
+Status check_external_ips(const Context& ctx, const json::object* before,
+                          const json::object& service) {
+  std::set<ExternalPort> known;
+  if (before != nullptr) known = external_tcp_ports(*before);
+  for (const ExternalPort& one : external_tcp_ports(service)) {
+    if (known.contains(one)) continue;
+    auto refusal = [&](const std::string& whose) {
+      return forbidden(ctx.kind, service,
+                       "spec.externalIPs: " + one.address + " with port " +
+                           std::to_string(one.port) + " would take the traffic of " + whose);
+    };
+    if (is_visitors_port(one.port)) {
+      if (one.address == visitors_address(ctx)) return refusal("all Ingresses");
+    } else if (auto owner = owner_of_address(ctx, one.address); owner && owner->is_control_plane) {
+      return refusal("the control plane");
+    }
+  }
+  return {};
+}
+
+Status check_visitors_ports(const Context& ctx, const json::object& pod) {
+  for (const char* list : {"initContainers", "containers"}) {
+    for (const json::value& container : array_in(object_in(pod, "spec"), list)) {
+      for (const json::value& port : array_in(container, "ports")) {
+        if (!takes_visitors(ctx, port) || is_privileged_namespace(ctx)) continue;
+        return forbidden(ctx.kind, pod,
+                         "hostPort " + std::to_string(number_in(port, "hostPort")) +
+                             " would take the traffic of all Ingresses at " +
+                             visitors_address(ctx) + "; use an Ingress, or set hostIP");
+      }
+    }
+  }
+  return {};
+}
+
+}  // namespace kubus::store::kinds

@@ -1,0 +1,23 @@
+// Keeps objects from taking the addresses at which the cluster serves its visitors, its API and its
+// bus. Nodes translate addresses before their own programs get a packet, so a Service or a hostPort
+// there would get all that traffic.
+#pragma once
+
+#include "services/store/kinds/kinds.h"
+
+namespace kubus::store::kinds {
+
+struct AddressOwner {
+  std::string name;  // "node/NAME" or "the API"
+  bool is_control_plane = false;
+};
+std::optional<AddressOwner> owner_of_address(const Context& ctx, std::string_view address);
+
+// kForbidden: the Service gains such an external address and port. `before` is null on create.
+Status check_external_ips(const Context& ctx, const json::object* before,
+                          const json::object& service);
+// kForbidden: a hostPort of the new Pod would get the visitors of ClusterSettings' ingressAddress.
+// A namespace that enforces the Pod Security level "privileged" is exempt.
+Status check_visitors_ports(const Context& ctx, const json::object& pod);
+
+}  // namespace kubus::store::kinds
