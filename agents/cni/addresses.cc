@@ -42,21 +42,27 @@ Status remove_files(const std::string& folder,
 Result<ip::Address> choose_address(const std::string& folder, const ip::Range& subnet, size_t index,
                                    const std::string& pod, const agents::AddressedPods& recorded) {
   const ip::Range usable{subnet.first + 2, subnet.last - 1};
+  // Only the order depends on this file.
+  const std::string last_file = folder + "/last_reserved_ip." + std::to_string(index);
+  const std::optional<ip::Address> last = ip::parse_address(read_or_empty(last_file));
+  auto go_on_after = [&](const ip::Address& address) {
+    (void)write_in_place(last_file, ip::text_of(address), {.mode = kSecretMode});
+  };
   std::set<ip::Address> promised;
   for (const auto& [uid, record] : recorded) {
     for (const ip::Address& address : record.addresses) {
-      if (uid == pod && usable.contains(address) && !exists(file_of(folder, address)))
-        return address;
       promised.insert(address);
+      if (uid != pod || !usable.contains(address) || exists(file_of(folder, address))) continue;
+      // A boot can lose the file. The next Pods would then get the addresses that were just freed.
+      if (!last || *last < address) go_on_after(address);
+      return address;
     }
   }
-  const std::string last_file = folder + "/last_reserved_ip." + std::to_string(index);
-  ip::Address at = ip::parse_address(read_or_empty(last_file)).value_or(usable.last);
+  ip::Address at = last.value_or(usable.last);
   for (ip::Number left = usable.last.number - usable.first.number + 1; left > 0; --left) {
     at = usable.contains(at + 1) ? at + 1 : usable.first;
     if (promised.contains(at) || exists(file_of(folder, at))) continue;
-    // Only the order depends on this file.
-    (void)write_in_place(last_file, ip::text_of(at), {.mode = kSecretMode});
+    go_on_after(at);
     return at;
   }
   return Error(Code::kUnavailable, "all addresses of " + ip::cidr_of(subnet) + " are in use");

@@ -64,6 +64,15 @@ TEST_F(PodAddresses, ReturnToTheirPodInAnyOrderOfStarts) {
   EXPECT_EQ(reserve("c", "db"), "10.0.0.2 fd00::3");
 }
 
+TEST_F(PodAddresses, AreNotReusedAtOnceAfterABoot) {
+  record(R"({"db":{"addresses":["10.0.0.3"]},"web":{"addresses":["10.0.0.2"]}})");
+  ASSERT_EQ(reserve("a", "db"), "10.0.0.3");
+  ASSERT_EQ(reserve("b", "web"), "10.0.0.2");
+  ASSERT_TRUE(release_addresses(folder_, {"a", "eth0"}));
+  record("{}");
+  EXPECT_EQ(reserve("c", "new"), "10.0.0.4");
+}
+
 TEST_F(PodAddresses, DoNotReturnIfTheyAreInUseOrOfAnotherSubnet) {
   ASSERT_EQ(reserve("a"), "10.0.0.2");
   record(R"({"db":{"addresses":["10.0.0.2"]},"web":{"addresses":["10.9.0.3","10.0.0.1"]}})");

@@ -14,6 +14,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -139,7 +140,7 @@ Status configure_in_pod(const BridgeSettings& settings, const std::string& name,
                         const ip::Address& address) {
   // With the hairpin mode, the Pod would take its own probe for a duplicate of its IPv6 address.
   set_network_setting("ipv6/conf/" + name + "/accept_dad", "0");
-  // Neighbours may still have the hardware address of the last Pod with this address.
+  // The standard plugin may have given the last Pod with this address another hardware address.
   set_network_setting("ipv4/conf/" + name + "/arp_notify", "1");
   uint32_t index = ::if_nametoindex(name.c_str());
   RouteRequest add(RTM_NEWADDR, kCreateNew,
@@ -162,13 +163,16 @@ Status configure_in_pod(const BridgeSettings& settings, const std::string& name,
 
 }  // namespace
 
-Result<PodLink> choose_link(const std::string& name_in_pod) {
-  PodLink link{.in_pod = {name_in_pod}};
-  for (LinkEnd* end : {&link.on_bridge, &link.in_pod}) {
-    if (::getentropy(end->mac.data(), end->mac.size()) != 0) return errno_error("no random bytes");
-    end->mac[0] = (end->mac[0] & 0xfc) | 0x02;  // unicast, and locally administered
-  }
-  link.on_bridge.name = "veth" + to_hex(ByteView(link.on_bridge.mac).last(4));
+// Neighbours may still know the last Pod with this address, and the announcement of the new one is
+// lost if the bridge's port isn't ready for it. With the same hardware address, that does no harm.
+Result<PodLink> choose_link(const std::string& name_in_pod, const ip::Address& address) {
+  constexpr uint8_t kLocalUnicast = 0x02;
+  PodLink link{.in_pod = {name_in_pod, {kLocalUnicast, 'k'}}};
+  std::ranges::copy(ip::bytes_of(address), link.in_pod.mac.begin() + 2);
+  auto& mac = link.on_bridge.mac;
+  if (::getentropy(mac.data(), mac.size()) != 0) return errno_error("no random bytes");
+  mac[0] = (mac[0] & 0xfc) | kLocalUnicast;
+  link.on_bridge.name = "veth" + to_hex(ByteView(mac).last(4));
   return link;
 }
 

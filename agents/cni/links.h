@@ -20,8 +20,9 @@ struct PodLink {
   LinkEnd on_bridge, in_pod;
 };
 
-// Returns a link with random hardware addresses, and a random name for its end on the bridge.
-Result<PodLink> choose_link(const std::string& name_in_pod);
+// Returns a link whose end on the bridge has a random name. The IPv4 `address` determines the
+// hardware address in the Pod.
+Result<PodLink> choose_link(const std::string& name_in_pod, const ip::Address& address);
 
 // Returns whether the bridge is up, and has the address of the gateway.
 bool is_bridge_ready(const BridgeSettings& settings);

@@ -123,13 +123,14 @@ Status remove_from_bridge(const Call& call, const BridgeSettings& settings) {
 }
 
 Answer add_to_bridge(const Call& call, const BridgeSettings& settings) {
-  auto link = choose_link(call.owner.interface);
-  if (!link) return link.error();
   auto reserved = reserve(call, {settings.address_folder, {settings.subnet}});
   if (!reserved) return reserved.error();
-  Status connected = connect_pod(settings, *link, reserved->front(), call.network_namespace);
-  if (!connected) (void)remove_from_bridge(call, settings);
-  return answer_of(connected, bridge_result(call, settings, *link, reserved->front()));
+  auto link = choose_link(call.owner.interface, reserved->front());
+  Status connected = link ? connect_pod(settings, *link, reserved->front(), call.network_namespace)
+                          : Status(link.error());
+  if (connected) return bridge_result(call, settings, *link, reserved->front());
+  (void)remove_from_bridge(call, settings);
+  return connected.error();
 }
 
 // Returns nullopt, before any change for this Pod, if the call needs the standard plugin.
