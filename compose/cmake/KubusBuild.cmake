@@ -135,6 +135,10 @@ endfunction()
 # optimization and once for tests. A precompiled header serves only files that are compiled with the same macros.
 add_compile_definitions(BOOST_CONTAINER_DYN_LINK BOOST_CONTAINER_NO_LIB BOOST_JSON_DYN_LINK BOOST_JSON_NO_LIB FMT_SHARED)
 add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fpch-preprocess>)
+# gcc 13 and later turn these on at -O2, and reject a header that was precompiled with other values, as in folders with -O1.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+  add_compile_options(-munroll-only-small-loops -mvzeroupper)
+endif()
 set(common_headers <algorithm> <array> <charconv> <chrono> <deque> <filesystem> <fstream> <functional> <map> <memory> <optional> <set>
   <sstream> <string> <unordered_map> <variant> <vector> <boost/json.hpp> <flatbuffers/flatbuffers.h> <flatbuffers/reflection.h>
   <fmt/format.h>)
