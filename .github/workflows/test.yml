@@ -17,6 +17,6 @@ jobs:
         with:
           fetch-depth: 0 # some tests compare with the commits of releases
           persist-credentials: false
-      # The tests need Debian's packages and root. sudo would drop CI, which makes warnings and skipped tests fail.
-      - run: sudo CI=true compose/in-debian .ci/run
-      - run: sudo CI=true compose/in-debian tests/run long variations
+      # The tests need root and Debian 12, for its clang-format. sudo would drop CI, which makes warnings and skipped tests fail.
+      - run: sudo CI=true compose/in-debian 12 .ci/run
+      - run: sudo CI=true compose/in-debian 12 tests/run long variations

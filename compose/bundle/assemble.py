@@ -58,8 +58,8 @@ class Bundle:
     def copy_from_debian(self, source: Path, target: Path) -> None:
         self.copy(source, target, self.origins.debian_part(source))
 
-    def compile(self, name: str, target: Path) -> None:
-        run(*shlex.split(self.options.compiler), "-static", "-O2", "-s", "-Wall", "-Wextra", "-Werror", f"-DKUBUS_LOADER_FD={LOADER_FD}", HERE / name, "-o", target)
+    def compile(self, name: str, target: Path, *options: str) -> None:
+        run(*shlex.split(self.options.compiler), "-O2", "-s", "-Wall", "-Wextra", "-Werror", HERE / name, "-o", target, *options)
         self.origins.note(target, "kubus")
 
     def add_libraries_of(self, file: Path) -> None:
@@ -92,8 +92,8 @@ class Bundle:
             self.origins.note(folder / source.name, "kubus")
 
     def add_kubus(self) -> None:
-        self.compile("launcher.c", self.tree / "bin/kubus")
-        self.compile("exchange.c", self.folder / "helpers/exchange")
+        self.compile("launcher.c", self.tree / "bin/kubus", "-static", f"-DKUBUS_LOADER_FD={LOADER_FD}")
+        self.compile("exchange.c", self.folder / "helpers/exchange", "-static")
         for name in (self.options.build / "programs.txt").read_text().split():
             built = self.options.build / "bin" / name
             if built.is_symlink():
@@ -118,6 +118,8 @@ class Bundle:
         for path, folder in (("usr/sbin/haproxy", helpers), ("bin/ip", helpers), ("usr/bin/wg", helpers), ("usr/bin/rsync", helpers),
                              ("usr/sbin/keepalived", helpers), ("usr/sbin/xtables-nft-multi", fallback)):
             self.add_program(root / path, self.origins.debian_part(root / path), folder)
+        # keepalived doesn't start without this file. If /etc lacks it, it looks beside the path by which it was called.
+        self.copy_from_debian(root / "etc/keepalived/keepalived.config-opts", helpers / "keepalived.config-opts")
         for extension in (self.libraries / "xtables").glob("lib[ix]*.so"):
             self.copy_from_debian(extension, self.folder / "lib/xtables" / extension.name)
             self.add_libraries_of(extension)
@@ -125,6 +127,12 @@ class Bundle:
             (fallback / name).symlink_to("xtables-nft-multi")
         for name in APPLETS:
             (fallback / name).symlink_to("../helpers/busybox")
+
+    def adapt_nftables(self) -> None:
+        """Makes libnftables load readable_sets.c. patchelf puts it first among the needed libraries."""
+        library = self.folder / "lib/libkubus-readable-sets.so"
+        self.compile("readable_sets.c", library, "-shared", "-fPIC", "-lnftnl")
+        run("patchelf", "--add-needed", library.name, self.folder / "lib/libnftables.so.1")
 
     def add_data(self) -> None:
         root, share = self.options.sysroot, self.folder / "share"
@@ -177,6 +185,7 @@ def main() -> None:
             (bundle.folder / name).mkdir(parents=True)
         bundle.add_kubus()
         bundle.add_helpers()
+        bundle.adapt_nftables()
         bundle.add_data()
         bundle.origins.note_compiled_in(SOURCE / "compose/packages.txt")
         bundle.origins.check(options.tree)
