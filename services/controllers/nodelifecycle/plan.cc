@@ -14,6 +14,7 @@
 #include "services/common/host/node/kubelet_address.h"
 #include "services/common/host/node/wireguard.h"
 #include "services/common/kinds/nodes/shutdown.h"
+#include "services/common/net/bytestream/keys.h"
 #include "services/controllers/values.h"
 #include "services/history/diagnosis/checks.h"
 
@@ -187,7 +188,8 @@ Reachability::Facts facts_of(const Object& node) {
   return {.target = {awaits_route ? "" : kubelet.address, kubelet.port},
           .marked = is_unreachable(node),
           .given_up = condition_of(node, "Ready") == "Unknown",
-          .in_tunnel_range = in_tunnel_range};
+          .in_tunnel_range = in_tunnel_range,
+          .is_real = node.annotation(stream::kEndpointAnnotation).has_value()};
 }
 
 ReachChange with_patch(ReachChange out, const Object& node, std::string_view type, int64_t now) {

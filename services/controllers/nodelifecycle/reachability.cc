@@ -45,7 +45,13 @@ bool Reachability::Machine::out() const {
 }
 
 bool Reachability::Machine::silent(bus::Instant now) const {
-  return (fast || out()) && now - heard >= kOverdue;
+  return (fast || out() || facts.given_up) && now - heard >= kOverdue;
+}
+
+bool Reachability::Machine::watched() const {
+  if (!facts.given_up) return has_kubelet || out();
+  // If a machine has sent heartbeats and answered no probe, its silence proves nothing.
+  return !away && facts.is_real && (answers || !has_kubelet);
 }
 
 size_t Reachability::Census::limit() const {
@@ -80,7 +86,7 @@ void Reachability::put(std::string_view node, Facts facts) {
     machine.probed = facts.in_tunnel_range ? std::optional(ports_.clock.now()) : std::nullopt;
     machine.round.reset();
   }
-  if (facts.given_up) machine.end_absence();
+  if (facts.given_up && !machine.facts.given_up) machine.end_absence();
   machine.facts = std::move(facts);
 }
 
@@ -171,7 +177,7 @@ void Reachability::on_answer(Machine& machine, ProbeResult result, bus::Instant 
   machine.end_absence();
   // Kubelets of earlier releases don't announce their end.
   if (result == ProbeResult::kPortClosed && machine.silent(now)) machine.stopped = true;
-  if (!machine.out()) return;
+  if (!machine.out() || machine.facts.given_up) return;
   if (result == ProbeResult::kPortClosed) machine.starting = true;
   if (result != ProbeResult::kPortOpen || machine.starting) return;
   if (!machine.open_since) machine.open_since = now;
@@ -181,6 +187,7 @@ void Reachability::on_answer(Machine& machine, ProbeResult result, bus::Instant 
 Reachability::Census Reachability::take_census(bus::Instant now) const {
   Census census;
   for (const Machine& machine : machines_) {
+    if (machine.facts.given_up) ++census.given_up;
     if (machine.facts.given_up || !(machine.fast || machine.answers || machine.out())) continue;
     ++census.all;
     if (machine.out()) {
@@ -195,6 +202,8 @@ Reachability::Census Reachability::take_census(bus::Instant now) const {
 
 void Reachability::advance(Machine& machine, const Census& census, bus::Instant now) {
   Round& round = *machine.round;
+  if (machine.facts.given_up && round.ticks >= kVerdictTicks)
+    return end_late_round(machine, census, now);
   bool suspect = round.after_silence && machine.answers && !machine.out() && now >= held_until_;
   bool few =
       census.unconfirmed <= census.limit() && 2 * (census.out + census.unconfirmed) <= census.all;
@@ -216,11 +225,23 @@ void Reachability::advance(Machine& machine, const Census& census, bus::Instant 
   machine.probed = now;
 }
 
+// The Pods of a node that is NotReady serve nobody, so a wrong verdict costs little. But if most
+// machines are silent, this process is probably the one that is cut off.
+void Reachability::end_late_round(Machine& machine, const Census& census, bus::Instant now) {
+  const size_t absent = census.given_up + census.out + census.unconfirmed;
+  const bool most_work = 2 * absent <= census.given_up + census.all && now >= held_until_;
+  if (machine.round->after_silence && machine.watched()) extend_absence(machine, most_work);
+  if (machine.away) decide(machine, Reach::kUnreachable);
+  machine.round.reset();
+  machine.probed = now;
+}
+
 // `is_exception`: few other machines are silent.
 void Reachability::extend_absence(Machine& machine, bool is_exception) {
   bus::Instant began = machine.round->began;
   if (!machine.unanswered_since) machine.unanswered_since = began;
-  bool away = is_exception && machine.out() && began - *machine.unanswered_since >= kAwayAfter;
+  bool away = is_exception && (machine.out() || machine.facts.given_up) &&
+              began - *machine.unanswered_since >= kAwayAfter;
   if (!std::exchange(machine.away, away) && away) on_verdict_(machine.name);
 }
 
@@ -232,10 +253,11 @@ void Reachability::hold(bus::Instant now) {
 
 std::optional<bus::Instant> Reachability::next_probe(const Machine& machine,
                                                      const Census& census) const {
-  bool watched = (machine.has_kubelet || machine.out()) && !machine.facts.given_up;
-  if (!watched || machine.facts.target.address.empty() || machines_.size() < 2) return std::nullopt;
+  if (!machine.watched() || machine.facts.target.address.empty() || machines_.size() < 2)
+    return std::nullopt;
   bus::Duration interval = std::max(kTestInterval, kTestSpacing * std::ssize(machines_));
   bus::Instant test = machine.probed ? *machine.probed + interval : machine.heard;
+  if (machine.facts.given_up) return test;
   bus::Instant again = machine.reached + (machine.out() ? kProbeReturn : kProbeAgain);
   if (machine.fast || machine.out())
     return std::min(test, std::max(again, machine.heard + kOverdue));
@@ -252,7 +274,8 @@ bus::Duration Reachability::start_rounds(const Census& census, bus::Instant now)
   Lot suspects{std::clamp(census.limit(), kMaxRounds, kMaxSuspectRounds)}, others{kMaxRounds};
   bus::Duration wait = kOverdue;
   for (Machine& machine : machines_) {
-    Lot& lot = machine.silent(now) && !machine.out() ? suspects : others;
+    const bool is_suspect = machine.silent(now) && !machine.out() && !machine.facts.given_up;
+    Lot& lot = is_suspect ? suspects : others;
     if (machine.round) {
       ++lot.running;
     } else if (auto next = next_probe(machine, census); next && *next <= now) {

@@ -1,5 +1,6 @@
 // Finds dead machines within seconds: the kubelet's heartbeats stop, and the kernel stops answering
-// probes that it answered before. In doubt there is no verdict. Loop thread only.
+// probes that it answered before. In doubt the verdict waits until the node is NotReady: if many
+// machines fail together, or if this process has never heard of the kubelet. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -30,6 +31,7 @@ class Reachability {
     bool marked = false;    // as unreachable
     bool given_up = false;  // it was silent for the grace period: only a heartbeat brings it back
     bool in_tunnel_range = false;  // as the address of a machine behind NAT is
+    bool is_real = false;          // a kubelet of Kubus has registered it, on a machine
   };
   using OnVerdict = std::function<void(const std::string& node)>;
 
@@ -77,11 +79,13 @@ class Reachability {
     void end_absence();
     bool out() const;
     bool silent(bus::Instant now) const;
+    bool watched() const;
   };
   // Of the machines from which signs of life can be expected.
   struct Census {
     size_t all = 0, out = 0;
     size_t unconfirmed = 0, missed = 0;  // of those in service
+    size_t given_up = 0;                 // beside `all`
     // How many may fail at the same time before the network is the likelier cause.
     size_t limit() const;
   };
@@ -91,6 +95,7 @@ class Reachability {
   void on_answer(Machine& machine, ProbeResult result, bus::Instant now);
   Census take_census(bus::Instant now) const;
   void advance(Machine& machine, const Census& census, bus::Instant now);
+  void end_late_round(Machine& machine, const Census& census, bus::Instant now);
   void extend_absence(Machine& machine, bool is_exception);
   void hold(bus::Instant now);
   std::optional<bus::Instant> next_probe(const Machine& machine, const Census& census) const;

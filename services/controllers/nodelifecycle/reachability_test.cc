@@ -65,6 +65,9 @@ class ReachabilityTest : public ::testing::Test, public Prober {
   void cut(size_t first, size_t count = 1) {
     std::fill_n(&machines[first], count, FakeMachine{std::nullopt, ProbeResult::kNothing});
   }
+  void give_up(const std::string& node) {
+    monitor.put(node, {.target = {node}, .given_up = true, .is_real = true});
+  }
 
   using Names = std::set<std::string>;
   std::vector<FakeMachine> machines;
@@ -214,6 +217,51 @@ TEST_F(ReachabilityTest, ANewProcessKeepsAMarkUntilASignOfLife) {
   machines[1].answer = ProbeResult::kPortOpen;
   run(1500ms);
   EXPECT_EQ(monitor.verdict("1"), Reach::kReachable);
+}
+
+TEST_F(ReachabilityTest, AMachineThatWasOffAtTheStartIsFoundOnceItIsNotReady) {
+  machines.resize(3);
+  cut(1);
+  start(3);
+  EXPECT_EQ(found, Names{});
+  give_up("1");
+  run(12s);
+  EXPECT_EQ(found, Names{"1"});
+  EXPECT_TRUE(monitor.stays_away("1"));
+  machines[1].answer = ProbeResult::kPortOpen;
+  run(10s);
+  EXPECT_EQ(monitor.verdict("1"), Reach::kUnreachable) << "only a heartbeat brings it back";
+  machines[1] = {};
+  run(1s);
+  EXPECT_EQ(monitor.verdict("1"), Reach::kReachable);
+  EXPECT_FALSE(monitor.stays_away("1"));
+}
+
+TEST_F(ReachabilityTest, MachinesThatFailTogetherAreFoundOnceTheyAreNotReadyAndMostWork) {
+  start(5);
+  cut(1, 3);
+  run(40s);
+  for (const char* node : {"1", "2", "3"}) give_up(node);
+  run(30s);
+  EXPECT_EQ(found, Names{});
+  machines[3] = {};
+  monitor.put("3", {.target = {"3"}});
+  run(5s);
+  EXPECT_EQ(found, (Names{"1", "2"}));
+}
+
+TEST_F(ReachabilityTest, NotReadyAloneIsNoVerdict) {
+  machines.resize(8);
+  machines[1] = {std::nullopt, ProbeResult::kPortClosed};  // only its kubelet is down
+  machines[2].answer = ProbeResult::kNothing;              // behind a firewall
+  cut(3);                                                  // only an object
+  start(8);
+  cut(2);
+  give_up("1");
+  give_up("2");
+  monitor.put("3", {.target = {"3"}, .given_up = true});
+  run(60s);
+  EXPECT_EQ(found, Names{});
 }
 
 TEST_F(ReachabilityTest, ThousandsOfMachinesNeedFewProbes) {

@@ -85,6 +85,7 @@ struct Kubelets::Node {
   std::string name;
   bus::Subject heartbeat;
   bool alive = false, ready = false;
+  bool answers = false;  // probes; also if only its kubelet is down
   std::map<std::pair<std::string, std::string>, Object> pods;
   std::set<std::string> addresses;  // that Pods have got in the fork
   // These are created when they are needed.
@@ -104,11 +105,11 @@ Kubelets::Kubelets(bus::Ports ports, const ClusterName& cluster, const Present& 
   for (const Object& node : snapshot.objects(schema::builtin_kind("", "nodes"))) {
     const auto* status = node.as<core::v1::Node>()->status();
     std::string_view ready = status_of_condition(status, "Ready");
-    bool alive = (ready == "True" || ready == "False") &&
-                 status_of_condition(status, "MachineUnreachable") != "True";
+    bool answers = status_of_condition(status, "MachineUnreachable") != "True";
+    bool alive = (ready == "True" || ready == "False") && answers;
     nodes_.emplace(node.name(),
                    new Node{std::string(node.name()), subjects_.heartbeat("node", node.name()),
-                            alive, ready == "True"});
+                            alive, ready == "True", answers});
     by_address_.emplace(kubelet_address(*node.as<core::v1::Node>()).address,
                         nodes_.find(node.name())->second.get());
   }
@@ -164,7 +165,7 @@ void Kubelets::stop(const std::string& node) {
   if (found == nodes_.end()) return;
   fast_heartbeats_ = kFastHeartbeats;
   send_heartbeats();
-  found->second->alive = false;
+  found->second->alive = found->second->answers = false;
   found->second->volumes.reset();
 }
 
@@ -172,7 +173,7 @@ std::unique_ptr<controllers::nodelifecycle::Probe> Kubelets::open(
     const controllers::nodelifecycle::ProbeTarget& target) {
   auto [first, last] = by_address_.equal_range(target.address);
   return std::make_unique<StandInProbe>(
-      std::any_of(first, last, [](const auto& entry) { return entry.second->alive; }));
+      std::any_of(first, last, [](const auto& entry) { return entry.second->answers; }));
 }
 
 Kubelets::Node* Kubelets::working_node(std::string_view name) {

@@ -38,3 +38,10 @@ kill_host c eth0 lan
 eventually 15 MachineStopped on a kubus describe node c
 boot_worker c
 eventually 30 "from c" ask_solo 30081
+
+say "c stays off after a power cut in which the controllers have ended too"
+on a kubus uncordon a >/dev/null
+on a kubus down --force >/dev/null
+kill_host c eth0 lan
+on a kubus up --schedulable >/dev/null
+eventually 90 "from a" ask_solo 30081
