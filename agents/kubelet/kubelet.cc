@@ -42,6 +42,7 @@ Identity identity_of(const KubeletOptions& o) {
   out.trial = o.trial;
   out.old_crun = o.old_crun;
   out.sysctls = o.sysctls;
+  out.reserved_ports = o.reserved_ports;
   out.max_pods = o.node.machine.max_pods;
   return out;
 }

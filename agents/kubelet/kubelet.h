@@ -62,6 +62,7 @@ struct KubeletOptions {
   SysctlOptions sysctls = {};
   std::shared_ptr<MoveFiles> move_files = {};            // null: the node takes no part in moves
   std::string proxy_state_dir = {}, enforced_file = {};  // see PolicyGate; "" : there is no proxy
+  std::vector<int> reserved_ports = {};                  // see Identity
 };
 
 class WebAccess;

@@ -9,6 +9,7 @@
 #include "agents/kubelet/hollow_nodes.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/quantity.h"
 #include "services/common/host/node/disk_limits.h"
@@ -232,6 +233,7 @@ void declare_options(kubus::Options* options) {
   options->text("proxy-id", "ID",
                 "The --id of kubus-proxy; Pods then wait until it enforces their NetworkPolicies",
                 "");
+  options->list("reserved-port", "PORT", "TCP port of Kubus, which no Pod gets as a hostPort");
   options->text("proxy-state", "DIR", "The --state of kubus-proxy", "");
   options->text("cni-conf-dir", "DIR",
                 "Directory in which a network plugin writes its configuration; the node's status "
@@ -314,6 +316,8 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
   out.kubelet.proxy_state_dir = given.text("proxy-state");
   if (std::string id = given.text("proxy-id"); !id.empty())
     out.kubelet.enforced_file = agents::enforced_pods_file(id);
+  for (const std::string& port : given.list("reserved-port"))
+    out.kubelet.reserved_ports.push_back(leading_integer<uint16_t>(port));
   out.kubelet.may_mount = true;
   out.kubelet.old_crun = given.flag("old-crun");
   out.kubelet.trial = given.flag("trial");

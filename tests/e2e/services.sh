@@ -79,6 +79,20 @@ expect "one 8080" get "127.0.0.1:$host_port"
 expect "two 8080" get "$address:$host_port"
 expect "three 8080 udp" udp "$address" "$host_port"
 
+say "no Pod takes the API's port"
+api_port=$(grep -oP 'server: .*:\K\d+' "$KUBUS_STATE/kubeconfig")
+kubus apply -f - >/dev/null <<YAML
+apiVersion: v1
+kind: Pod
+metadata: {name: greedy}
+spec:
+  terminationGracePeriodSeconds: 0
+  containers: [{name: c, image: "kubus.local/web:1", ports: [{containerPort: 8080, hostPort: $api_port}]}]
+YAML
+eventually 20 "hostPort $api_port is a port of Kubus" kubus describe pod greedy
+expect ok curl -ksS -m 3 "https://127.0.0.1:$api_port/livez"
+kubus delete pod greedy >/dev/null
+
 say "a client stays with one Pod, until the Service says otherwise"
 places=("$ip")
 [[ $address == 127.* ]] || places+=("$address:$port")

@@ -40,6 +40,7 @@ struct Identity {
   bool trial = false;
   bool old_crun = false;  // it is the default handler: see old_crun.h
   SysctlOptions sysctls = {};
+  std::vector<int> reserved_ports = {};  // the TCP ports of Kubus on this machine
 
   // Labels of everything that this kubelet creates in the runtime, and of nothing else.
   Labels labels() const { return {{kCluster, cluster}, {kNode, node}}; }

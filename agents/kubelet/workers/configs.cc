@@ -89,6 +89,20 @@ void add_host_ports(const Container& c, std::vector<PortMapping>* out) {
   }
 }
 
+Status check_host_ports(const SandboxConfig& sandbox, const Identity& identity) {
+  for (const PortMapping& port : sandbox.ports) {
+    const std::string& at = port.host_ip;
+    const bool is_own_address =
+        at.empty() || at == "0.0.0.0" || at == "127.0.0.1" || at == identity.address;
+    if (is_own_address && port.protocol == "TCP" &&
+        std::ranges::count(identity.reserved_ports, port.host_port) > 0) {
+      return Error(Code::kInvalid, "hostPort " + std::to_string(port.host_port) +
+                                       " is a port of Kubus on this node; choose another one");
+    }
+  }
+  return {};
+}
+
 SandboxConfig sandbox_config(const Object& pod, const Identity& identity, uint32_t attempt) {
   const PodSpec& spec = *pod.as<core::v1::Pod>()->spec();
   SandboxConfig out;

@@ -17,6 +17,8 @@ namespace kubus::kubelet {
 // Appends the ports of the container that have a hostPort.
 void add_host_ports(const core::v1::Container& container, std::vector<PortMapping>* out);
 SandboxConfig sandbox_config(const Object& pod, const Identity& identity, uint32_t attempt);
+// kInvalid: a hostPort would get the connections to a reserved port of the machine.
+Status check_host_ports(const SandboxConfig& sandbox, const Identity& identity);
 
 // kInvalid, kNotFound: the container can't be created as specified, with the reason.
 struct ContainerInput {

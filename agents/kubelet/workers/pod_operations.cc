@@ -87,6 +87,7 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
     supply_.find_handler(pod, [this, uid, pod, attempt](const Result<std::string>& handler) {
       if (!handler) return on_sandbox_run(uid, handler.error());
       SandboxConfig config = sandbox_config(pod, identity_, attempt);
+      if (Status s = check_host_ports(config, identity_); !s) return on_sandbox_run(uid, s.error());
       config.runtime_handler = *handler;
       if (identity_.on_disk() && has_own_users(pod)) return run_with_own_users(std::move(config));
       runtime_.run_sandbox(std::move(config), lifetime_.bind([this, uid](Result<std::string> id) {

@@ -117,13 +117,17 @@ ChildSpec acme_of(const ClusterConfig& c, const Layout& layout) {
   return spec;
 }
 
+// With the usual port named from the start, the first token restarts neither store nor kubelet.
+uint16_t expected_nodes_port(const ClusterConfig& c) {
+  constexpr uint16_t kUsualNodesPort = 4223;
+  return c.nodes_port != 0 ? c.nodes_port : kUsualNodesPort;
+}
+
 // A node port would take the connections of the program that listens there.
 void add_node_ports(const ClusterConfig& c, uint16_t route_port, ChildSpec* store) {
   if (c.node_port_range.empty()) return;
   store->argv.insert(store->argv.end(), {"--node-ports", c.node_port_range});
-  // With the usual port named from the start, the first token doesn't restart the store.
-  constexpr uint16_t kUsualNodesPort = 4223;
-  uint16_t nodes = c.nodes_port != 0 ? c.nodes_port : kUsualNodesPort;
+  uint16_t nodes = expected_nodes_port(c);
   std::vector<uint16_t> own{c.api_port,
                             c.bus_port,
                             c.stream_port,
@@ -270,6 +274,22 @@ std::vector<std::string> reserved_port_args(const ClusterConfig& c, const Layout
   return out;
 }
 
+// The ports on which the machine's components reach each other. A hostPort is translated before
+// they get a packet.
+void add_reserved_ports(const ClusterConfig& c, const Layout& layout,
+                        std::vector<std::string>* words) {
+  std::vector<uint16_t> ports{c.stream_port};
+  if (!c.joined()) {
+    const uint16_t nodes = expected_nodes_port(c);
+    const std::optional<ControlPlane> plane = plane_of(layout);
+    ports.insert(ports.end(), {c.api_port, c.bus_port, nodes, bus::ticket_port(nodes),
+                               plane ? plane->route_port : kUsualRoutePort});
+  }
+  for (uint16_t port : ports) {
+    if (port != 0) words->insert(words->end(), {"--reserved-port", std::to_string(port)});
+  }
+}
+
 void add_kubelet_args(const ClusterConfig& c, std::vector<std::string>* words) {
   for (const std::string& arg : c.kubelet_args) {
     size_t equals = arg.find('=');
@@ -322,6 +342,7 @@ ChildSpec kubelet_of(const ClusterConfig& c, const Layout& layout) {
     kubelet.insert(kubelet.end(), {"--keep-log-hours", std::to_string(*c.keep_log_hours),
                                    "--keep-log-mib", std::to_string(c.keep_log_mib)});
   std::ranges::copy(node_arguments(c), std::back_inserter(kubelet));
+  add_reserved_ports(c, layout, &kubelet);
   add_kubelet_args(c, &kubelet);
   if (is_dual_stack(c.pod_cidr) && std::ranges::count(kubelet, "--ipv6-address") == 0)
     kubelet.insert(kubelet.end(), {"--ipv6-address", agents::ipv6_address_beside(c.address)});
