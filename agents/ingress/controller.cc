@@ -63,6 +63,7 @@ Controller::Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions
     resume();
   });
   cluster_settings_.on_change(std::bind_front(&Controller::on_settings, this));
+  nodes_.set_shared(options_.settings.shared_address);
   follow_settings();
   resume();
 }
@@ -79,6 +80,7 @@ void Controller::on_settings(const kit::Informer::Change& change) {
   if (!change.now) return;
   const boost::json::object spec = settings::spec_of(change.now);
   const std::string address = ip::canonical(text_in(spec, "ingressAddress"), ip::Family::kV4);
+  nodes_.set_shared(address);
   if (std::exchange(options_.settings.shared_address, address) != address) arm();
 }
 

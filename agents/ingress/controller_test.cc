@@ -439,6 +439,33 @@ TEST_F(TwoNodesTest, BothAreListedUntilOneIsGone) {
   EXPECT_EQ(listed(), "12/12");
 }
 
+TEST_F(TwoNodesTest, TheVisitorsAddressIsListedWhileAllNodesNameIt) {
+  auto set_address = [this](const std::string& address) {
+    c.store.put(*settings::key().kind, "",
+                kit::testing::parse(R"({"metadata":{"name":"cluster"},"spec":{"ingressAddress":")" +
+                                    address + "\"}}"));
+    c.world.run_for(seconds(10));
+  };
+  start_both();
+  set_address("192.0.2.9");
+  EXPECT_EQ(listed(), "9/12") << "the Gateway has a further port";
+  put("gateways", kGroup, "shop",
+      R"({"metadata":{"name":"g","generation":2},"spec":{"gatewayClassName":"kubus",
+      "listeners":[{"name":"a","port":80,"protocol":"HTTP"}]}})");
+  c.world.run_for(seconds(10));
+  EXPECT_EQ(listed(), "9/9");
+  expect_rest();
+  c.store.put(kit::testing::kind("leases", "coordination.k8s.io"), "kube-system",
+              kit::testing::parse(R"({"metadata":{"name":"ingress-192.0.2.3"}})"));
+  c.world.run_for(seconds(10));
+  EXPECT_EQ(listed(), "12/12") << "beside a node of an earlier release";
+  c.world.run_for(seconds(90));
+  EXPECT_EQ(listed(), "9/9");
+  set_address("");
+  EXPECT_EQ(listed(), "12/12");
+  expect_rest();
+}
+
 TEST_F(TwoNodesTest, OneNodeReportsAProblem) {
   ingress("mine", R"(,"tls":[{"hosts":["a.b"],"secretName":"missing"}])");
   start_both();

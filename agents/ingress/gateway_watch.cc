@@ -103,7 +103,7 @@ std::set<std::string> GatewayWatch::secrets() const {
 }
 
 void GatewayWatch::report(Findings findings) {
-  if (std::exchange(serving_, addresses_.serving) != addresses_.serving) checked_.clear();
+  if (std::exchange(reported_, addresses_) != addresses_) checked_.clear();
   std::map<std::string, Object> checked;
   auto check = [&](const Object& object, bool same) {
     std::string key = object.key().str();

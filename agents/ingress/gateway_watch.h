@@ -41,7 +41,7 @@ class GatewayWatch {
 
   bus::Ports ports_;
   const Addresses& addresses_;
-  std::set<std::string> serving_;  // at the last report()
+  Addresses reported_;  // at the last report()
   std::function<void()> changed_;
   kit::Informer classes_, gateways_, routes_;
   kit::Informer grants_, namespaces_;  // from the first Gateway on

@@ -17,6 +17,11 @@ constexpr std::string_view kLeaseNamespace = "kube-system",
                            kLeasePrefix = requests::kServingLeasePrefix;
 constexpr std::chrono::seconds kRenewEvery{15};
 constexpr int kMaxMissed = 4;
+constexpr const char* kSharedAnnotation = "kubus.io/ingress-address";
+
+std::string_view shared_address_in(const Object& lease) {
+  return lease ? lease.annotation(kSharedAnnotation).value_or("") : "";
+}
 
 }  // namespace
 
@@ -34,6 +39,7 @@ ServingNodes::ServingNodes(bus::Ports ports, kit::Client& client, std::string no
   leases_.on_change([this](const kit::Informer::Change& c) { on_lease(c); });
   leases_.on_synced([this] {
     writer_.add(addresses_.own);
+    update_shared();
     changed_();
   });
 }
@@ -53,6 +59,21 @@ void ServingNodes::set_serving(bool serving) {
   follow();
   withdrawn_ = false;
   if (!timer_) on_timer();
+}
+
+void ServingNodes::set_shared(const std::string& address) {
+  if (std::exchange(shared_, address) != address) writer_.add(addresses_.own);
+}
+
+// A node of an earlier release names none, and would keep writing its own address into statuses.
+void ServingNodes::update_shared() {
+  std::set<std::string> named;
+  for (const auto& [key, lease] : leases_.all()) {
+    if (lease.name().starts_with(kLeasePrefix) &&
+        addresses_.serving.contains(std::string(lease.name().substr(kLeasePrefix.size()))))
+      named.emplace(shared_address_in(lease));
+  }
+  addresses_.shared = named.size() == 1 ? ip::canonical(*named.begin(), ip::Family::kV4) : "";
 }
 
 void ServingNodes::withdraw() {
@@ -99,9 +120,11 @@ void ServingNodes::on_lease(const kit::Informer::Change& change) {
       if (++missed >= kMaxMissed) writer_.add(other);
     }
   }
-  if (change.now ? addresses_.serving.insert(address).second
-                 : addresses_.serving.erase(address) > 0)
-    changed_();
+  const bool came_or_went = change.now ? addresses_.serving.insert(address).second
+                                       : addresses_.serving.erase(address) > 0;
+  if (!came_or_went && shared_address_in(change.before) == shared_address_in(change.now)) return;
+  if (leases_.synced()) update_shared();
+  changed_();
 }
 
 void ServingNodes::reconcile(kit::Pass& pass) {
@@ -125,9 +148,12 @@ void ServingNodes::reconcile(kit::Pass& pass) {
   bool confirms = !answered_.empty() && (!lease || lease.annotation(acme::kAnswered) != answered_);
   if (confirms)
     make_object(make_object(value, "metadata"), "annotations")[acme::kAnswered] = answered_;
+  const bool renames = shared_address_in(lease) != shared_;
+  if (renames)
+    make_object(make_object(value, "metadata"), "annotations")[kSharedAnnotation] = shared_;
   bool due = std::exchange(renewal_due_, false);
   if (!lease) return pass.create(*leases_.options().kind, kLeaseNamespace, value);
-  if (confirms || (due && !missed_.empty()))
+  if (confirms || renames || (due && !missed_.empty()))
     pass.merge_patch(lease.key(), boost::json::serialize(value));
 }
 

@@ -20,7 +20,7 @@ namespace kubus::ingress {
 class ServingNodes {
  public:
   // `address`: of this node. `changed` is called after a node was added or removed, and when the
-  // challenges or the reserved hosts change.
+  // challenges, the reserved hosts or the visitors' address change.
   ServingNodes(bus::Ports ports, kit::Client& client, std::string node, std::string address,
                std::function<void()> changed);
   ServingNodes(const ServingNodes&) = delete;
@@ -30,6 +30,8 @@ class ServingNodes {
   std::vector<Object> leases() const;
   // Whether this node's haproxy runs.
   void set_serving(bool serving);
+  // Names the visitors' address in this node's Lease. "": there is none.
+  void set_shared(const std::string& address);
   // Deletes this node's Lease, because its haproxy doesn't start. set_serving(true) ends that.
   void withdraw();
   // Whether this node has withdrawn, and no other has a Lease.
@@ -44,6 +46,7 @@ class ServingNodes {
 
  private:
   void on_lease(const kit::Informer::Change& change);
+  void update_shared();
   void on_timer();
   void reconcile(kit::Pass& pass);
 
@@ -55,6 +58,7 @@ class ServingNodes {
   kit::Reconciler writer_;  // keys are addresses
   // For each other node: how often this one has renewed its Lease since the other did.
   std::map<std::string, int> missed_;
+  std::string shared_;
   std::string answered_;  // the revision of the last challenges with hosts
   bool started_ = false, renewal_due_ = false, withdrawn_ = false;
   std::unique_ptr<bus::Timer> timer_;  // while this node serves

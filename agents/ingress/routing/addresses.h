@@ -9,6 +9,7 @@ namespace kubus::ingress {
 struct Addresses {
   std::string own;
   std::set<std::string> serving;  // of all nodes whose haproxy runs
+  std::string shared = {};        // the visitors' address, if all of these name the same one
 
   // Until then this node must not write addresses: the others would remove its own.
   bool is_known() const { return serving.contains(own); }
@@ -20,6 +21,7 @@ struct Addresses {
     if (serves_it) listed.insert(own);
     return listed;
   }
+  friend bool operator==(const Addresses&, const Addresses&) = default;
 };
 
 }  // namespace kubus::ingress

@@ -4,6 +4,7 @@
 
 #include "agents/ingress/routing/ingresses.h"
 #include "schemas/gateway/v1/gateway_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -93,6 +94,17 @@ std::set<std::string> listed_addresses(const Object& gateway) {
   return out;
 }
 
+// Whether each holder of the visitors' address can serve it. Other ports may be busy on some nodes.
+bool suits_every_node(const Object& gateway) {
+  constexpr int kHttp = 80, kHttps = 443;
+  const auto* spec = gateway.as<gateway::v1::Gateway>()->spec();
+  for (const auto* listener : Elements(spec->listeners())) {
+    const int port = listener->port().value_or(0);
+    if (port != kHttp && port != kHttps) return false;
+  }
+  return spec->addresses() == nullptr || spec->addresses()->size() == 0;
+}
+
 }  // namespace
 
 std::string class_status(const Object& gateway_class, int64_t now) {
@@ -112,14 +124,20 @@ std::string gateway_status(const Object& gateway, const GatewayFindings& finding
   if (!addresses.is_known()) return "";
   StatusWriter writer(gateway, now);
   std::set<std::string> serving = addresses.updated(listed_addresses(gateway), findings.served);
+  std::string reporter = *(serving.empty() ? addresses.serving : serving).begin();
+  if (!addresses.shared.empty() && suits_every_node(gateway)) {
+    reporter = *addresses.serving.begin();
+    if (reporter != addresses.own) return "";
+    serving.clear();
+    if (findings.served) serving.insert(addresses.shared);
+  }
   json::value list;  // null if it is empty, as in a stored object
   if (!serving.empty()) list.emplace_array();
   for (const std::string& address : serving)
     list.get_array().push_back(json::object{{"type", "IPAddress"}, {"value", address}});
   json::object status;
   status["addresses"] = std::move(list);
-  if (*(serving.empty() ? addresses.serving : serving).begin() != addresses.own)
-    return writer.patch(std::move(status));
+  if (reporter != addresses.own) return writer.patch(std::move(status));
   json::array listeners;
   for (const ListenerFindings& l : findings.listeners) {
     json::array kinds;

@@ -52,6 +52,7 @@ std::string ingress_status_patch(const Object& ingress, const Addresses& address
     }
   }
   std::set<std::string> wanted = addresses.updated(listed, true);
+  if (!addresses.shared.empty()) wanted = {addresses.shared};
   return wanted == listed && error == listed_error ? "" : balancer_patch(wanted, error, http_port);
 }
 
