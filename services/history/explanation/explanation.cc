@@ -575,8 +575,12 @@ Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const
     out = of_healthy(reader, found->front());
   }
   if (key.kind->builtin_resource() == "nodes") note_only_copies(reader, key.name, &out);
-  if (auto cut = missing_majority(reader, key))
+  if (auto cut = missing_majority(reader, key)) {
+    // No failure could be recorded since the majority was lost.
+    if (found && out.state == Explanation::State::kHealthy)
+      out.summary = "Its present state is unknown";
     out.remaining += (out.remaining.empty() ? "" : ". ") + cut->summary;
+  }
   if (!reader.status()) return reader.status().error();
   return out;
 }

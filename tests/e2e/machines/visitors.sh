@@ -18,6 +18,7 @@ start_plane --ingress-address $front
 start_site a b c n
 eventually 60 "[a b c n]" answers http://$front
 eventually 10 holder one_holder $front a b c n
+eventually 10 "[$front]" on a kubus get ingress web -o 'jsonpath=[{.status.loadBalancer.ingress[*].ip}]'
 expect "one machine holds $front" cat <(on a kubus doctor)
 refuse "belongs to node/n" set_front 10.77.0.4
 refuse "belongs to the API" set_front $api
@@ -60,6 +61,10 @@ dead=("$(other "$last")" "$(other "$last" "$(other "$last")")")
 for host in "${dead[@]}"; do power_off "$host"; done
 eventually 20 "[$last n]" answers http://$front
 eventually 20 "[$last n]" answers http://$api
+eventually 20 "Its present state is unknown" on "$last" kubus why ingress/web
+on "$last" kubus doctor >"$work/doctor" 2>&1 || true
+expect "the store has no majority" grep -m 1 PROBLEM "$work/doctor"
+lacks "one's firewall" cat "$work/doctor"
 
 step "the last member dies and boots, and the node serves meanwhile"
 power_off "$last"

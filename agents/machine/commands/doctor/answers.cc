@@ -166,7 +166,8 @@ std::set<std::string> running_components(const Layout& layout) {
 
 }  // namespace
 
-Check check_answers(const Layout& layout, const ClusterConfig& config, Session* session) {
+Check check_answers(const Layout& layout, const ClusterConfig& config, Session* session,
+                    bool has_majority) {
   Check out{"answers"};
   Questions questions(layout, config);
   std::set<std::string> left = running_components(layout);
@@ -190,7 +191,7 @@ Check check_answers(const Layout& layout, const ClusterConfig& config, Session* 
   for (const std::string& name : left) {
     if (has_path || greeting_of(name, layout, config)) questions.ask(name);
   }
-  if (has_path && session && !config.joined()) {
+  if (has_path && has_majority && session && !config.joined()) {
     for (const Object& node : other_working_nodes(*session, config)) {
       for (const char* name : {"kubelet", "proxy", "dns"})
         questions.ask(name, std::string(node.name()));

@@ -15,6 +15,7 @@ struct Check {
   std::string summary = {};            // shown if there is no problem
   bool store_is_silent = false;        // requests for objects would only time out
   std::vector<Finding> warnings = {};  // don't change the exit code
+  bool lacks_majority = false;         // so the objects don't show which machines have failed
 };
 
 // Checks processes, system, disk, certificates, and backups or the connection of a machine that has
@@ -23,9 +24,10 @@ std::vector<Check> check_directory(const Layout& layout, const ClusterConfig& co
                                    int64_t now_unix_seconds);
 // Checks the control plane by its objects, and reports the problems that `kubus why` lists.
 std::vector<Check> check_objects(Session& session);
-// Sends a request to each component of this machine that takes some, and to the agents of other
-// nodes. `session`: null if the store is known to be out of reach.
-Check check_answers(const Layout& layout, const ClusterConfig& config, Session* session);
+// Sends a request to each component of this machine that takes some, and with a majority to the
+// agents of other nodes. `session`: null if the store is known to be out of reach.
+Check check_answers(const Layout& layout, const ClusterConfig& config, Session* session,
+                    bool has_majority);
 // Tries connections from this machine's Pods to other Pods, Services, DNS and the API.
 Check check_pod_network(Session& session, const ClusterConfig& config);
 // Asks the neighbours who holds --ingress-address. Needs root.

@@ -58,6 +58,7 @@ Check check_members(Session& session) {
   Roster roster(session.host().ports(), session.client().subjects());
   session.run_until([&] { return roster.complete(); });
   Check out{"members", member_problems(roster), std::to_string(roster.listed().size()) + " vote"};
+  out.lacks_majority = roster.leader() == nullptr;
   for (Finding& risk : member_risks(roster)) out.problems.push_back(std::move(risk));
   for (Finding& other : find_other_keys(session)) out.problems.push_back(std::move(other));
   return out;
@@ -159,7 +160,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   bool runs = lock_owner(layout.lock()) != 0;
   if (runs && !config.ingress_address.empty())
     add_to_report(check_ingress_address(layout, config), &out);
-  if (silent && runs) add_to_report(check_answers(layout, config, nullptr), &out);
+  if (silent && runs) add_to_report(check_answers(layout, config, nullptr, false), &out);
   if (silent || (!runs && !config.joined())) return out;
   auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
   if (!session) {
@@ -168,22 +169,28 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
         &out);
     return out;
   }
+  bool has_majority = true;
+  if (!config.joined() && is_replicated(layout)) {
+    const Check members = check_members(**session);
+    add_to_report(members, &out);
+    has_majority = !members.lacks_majority;
+  }
   if (runs) {
-    Check answers = check_answers(layout, config, session->get());
+    Check answers = check_answers(layout, config, session->get(), has_majority);
     add_to_report(answers, &out);
     if (answers.store_is_silent && !is_replicated(layout)) return out;
   }
   auto check_node = [&] {
     report_volumes(**session, config, &out);
     if (runs && uses_wireguard(config)) add_to_report(check_wireguard(**session, config), &out);
-    if (runs && !config.node.empty()) add_to_report(check_pod_network(**session, config), &out);
+    if (runs && has_majority && !config.node.empty())
+      add_to_report(check_pod_network(**session, config), &out);
   };
   if (config.joined()) {
     check_node();
     return out;
   }
   (*session)->ask_for_kinds();  // custom objects are checked too
-  if (is_replicated(layout)) add_to_report(check_members(**session), &out);
   std::vector<Check> checks = check_objects(**session);
   for (const Check& check : checks) add_to_report(check, &out);
   if (checks.back().subject != "store") check_node();
