@@ -87,7 +87,7 @@ void Dns::on_silence(const agents::Silence& silence) {
   avoid_dead();
 }
 
-// After a boot without the store, a machine that has died before has never answered.
+// Without the store, nothing else would report a dead machine that has never answered.
 void Dns::avoid_dead() {
   zone_.avoid(std::bind_front(agents::is_on, services_.synced() ? silence_.lost : silence_.all));
 }

@@ -101,8 +101,9 @@ int serve(const bus::HostProgram& program) {
            },
        .forward = std::bind_front(&dns::Forwarder::set_zones, &forwarder),
        .all_ports = given.flag("all-ports")});
-  agents::MachineWatch machines(host.ports(),
-                                {.changed = std::bind_front(&dns::Dns::on_silence, &dns)});
+  agents::MachineWatch machines(
+      host.ports(),
+      {.changed = std::bind_front(&dns::Dns::on_silence, &dns), .directory = given.text("state")});
   return host.run();
 }
 

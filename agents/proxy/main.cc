@@ -86,9 +86,10 @@ void end_flows(const bus::Ports& ports, std::vector<proxy::Frontend> changed) {
 
 // Other clusters on this machine have routes of their own.
 agents::MachineWatchOptions watch_options(proxy::Proxy& services, proxy::ConnectionCheck& check,
-                                          const ip::ClusterRanges& pods) {
+                                          const ip::ClusterRanges& pods, const std::string& state) {
   return {.changed = [&services](const agents::Silence& silence) { services.on_silence(silence); },
           .check_connections = std::bind_front(&proxy::ConnectionCheck::begin, &check),
+          .directory = state,
           .ranges =
               [pods] {
                 std::set<ip::Range> all = agents::routed_node_ranges();
@@ -162,7 +163,7 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
   proxy =
       std::make_unique<proxy::Proxy>(ports, *adapter.rules, *adapter.dataplane, std::move(options));
   proxy::ConnectionCheck connections(ports);
-  agents::MachineWatch machines(ports, watch_options(*proxy, connections, pods));
+  agents::MachineWatch machines(ports, watch_options(*proxy, connections, pods, state));
   proxy::Policies policies(
       host, credentials,
       {.node = given.text("node"),

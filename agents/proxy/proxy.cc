@@ -82,7 +82,7 @@ void Proxy::on_node(const kit::Informer::Change& change) {
 // ---- what it does ----
 
 std::string Proxy::next_commands(bool whole) {
-  // After a boot without the store, a machine that has died before has never answered.
+  // Without the store, nothing else would report a dead machine that has never answered.
   avoid(services_.synced() ? silence_.lost : silence_.all);
   if (!services_.synced() && !uses_kept_) return "";
   if (!services_.synced()) return whole ? rules_.whole() : rules_.changes();

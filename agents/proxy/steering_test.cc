@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+#include <filesystem>
+
 #include "agents/proxy/testing/random_frontend.h"
 #include "bus/kit/testing/cluster.h"
 #include "services/common/host/interface/machine_watch.h"
@@ -42,6 +45,7 @@ struct MachineWatchTest : ::testing::Test {
         agents::MachineWatchOptions{
             .changed = [this](const agents::Silence& now) { silence = now; },
             .check_connections = [this](const std::set<ip::Range>& now) { checks += now.size(); },
+            .directory = directory,
             .ranges = [this] { return routed; },
             .probe =
                 [this](const std::set<ip::Address>& targets, std::chrono::milliseconds) {
@@ -59,6 +63,7 @@ struct MachineWatchTest : ::testing::Test {
   kit::testing::Cluster c{1};
   std::set<ip::Range> routed, down;
   agents::ProbeAnswer failure = agents::ProbeAnswer::kNone;
+  std::string directory;
   agents::Silence silence;
   size_t checks = 0, probes = 0;
   std::optional<agents::MachineWatch> watch;
@@ -77,6 +82,17 @@ TEST_F(MachineWatchTest, OnlyAMachineThatHasAnsweredCanDie) {
   pass(60);
   EXPECT_TRUE(silence.lost.empty());
   EXPECT_EQ(checks, 3U);
+}
+
+TEST_F(MachineWatchTest, AnswersBeforeABootCount) {
+  directory = ::testing::TempDir() + "machines-XXXXXX";
+  ASSERT_NE(::mkdtemp(directory.data()), nullptr);
+  down = {range(0)};
+  start(3);
+  down.insert(range(1));
+  start(3);
+  EXPECT_EQ(silence, (agents::Silence{.all = down, .lost = {range(1)}}));
+  std::filesystem::remove_all(directory);
 }
 
 TEST_F(MachineWatchTest, AFaultOfThisMachineBlamesNoOther) {

@@ -44,6 +44,7 @@ Upkeep::Upkeep(bus::Ports ports, std::string directory)
     : ports_(ports),
       directory_(std::move(directory)),
       machines_(ports, {.changed = std::bind_front(&Upkeep::on_silence, this),
+                        .directory = directory_ + "/visitors",
                         .ranges = std::bind_front(ranges_to_probe, directory_)}) {
   begin_round();
 }

@@ -86,6 +86,9 @@ leader_holds() { [[ $(holders $api a b c) == "[$(leader a)]" ]] && echo yes; }
 eventually 60 yes leader_holds
 equal "[$last]" holders $front a b c
 
+step "the node that is still off gets no requests, long before it is NotReady"
+eventually 15 "[a b c]" answers http://$front
+
 step "the address can be changed, and goes with kubus down"
 make_host n
 connect n eth0 lan 10.77.0.4/24

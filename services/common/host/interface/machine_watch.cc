@@ -4,6 +4,7 @@
 
 #include "bus/ports/lanes.h"
 #include "schemas/lib/base/range_list.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::agents {
 namespace {
@@ -12,6 +13,7 @@ constexpr std::chrono::milliseconds kProbeRound{1000};
 constexpr size_t kProbedInTurn = 50, kMaxProbed = 250;
 // In rounds, not in seconds: a pause of this process says nothing about other machines.
 constexpr int kMissesOfBoot = 2, kMissesOfSilent = 3, kMissesOfDead = 5, kLastMiss = 15;
+constexpr const char* kAnsweredFile = "/answering-machines";
 
 }  // namespace
 
@@ -22,6 +24,11 @@ bool is_on(const std::set<ip::Range>& machines, std::string_view address) {
 
 MachineWatch::MachineWatch(bus::Ports ports, MachineWatchOptions options)
     : ports_(ports), options_(std::move(options)) {
+  if (!options_.directory.empty()) {
+    for (const std::string& line : read_lines(options_.directory + kAnsweredFile)) {
+      if (auto range = ip::parse_range(line)) answered_.insert(*range);
+    }
+  }
   begin_round();
 }
 
@@ -63,17 +70,32 @@ void MachineWatch::end_round(const Round& round) {
       answer = at->second;
     if (answer == ProbeAnswer::kPresent) {
       if (std::exchange(machine.misses, 0) >= kMissesOfBoot) doubtful.insert(range);
-      machine.has_answered = true;
+      unsaved_ |= answered_.insert(range).second;
     } else if (answer != ProbeAnswer::kNotSent && machine.misses <= kLastMiss) {
       ++machine.misses;
-      if (machine.has_answered && (machine.misses == kMissesOfDead || machine.misses == kLastMiss))
+      if (answered_.contains(range) &&
+          (machine.misses == kMissesOfDead || machine.misses == kLastMiss))
         doubtful.insert(range);
     }
   }
   std::erase_if(machines_,
                 [](const auto& m) { return !m.second.routed && m.second.misses > kLastMiss; });
+  if (std::exchange(unsaved_, false) && !options_.directory.empty()) save_answered();
   report();
   if (options_.check_connections && !doubtful.empty()) options_.check_connections(doubtful);
+}
+
+// After a failure, as on a full disk, the next round tries again.
+void MachineWatch::save_answered() {
+  std::string text;
+  for (const ip::Range& range : answered_) text += ip::cidr_of(range) + "\n";
+  auto saved = std::make_shared<bool>();
+  ports_.workers.run(
+      "keep",
+      [saved, text, directory = options_.directory] {
+        *saved = make_durable_directory(directory) && write_file(directory + kAnsweredFile, text);
+      },
+      lifetime_.bind([this, saved] { unsaved_ |= !*saved; }));
 }
 
 void MachineWatch::report() {
@@ -81,7 +103,7 @@ void MachineWatch::report() {
   for (const auto& [range, machine] : machines_) {
     bool was_lost = silence_.lost.contains(range), silent = machine.misses >= kMissesOfSilent;
     if (silent) now.all.insert(range);
-    if (silent && machine.has_answered) now.lost.insert(range);
+    if (silent && answered_.contains(range)) now.lost.insert(range);
     if (was_lost != now.lost.contains(range)) {
       ports_.log.info("the machine of the Pods in " + ip::cidr_of(range) +
                       (was_lost ? " answers again" : " doesn't answer"));

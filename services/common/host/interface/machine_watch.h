@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
@@ -25,8 +26,8 @@ inline ip::Address bridge_address(const ip::Range& pods) {
 // The ranges of machines that have missed three probes in a row.
 struct Silence {
   std::set<ip::Range> all;
-  // Those that have answered since this process started. Others may be behind a firewall, with a
-  // proxy of an earlier release.
+  // Those that have ever answered. Others may be behind a firewall, with a proxy of an earlier
+  // release.
   std::set<ip::Range> lost;
   friend bool operator==(const Silence&, const Silence&) = default;
 };
@@ -39,6 +40,9 @@ struct MachineWatchOptions {
   // Called with the machines whose Pods may be gone: they are lost for 5 or 15 seconds, or have
   // returned and may have booted. May be empty.
   std::function<void(const std::set<ip::Range>&)> check_connections = {};
+  // Gets a file with the machines that have answered, so one that stays off after a power cut of
+  // all is lost too. "": none.
+  std::string directory = {};
   // The kernel. These run on a worker.
   std::function<std::set<ip::Range>()> ranges = routed_node_ranges;
   std::function<decltype(agents::probe)> probe = agents::probe;
@@ -51,7 +55,7 @@ class MachineWatch {
 
  private:
   struct Machine {
-    bool routed = true, has_answered = false;
+    bool routed = true;
     int misses = 0;  // in a row
   };
   struct Round {
@@ -62,10 +66,13 @@ class MachineWatch {
   void begin_round();
   void end_round(const Round& round);
   void report();
+  void save_answered();
 
   bus::Ports ports_;
   MachineWatchOptions options_;
   std::map<ip::Range, Machine> machines_;
+  std::set<ip::Range> answered_;
+  bool unsaved_ = false;  // the file lacks some of them
   size_t turn_ = 0;
   Silence silence_;
   std::unique_ptr<bus::Timer> timer_;
