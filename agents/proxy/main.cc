@@ -1,4 +1,5 @@
 
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 
@@ -98,9 +99,20 @@ agents::MachineWatchOptions watch_options(proxy::Proxy& services, proxy::Connect
               }};
 }
 
+std::vector<ip::Range> internal_ranges(const ip::ClusterRanges& pods,
+                                       const ip::ClusterRanges& services) {
+  std::vector<ip::Range> out;
+  for (ip::Family family : ip::kFamilies) {
+    std::ranges::copy(pods.of(family), std::back_inserter(out));
+    std::ranges::copy(services.of(family), std::back_inserter(out));
+  }
+  return out;
+}
+
 // Without the callbacks that need other parts of the program.
 proxy::ProxyOptions proxy_options(const bus::HostProgram& program, const bus::Ports& ports,
                                   proxy::Mode mode, const std::string& name,
+                                  const ip::ClusterRanges& pods,
                                   const ip::ClusterRanges& services) {
   const OptionValues& given = program.values();
   std::string state = given.text("state"), kubelet = given.text("kubelet-state");
@@ -122,7 +134,7 @@ proxy::ProxyOptions proxy_options(const bus::HostProgram& program, const bus::Po
               [=](std::vector<proxy::Frontend> changed) { end_flows(ports, std::move(changed)); },
           .machine = machine_ports(given, mode),
           .dns_port = static_cast<int>(given.number("dns-port")),
-          .services = {services.v4, services.v6.value_or(services.v4)},
+          .internal = internal_ranges(pods, services),
           .keep_frontends =
               [=](proxy::FrontendsByService all) {
                 keep([=, all = std::move(all)] { return proxy::keep_frontends(state, all); });
@@ -154,7 +166,7 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
   std::unique_ptr<proxy::Proxy> proxy;
   proxy::HealthServer health(
       host.loop(), [&] { return proxy && proxy->healthy(); }, v6.has_value());
-  proxy::ProxyOptions options = proxy_options(program, ports, mode, name, services);
+  proxy::ProxyOptions options = proxy_options(program, ports, mode, name, pods, services);
   options.health = [&](const std::string& service, const proxy::HealthCheck& check) {
     warn(health.set(service, check));
   };

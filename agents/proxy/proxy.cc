@@ -23,7 +23,7 @@ Proxy::Proxy(bus::Ports ports, Ruleset& rules, Dataplane& dataplane, ProxyOption
             {.kind = &schema::builtin_kind("", "nodes"),
              .field_selector = "metadata.name=" + options_.node,
              .node = options_.node}),
-      here_{options_.node, "", options_.dual_stack, options_.dns_port, options_.services},
+      here_{options_.node, "", options_.dual_stack, options_.dns_port, options_.internal},
       free_ports_(ports, client_, options_.node, options_.machine,
                   [this](const std::string& service) { mark(service); }),
       frontends_(std::move(options_.kept)),

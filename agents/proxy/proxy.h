@@ -44,7 +44,7 @@ struct ProxyOptions {
   std::function<void()> restore = {};
   MachinePorts machine = {};
   int dns_port = agents::kDnsPort;       // see Place
-  std::vector<ip::Range> services = {};  // see Place
+  std::vector<ip::Range> internal = {};  // see Place
   // Called together with `keep`. May be empty.
   std::function<void(FrontendsByService)> keep_frontends = {};
   // Those of an earlier run, to avoid dead machines before the Services are known.

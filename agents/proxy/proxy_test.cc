@@ -108,7 +108,7 @@ struct ProxyTest : ::testing::Test {
                      .health = [this](const std::string& service,
                                       const HealthCheck& check) { health[service] = check; },
                      .machine = machine,
-                     .services = {*ip::parse_range("10.96.0.0/16")},
+                     .internal = {*ip::parse_range("10.96.0.0/16")},
                      .keep_frontends = [this](FrontendsByService all) { kept = std::move(all); },
                      .kept = kept});
     c.world.settle();

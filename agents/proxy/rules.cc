@@ -178,8 +178,8 @@ class Writer {
     out_.frontends.push_back(std::move(f));
   }
 
-  bool is_cluster_ip(const std::string& address) const {
-    return std::ranges::any_of(here_.services, [&](const ip::Range& range) {
+  bool is_internal(const std::string& address) const {
+    return std::ranges::any_of(here_.internal, [&](const ip::Range& range) {
       return range.contains(*ip::parse_address(address));
     });
   }
@@ -189,7 +189,7 @@ class Writer {
     std::map<std::string, bool> out;
     auto add = [&](std::string_view s, bool restricted) {
       std::string address = ip::canonical(s, family_);
-      if (!address.empty() && !is_cluster_ip(address)) out.emplace(std::move(address), restricted);
+      if (!address.empty() && !is_internal(address)) out.emplace(std::move(address), restricted);
     };
     if (spec_->external_ips()) {
       for (const auto* s : *spec_->external_ips()) add(text_of(s), false);

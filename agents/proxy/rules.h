@@ -58,8 +58,8 @@ struct Place {
   bool dual_stack = false;  // otherwise IPv6 addresses get no frontends
   // Where the node's DNS agent serves the Service kube-dns, while that has no endpoints.
   int dns_port = agents::kDnsPort;
-  // The ranges of ClusterIPs. An external address there would take another Service's.
-  std::vector<ip::Range> services = {};
+  // The ranges of ClusterIPs and Pods. An external address there would take others' traffic.
+  std::vector<ip::Range> internal = {};
 };
 
 // `slices`: all slices of the Service. `own`: addresses of this node, on which it gets the ports

@@ -115,6 +115,11 @@ own=$(service own '["clusterIP"]')
 eventually 20 "one two" names "$own"
 eventually 20 "three 8081" get "$own:81"
 
+say "an external address takes no Pod's traffic"
+kubus patch service own -p '{"spec":{"externalIPs":["'"$two"'"],"ports":[{"name":"second","port":8081}]}}' --type merge >/dev/null
+eventually 20 "three 8081" get "$own:8081"
+expect "two 8081" get "$two:8081"
+
 say "a Service changes its type"
 kubus patch service echo -p '{"spec":{"type":"ExternalName","externalName":"www.outside.example"}}' >/dev/null
 [[ -z $(service echo '.get("clusterIP", "")') ]] || { say "FAILED: the address is left"; exit 1; }

@@ -1,10 +1,12 @@
 #include "services/store/kinds/own_addresses.h"
 
+#include <algorithm>
 #include <set>
 
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/nodes/control_plane.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 
 namespace kubus::store::kinds {
@@ -50,6 +52,17 @@ bool is_privileged_namespace(const Context& ctx) {
   return ns && ns->label("pod-security.kubernetes.io/enforce") == "privileged";
 }
 
+// Visitors also come to the address of each node that serves Ingresses, and to the API's.
+bool serves_visitors(const Context& ctx, const std::string& address) {
+  const auto owner = owner_of_address(ctx, address);
+  if (!owner) return false;
+  const std::string prefix(requests::kServingLeasePrefix);
+  const KindInfo& leases = schema::builtin_kind("coordination.k8s.io", "leases");
+  if (owner->is_node) return ctx.lookup.get({&leases, "kube-system", prefix + address}).has_value();
+  return std::ranges::any_of(ctx.lookup.in(leases, "kube-system"),
+                             [&](const Object& lease) { return lease.name().starts_with(prefix); });
+}
+
 bool takes_visitors(const Context& ctx, const json::value& port) {
   if (!is_visitors_port(number_in(port, "hostPort")) || text_in(port, "protocol") != "TCP")
     return false;
@@ -75,7 +88,7 @@ std::optional<AddressOwner> owner_of_address(const Context& ctx, std::string_vie
     for (const json::value& one : array_in(status, "addresses")) {
       if (text_in(one, "address") == address)
         return AddressOwner{"node/" + std::string(node.name()),
-                            node.label(control_plane::kRole).has_value()};
+                            node.label(control_plane::kRole).has_value(), true};
     }
   }
   return std::nullopt;
@@ -94,6 +107,8 @@ Status check_external_ips(const Context& ctx, const json::object* before,
     };
     if (is_visitors_port(one.port)) {
       if (one.address == visitors_address(ctx)) return refusal("all Ingresses");
+      if (!is_privileged_namespace(ctx) && serves_visitors(ctx, one.address))
+        return refusal("the Ingresses that are served there");
     } else if (auto owner = owner_of_address(ctx, one.address); owner && owner->is_control_plane) {
       return refusal("the control plane");
     }

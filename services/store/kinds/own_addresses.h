@@ -9,7 +9,7 @@ namespace kubus::store::kinds {
 
 struct AddressOwner {
   std::string name;  // "node/NAME" or "the API"
-  bool is_control_plane = false;
+  bool is_control_plane = false, is_node = false;
 };
 std::optional<AddressOwner> owner_of_address(const Context& ctx, std::string_view address);
 

@@ -160,7 +160,7 @@ class RandomServices : public ::testing::TestWithParam<Mode> {
     proxy_.emplace(ports_, *adapter_.rules, *spoiler_,
                    ProxyOptions{.client = w_.client_options("proxy:n1"),
                                 .node = "n1",
-                                .services = {*ip::parse_range("10.96.0.0/16")}});
+                                .internal = {*ip::parse_range("10.96.0.0/16")}});
     zone_.emplace("k");
     answers_.emplace(*zone_);
     dns_.emplace(ports_, *zone_,

@@ -22,6 +22,9 @@ eventually 10 "[$front]" on a kubus get ingress web -o 'jsonpath=[{.status.loadB
 expect "one machine holds $front" cat <(on a kubus doctor)
 refuse "belongs to node/n" set_front 10.77.0.4
 refuse "belongs to the API" set_front $api
+for taken in 10.77.0.4 $api; do
+  refuse "the Ingresses that are served there" on a kubus patch service web -p "{\"spec\": {\"externalIPs\": [\"$taken\"]}}"
+done
 refuse "is the --ingress-address" on a kubus member api-address $front
 
 step "the address stays while the agent restarts"
