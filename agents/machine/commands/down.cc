@@ -1,3 +1,4 @@
+#include <csignal>
 #include <cstdio>
 
 #include "agents/machine/interface/commands.h"
@@ -42,6 +43,8 @@ Status run(const Command& call) {
   std::optional<StopRequest> request(layout.kubelet());
   if (!call.options.flag("force") && !is_trial(layout))
     stop_gracefully(call, *config, layout, &*request);
+  // Until here the kubelet starts the Pods again after an interruption. From here on nothing would.
+  for (int number : {SIGINT, SIGHUP}) std::signal(number, SIG_IGN);
   pid_t pid = lock_owner(layout.lock());
   if (pid != 0) {
     if (Status s = stop_supervisor(pid); !s) return s;

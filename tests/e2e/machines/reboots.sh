@@ -42,6 +42,19 @@ step "a Pod that fits nowhere else runs again"
 on a kubus wait "$pinned" --for condition=Ready --timeout 20 >/dev/null
 equal "$pinned" on a kubus get pods -l app=pinned -o name
 
+step "Ctrl-C after the Pods have ended leaves no machine half stopped"
+supervisor=$(<"$work/c/run/supervisor.pid")
+kill -STOP "$supervisor"
+# shellcheck disable=SC2016
+on c sh -c 'echo $$ >"$0"; exec kubus down' "$work/down.pid" >"$work/c.down" &
+eventually 90 ShdPnd grep -P '^ShdPnd:.*4000$' "/proc/$supervisor/status" # SIGTERM has arrived
+kill -INT "$(<"$work/down.pid")"
+kill -CONT "$supervisor"
+wait $!
+expect "stopped; " cat "$work/c.down"
+on c kubus up >/dev/null
+eventually 60 2 followers c
+
 step "all shut down at once, without waiting for each other, and a cordon stays"
 on a kubus cordon c >/dev/null
 began=$SECONDS
