@@ -117,6 +117,7 @@ class Questions {
 
   // Blocks until all have answered or timed out.
   void collect(Check* check) {
+    std::set<std::string> without_kubelet;  // their port is closed whatever a firewall does
     for (Question& q : std::exchange(asked_, {})) {
       ProbeResult result = q.result.get();
       passed_ += result == ProbeResult::kPassed && q.port == 0 ? 1 : 0;
@@ -130,7 +131,9 @@ class Questions {
                                    fmt::format("read {}.log on its machine", q.component)});
       }
       if (result != ProbeResult::kFailed) continue;
+      if (q.component == "kubelet" && q.port == 0) without_kubelet.insert(q.node);
       if (q.port != 0) {
+        if (without_kubelet.contains(q.node)) continue;
         check->problems.push_back(
             {fmt::format("the port {} of {} is closed: logs and commands of its Pods fail", q.port,
                          q.node),

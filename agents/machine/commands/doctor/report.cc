@@ -192,7 +192,10 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   }
   (*session)->ask_for_kinds();  // custom objects are checked too
   std::vector<Check> checks = check_objects(**session);
-  for (const Check& check : checks) add_to_report(check, &out);
+  for (const Check& check : checks) {
+    // Without a majority no component can renew its Lease.
+    if (has_majority || check.subject != "control plane") add_to_report(check, &out);
+  }
   if (checks.back().subject != "store") check_node();
   report_saved_keys(**session, &out);
   Check shared{.subject = "settings"};
