@@ -45,3 +45,4 @@ on a kubus down --force >/dev/null
 kill_host c eth0 lan
 on a kubus up --schedulable >/dev/null
 eventually 90 "from a" ask_solo 30081
+boot_worker c
