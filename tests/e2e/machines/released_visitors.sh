@@ -24,7 +24,7 @@ without_harm() {
 
 make_plane
 for host in a b c n; do bin=$old/bin install_on $host; done
-start_plane
+start_plane --ingress-on-all-addresses on
 start_site a b c n
 on a kubus apply -f - >/dev/null <<'YAML'
 {apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: web}, spec: {podSelector: {},
