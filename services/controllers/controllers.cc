@@ -31,6 +31,7 @@
   X(tokens)                  \
   X(certificates)            \
   X(problems)                \
+  X(pulse)                   \
   X(guard)                   \
   X(disruption)
 

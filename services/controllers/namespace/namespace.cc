@@ -18,6 +18,7 @@
 #include "schemas/lib/custom_kind.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/controller.h"
+#include "services/controllers/problems/ending.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::namespaces {
@@ -109,6 +110,7 @@ class Namespaces : public Controller {
   std::vector<kit::Informer*> all_kinds() const;
   void on_confirmed(const std::string& name, const std::string& uid, bool empty);
   void empty(kit::Pass& pass, const std::vector<Content>& content);
+  void end_problems(kit::Pass& pass, const schema::KindInfo& kind) const;
   void remove_all(kit::Pass& pass, const schema::KindInfo& kind, const std::string& token);
   void report(kit::Pass& pass, const Object& object, const std::vector<Content>& content);
   void finalize(kit::Pass& pass, const Object& object, const std::string& token = "");
@@ -288,7 +290,25 @@ void Namespaces::empty(kit::Pass& pass, const std::vector<Content>& content) {
     if (pods && content_of_kind.kind->builtin_name() != "Pod") continue;
     if (content_of_kind.terminating == content_of_kind.objects) continue;
     if (left > bus::Duration(0)) return pass.again_after(left);
-    remove_all(pass, *content_of_kind.kind, "");
+    if (content_of_kind.kind->builtin_name() == "Problem") {
+      end_problems(pass, *content_of_kind.kind);
+    } else {
+      remove_all(pass, *content_of_kind.kind, "");
+    }
+  }
+}
+
+void Namespaces::end_problems(kit::Pass& pass, const schema::KindInfo& kind) const {
+  for (const kit::Informer* informer : all_kinds()) {
+    if (*informer->options().kind != kind) continue;
+    const auto& all = informer->all();
+    size_t ended = 0;
+    for (auto at = all.lower_bound({pass.key(), ""});
+         at != all.end() && at->first.first == pass.key() && ended < kObjectsPerRequest; ++at) {
+      if (at->second.terminating()) continue;
+      problems::end_problem(pass, at->second, subscriptions::Ending::kDeleted);
+      ++ended;
+    }
   }
 }
 

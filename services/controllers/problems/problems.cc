@@ -5,11 +5,15 @@
 
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/subscriptions/problems.h"
 #include "services/controllers/problems/cached_view.h"
+#include "services/controllers/problems/ending.h"
 #include "services/controllers/values.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -20,11 +24,15 @@ namespace {
 namespace json = boost::json;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+using subscriptions::Ending;
 
 // Changes within this time are seen in one pass.
 constexpr bus::Duration kGatherTime = milliseconds(200);
-// How long a Problem outlasts its finding. A Pod that replaces a crashing one looks sound at first.
+// How long a Problem outlasts the proof of health. A Pod that replaces a crashing one looks sound
+// at first.
 constexpr bus::Duration kLinger = seconds(2), kLingerOfRestarts = seconds(15);
+// How long it waits for that proof after its finding has ended.
+constexpr bus::Duration kMaxWaitForProof = std::chrono::minutes(10);
 // The pause between two writes of a Problem doubles while its meaning keeps changing.
 constexpr bus::Duration kFirstPause = seconds(1), kMaxPause = seconds(60);
 // For nodes to report after a time without a leader. No finding of a long wait needs less.
@@ -70,7 +78,7 @@ ObjectKey subject_of(const Object& problem, const schema::Registry& kinds) {
               : nullptr;
   // By number, because a definition can take over a built-in kind.
   auto is_its_kind = [&](const schema::KindInfo* one) { return one->number == kind->number; };
-  if (kind == nullptr || (!diagnosis::is_custom(*kind) &&
+  if (kind == nullptr || (!diagnosis::is_custom(*kind) && *kind != guards::kind() &&
                           std::ranges::none_of(diagnosis::subject_kinds(), is_its_kind)))
     return problem.key();
   ObjectKey key{kind, std::string(problem.ns()), string_of(subject->name())};
@@ -104,13 +112,16 @@ class Problems : public Controller {
   explicit Problems(Shared& shared);
   void set_fence(std::optional<kit::Fence> fence) override {
     began_to_lead_ = clock_.now();
+    if (fence) view_.alarms().take_over();
     reconciler_.set_fence(fence);
   }
 
  private:
   // Of a subject with a Problem.
   struct Pace {
-    std::optional<bus::Instant> written, resolved;
+    std::optional<bus::Instant> written;
+    // Since when there has been no finding, and since when the ending has been known.
+    std::optional<bus::Instant> resolved, proven;
     bus::Duration pause = kFirstPause;
   };
 
@@ -124,7 +135,8 @@ class Problems : public Controller {
   bool is_still_there(const Object& problem, const Object& subject);
   void update(kit::Pass& pass, const Object& problem, json::object wanted);
   json::object problem_of(const Object& subject, const diagnosis::Finding& finding);
-  void resolve(kit::Pass& pass, const Object& problem);
+  void resolve(kit::Pass& pass, const Object& problem, const Object& subject);
+  std::optional<Ending> ending_for(const Object& problem, const Object& subject);
 
   bus::Clock& clock_;
   const schema::Registry& kinds_;
@@ -166,7 +178,7 @@ void Problems::reconcile(kit::Pass& pass) {
     if (!stray || stray.terminating()) return;
     // The kind of its subject may have become known since.
     ObjectKey subject = subject_of(stray, kinds_);
-    return subject == key ? pass.remove(key, stray.uid()) : mark(subject, {});
+    return subject == key ? end_problem(pass, stray, Ending::kDeleted) : mark(subject, {});
   }
   Object subject = view_.begin(key);
   // A terminating namespace accepts no new objects. If it is stuck, that is the problem.
@@ -190,10 +202,11 @@ void Problems::reconcile(kit::Pass& pass) {
   }
   // Names and groups have dots, so two subjects can have one name for their Problem.
   if (ObjectKey holder = subject_of(problem, kinds_); holder != key && holder != place) return;
-  if (!exists) return pass.remove(place, problem.uid());
+  if (!finding && *key.kind == guards::kind()) return end_problem(pass, problem, Ending::kExpired);
+  if (!exists) return end_problem(pass, problem, Ending::kDeleted);
   if (!finding && is_still_there(problem, subject))
     return void(paces_[pass.key()].resolved.reset());
-  if (!finding) return resolve(pass, problem);
+  if (!finding) return resolve(pass, problem, subject);
   paces_[pass.key()].resolved.reset();
   if (!early && !means_the_same(problem, subject, *finding, kinds_))
     update(pass, problem, problem_of(subject, *finding));
@@ -204,6 +217,8 @@ json::object Problems::problem_of(const Object& subject, const diagnosis::Findin
   if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
     metadata["annotations"].emplace_object()[kAlarmAnnotation] =
         annotation_of(*view_.alarms().of(subject));
+  if (subscriptions::is_critical(subject.kind().kind, name_of(finding.reason), finding.summary))
+    make_object(metadata, "annotations")[subscriptions::kCriticalAnnotation] = "true";
   return {{"metadata", std::move(metadata)}, {"spec", problem_spec(subject, finding)}};
 }
 
@@ -225,14 +240,43 @@ void Problems::update(kit::Pass& pass, const Object& problem, json::object wante
   pass.merge_patch(problem.key(), json::serialize(wanted), "", problem.uid());
 }
 
-void Problems::resolve(kit::Pass& pass, const Object& problem) {
+// Returns nullopt while proof of health may still come.
+std::optional<Ending> Problems::ending_for(const Object& problem, const Object& subject) {
+  const auto* spec = diagnosis::spec_of(problem);
+  if (spec == nullptr) return Ending::kUnconfirmed;
+  if (diagnosis::bad_requests_in(problem, subject) && !view_.alarms().has_recovered(subject))
+    return Ending::kUnconfirmed;
+  if (view_.alarms().is_failing(subject)) return std::nullopt;
+  switch (
+      diagnosis::health_of(view_, subject, text_of(spec->reason()), spec->start().value_or(0))) {
+    case diagnosis::Health::kProven:
+      return Ending::kRecovered;
+    case diagnosis::Health::kStopped:
+      return Ending::kStopped;
+    case diagnosis::Health::kUnknown:
+      return Ending::kUnconfirmed;
+    case diagnosis::Health::kAwaited:
+      break;
+  }
+  return std::nullopt;
+}
+
+void Problems::resolve(kit::Pass& pass, const Object& problem, const Object& subject) {
   Pace& pace = paces_[pass.key()];
   if (!pace.resolved) pace.resolved = clock_.now();
   const auto* spec = diagnosis::spec_of(problem);
   bool restarts = spec && diagnosis::is_restart_reason(text_of(spec->reason()));
-  bus::Duration left = (restarts ? kLingerOfRestarts : kLinger) - (clock_.now() - *pace.resolved);
+  view_.moment().patient = true;
+  std::optional<Ending> ending = ending_for(problem, subject);
+  if (!ending) {
+    pace.proven.reset();
+    bool overdue = clock_.now() - *pace.resolved >= kMaxWaitForProof;
+    return overdue ? end_problem(pass, problem, Ending::kUnconfirmed) : pass.again_after(kLinger);
+  }
+  if (pace.proven < pace.resolved) pace.proven = clock_.now();
+  bus::Duration left = (restarts ? kLingerOfRestarts : kLinger) - (clock_.now() - *pace.proven);
   if (left > bus::Duration(0)) return pass.again_after(left);
-  pass.remove(problem.key(), problem.uid());
+  end_problem(pass, problem, *ending);
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

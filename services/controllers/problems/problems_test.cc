@@ -6,6 +6,7 @@
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/controllers/problems/cached_view.h"
 #include "services/controllers/testing/process.h"
+#include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/testing/states.h"
 
@@ -33,6 +34,23 @@ class ProblemsTest : public ::testing::Test, public diagnosis::testing::States {
       out += fmt::format("{} {}: {};", key.name, text_of(spec->reason()), text_of(spec->impact()));
     }
     return out;
+  }
+  // Returns the ending that the last write has recorded with its deletion.
+  std::string ending() const {
+    const auto& operations = c.store.writes().back().operations;
+    if (operations.back()->verb != wire::Verb::Delete) return "still open";
+    if (operations.size() == 1) return "recovered";
+    return diagnosis::between(as_text(operations.front()->patch), R"(ending":")", "\"");
+  }
+  std::string serve(int seconds, uint64_t errors) {
+    requests::Figures figures{{"d", "ingresses", "shop"}, "n", 0, 2, {}};
+    figures.rows[{"a.b/", "web"}].statuses = {0, 20 - errors, 0, 0, errors};
+    figures.rows[{"a.b/"}].statuses = {0, 0, 500, 0, 0};  // redirects, which must not hide them
+    bus::Subjects subjects(c.client_options("test").cluster);
+    for (; seconds > 0; seconds -= 2, pass(2))
+      c.host("test").ports().bus.publish(
+          bus::request_figures(subjects, "d", "ingresses", "shop", "n"), as_bytes(encode(figures)));
+    return after(0);
   }
   size_t writes() const { return c.store.writes().size(); }
 
@@ -62,24 +80,71 @@ TEST_F(ProblemsTest, WritesOnceForALoopOfCrashes) {
 
 TEST_F(ProblemsTest, WritesFailingRequestsOnceAlsoAcrossARestart) {
   put("ingresses", "shop", R"("spec":{})");
-  auto serve = [&](int seconds, uint64_t errors) {
-    requests::Figures figures{{"d", "ingresses", "shop"}, "n", 0, 2, {}};
-    figures.rows[{"a.b/", "web"}].statuses = {0, 20 - errors, 0, 0, errors};
-    figures.rows[{"a.b/"}].statuses = {0, 0, 500, 0, 0};  // redirects, which must not hide them
-    bus::Subjects subjects(c.client_options("test").cluster);
-    for (; seconds > 0; seconds -= 2, pass(2))
-      c.host("test").ports().bus.publish(
-          bus::request_figures(subjects, "d", "ingresses", "shop", "n"), as_bytes(encode(figures)));
-    return after(0);
-  };
   const char* failing = "ingress.shop RequestsFailing: Too many of its requests fail;";
   EXPECT_EQ(serve(60, 0), "");
   EXPECT_EQ(serve(12, 10), failing);
   start();
   EXPECT_EQ(serve(600, 10), failing);
-  EXPECT_EQ(after(3600), failing) << "without figures nothing is known";
+  EXPECT_EQ(after(1700), failing) << "without figures nothing is known";
   EXPECT_EQ(serve(24, 0), "");
   EXPECT_EQ(writes(), 2U);
+}
+
+TEST_F(ProblemsTest, OnlyGoodRequestsProveThatARouteHasRecovered) {
+  put("ingresses", "shop", R"("spec":{})");
+  serve(60, 0);
+  ASSERT_NE(serve(20, 20), "");
+  EXPECT_EQ(serve(30, 0), "");
+  EXPECT_EQ(ending(), "recovered");
+  ASSERT_NE(serve(20, 20), "");
+  EXPECT_EQ(after(1810), "");
+  EXPECT_EQ(ending(), "unconfirmed");
+  EXPECT_NE(serve(20, 20), "") << "the next visitors open it again";
+}
+
+TEST_F(ProblemsTest, SaysWhyTheProblemOfAWorkloadHasEnded) {
+  auto crash = [&] {
+    Object db = workload("statefulsets", "db", 1);
+    pod("db-0", part_of(db), false, crashing(3));
+    EXPECT_NE(after(2), "");
+    c.store.erase(key("pods", "db-0"));
+    return db;
+  };
+  Object db = crash();
+  EXPECT_NE(after(120), "") << "nothing crashes, but nothing serves";
+  pod("db-0", part_of(db), true, running());
+  EXPECT_EQ(after(20), "");
+  EXPECT_EQ(ending(), "recovered");
+  crash();
+  EXPECT_EQ(after(610), "");
+  EXPECT_EQ(ending(), "unconfirmed");
+  crash();
+  workload("statefulsets", "db", 0);
+  EXPECT_EQ(after(20), "");
+  EXPECT_EQ(ending(), "stopped");
+  c.store.erase(crash().key());
+  EXPECT_EQ(after(1), "");
+  EXPECT_EQ(ending(), "deleted");
+}
+
+TEST_F(ProblemsTest, ReportsARevertForAMinute) {
+  put("guards", "g",
+      fmt::format(R"("status":{{"state":"Reverted","reason":"Problem",)"
+                  R"("problem":{{"name":"deployment/web"}},"endTime":{}}})",
+                  ago(0)));
+  EXPECT_EQ(after(50),
+            "guard.g Reverted: It has reverted a change, because deployment/web failed;");
+  EXPECT_EQ(after(15), "");
+  EXPECT_EQ(ending(), "expired");
+}
+
+TEST_F(ProblemsTest, ReportsASubscriptionThatHasFailedForAMinute) {
+  put("subscriptions", "chat",
+      fmt::format(R"("status":{{"state":"Failing","conditions":[)"
+                  R"({{"type":"Ready","status":"False","lastTransitionTime":{}}}]}})",
+                  ago(0)));
+  EXPECT_EQ(after(55), "");
+  EXPECT_EQ(after(10), "subscription.chat NotDelivering: Its messages don't reach the target;");
 }
 
 TEST_F(ProblemsTest, ReportsRoutesWhoseClassIsMissing) {
@@ -143,7 +208,7 @@ TEST_F(ProblemsTest, NoticesThePassingOfTimeAndOtherObjects) {
   warn(db, "FailedCreate", "exceeded quota: team, requested: pods=1");
   EXPECT_EQ(after(4), "statefulset.db QuotaExceeded: Pods are refused by a quota. None serves;");
   pod("db-0", part_of(db), false, running(), R"("readinessProbe":{"periodSeconds":1},)");
-  EXPECT_EQ(after(20), "");
+  EXPECT_NE(after(20), "") << "a Pod that starts is no proof of health";
   EXPECT_EQ(after(12), "statefulset.db ProbeFailing: Pods fail their probe. None serves;");
 }
 

@@ -15,6 +15,10 @@
 namespace kubus::controllers::problems {
 namespace {
 
+// Without any request for this time, an alarm ends unconfirmed.
+constexpr std::chrono::minutes kMaxSilence{30};
+constexpr std::chrono::seconds kFailureCounts{10};
+
 std::optional<requests::Alarm> alarm_in(const Object& problem, const Object& route) {
   auto bad = diagnosis::bad_requests_in(problem, route);
   if (!bad) return std::nullopt;
@@ -67,15 +71,32 @@ Object RequestAlarms::find(const requests::RouteName& route) const {
 
 RequestAlarms::State& RequestAlarms::state_of(const Object& route) {
   State& state = states_[route.key()];
-  bool is_new = state.uid != route.uid();
-  if (is_new) state = {std::string(route.uid()), {}};
+  if (state.uid != route.uid()) state = {.uid = std::string(route.uid())};
   state.detector.set_limits(
       requests::limits_in(route.annotation(requests::kLimitsAnnotation).value_or("")));
-  if (!is_new) return state;
+  if (std::exchange(state.knows_problem, true) || state.detector.alarm()) return state;
   ObjectKey place = diagnosis::problem_key(route.key());
   if (auto alarm = alarm_in(problems_.find(place.ns, place.name), route))
     state.detector.resume(*alarm, shared_.ports.clock.wall_seconds());
+  await_requests(route.key(), &state);
   return state;
+}
+
+void RequestAlarms::await_requests(const ObjectKey& route, State* state) {
+  if (!state->detector.alarm()) return state->silence.reset();
+  state->silence = shared_.ports.clock.after(kMaxSilence, [this, route, state] {
+    state->detector.abandon();
+    on_change_(route);
+  });
+}
+
+void RequestAlarms::take_over() {
+  for (auto& [route, state] : states_) state.knows_problem = false;
+}
+
+bool RequestAlarms::is_failing(const Object& route) {
+  auto state = states_.find(route.key());
+  return state != states_.end() && shared_.ports.clock.now() < state->second.failing_until;
 }
 
 // Figures count for the interval in which they arrive, so the clocks of nodes needn't be right.
@@ -103,11 +124,19 @@ void RequestAlarms::on_interval() {
   for (const auto& [name, rules] : std::exchange(arrived_, {})) {
     Object route = find(name);
     if (!route) continue;
-    requests::Detector& detector = state_of(route).detector;
+    State& state = state_of(route);
+    requests::Tally whole;
+    for (const auto& [rule, tally] : rules) whole += tally;
+    if (whole.errors() > whole.successes()) state.failing_until = clock.now() + kFailureCounts;
+    if (whole.errors() < whole.successes()) state.failing_until = {};
+    requests::Detector& detector = state.detector;
     auto before = detector.alarm();
     auto changed = changed_.find(name.ns);
     detector.add(clock.wall_seconds(), rules,
                  changed != changed_.end() && clock.now() - changed->second < kShortly);
+    // A scanner's 404s show neither the fault nor its end.
+    if (!state.silence || whole.errors() + whole.successes() + whole.missing_pages > 0)
+      await_requests(route.key(), &state);
     if (detector.alarm() != before) on_change_(route.key());
   }
 }

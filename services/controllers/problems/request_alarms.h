@@ -25,12 +25,23 @@ class RequestAlarms {
   std::optional<requests::Alarm> of(const Object& route) {
     return state_of(route).detector.alarm();
   }
+  // Returns whether good requests have ended the route's last alarm.
+  bool has_recovered(const Object& route) { return state_of(route).detector.has_recovered(); }
+  // Returns whether most of the route's latest requests have failed, a few seconds ago.
+  bool is_failing(const Object& route);
+  // Call it when this process begins to lead. One that started during an outage has no alarm of its
+  // own, and must continue the alarms in the Problems.
+  void take_over();
 
  private:
   struct State {
     std::string uid;
     requests::Detector detector;
+    bool knows_problem = false;
+    bus::Instant failing_until;
+    std::unique_ptr<bus::Timer> silence;  // set while there is an alarm
   };
+  void await_requests(const ObjectKey& route, State* state);
   State& state_of(const Object& route);
   Object find(const requests::RouteName& route) const;
   void on_message(const bus::Message& message);

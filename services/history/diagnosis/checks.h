@@ -7,6 +7,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/health.h"
 
 namespace kubus::diagnosis {
 
@@ -26,6 +27,7 @@ inline constexpr int64_t kOrderSeconds = 3;
 // A Pod, or a kind that creates Pods.
 bool is_workload(const schema::KindInfo& kind);
 Verdict check_workload(View& view, const Object& workload);
+Health health_of_workload(View& view, const Object& workload);  // not for a CronJob
 Verdict check_claim(View& view, const Object& claim);
 // Names the claim, if one keeps the finding's Pod from starting.
 void blame_claims(View& view, Finding* finding);
@@ -42,6 +44,8 @@ Verdict check_backups(View& view, const Object& report);
 Verdict check_settings(const Object& object);
 Verdict check_autoscaler(View& view, const Object& autoscaler);
 Verdict check_certificate(View& view, const Object& holder);
+Verdict check_subscription(View& view, const Object& subscription);
+Verdict check_guard(View& view, const Object& guard);
 Verdict check_custom(View& view, const Object& object);
 Verdict check_deletion(View& view, const Object& object);
 

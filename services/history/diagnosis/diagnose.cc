@@ -30,6 +30,7 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
     return check_route(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
   if (kind == "ClusterSettings") return check_settings(subject);
+  if (kind == "Subscription") return check_subscription(view, subject);
   if (kind == "Node") return check_node(view, subject);
   if (kind == "Namespace") return check_store(view, subject);
   if (kind == "HorizontalPodAutoscaler") return check_autoscaler(view, subject);
@@ -62,16 +63,17 @@ const schema::KindInfo* whole_kind(const Object& object) {
 
 std::string_view name_of(Reason reason) {
   static constexpr std::string_view kNames[] = {
-      "OutOfMemory",        "Crashing",         "ImageUnavailable", "ConfigMissing",
-      "VolumeMissing",      "CannotStart",      "Unschedulable",    "NodeLost",
-      "ProbeFailing",       "InitWaiting",      "PodFailed",        "DeletionStuck",
-      "QuotaExceeded",      "PodsRefused",      "RolloutStuck",     "JobFailed",
-      "NoBackends",         "NodeNotReady",     "NodeFull",         "CertificateExpiring",
-      "CertificateExpired", "StoreFull",        "DrainBlocked",     "ScalingLimited",
-      "ScalingFailed",      "NotReady",         "BackupFailed",     "BackupOverdue",
-      "RequestsFailing",    "PagesMissing",     "RequestsSlow",     "NotServed",
-      "SettingRefused",     "CertificateFailed"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kCertificateFailed) + 1);
+      "OutOfMemory",        "Crashing",          "ImageUnavailable", "ConfigMissing",
+      "VolumeMissing",      "CannotStart",       "Unschedulable",    "NodeLost",
+      "ProbeFailing",       "InitWaiting",       "PodFailed",        "DeletionStuck",
+      "QuotaExceeded",      "PodsRefused",       "RolloutStuck",     "JobFailed",
+      "NoBackends",         "NodeNotReady",      "NodeFull",         "CertificateExpiring",
+      "CertificateExpired", "StoreFull",         "DrainBlocked",     "ScalingLimited",
+      "ScalingFailed",      "NotReady",          "BackupFailed",     "BackupOverdue",
+      "RequestsFailing",    "PagesMissing",      "RequestsSlow",     "NotServed",
+      "SettingRefused",     "CertificateFailed", "NotDelivering",    "Reverted",
+      "GuardFailed"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kGuardFailed) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
 
@@ -181,6 +183,8 @@ Verdict diagnose(View& view, const Object& subject) {
 }
 
 Verdict diagnose_for_list(View& view, const Object& subject) {
+  // Guards aren't among subject_kinds(): a revert is news for subscribers, but no present fault.
+  if (subject.kind().builtin_name() == "Guard") return check_guard(view, subject);
   // The garbage collector deletes the parts of a workload that is gone.
   if (whole_kind(subject) && (!subject.terminating() || owner_of(view, subject))) return {};
   return with_recorded_start(view, subject, check_kind(view, subject, false));
@@ -209,6 +213,7 @@ const std::vector<const schema::KindInfo*>& subject_kinds() {
       &builtin_kind("", "Node"),
       &builtin_kind("", "Namespace"),
       &builtin_kind("", "PersistentVolume"),
+      &builtin_kind("kubus.io", "Subscription"),
       &builtin_kind("kubus.io", "NodeCredential"),
       &builtin_kind("kubus.io", "ClusterSettings")};
   return kKinds;

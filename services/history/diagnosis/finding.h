@@ -47,6 +47,9 @@ enum class Reason : uint8_t {
   kNotServed,
   kSettingRefused,
   kCertificateFailed,  // of an Ingress or Gateway that requests one by ACME
+  kNotDelivering,      // of a Subscription
+  kReverted,           // this and the next: of a Guard, only for the controller of Problems
+  kGuardFailed,
 };
 // In the order of requests::kSignals.
 inline constexpr std::array kRequestReasons = {Reason::kRequestsFailing, Reason::kPagesMissing,

@@ -125,6 +125,16 @@ class WorkloadReader {
     return kind_ == "Deployment" ? stuck_rollout() : std::nullopt;
   }
 
+  Health health() const {
+    if (kind_ == "Pod" && workload_.field("status.phase") == "Succeeded") return Health::kProven;
+    if (kind_ == "Job" && workload_.field("spec.suspend") != "true") {
+      bool complete = condition_in(workload_.as<batch::v1::Job>()->status(), "Complete", "True");
+      return complete || working_ > 0 ? Health::kProven : Health::kAwaited;
+    }
+    if (wanted_ == 0) return Health::kStopped;
+    return working_ >= wanted_ ? Health::kProven : Health::kAwaited;
+  }
+
  private:
   struct Part {
     Object owner;
@@ -395,6 +405,10 @@ bool is_workload(const schema::KindInfo& kind) {
   if (kind.group == "batch") return kind.stored;
   return kind.group.empty() &&
          (kind.builtin_name() == "Pod" || kind.builtin_name() == "ReplicationController");
+}
+
+Health health_of_workload(View& view, const Object& workload) {
+  return WorkloadReader(view, workload).health();
 }
 
 Verdict check_workload(View& view, const Object& workload) {

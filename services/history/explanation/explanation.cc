@@ -24,6 +24,7 @@
 #include "services/history/explanation/lost_files.h"
 #include "services/history/explanation/moves.h"
 #include "services/history/explanation/operators.h"
+#include "services/history/explanation/outages.h"
 #include "services/history/explanation/request_cause.h"
 #include "services/history/explanation/request_findings.h"
 #include "services/history/explanation/stuck.h"
@@ -215,6 +216,10 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
     out->fault = finding.reason == kBackupFailed ? Fault::kOutside : Fault::kMachine;
     return {};
   }
+  if (finding.reason == kNotDelivering) {
+    if (problem.workload.field("status.state") == "Failing") out->fault = Fault::kOutside;
+    return {};
+  }
   if (finding.reason == kVolumeMissing && has_phrase(finding.message, nodes::kDiskNotMounted)) {
     out->fault = Fault::kMachine;
     return {};
@@ -321,6 +326,7 @@ Explanation of_problem(Reader& reader, const Finding& finding) {
     if (Object ingress = reader.get(finding.subject)) note_failing_certificate(view, ingress, &out);
   }
   out.missing_rights = reader.take_missing_rights();
+  add_outages(reader, &out);
   return out;
 }
 
@@ -477,6 +483,7 @@ Explanation of_healthy(Reader& reader, const Object& object) {
   note_awaited_certificate(view, object, &out);
   describe_checks(reader, object, &out);
   note_older_inputs(reader, object, &out);
+  add_outages(reader, &out);
   return out;
 }
 

@@ -63,6 +63,12 @@ struct WayBack {
   std::string advice;  // what to do if there is no undo, or what an undo won't restore
 };
 
+// The time in which a subject had a Problem.
+struct Outage {
+  int64_t start_ns = 0;
+  int64_t end_ns = 0;  // 0: it is open
+};
+
 struct Explanation {
   enum class State : uint8_t { kHealthy, kProblem, kGone };
   ObjectKey subject;
@@ -95,6 +101,7 @@ struct Explanation {
   std::vector<std::string> measured;        // sentences about load, processor time and requests
   std::vector<std::string> unchecked;       // "requests that don't pass an Ingress"
   std::vector<std::string> only_copies;     // for each claim on the node, its last backup
+  std::vector<Outage> outages;              // of the last hour if there are several, newest first
 };
 
 struct Options {

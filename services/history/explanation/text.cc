@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "bus/actors.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -15,6 +16,7 @@
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/acme.h"
 #include "services/history/explanation/cause.h"
+#include "services/history/explanation/outages.h"
 #include "services/history/inquiry/people.h"
 
 namespace kubus::explanation {
@@ -263,11 +265,13 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
         {kGrounds, "also", notes.back().substr(kCertificateNote.size()), kMaxMessageLines});
     notes.pop_back();
   }
+  rows.push_back({kGrounds, "outages", outages_text(e)});
   rows.push_back({kGrounds, "where", e.where});
   if (e.root)
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
-  bool uncut =
-      e.fault != Fault::kNone || e.reason == name_of(diagnosis::Reason::kCertificateFailed);
+  bool uncut = e.fault != Fault::kNone ||
+               e.reason == name_of(diagnosis::Reason::kCertificateFailed) ||
+               e.reason == name_of(diagnosis::Reason::kNotDelivering);
   if (diagnosis::is_custom(*e.root.value_or(e.subject).kind) ||
       e.state == Explanation::State::kGone ||
       e.reason == name_of(diagnosis::Reason::kDeletionStuck)) {
@@ -479,6 +483,11 @@ json::object to_json(const Explanation& e) {
   put(out, "where", printable(e.where));
   if (!e.measured.empty()) out["measured"] = texts_json(e.measured);
   if (!e.only_copies.empty()) out["onlyCopies"] = texts_json(e.only_copies);
+  for (const Outage& outage : e.outages) {
+    json::object times{{"start", codec::format_time(outage.start_ns / kSecond)}};
+    if (outage.end_ns != 0) times["end"] = codec::format_time(outage.end_ns / kSecond);
+    make_array(out, "outages").push_back(std::move(times));
+  }
   if (!e.unchecked.empty()) out["notChecked"] = texts_json(e.unchecked);
   if (e.fault != Fault::kNone) out["fault"] = e.fault == Fault::kMachine ? "machine" : "outside";
   out["otherChanges"] = std::move(others);

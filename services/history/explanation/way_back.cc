@@ -92,6 +92,10 @@ std::string advice_for(const Case& problem) {
       if (has_phrase(finding.message, nodes::kClaimNamed))
         return "delete files in the claim, move it with `kubus volume move`, or enlarge the disk";
       return "free some on its machine, or add a node";
+    case Reason::kNotDelivering:
+      return fmt::format(
+          "correct what it reports, then run `kubus subscribe --test --name {} -n {}`",
+          finding.subject.name, finding.subject.ns);
     case Reason::kSettingRefused:
       return "correct the setting with `kubus edit clustersettings cluster`";
     case Reason::kStoreFull:

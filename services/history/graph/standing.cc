@@ -52,9 +52,11 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Slow",
                                                 "Not served",
                                                 "Setting refused",
-                                                "Certificate fails"};
-  static_assert(std::size(kWords) ==
-                static_cast<size_t>(diagnosis::Reason::kCertificateFailed) + 1);
+                                                "Certificate fails",
+                                                "Not delivering",
+                                                "Reverted",
+                                                "Failed"};
+  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kGuardFailed) + 1);
   return kWords[static_cast<size_t>(reason)];
 }
 

@@ -14,6 +14,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/patch/rollback.h"
+#include "services/common/kinds/subscriptions/problems.h"
 #include "services/history/inquiry/field_names.h"
 #include "services/history/inquiry/people.h"
 
@@ -150,14 +151,22 @@ class SentenceWriter {
     if (changes_.size() > end) out_.words(fmt::format(", and {} more", changes_.size() - end));
   }
 
+  const char* ending_words() const {
+    constexpr std::array kWords{
+        "Resolved: ", "Deleted: ", "Stopped: ", "Unconfirmed: ", "Expired: "};
+    static_assert(kWords.size() == subscriptions::kEndingNames.size());
+    auto ending = subscriptions::ending_of(*event_.object(), text_of(event_->actor()));
+    return kWords.at(static_cast<size_t>(ending));
+  }
+
   bool problem() {
     if (text_of(event_->group()) != "kubus.io" ||
         (resource_ != "problems" && resource_ != "clusterproblems"))
       return false;
     json::value spec = part("spec");
-    if (spec.is_null()) return false;
+    if (spec.is_null() || !event_.object()) return false;
     bool resolved = event_->type() == wire::EventType::Deleted;
-    out_.words(resolved ? "Resolved: " : "Problem: ");
+    out_.words(resolved ? ending_words() : "Problem: ");
     name_of(kubus::object_in(spec, "subject")).words(" (").prose(text_in(spec, "reason"));
     if (resolved) {
       int64_t now = event_->time() / 1'000'000'000;

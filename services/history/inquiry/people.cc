@@ -14,6 +14,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/subscriptions/problems.h"
 #include "services/history/inquiry/fields.h"
 
 namespace kubus::inquiry {
@@ -178,6 +179,9 @@ Routine routine_of(const kit::EventView& event) {
   if (resource == "leases" && group == "coordination.k8s.io" &&
       changes_only(event.event(), "spec.renewTime"))
     return Routine::kLeaseRenewal;
+  if (group == "kubus.io" && resource.ends_with("problems") &&
+      std::ranges::count(strings_of(event->changed()), subscriptions::kEndingPath) > 0)
+    return Routine::kStatus;
   // Each renewed token of a person moves the time of their Login.
   bool is_login = resource == "logins" && group == "kubus.io";
   return changes_only(event.event(), is_login ? "spec.time" : "status") ? Routine::kStatus

@@ -61,9 +61,23 @@ std::string Sentence::plain() const {
   return out;
 }
 
+Sentence& Sentence::replace_first(std::string_view words) {
+  spans_.at(0) = {std::string(words), false};
+  return *this;
+}
+
 std::string Sentence::chat() const {
+  return marked(code_span, SIZE_MAX);
+}
+
+std::string Sentence::marked(const std::function<std::string(std::string)>& mark,
+                             size_t max_bytes) const {
   std::string out;
-  for (const Span& span : spans_) out += span.from_user ? code_span(span.text) : span.text;
+  for (const Span& span : spans_) {
+    std::string text = span.from_user ? mark(span.text) : span.text;
+    if (out.size() + text.size() > max_bytes) return out + "…";
+    out += text;
+  }
   return out;
 }
 

@@ -1,6 +1,7 @@
 // A line of text for people, in plain and in chat form. Pure.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,10 +17,14 @@ class Sentence {
   Sentence& value(std::string_view text, size_t max_bytes = 400);
   // Appends text of users that is meant to be read as words.
   Sentence& prose(std::string_view text);
+  // Replaces what the first call has appended.
+  Sentence& replace_first(std::string_view words);
 
   std::string plain() const;
   // Returns the line for Slack and Mattermost. Users' text can't mention, link or format in either.
   std::string chat() const;
+  // Passes users' text through `mark`. Parts beyond `max_bytes` are replaced by "…".
+  std::string marked(const std::function<std::string(std::string)>& mark, size_t max_bytes) const;
 
  private:
   struct Span {

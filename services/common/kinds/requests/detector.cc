@@ -132,7 +132,8 @@ void Watch::seek_end(int64_t now, double bad, double all, bool route_answers) {
   bool accepted =
       alarm_.signal != Signal::kErrors && !limit_.share && now - alarm_.since > kDaySeconds;
   if (accepted) past_ = {};
-  if (score_ >= kEndScore || stopped || unused || accepted) close();
+  recovered_ = score_ >= kEndScore || stopped;
+  if (recovered_ || unused || accepted) close();
 }
 
 void Watch::close() {
@@ -173,8 +174,13 @@ void Detector::add(int64_t now, const std::map<std::string, Tally>& rules, bool 
   for (auto& [name, rule] : rules_) {
     auto own = rules.find(name);
     const Tally& tally = name.empty() ? whole : own != rules.end() ? own->second : none;
-    for (Watch& watch : rule.watches) watch.add(now, tally, whole.successes() > 0, after_change);
+    for (Watch& watch : rule.watches) {
+      bool was_open = watch.alarm() != nullptr;
+      watch.add(now, tally, whole.successes() > 0, after_change);
+      if (was_open) recovered_ = watch.has_recovered();
+    }
   }
+  if (alarm()) recovered_ = false;
 }
 
 void Detector::set_limits(const Limits& limits) {
@@ -183,7 +189,14 @@ void Detector::set_limits(const Limits& limits) {
 }
 
 void Detector::resume(const Alarm& alarm, int64_t now) {
+  recovered_ = false;
   use(alarm.rule, now).watches[static_cast<size_t>(alarm.signal)].resume(alarm, now);
+}
+
+void Detector::abandon() {
+  for (auto& [name, rule] : rules_) {
+    for (Watch& watch : rule.watches) watch.close();
+  }
 }
 
 std::optional<Alarm> Detector::alarm() const {

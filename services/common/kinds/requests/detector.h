@@ -34,18 +34,20 @@ class Watch {
   void add(int64_t now, const Tally& tally, bool route_answers, bool after_change);
   void set_limit(const Limit& limit);
   void resume(const Alarm& alarm, int64_t now);
+  void close();
   const Alarm* alarm() const { return open_ ? &alarm_ : nullptr; }
+  // Whether good requests have ended the last alarm, and not disuse, habit or another limit.
+  bool has_recovered() const { return recovered_; }
 
  private:
   void start_round(int64_t now);
   void end_round(int64_t now);
   double evidence_of(double bad, double all) const;
   void seek_end(int64_t now, double bad, double all, bool route_answers);
-  void close();
 
   Limit limit_;
   Alarm alarm_;  // the one that the present round would raise
-  bool open_ = false, has_answered_ = false, after_change_ = false;
+  bool open_ = false, recovered_ = false, has_answered_ = false, after_change_ = false;
   Counts past_{}, round_{};
   int64_t learned_at_ = 0;
   double score_ = 0;  // the evidence for a rise; while the alarm is open, for its end
@@ -63,7 +65,11 @@ class Detector {
   void set_limits(const Limits& limits);
   // Continues the alarm of another Detector.
   void resume(const Alarm& alarm, int64_t now);
+  // Ends all alarms without a recovery, and keeps the past.
+  void abandon();
   std::optional<Alarm> alarm() const;
+  // As in Watch, for the alarms that ended last.
+  bool has_recovered() const { return recovered_; }
 
  private:
   struct Rule {
@@ -74,6 +80,7 @@ class Detector {
   Rule& use(const std::string& name, int64_t now);
 
   Limits limits_;
+  bool recovered_ = false;
   std::map<std::string, Rule> rules_;
 };
 

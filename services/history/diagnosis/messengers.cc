@@ -1,0 +1,50 @@
+// The findings of the objects that act for absent people: Subscriptions and Guards.
+#include "schemas/guards/v1/guards_generated.h"
+#include "schemas/subscriptions/v1/subscriptions_generated.h"
+#include "services/common/kinds/guards/guards.h"
+#include "services/history/diagnosis/checks.h"
+
+namespace kubus::diagnosis {
+
+Verdict check_subscription(View& view, const Object& subscription) {
+  // A target may restart. A Secret or a binding may be created a moment after the Subscription.
+  constexpr int64_t kFailingSeconds = 60, kBlockedSeconds = 15;
+  const auto* status = subscription.as<subscriptions::v1::Subscription>()->status();
+  const auto* unready = condition_in(status, "Ready", "False");
+  if (unready == nullptr) return {};
+  const std::string_view state = text_of(status->state());
+  const int64_t since = unready->last_transition_time().value_or(creation_of(subscription));
+  if (!view.moment().lasted(since, state == "Failing" ? kFailingSeconds : kBlockedSeconds))
+    return {};
+  const char* impact = "Its messages don't reach the target";
+  if (state == "Forbidden") impact = "It sends nothing, because a permission is missing";
+  if (state == "Invalid") impact = "It sends nothing, because its Secret or a kind can't be used";
+  Finding out = finding_of(subscription, Reason::kNotDelivering, impact, since);
+  out.message = string_of(status->error());
+  return out;
+}
+
+Verdict check_guard(View& view, const Object& guard) {
+  // Alertmanager by default waits 30 s before it passes an alert on.
+  constexpr int64_t kReportSeconds = 60;
+  const auto* status = guard.as<guards::v1::Guard>()->status();
+  if (status == nullptr) return {};
+  const std::string_view state = text_of(status->state()), reason = text_of(status->reason());
+  const bool failed = state == guards::kFailed && (reason == "Forbidden" || reason == "Error");
+  const int64_t end = status->end_time().value_or(0);
+  if ((state != guards::kReverted && !failed) || view.moment().reached(end + kReportSeconds))
+    return {};
+  if (failed)
+    return finding_of(guard, Reason::kGuardFailed, "It couldn't judge or revert a change", end);
+  std::string impact = "It has reverted a change";
+  const std::string_view culprit =
+      text_of(get(status->problem(), &guards::v1::GuardedObject::name));
+  if (reason == "NotConfirmed") {
+    impact += ", because nobody confirmed it";
+  } else if (!culprit.empty()) {
+    impact += fmt::format(", because {} failed", culprit);
+  }
+  return finding_of(guard, Reason::kReverted, std::move(impact), end);
+}
+
+}  // namespace kubus::diagnosis
