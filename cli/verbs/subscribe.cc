@@ -12,32 +12,18 @@
 #include "cli/objects/command_group.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
+#include "cli/objects/subscription_target.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/os/files.h"
 #include "services/common/kinds/subscriptions/filter.h"
-#include "services/common/kinds/targets/spec.h"
+#include "services/history/inquiry/points.h"
 
 namespace kubus::cli::verb_subscribe {
 namespace {
 
 namespace json = boost::json;
-
-struct TargetOption {
-  const char *name, *type, *value, *help;
-};
-constexpr std::array<TargetOption, 7> kTargets{{
-    {"slack", "Slack", "URL",
-     "Send to this incoming webhook of Slack or Mattermost; stores it in a Secret"},
-    {"slack-secret", "Slack", "SECRET", "The same, with the URL from the key url of this Secret"},
-    {"webhook", "Webhook", "URL", "Send signed CloudEvents there"},
-    {"alertmanager", "Alertmanager", "URL", "Send alerts to this Alertmanager"},
-    {"otlp", "OTLP", "URL", "Send OpenTelemetry logs to this OTLP/HTTP endpoint"},
-    {"json", "JSON", "URL", "Send the JSON of --template there"},
-    {"nats", "NATS", "SUBJECT", "Publish below kubus.CLUSTER.subscription.NAMESPACE.SUBJECT"},
-}};
 
 void declare(Options* options) {
   add_namespace_options(options);
@@ -50,13 +36,13 @@ void declare(Options* options) {
   options->text("explain", "on|off",
                 "Name the cause of a Problem and the way back (default: on for a new Subscription "
                 "of problems)");
-  for (const TargetOption& target : kTargets) options->text(target.name, target.value, target.help);
-  options->text("secret", "SECRET",
-                "A Secret with any of the keys url, token, username, password, signing-key and "
-                "ca.crt; for its url, give - as the URL");
-  options->text("template", "FILE", "For --json: JSON whose strings are Mustache templates");
-  options->list("header", "NAME=VALUE", "An additional HTTP header");
-  options->list("alert-label", "NAME=VALUE", "For --alertmanager: an additional label");
+  options->text("severity", "LEVEL",
+                "Only messages of at least this severity: warning or critical");
+  options->text("group", "on|off",
+                "Report flapping and a lost machine as one incident (default: on for a new "
+                "Subscription to a chat or e-mail)");
+  options->text("since", "POINT", "Start a new Subscription after this revision, time or age");
+  add_target_options(options);
   options->flag("test", "Send a sample and report the target's answer");
   add_timeout_option(options, "45s");
   add_dry_run_option(options);
@@ -70,12 +56,16 @@ Error usage_error(std::string message) {
 // What the command line asks for.
 struct Plan {
   Manifest subscription;
-  // A Secret that this command creates and the Subscription owns; "" if there is none.
-  std::string own_secret;
-  std::string own_url;  // its content; "" for a signing key
+  SubscriptionTarget target = {};
+  json::object unhidden = {};  // spec.target before hide_credentials(), as 0.3.0 wrote it
 
   json::object& spec() { return make_object(subscription.value.as_object(), "spec"); }
-  json::object& target() { return make_object(spec(), "target"); }
+  // The Secret that this command creates if the target needs one, and that the Subscription owns.
+  std::string own_secret() const { return "subscription-" + subscription.key.name; }
+  void set_target(SubscriptionTarget chosen) {
+    target = std::move(chosen);
+    spec()["target"] = target.fields;
+  }
   ObjectKey secret_key(const std::string& name) const {
     return {&schema::builtin_kind("", "secrets"), subscription.key.ns, name};
   }
@@ -83,6 +73,31 @@ struct Plan {
 
 ObjectKey subscription_key(const Invocation& call, const std::string& name) {
   return {&schema::builtin_kind("kubus.io", "subscriptions"), call.options.text("namespace"), name};
+}
+
+// `spec` has the field explain if it selects Problems.
+Status add_message_options(const OptionValues& options, json::object* spec) {
+  for (const char* option : {"explain", "group"}) {
+    if (!options.given(option)) continue;
+    if (options.text(option) != "on" && options.text(option) != "off")
+      return usage_error(fmt::format("--{} takes on or off", option));
+    if (!spec->contains("explain"))
+      return usage_error(fmt::format("--{} needs the kind problems", option));
+    (*spec)[option] = options.text(option) == "on";
+  }
+  if (options.given("severity")) (*spec)["severity"] = options.text("severity");
+  if (!options.given("since")) return {};
+  std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
+  if (options.text("since") == "0") {
+    (*spec)["since"] = "0";
+    return {};
+  }
+  auto point = inquiry::parse_point("--since", options.text("since"), now.count());
+  if (!point) return point.error();
+  if (!*point || point->time_ns > now.count()) return usage_error("--since must lie in the past");
+  (*spec)["since"] = point->revision != 0 ? std::to_string(point->revision)
+                                          : codec::format_time(point->time_ns / std::nano::den);
+  return {};
 }
 
 Result<json::object> filter_of(const Invocation& call) {
@@ -113,91 +128,43 @@ Result<json::object> filter_of(const Invocation& call) {
   }
   if (options.given("selector")) spec["labels"] = options.text("selector");
   if (options.given("by")) spec["by"] = options.text("by");
-  if (!options.given("explain")) return spec;
-  if (options.text("explain") != "on" && options.text("explain") != "off")
-    return usage_error("--explain takes on or off");
-  if (!spec.contains("explain")) return usage_error("--explain needs the kind problems");
-  spec["explain"] = options.text("explain") == "on";
+  if (Status s = add_message_options(options, &spec); !s) return s.error();
   return spec;
 }
 
-Result<const TargetOption*> chosen_target(const OptionValues& options) {
-  auto is_given = [&](const TargetOption& target) { return options.given(target.name); };
-  if (std::ranges::count_if(kTargets, is_given) != 1) {
-    return usage_error(
-        "name one target: --slack, --slack-secret, --webhook, --alertmanager, --otlp, --json or "
-        "--nats");
-  }
-  return &*std::ranges::find_if(kTargets, is_given);
-}
-
-Status add_target_details(const OptionValues& options, json::object* target) {
-  for (auto [option, field] :
-       {std::pair("header", "headers"), std::pair("alert-label", "labels")}) {
-    for (const std::string& entry : options.list(option)) {
-      size_t equals = entry.find('=');
-      if (equals == entry.npos) return usage_error(fmt::format("--{} takes NAME=VALUE", option));
-      make_object(*target, field)[entry.substr(0, equals)] = entry.substr(equals + 1);
-    }
-  }
-  if (options.given("secret")) (*target)["secretName"] = options.text("secret");
-  if (!options.given("template")) return {};
-  auto text = read_file(options.text("template"));
-  if (!text) return text.error();
-  (*target)["template"] = *text;
-  return {};
-}
-
-Status add_target(const OptionValues& options, const TargetOption& chosen, Plan* plan) {
-  json::object& target = plan->target();
-  target["type"] = chosen.type;
-  if (Status s = add_target_details(options, &target); !s) return s;
-  std::string_view option = chosen.name;
-  const std::string& value = options.text(option);
-  bool has_secret = options.given("secret");
-  if (option == "slack-secret") {
-    if (has_secret) return usage_error("--slack-secret can't be combined with --secret");
-    if (value.find("://") != value.npos)
-      return usage_error("--slack-secret takes the name of a Secret; for a URL, use --slack");
-    target["secretName"] = value;
-  } else if (option == "nats") {
-    target["subject"] = value;
-  } else if (option == "slack" && !has_secret) {
-    if (auto url = targets::parse_url(value); !url) return url.error();
-    plan->own_url = value;
-  } else if (value != "-") {
-    if (option == "slack") {
-      return usage_error(
-          "a chat's URL is a credential, and --secret would leave it in the Subscription, which "
-          "others can read; add it to that Secret as the key url, and use --slack-secret");
-    }
-    target["url"] = value;
-  }
-  if (!has_secret && (option == "slack" || (option == "webhook" && value != "-"))) {
-    plan->own_secret = fmt::format("subscription-{}", plan->subscription.key.name);
-    target["secretName"] = plan->own_secret;
-  }
-  auto parsed = targets::parse(target);
-  return parsed ? Status() : usage_error(parsed.error().message);
+Result<json::object> filter_of_heartbeat(const Invocation& call) {
+  constexpr std::array kFilters{"selector", "path",     "where", "only", "by",
+                                "explain",  "severity", "group", "since"};
+  auto is_given = [&](const char* option) { return call.options.given(option); };
+  if (!call.words.empty() || std::ranges::any_of(kFilters, is_given))
+    return usage_error("a heartbeat has no kind and no filter: `kubus subscribe --heartbeat URL`");
+  json::object spec;
+  make_array(spec, "kinds").emplace_back("clusterproblems");
+  return spec;
 }
 
 Result<Plan> plan_of(const Invocation& call) {
-  auto spec = filter_of(call);
+  bool is_heartbeat = call.options.given("heartbeat");
+  auto spec = is_heartbeat ? filter_of_heartbeat(call) : filter_of(call);
   if (!spec) return spec.error();
-  auto chosen = chosen_target(call.options);
-  if (!chosen) return chosen.error();
+  auto type = target_type_of(call.options);
+  if (!type) return type.error();
   std::string name = call.options.text("name");
+  if (name.empty() && is_heartbeat) name = "heartbeat";
   if (name.empty()) {
     std::string_view kind = array_in(*spec, "kinds").front().as_string();
-    name = fmt::format("{}-{}", kind.substr(0, kind.find('.')), to_lower((*chosen)->type));
+    name = fmt::format("{}-{}", kind.substr(0, kind.find('.')), to_lower(*type));
   }
   ObjectKey key = subscription_key(call, name);
   json::object object{{"apiVersion", key.kind->api_version()},
                       {"kind", key.kind->kind},
                       {"metadata", {{"name", key.name}, {"namespace", key.ns}}},
                       {"spec", *std::move(spec)}};
-  Plan plan{{"subscribe", key, std::move(object)}, "", ""};
-  if (Status s = add_target(call.options, **chosen, &plan); !s) return s.error();
+  Plan plan{{"subscribe", key, std::move(object)}};
+  auto target = target_of(call.options, plan.own_secret());
+  if (!target) return target.error();
+  plan.unhidden = target->fields;
+  plan.set_target(*std::move(target));
   return plan;
 }
 
@@ -207,9 +174,10 @@ json::value value_of(const Object& object) {
 
 // Reports now what would otherwise appear only in the Subscription's status.
 Status check_secret(Session& session, Plan& plan) {
-  ObjectKey key = plan.secret_key(string_in(plan.target(), "secretName"));
-  if (key.name.empty() || !plan.own_secret.empty()) return {};
-  bool needs_url = !plan.target().contains("url");
+  ObjectKey key = plan.secret_key(string_in(plan.target.fields, "secretName"));
+  if (key.name.empty() || plan.target.has_own_secret()) return {};
+  bool needs_url =
+      !plan.target.fields.contains("url") && text_in(plan.target.fields, "type") != "PagerDuty";
   auto secret = session.get(key);
   if (!secret && secret.error().code != Code::kNotFound) return secret.error();
   if (!secret) {
@@ -221,7 +189,7 @@ Status check_secret(Session& session, Plan& plan) {
   json::value whole = value_of(*secret);
   std::vector<std::string> keys;
   for (const auto& entry : object_in(whole, "data")) keys.emplace_back(entry.key());
-  constexpr std::array kCredentials{"token", "username", "signing-key", "ca.crt"};
+  constexpr std::array kCredentials{"token", "username", "signing-key", "ca.crt", "http-headers"};
   bool usable = needs_url ? std::ranges::count(keys, "url") > 0
                           : std::ranges::find_first_of(keys, kCredentials) != keys.end();
   if (usable) return {};
@@ -252,11 +220,20 @@ Status check_is_not_replaced(Session& session, Plan& plan) {
   const ObjectKey& key = plan.subscription.key;
   auto present = session.get(key);
   if (!present) return present.error().code == Code::kNotFound ? Status() : present.error();
-  bool same = object_in(value_of(*present), "spec") == plan.spec();
-  if (same && !plan.own_url.empty()) {
-    auto secret = session.get(plan.secret_key(plan.own_secret));
-    same = !secret || string_in(object_in(value_of(*secret), "data"), "url") ==
-                          codec::base64(as_bytes(plan.own_url));
+  json::object spec = object_in(value_of(*present), "spec");
+  // The store sets the first, and the second has had its effect.
+  for (const char* field : {"group", "since"}) {
+    if (!plan.spec().contains(field)) spec.erase(field);
+  }
+  bool is_unhidden = plan.unhidden != plan.target.fields && spec["target"] == plan.unhidden;
+  if (is_unhidden) spec["target"] = plan.target.fields;
+  bool same = spec == plan.spec();
+  if (same && !is_unhidden && !plan.target.secret.empty()) {
+    auto secret = session.get(plan.secret_key(plan.own_secret()));
+    same = !secret || std::ranges::all_of(plan.target.secret, [&](const auto& entry) {
+      return text_in(object_in(value_of(*secret), "data"), entry.first) ==
+             codec::base64(as_bytes(entry.second));
+    });
   }
   if (same) return {};
   return Error(Code::kAlreadyExists,
@@ -265,25 +242,59 @@ Status check_is_not_replaced(Session& session, Plan& plan) {
                            key.name));
 }
 
-// Stores the URL, or a signing key unless there is one. Returns whether it created a key.
-Result<bool> write_own_secret(Session& session, const Plan& plan) {
-  ObjectKey key = plan.secret_key(plan.own_secret);
+// Stores the credentials, and keeps or creates the signing key. Returns whether it created a key.
+Result<bool> write_own_secret(Session& session, const Plan& plan, bool dry_run = false) {
+  ObjectKey key = plan.secret_key(plan.own_secret());
   auto present = session.get(key);
   if (!present && present.error().code != Code::kNotFound) return present.error();
-  bool signs = plan.own_url.empty();
-  if (signs && present && object_in(value_of(*present), "data").contains("signing-key"))
-    return false;
-  std::array<uint8_t, 32> random{};
-  if (RAND_bytes(random.data(), static_cast<int>(random.size())) != 1)
-    return Error(Code::kInternal, "can't generate a signing key");
-  std::string content = signs ? fmt::format("whsec_{}", codec::base64(random)) : plan.own_url;
+  json::object before = present ? object_in(value_of(*present), "data") : json::object(), data;
+  for (const auto& [name, value] : plan.target.secret) data[name] = codec::base64(as_bytes(value));
+  bool new_key = plan.target.signs && !before.contains("signing-key");
+  if (new_key) {
+    std::array<uint8_t, 32> random{};
+    if (RAND_bytes(random.data(), static_cast<int>(random.size())) != 1)
+      return Error(Code::kInternal, "can't generate a signing key");
+    data["signing-key"] = codec::base64(as_bytes("whsec_" + codec::base64(random)));
+  } else if (plan.target.signs) {
+    data["signing-key"] = before["signing-key"];
+  }
+  if (data == before) return false;
   json::object secret{{"apiVersion", "v1"},
                       {"kind", "Secret"},
-                      {"metadata", {{"name", key.name}, {"namespace", key.ns}}}};
-  make_object(secret, "data")[signs ? "signing-key" : "url"] = codec::base64(as_bytes(content));
-  auto done = apply_manifest(session, {"subscribe", key, std::move(secret)}, {.force = true});
+                      {"metadata", {{"name", key.name}, {"namespace", key.ns}}},
+                      {"data", std::move(data)}};
+  auto done = apply_manifest(session, {"subscribe", key, std::move(secret)},
+                             {.force = true, .dry_run = dry_run});
   if (!done) return done.error();
-  return signs;
+  return new_key;
+}
+
+// Commands of 0.3.0 keep working where that isn't possible: with the user's own Secret, without the
+// right to write one, and for headers in a cluster of that release.
+void hide_credentials(Session& session, Plan* plan) {
+  if (plan->target.fields.contains("secretName") && !plan->target.has_own_secret()) return;
+  Plan hidden = *plan;
+  bool headers = plan->target.fields.contains("headers");
+  if (headers) {
+    Plan probe = *plan;
+    probe.spec()["severity"] = "info";  // came with the key http-headers
+    headers = bool(apply_manifest(session, probe.subscription, {.force = true, .dry_run = true}));
+  }
+  hidden.set_target(with_hidden_credentials(plan->target, plan->own_secret(), headers));
+  if (hidden.target.fields != plan->target.fields && write_own_secret(session, hidden, true))
+    *plan = std::move(hidden);
+}
+
+// A repeated command must not fail because its age now means another time.
+void settle_since(Session& session, Plan& plan) {
+  if (!plan.spec().contains("since")) return;
+  auto present = session.get(plan.subscription.key);
+  if (!present) return;
+  fmt::print(stderr,
+             "The Subscription exists, so it continues at its position. To start again at --since, "
+             "delete it first.\n");
+  plan.spec()["since"] = present->field("spec.since").value_or("");
+  if (text_in(plan.spec(), "since").empty()) plan.spec().erase("since");
 }
 
 Status patch_metadata(Session& session, const ObjectKey& key, json::object metadata) {
@@ -304,7 +315,7 @@ Status adopt_own_secret(Session& session, const Plan& plan) {
                               {"kind", key.kind->kind},
                               {"name", key.name},
                               {"uid", owner->uid()}});
-  return patch_metadata(session, plan.secret_key(plan.own_secret), std::move(metadata));
+  return patch_metadata(session, plan.secret_key(plan.own_secret()), std::move(metadata));
 }
 
 // Returns "created", "configured" or "unchanged". Notes go to standard error.
@@ -314,12 +325,12 @@ Result<const char*> write_plan(Session& session, Plan& plan, bool dry_run, bool 
   if (Status s = may_replace ? Status() : check_is_not_replaced(session, plan); !s)
     return s.error();
   if (dry_run) return checked;
-  bool is_new = !plan.own_secret.empty() && !session.get(plan.secret_key(plan.own_secret));
-  Result<bool> new_key = plan.own_secret.empty() ? false : write_own_secret(session, plan);
+  bool is_new = plan.target.has_own_secret() && !session.get(plan.secret_key(plan.own_secret()));
+  Result<bool> new_key = plan.target.has_own_secret() ? write_own_secret(session, plan) : false;
   if (!new_key) {
     return Error(new_key.error().code,
                  fmt::format("can't write the Secret {}: {}; name an existing one with --secret",
-                             plan.own_secret, new_key.error().message));
+                             plan.own_secret(), new_key.error().message));
   }
   auto done = apply_manifest(session, plan.subscription, {.force = true});
   if (Status s = done && is_new ? adopt_own_secret(session, plan) : Status(); !s) return s.error();
@@ -327,7 +338,7 @@ Result<const char*> write_plan(Session& session, Plan& plan, bool dry_run, bool 
     fmt::print(stderr,
                "The receiver can verify requests with this key:\n  kubus get secret {} -n {} -o "
                "'jsonpath={{.data.signing-key}}' | base64 -d\n",
-               plan.own_secret, plan.subscription.key.ns);
+               plan.own_secret(), plan.subscription.key.ns);
   }
   return done;
 }
@@ -369,9 +380,18 @@ Status send_sample(Session& session, const Invocation& call, const ObjectKey& ke
 Status report(const Invocation& call, const Plan& plan, const char* outcome) {
   const Manifest& m = plan.subscription;
   bool dry_run = call.options.flag("dry-run") || is_client_dry_run(call);
-  if (dry_run && !plan.own_secret.empty()) {
+  if (dry_run && plan.target.has_own_secret()) {
+    std::vector<std::string> keys;
+    for (const auto& [key, value] : plan.target.secret) keys.push_back(key);
+    if (plan.target.signs) keys.emplace_back("signing-key");
     fmt::print(stderr, "Without --dry-run, this also creates the Secret {} with the key {}.\n",
-               plan.own_secret, plan.own_url.empty() ? "signing-key" : "url");
+               plan.own_secret(), fmt::join(keys, " and the key "));
+  }
+  if (with_hidden_credentials(plan.target, plan.own_secret(), true).secret != plan.target.secret) {
+    fmt::print(
+        stderr,
+        "Warning: whoever may read the Subscription sees its URL and headers. If they contain a "
+        "credential, put it into a Secret as the key url or http-headers, and use --secret.\n");
   }
   if (!call.options.given("output")) {
     fmt::print("{} {}{}\n", display_name(*m.key.kind, m.key.name), outcome,
@@ -386,7 +406,7 @@ Status report(const Invocation& call, const Plan& plan, const char* outcome) {
 }
 
 Status test_existing(const Invocation& call) {
-  if (!call.options.given("name") || chosen_target(call.options))
+  if (!call.options.given("name") || target_type_of(call.options))
     return usage_error("name a kind, as in `kubus subscribe problems`, or only --test --name NAME");
   auto session = open_session(call);
   if (!session) return session.error();
@@ -401,14 +421,17 @@ Status run(const Invocation& call) {
       options.text("output") != "json")
     return usage_error("--output takes yaml or json");
   if (auto timeout = timeout_of(call); !timeout) return timeout.error();
-  if (test && call.words.empty()) return test_existing(call);
+  if (test && call.words.empty() && !options.given("heartbeat")) return test_existing(call);
   auto plan = plan_of(call);
   if (!plan) return plan.error();
   if (is_client_dry_run(call)) return report(call, *plan, "checked");
   auto session = open_session(call);
   if (!session) return session.error();
   if (Status s = check_secret(**session, *plan); !s) return s;
+  settle_since(**session, *plan);
   settle_explain(**session, *plan, options.given("explain"));
+  // A printed manifest would be useless without the Secret.
+  if (!dry_run || !options.given("output")) hide_credentials(**session, &*plan);
   auto outcome = write_plan(**session, *plan, dry_run, options.given("name"));
   if (!outcome) return outcome.error();
   if (Status s = report(call, *plan, *outcome); !s) return s;
@@ -420,15 +443,18 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "subscribe",
     .group = VerbGroup::kIntegration,
-    .summary = "Send problems or changes to a chat, a webhook or a monitoring system",
-    .usage = {"subscribe KIND [NAME…] [options]", "subscribe --test --name NAME"},
+    .summary = "Send problems or changes to a chat, e-mail, a webhook or a monitoring system",
+    .usage = {"subscribe KIND [NAME…] [options]", "subscribe --heartbeat URL",
+              "subscribe --test --name NAME"},
     .details =
         "Creates a Subscription, which the cluster runs with your rights. `kubus get "
         "subscriptions` shows its state, and `kubus delete` ends it. With -A, `problems` includes "
-        "those of nodes. For --slack and --webhook without --secret, the command also creates the "
+        "those of nodes. Without --secret, the command stores credentials in the "
         "Secret subscription-NAME, which is deleted with the Subscription.",
     .examples =
         {{"kubus subscribe problems -n shop --slack-secret chat --test"},
+         {"kubus subscribe problems -A --severity critical --ntfy https://ntfy.sh/TOPIC"},
+         {"kubus subscribe --heartbeat https://hc-ping.com/UUID"},
          {"kubus subscribe deployments --by people --webhook https://example.org/in"},
          {"kubus subscribe problems -A --alertmanager http://alerts.monitoring.svc:9093"},
          {"kubus subscribe events --where type=Warning --otlp http://otel.monitoring.svc:4318"},

@@ -100,6 +100,9 @@ class Bundle:
                 (self.tree / "bin" / name).symlink_to(os.readlink(built))
             else:
                 self.add_program(built, "kubus", self.tree / "bin")
+        # The sender of e-mail loads it by its name.
+        self.copy_from_debian(self.find_library("libcurl.so.4"), self.folder / "lib/libcurl.so.4")
+        self.add_libraries_of(self.folder / "lib/libcurl.so.4")
         for image in ("pause.tar", "web.tar"):
             self.copy(self.options.build / "images" / image, self.tree / "images" / image, "kubus")
         self.copy(HERE / "setup", self.folder / "setup", "kubus")

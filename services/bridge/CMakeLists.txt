@@ -5,14 +5,15 @@ component(bridge_route SRCS bridge.cc config.cc positions.cc route.cc sinks/file
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge_targets
   SRCS http/beast_client.cc http/guarded_client.cc http/network.cc sinks/cause.cc sinks/explainer.cc sinks/formats.cc sinks/links.cc sinks/message.cc sinks/message_source.cc sinks/targets.cc
-  TESTS sinks/targets_test.cc
+       http/mail_client.cc sinks/chat.cc sinks/endpoint.cc sinks/heartbeat.cc sinks/incidents.cc
+  TESTS sinks/chat_test.cc sinks/incidents_test.cc sinks/targets_test.cc
   DEPS kubus_bridge_route kubus_diagnosis kubus_http kubus_inquiry kubus_interface kubus_node kubus_proxies kubus_schema_machines kubus_subscription_filter OpenSSL::SSL Boost::boost Threads::Threads
   TEST_DEPS kubus_bus_kit_testing)
 component(bridge MAIN main.cc
   TESTS http/beast_client_test.cc
   DEPS kubus_bridge_targets kubus_bus_host)
 component(subscription_runner
-  SRCS subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc
+  SRCS subscriptions/pulse.cc subscriptions/rights_watch.cc subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc
   TESTS subscriptions/subscriptions_test.cc
   DEPS kubus_bridge_route kubus_inquiry kubus_subscription_filter
   TEST_DEPS kubus_bus_kit_testing)

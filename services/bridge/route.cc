@@ -59,7 +59,14 @@ Status Route::start() {
 }
 
 Revision Route::position() const {
-  return queue_.empty() ? seen_ : delivered_;
+  Revision taken = queue_.empty() ? seen_ : delivered_;
+  auto held = sink_->first_held();
+  return held ? std::min(taken, Revision(held->value() - 1)) : taken;
+}
+
+void Route::wake() {
+  woken_ = true;
+  pump();
 }
 
 void Route::catch_up(std::function<void()> done) {
@@ -214,7 +221,8 @@ bool Route::full() const {
 }
 
 void Route::pump() {
-  if (busy_ || retry_ || queue_.empty()) return;
+  if (busy_ || retry_ || (queue_.empty() && !woken_)) return;
+  woken_ = false;
   busy_ = true;
   Items items;
   size_t bytes = 0;
@@ -238,6 +246,7 @@ void Route::on_delivered(size_t offered, const Delivery& delivery) {
   }
   if (delivery.taken > 0) keep();
   if (!delivery.problem) {
+    woken_ = woken_ || offered == 0;
     fail(delivery);
   } else {
     attempts_ = 0;

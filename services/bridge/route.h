@@ -56,6 +56,8 @@ class Route {
   void catch_up(std::function<void()> done);
   // Ends the pause after a failed delivery, if there is one.
   void retry_now();
+  // Starts a delivery even if no item waits, and repeats it until it succeeds.
+  void wake();
   size_t waiting() const { return queue_.size(); }
   size_t waiting_bytes() const { return queue_bytes_; }
   // Why the target takes nothing; "" : it does.
@@ -98,7 +100,7 @@ class Route {
   bool fresh_ = false;  // began without a position: what is not there any more is not missed
   std::deque<std::shared_ptr<const Item>> queue_;
   size_t queue_bytes_ = 0;
-  bool busy_ = false, paused_ = false;
+  bool busy_ = false, paused_ = false, woken_ = false;
   bool keeping_ = false, keep_wanted_ = false, keep_failed_ = false;
   int attempts_ = 0;
   std::string trouble_;

@@ -102,11 +102,11 @@ kubus annotate deployment web -n shop 'note=<!channel> "*now*"' >/dev/null
 eventually 30 '(none) → `&lt;!channel&gt; \"*now*\"`' cat "$got/changes"
 equal "" sed -n /ownerReferences/p "$got/changes"
 
-say "After a restart, the problem is resolved once"
+say "After a restart, the end of the problem is reported once"
 kill_component subscriptions
 kubus delete deployment web -n shop >/dev/null
-eventually 60 'Resolved: `deployment/web` in `shop` (Crashing' cat "$got/chat"
+eventually 60 'Deleted: `deployment/web` in `shop` (Crashing' cat "$got/chat"
 eventually 30 "[]" alerts
-equal 1 grep -c Resolved "$got/chat"
+equal 1 grep -c Deleted "$got/chat"
 # shellcheck disable=SC2046  # the command of the message
-expect "exit code 1" kubus $(sed -n 's/.*Resolved.*`kubus \(why [^`]*\)`.*/\1/p' "$got/chat")
+expect "exit code 1" kubus $(sed -n 's/.*Deleted.*`kubus \(why [^`]*\)`.*/\1/p' "$got/chat")

@@ -24,7 +24,7 @@ Result<std::string> read_token(const std::string& path) {
 
 Result<http::ClientRequest> request_of(HttpPost post) {
   auto& [method, target, headers, body] = post.message;
-  method = "POST";
+  if (method.empty()) method = "POST";
   target = post.url.target;
   headers.insert(headers.begin(),
                  {{"Host", targets::authority_of(post.url)}, {"User-Agent", "kubus-bridge"}});

@@ -34,6 +34,8 @@ Status redirect(std::string location, HttpPost* request) {
   // Any other header can be a credential.
   bool upgraded = to->tls && to->host == from.host && from.port == "80" && to->port == "443";
   if (!upgraded && targets::origin_of(*to) != targets::origin_of(from)) {
+    if (request->body_has_credentials)
+      return Error(Code::kForbidden, "the target redirects to another server");
     std::erase_if(request->message.headers, [](const auto& header) {
       return header.first != "Content-Type" && !header.first.starts_with("webhook-");
     });

@@ -20,11 +20,20 @@ using targets::Url;
 
 struct HttpPost {
   Url url;
-  http::RequestMessage message;  // the client sets the method, and the target from `url`
+  http::RequestMessage message;  // POST by default; the client sets the target from `url`
   std::string token_file = {};   // "" : none; read for each request: `Authorization: Bearer …`
   bus::Duration timeout = std::chrono::seconds(10);
   // For a Service of the cluster: sends to each ready endpoint. One that accepts is a success.
+  // The same holds for the recipients of an e-mail.
   bool to_all_endpoints = false;
+  bool body_has_credentials = false;  // then no redirect to another server is followed
+};
+
+struct MailAccount {
+  std::string from;
+  std::vector<std::string> to;
+  std::string username, password;
+  std::string ca_pem;  // "": the system's authorities
 };
 
 // Returns nullopt unless the header Retry-After starts with a number of seconds.

@@ -8,7 +8,6 @@
 
 #include "bus/actors.h"
 #include "schemas/lib/base/json_fields.h"
-#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/base/words.h"
 #include "services/common/kinds/subscriptions/filter.h"
@@ -18,13 +17,9 @@ namespace kubus::bridge {
 namespace {
 
 namespace json = boost::json;
+using subscriptions::is_outage;
 
 constexpr size_t kMaxCauseFields = 3, kMaxCausePathBytes = 400;
-
-bool is_outage(std::string_view kind, std::string_view reason, std::string_view impact) {
-  return has_phrase(impact, phrase::kNoneServes) || reason == "NoBackends" ||
-         (reason == "NodeLost" && kind == "Node");
-}
 
 // Paths name some list items by a value, as in "hostAliases[ip=10.0.0.9]". So the result ends
 // before the first bracket that has no index, name or key of a map.
@@ -100,7 +95,7 @@ Sentence& write_cause(const json::object& cause, const std::string& ns, Sentence
 void add_severity(Message* m) {
   auto problem = m->event ? m->event->object() : std::nullopt;
   if (!problem || !subscriptions::is_problem(&problem->kind())) return;
-  m->critical = m->warning && is_outage(m->kind, m->reason, m->impact);
+  m->critical |= m->warning && is_outage(m->kind, m->reason, m->impact);
   std::string_view reason =
       problem->annotation(subscriptions::kFirstReasonAnnotation).value_or(m->reason);
   std::string_view impact =

@@ -7,13 +7,11 @@
 #include <algorithm>
 #include <array>
 #include <boost/json.hpp>
-#include <map>
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/bridge/sinks/links.h"
 #include "services/common/kinds/cloudevents/cloudevents.h"
 
 namespace kubus::bridge {
@@ -21,63 +19,8 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr size_t kSummaryGroups = 10, kSummaryNames = 5;
-
 std::string time_text(int64_t time_ns) {
   return codec::format_micro_time(time_ns / 1'000);
-}
-
-bool is_of_problem(const Message& m) {
-  return m.type == Message::Type::kOpened || m.type == Message::Type::kResolved;
-}
-
-// ---- chat ----
-
-// Mattermost understands Slack's syntax in webhooks.
-std::string chat_link(const std::string& link, std::string_view words) {
-  return link.empty() ? "" : fmt::format(" <{}|{}>", link, words);
-}
-
-std::string chat_line(const Message& m) {
-  const char* sign = m.warning ? "🔴 " : m.type == Message::Type::kResolved ? "✅ " : "";
-  return fmt::format("{}{}{}", sign, m.sentence.chat(), chat_link(m.link, "Open"));
-}
-
-// "12 × pod created in shop: a, b, c, d, e, …"
-std::string group_line(const std::vector<const Message*>& group) {
-  const Message& first = *group.front();
-  Sentence line;
-  line.words(fmt::format("• {} × ", group.size()));
-  if (first.type == Message::Type::kLost) return line.words("a gap in the history").chat();
-  if (is_of_problem(first)) line.words("problem of a ");
-  line.prose(to_lower(first.kind)).words(" ").words(name_of(first.type));
-  if (!first.ns.empty()) line.words(" in ").value(first.ns);
-  std::vector<std::string_view> names;
-  for (const Message* m : group) {
-    if (std::ranges::count(names, m->name) > 0) continue;
-    if (names.size() == kSummaryNames) return line.words(", …").chat();
-    line.words(names.empty() ? ": " : ", ").value(m->name, 100);
-    names.emplace_back(m->name);
-  }
-  return line.chat();
-}
-
-std::string summary_of(Messages messages) {
-  // Warnings sort first.
-  using Key = std::tuple<bool, std::string_view, std::string_view, Message::Type>;
-  std::map<Key, std::vector<const Message*>> groups;
-  for (const Message& m : messages) groups[Key(!m.warning, m.ns, m.kind, m.type)].push_back(&m);
-  std::string out =
-      fmt::format("And {} more, in revisions {} to {}:{}", messages.size(),
-                  messages.front().revision.value(), messages.back().revision.value(),
-                  chat_link(link_between(messages.front(), messages.back()), "Compare"));
-  size_t shown = 0, left = messages.size();
-  for (const auto& [key, group] : groups) {
-    if (shown++ == kSummaryGroups) return fmt::format("{}\n• {} × others", out, left);
-    out.append("\n").append(group_line(group));
-    left -= group.size();
-  }
-  return out;
 }
 
 // ---- Alertmanager ----
@@ -98,7 +41,7 @@ json::object alert_of(const Message& m, const json::object& more_labels, int64_t
   for (const auto& label : more_labels) labels[label.key()] = label.value();
   // These can change while a Problem is open.
   if (!m.cause.empty()) annotations["cause"] = text_in(m.cause, "text");
-  for (const char* name : {"reason", "impact", "command", "wayBack"}) {
+  for (const char* name : {"reason", "impact", "command", "wayBack", "ending"}) {
     if (values.contains(name)) annotations[name] = values[name];
   }
   if (!is_of_problem(m) && !m.who.empty()) annotations["who"] = m.who;
@@ -206,19 +149,6 @@ std::string cloudevent_of(const Message& message, std::string_view source, size_
   };
   std::string whole = encoded(cloudevents::Content::kWhole);
   return whole.size() <= max_bytes ? whole : encoded(cloudevents::Content::kEnvelope);
-}
-
-std::string slack_body(Messages messages) {
-  std::string text;
-  for (const Message& m : messages.first(std::min(messages.size(), kChatLines)))
-    text.append(text.empty() ? "" : "\n").append(chat_line(m));
-  if (messages.size() > kChatLines)
-    text.append("\n").append(summary_of(messages.subspan(kChatLines)));
-  return json::serialize(json::object{{"text", text},
-                                      {"parse", "none"},
-                                      {"link_names", false},
-                                      {"unfurl_links", false},
-                                      {"unfurl_media", false}});
 }
 
 std::string alerts_body(Messages messages, const json::object& labels, int64_t now_ns) {

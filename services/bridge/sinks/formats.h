@@ -17,7 +17,6 @@ std::string cloudevent_of(const Message& message, std::string_view source, size_
 
 // A chat message has a line for each of the first messages, and counts the others.
 inline constexpr size_t kChatLines = 10;
-std::string slack_body(Messages messages);
 
 // Returns the body for Alertmanager's /api/v2/alerts. The alert of a Problem has the same labels
 // when it opens and when it is resolved. It ends kAlertLifetime after `now_ns` unless it is sent

@@ -40,7 +40,7 @@ std::string view_of(const schema::KindInfo& kind, std::string_view ns, std::stri
 // What has ended is shown while it still existed.
 uint64_t moment_of(const Message& m, const kit::EventView& event) {
   if (m.type == Message::Type::kResolved && event->previous_object() != 0)
-    return event->previous_object();
+    return last_open_revision(event);
   return m.revision.value() - (event->type() == wire::EventType::Deleted ? 1 : 0);
 }
 

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <array>
 #include <boost/json.hpp>
+#include <set>
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
@@ -15,6 +17,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/subscriptions/filter.h"
+#include "services/history/diagnosis/diagnose.h"
 #include "services/history/inquiry/event_sentence.h"
 #include "services/history/inquiry/people.h"
 
@@ -50,11 +53,16 @@ void describe_problem(const kit::EventView& event, const Object& problem, Messag
   m->command = why_command(*m);
   if (m->type == Message::Type::kDeleted) {
     m->type = Message::Type::kResolved;
-    m->command += fmt::format(" --at {}", event->previous_object());
+    m->ending = subscriptions::ending_of(problem, text_of(event->actor()));
+    m->command += fmt::format(" --at {}", last_open_revision(event));
+    if (m->ending == subscriptions::Ending::kUnconfirmed)
+      m->sentence.words(". Nothing shows the fault any more, but nothing proves that it works");
   } else {
     m->type = Message::Type::kOpened;
     m->warning = true;
   }
+  if (m->kind == "Guard" && m->api_version == "kubus.io/v1")
+    m->command = fmt::format("kubus describe guard/{} -n {}", for_shell(m->name), m->ns);
   m->sentence.words(". Details: ").value(m->command);
 }
 
@@ -83,7 +91,62 @@ void limit_changes(std::vector<FieldChange>* changes) {
   }
 }
 
+// Returns "deployment/web" for its Pod. A ReplicaSet's name ends with the hash of its template.
+std::string application_of(const Object& pod) {
+  ObjectKey key = diagnosis::owner_key(pod).value_or(pod.key());
+  std::string hash = fmt::format("-{}", pod.label("pod-template-hash").value_or(""));
+  if (key.kind->kind == "ReplicaSet" && key.name.ends_with(hash))
+    return "deployment/" + key.name.substr(0, key.name.size() - hash.size());
+  return fmt::format("{}/{}", key.kind->singular, key.name);
+}
+
 }  // namespace
+
+uint64_t last_open_revision(const kit::EventView& deletion) {
+  auto problem = deletion.object();
+  auto noted = problem ? problem->annotation(subscriptions::kLastSeenAnnotation) : std::nullopt;
+  return parse_integer<uint64_t>(noted.value_or("")).value_or(deletion->previous_object());
+}
+
+bool is_critical(const Object& problem) {
+  auto field = [&](const char* path) { return problem.field(path).value_or(""); };
+  // The controllers of 0.3.0 set no annotation.
+  return problem.annotation(subscriptions::kCriticalAnnotation) ||
+         subscriptions::is_critical(field("spec.subject.kind"), field("spec.reason"),
+                                    field("spec.impact"));
+}
+
+void add_applications(const std::vector<Object>& pods, Message* message) {
+  constexpr size_t kMaxApplications = 40;
+  // Those with claims come first, because they may be unable to move.
+  std::set<std::tuple<bool, std::string_view, std::string>> applications;
+  for (const Object& pod : pods) {
+    auto phase = pod.field("status.phase");
+    if (phase == "Succeeded" || phase == "Failed") continue;
+    json::value spec = codec::part_to_value(pod.kind(), pod.bytes(), "spec");
+    bool stateless = std::ranges::all_of(array_in(spec, "volumes"), [](const json::value& volume) {
+      return object_in(volume, "persistentVolumeClaim").empty();
+    });
+    applications.emplace(stateless, pod.ns(), application_of(pod));
+  }
+  Sentence& out = message->sentence;
+  size_t shown = 0;
+  for (const auto& [stateless, ns, name] : applications) {
+    if (shown == kMaxApplications) break;
+    out.words(shown++ == 0 ? ". It had Pods of " : ", ").value(name).words(" in ").value(ns);
+    if (!stateless) out.words(" (with a volume)");
+  }
+  if (shown < applications.size())
+    out.words(fmt::format(" and {} more", applications.size() - shown));
+}
+
+bool is_of_problem(const Message& message) {
+  return message.type == Message::Type::kOpened || message.type == Message::Type::kResolved;
+}
+
+std::string subject_of(const Message& message) {
+  return message.ns + "/" + typed_name_of(message.api_version, message.kind, message.name);
+}
 
 Message message_of(const kit::EventView& event, const Object& before, const std::string& cluster,
                    const std::vector<std::string>& preferred) {
@@ -198,6 +261,7 @@ json::object json_of(const Message& m) {
                                                          {"link", &m.link}}) {
     if (!text->empty()) out[name] = clipped_to_bytes(*text, kMaxChangeBytes);
   }
+  if (m.type == Message::Type::kResolved) out["ending"] = subscriptions::name_of(m.ending);
   if (!m.cause.empty()) out["cause"] = m.cause;
   if (!m.changes.empty()) out["changes"] = inquiry::json_of(m.changes);
   return out;

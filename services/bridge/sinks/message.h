@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "bus/kit/feed.h"
+#include "services/common/kinds/subscriptions/problems.h"
 #include "services/history/inquiry/fields.h"
 #include "services/history/inquiry/sentence.h"
 
@@ -28,13 +29,14 @@ struct Message {
   Sentence sentence;
   // Without values for confidential kinds; without old values if the history no longer has them.
   std::vector<inquiry::FieldChange> changes;
-  std::string reason, impact, command;  // `command` shows more
-  int64_t start_ns = 0;                 // of a Problem
-  std::string dashboard, link;          // set by add_link()
-  std::optional<kit::EventView> event;  // not for kLost and kTest
+  std::string reason, impact, command;                               // `command` shows more
+  int64_t start_ns = 0;                                              // of a Problem
+  std::string dashboard, link;                                       // set by add_link()
+  std::optional<kit::EventView> event;                               // not for kLost and kTest
+  subscriptions::Ending ending = subscriptions::Ending::kRecovered;  // only for kResolved
+  bool critical = false;  // only with spec.explain or TargetContext::escalates
 
   // Only for a Problem, and only with spec.explain.
-  bool critical = false;
   boost::json::object opening;  // the labels reason and severity with which it opened
   boost::json::object cause;
   std::string way_back;
@@ -49,6 +51,16 @@ Message loss_message(std::string_view cloudevent, const std::string& cluster);
 Message test_message(const std::string& cluster, const std::string& ns, const std::string& name,
                      int64_t now_ns);
 
+// Returns a revision at which the state showed the fault of a deleted Problem.
+uint64_t last_open_revision(const kit::EventView& deletion);
+// Returns whether the Problem is critical, or has been since it opened.
+bool is_critical(const Object& problem);
+// Appends the applications of `pods`, which are those of a lost node.
+void add_applications(const std::vector<Object>& pods, Message* message);
+
+bool is_of_problem(const Message& message);
+// Returns a text that identifies the object which the message is about.
+std::string subject_of(const Message& message);
 // Returns "deployment/web", with the group if the kind is custom.
 std::string typed_name_of(std::string_view api_version, std::string_view kind,
                           std::string_view name);

@@ -6,6 +6,7 @@
 #include "bus/kit/temporary.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/field_path.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "services/bridge/sinks/links.h"
 #include "services/common/kinds/subscriptions/filter.h"
@@ -33,6 +34,19 @@ bool turns_into_outage(const kit::EventView& problem) {
          std::ranges::count(strings_of(problem->changed()), "spec.reason") > 0;
 }
 
+bool changes(const kit::EventView& event, std::string_view path) {
+  return std::ranges::count(strings_of(event->changed()), path) > 0;
+}
+
+// The values of a pruned version are unknown: a message too many is better than a lost one.
+bool has_severity(const kit::EventView& event, Severity least) {
+  if (least == Severity::kInfo) return true;
+  auto object = event.object();
+  if (subscriptions::is_problem(event.kind()))
+    return least == Severity::kWarning || !object || is_critical(*object);
+  return least == Severity::kWarning && message_of(event, {}, "").warning;
+}
+
 }  // namespace
 
 // Collects the results of several requests.
@@ -52,7 +66,11 @@ std::shared_ptr<MessageSource::Gathering> MessageSource::gather(Done done) const
   auto all = std::make_shared<Gathering>();
   all->done = [this, done = std::move(done)](Result<std::vector<Message>> messages) {
     if (messages) {
-      for (Message& m : *messages) add_link(context_.dashboard, context_.client.kinds(), &m);
+      for (Message& m : *messages) {
+        add_link(context_.dashboard, context_.client.kinds(), &m);
+        if (context_.escalates && m.type == Message::Type::kOpened)
+          m.critical = is_critical(*m.event->object());
+      }
     }
     done(std::move(messages));
   };
@@ -60,10 +78,13 @@ std::shared_ptr<MessageSource::Gathering> MessageSource::gather(Done done) const
 }
 
 std::optional<std::string> MessageSource::encode(const kit::EventView& event) const {
-  if (adopts_own_secret(event)) return std::nullopt;
-  if (event->type() == wire::EventType::Modified && subscriptions::is_problem(event.kind()) &&
-      context_.filter.changed.empty() && !turns_into_outage(event))
-    return std::nullopt;
+  if (adopts_own_secret(event) || !has_severity(event, context_.severity)) return std::nullopt;
+  if (event->type() == wire::EventType::Modified && subscriptions::is_problem(event.kind())) {
+    bool worsens = turns_into_outage(event) ||
+                   (context_.escalates && changes(event, subscriptions::kCriticalPath));
+    if (changes(event, subscriptions::kEndingPath) || (context_.filter.changed.empty() && !worsens))
+      return std::nullopt;
+  }
   return std::string(as_text(event.payload().view()));
 }
 
@@ -79,8 +100,12 @@ void MessageSource::call(wire::RequestT request, kit::Client::Done<kit::Answer> 
 void MessageSource::read(const Items& items, size_t detailed, Done done) {
   auto all =
       gather([this, detailed, done = std::move(done)](Result<std::vector<Message>> messages) {
-        if (!messages || !explainer_) return done(std::move(messages));
-        explainer_->explain(*std::move(messages), detailed, done);
+        if (!messages) return done(std::move(messages));
+        auto then = [this, done](std::vector<Message> explained) {
+          name_applications(std::move(explained), done);
+        };
+        if (!explainer_) return then(*std::move(messages));
+        explainer_->explain(*std::move(messages), detailed, then);
       });
   all->messages.resize(items.size());
   for (size_t i = 0; i < items.size(); ++i) {
@@ -96,6 +121,32 @@ void MessageSource::read(const Items& items, size_t detailed, Done done) {
       read_before(all, i, *std::move(event));
     else
       all->messages[i] = message_of(*event, {}, cluster(), context_.filter.changed);
+  }
+  all->finish_one();
+}
+
+// If the Pods can't be read, the message goes without them.
+void MessageSource::name_applications(std::vector<Message> messages, Done done) {
+  constexpr size_t kMaxNodes = 10;
+  auto all = std::make_shared<Gathering>(Gathering{std::move(done), std::move(messages), {}});
+  const schema::KindInfo& kind = schema::builtin_kind("", "pods");
+  for (Message& m : all->messages) {
+    bool is_lost = m.type == Message::Type::kOpened && m.kind == "Node" && m.reason == "NodeLost";
+    if (!is_lost || !context_.sees_problems_in || all->pending > kMaxNodes) continue;
+    wire::RequestT request = kit::request_for(wire::Verb::List, {&kind, "", ""});
+    request.operations[0]->field_selector = "spec.nodeName=" + m.name;
+    request.operations[0]->revision = m.revision.value();
+    request.operations[0]->match = wire::ListMatch::Exact;
+    ++all->pending;
+    call(std::move(request), [this, all, &m, &kind](Result<kit::Answer> got) {
+      std::vector<Object> pods;
+      for (const auto* item : Elements(got ? got->outcome().items() : nullptr)) {
+        auto pod = inquiry::object_in(*got, kind, item->bytes());
+        if (pod && context_.sees_problems_in(pod->ns())) pods.push_back(*pod);
+      }
+      add_applications(pods, &m);
+      all->finish_one();
+    });
   }
   all->finish_one();
 }
@@ -177,7 +228,8 @@ std::optional<Message> MessageSource::open_problem(const schema::KindInfo& kind,
       Payload::copy_of({builder.GetBufferPointer(), builder.GetSize()}), context_.client.kinds());
   kit::EventFilter filter = context_.filter;
   filter.changed.clear();
-  if (!event || !filter.matches(*event) || (context_.also && !context_.also(*event)))
+  if (!event || !filter.matches(*event) || (context_.also && !context_.also(*event)) ||
+      !has_severity(*event, context_.severity))
     return std::nullopt;
   return message_of(*event, {}, cluster());
 }

@@ -30,6 +30,7 @@ struct Delivery {
   Status problem;    // why not all
   std::optional<bus::Duration> not_before;  // the pause before the next delivery
   std::string skipped = {};  // why the target got the report of a gap instead of a taken item
+  bool sent = true;  // false: the sink holds or has dropped the taken items, and sent nothing
 };
 
 class Sink {
@@ -52,6 +53,8 @@ class Sink {
   virtual size_t most_event_bytes() const = 0;
   // What the target is known to have already; a route never goes back before it.
   virtual Revision has() const { return {}; }
+  // Returns the first revision that the sink has taken but still holds back.
+  virtual std::optional<Revision> first_held() const { return std::nullopt; }
   virtual std::string target() const = 0;  // for logs, without secrets
 };
 

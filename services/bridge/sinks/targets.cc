@@ -7,11 +7,15 @@
 
 #include "bus/subscription_subjects.h"
 #include "schemas/lib/base/backoff.h"
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/lib/codec/scalars.h"
+#include "services/bridge/sinks/chat.h"
+#include "services/bridge/sinks/endpoint.h"
 #include "services/bridge/sinks/formats.h"
+#include "services/bridge/sinks/heartbeat.h"
+#include "services/bridge/sinks/incidents.h"
 #include "services/bridge/sinks/links.h"
 #include "services/bridge/sinks/message_source.h"
 #include "services/bridge/sinks/nats_subjects.h"
@@ -33,72 +37,10 @@ constexpr size_t kChatBacklogBytes = 512 << 10;
 constexpr seconds kAlertRefresh{30}, kAlertRetry{5};
 constexpr size_t kMaxResolvedAlerts = 1000;
 
-struct Endpoint {
-  Url url;
-  std::vector<std::pair<std::string, std::string>> headers;
-  std::string signing_key;    // decoded; "" if requests aren't signed
-  bool confidential = false;  // the URL or a header is from the Secret
-};
-
 // Whether the target objects to the content, so that the same request would fail again.
 bool is_refusal(const Result<ClientAnswer>& answer) {
   return answer && (answer->status == kBadMessage || answer->status == kPayloadTooLarge ||
                     answer->status == kUnprocessable);
-}
-
-Error unusable(const targets::Target& target, std::string_view why) {
-  return {Code::kInvalid, fmt::format("the Secret {} {}", target.secret_name, why)};
-}
-
-// Files from which Secrets are created usually end with a newline.
-std::string secret_value(const SecretData& secret, const std::string& key) {
-  auto at = secret.find(key);
-  if (at == secret.end()) return "";
-  return at->second.substr(0, at->second.find_last_not_of(" \t\r\n") + 1);
-}
-
-Result<Url> url_for(const targets::Target& target, const SecretData& secret) {
-  std::string text = secret_value(secret, "url");
-  if (!target.url && text.empty()) return unusable(target, "has no key url");
-  Result<Url> url = target.url ? Result<Url>(*target.url) : parse_url(text);
-  if (!url)
-    return unusable(target,
-                    fmt::format("has a url that {}", url.error().message.substr(text.size() + 3)));
-  std::string_view path = target.type == Type::kAlertmanager ? "/api/v2/alerts"
-                          : target.type == Type::kOtlp       ? "/v1/logs"
-                                                             : "";
-  size_t query = std::min(url->target.find('?'), url->target.size());
-  std::string base = url->target.substr(0, query);
-  if (base.ends_with('/')) base.pop_back();
-  if (!base.ends_with(path))
-    url->target = fmt::format("{}{}{}", base, path, url->target.substr(query));
-  return url;
-}
-
-Result<Endpoint> endpoint_for(const targets::Target& target, const SecretData& secret) {
-  auto url = url_for(target, secret);
-  if (!url) return url.error();
-  Endpoint out{*url, target.headers, ""};
-  std::string token = secret_value(secret, "token"), user = secret_value(secret, "username");
-  if (!std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; }))
-    return unusable(target, "has a token with spaces or control characters");
-  if (!token.empty()) {
-    out.headers.emplace_back("Authorization", fmt::format("Bearer {}", token));
-  } else if (!user.empty()) {
-    std::string both = fmt::format("{}:{}", user, secret_value(secret, "password"));
-    out.headers.emplace_back("Authorization",
-                             fmt::format("Basic {}", codec::base64(as_bytes(both))));
-  }
-  out.confidential = !target.url || !token.empty() || !user.empty();
-  if (!secret.contains("signing-key")) return out;
-  std::string text = secret_value(secret, "signing-key");
-  constexpr std::string_view kPrefix = "whsec_";
-  auto key = codec::from_base64(text.substr(text.starts_with(kPrefix) ? kPrefix.size() : 0));
-  if (!key || key->empty())
-    return unusable(target,
-                    "has a signing-key that isn't base64; `openssl rand -base64 32` prints one");
-  out.signing_key = as_text(*key);
-  return out;
 }
 
 std::string cloudevent_text(const Item& item, const Message& message, std::string_view source,
@@ -158,16 +100,17 @@ class HttpTarget : public MessageSink {
         client_(std::move(client)) {}
 
   void deliver(Items items, Done done) override {
-    read_and_send(std::move(items), target_.type == Type::kSlack ? kChatLines : SIZE_MAX,
-                  std::move(done));
+    read_and_send(std::move(items), is_chat(target_.type) ? kChatLines : SIZE_MAX, std::move(done));
   }
   size_t most_items() const override {
-    if (target_.type == Type::kSlack) return kMaxChatItems;
-    if (target_.type == Type::kJson) return 1;
+    if (is_chat(target_.type)) return kMaxChatItems;
+    if (target_.type == Type::kJson || target_.type == Type::kPagerDuty) return 1;
     size_t wanted = target_.type == Type::kWebhook ? target_.batch : kMaxBatchItems;
     return std::clamp<size_t>(wanted, 1, accepted_items_);
   }
-  std::string target() const override { return targets::origin_of(endpoint_.url); }
+  std::string target() const override {
+    return targets::origin_of(target_.type, endpoint_.address.url);
+  }
   void test(std::function<void(Status)> done) override {
     Message message = sample();
     post({}, {&message, 1}, [done = std::move(done)](const Delivery& d) { done(d.problem); });
@@ -231,11 +174,15 @@ class HttpTarget : public MessageSink {
   }
 
   HttpPost request_for(const Items& items, Messages messages, size_t max_event_bytes) const {
-    HttpPost request{.url = endpoint_.url,
+    HttpPost request{.url = endpoint_.address.url,
                      .message = {.headers = endpoint_.headers,
                                  .body = body_of(items, messages, max_event_bytes)}};
     // Replicas of Alertmanager don't pass alerts on to each other.
     request.to_all_endpoints = target_.type == Type::kAlertmanager;
+    // A closed mailbox must not silence the others, but a sample is to reveal it.
+    if (target_.type == Type::kEmail)
+      request.to_all_endpoints = messages.front().type != Message::Type::kTest;
+    request.body_has_credentials = !endpoint_.address.to.empty();
     request.message.headers.emplace_back("Content-Type", content_type());
     sign(messages, &request);
     return request;
@@ -250,7 +197,10 @@ class HttpTarget : public MessageSink {
 
   std::string body_of(const Items& items, Messages messages, size_t max_event_bytes) const {
     int64_t now = context().ports.clock.wall_ns();
-    if (target_.type == Type::kSlack) return slack_body(messages);
+    if (target_.type == Type::kEmail)
+      return mail_text(endpoint_.address, messages, context().ports.random.uuid(), now);
+    if (is_chat(target_.type) || target_.type == Type::kPagerDuty)
+      return service_body(target_.type, endpoint_.address, messages, context().source);
     if (target_.type == Type::kAlertmanager) return alerts_body(messages, target_.labels, now);
     if (target_.type == Type::kOtlp) return otlp_body(messages, now);
     if (target_.body) return template_body(messages.front(), *target_.body);
@@ -298,11 +248,11 @@ class HttpTarget : public MessageSink {
 };
 
 // Pauses after each message, so the next one contains everything that has happened meanwhile.
-class ChatTarget final : public HttpTarget {
+class ChatTarget : public HttpTarget {
  public:
   using HttpTarget::HttpTarget;
 
- private:
+ protected:
   void send(const Items& items, Messages messages, Done done) override {
     if (context().ports.clock.now() > quiet_from_) in_a_row_ = 0;
     size_t bytes = 0;
@@ -318,8 +268,69 @@ class ChatTarget final : public HttpTarget {
     });
   }
 
+ private:
   int in_a_row_ = 0;
   bus::Instant quiet_from_;
+};
+
+// Sends what `Incidents` releases. The route does the retries and checks the rights, also for
+// messages that become due later.
+template <class Target>
+class Grouped final : public Target {
+ public:
+  using Target::Target;
+
+  // A failed delivery offers its items again.
+  void deliver(Items items, Sink::Done done) override {
+    offered_ = items.size();
+    items.erase(items.begin(), items.begin() + static_cast<ptrdiff_t>(std::min(added_, offered_)));
+    Target::deliver(std::move(items), std::move(done));
+  }
+  size_t most_items() const override { return kMaxChatItems; }
+  std::optional<Revision> first_held() const override {
+    auto held = incidents_.first_held();
+    if (unsent_.empty()) return held;
+    return std::min(unsent_.front().revision, held.value_or(unsent_.front().revision));
+  }
+
+ private:
+  bus::Clock& clock() const { return this->context().ports.clock; }
+
+  void send(const Items& items, Messages messages, Sink::Done done) override {
+    added_ += items.size();
+    (void)KUBUS_HOLDS(this->context().ports.log, added_ == offered_);
+    for (const Message& m : messages)
+      incidents_.add(m, clock().now(),
+                     bus::Duration(std::max<int64_t>(clock().wall_ns() - m.time_ns, 0)));
+    // Nothing counts as reported until the target accepts it. So an end that has waited for the
+    // target is still dropped if its Problem returns.
+    auto after = std::make_shared<Incidents>(incidents_);
+    auto due = std::make_shared<std::vector<Message>>(unsent_);
+    if (due->empty()) *due = after->take_due(clock().now());
+    auto ended = [this, after, due, done = std::move(done)](Delivery delivery) {
+      if (!delivery.problem) return done(std::move(delivery));
+      incidents_ = std::move(*after);
+      unsent_.assign(due->begin() + static_cast<ptrdiff_t>(delivery.taken), due->end());
+      // Until all is sent, the items stay in the route's queue, which bounds the memory.
+      delivery.taken = unsent_.empty() ? std::exchange(added_, 0) : 0;
+      wake_when_due();
+      done(std::move(delivery));
+    };
+    if (due->empty()) return ended({.sent = false});
+    Target::send(items, Messages(*due).first(std::min(due->size(), Target::most_items())), ended);
+  }
+
+  void wake_when_due() {
+    timer_.reset();
+    if (auto due = unsent_.empty() ? incidents_.next_due() : clock().now())
+      timer_ = clock().after(std::max(*due - clock().now(), bus::Duration()), this->context().wake);
+  }
+
+  Incidents incidents_;
+  std::vector<Message> unsent_;  // the rest of what was due, if the target took only a part
+  size_t offered_ = 0;           // items of the present delivery
+  size_t added_ = 0;             // items at the front of the route's queue that `incidents_` has
+  std::unique_ptr<bus::Timer> timer_;
 };
 
 // Alertmanager keeps alerts in memory and for a limited time, so the open Problems are sent again
@@ -479,18 +490,30 @@ Result<std::unique_ptr<TargetSink>> make_target(TargetContext context,
   using Made = std::unique_ptr<TargetSink>;
   auto parsed = targets::parse(target);
   if (!parsed) return parsed.error();
-  if (parsed->type == Type::kNats)
+  const Type type = parsed->type;
+  context.groups &= is_chat(type) || type == Type::kPagerDuty || type == Type::kJson;
+  context.escalates = context.groups || context.severity != Severity::kInfo || type > Type::kNats;
+  if (!context.escalates) context.sees_problems_in = nullptr;
+  if (type == Type::kNats)
     return Made(std::make_unique<NatsTarget>(std::move(context), parsed->subject));
   auto endpoint = endpoint_for(*parsed, secret);
   if (!endpoint) return endpoint.error();
-  auto client = context.http(secret_value(secret, "ca.crt"));
+  MailAccount account{endpoint->address.from, endpoint->address.to,
+                      secret_value(secret, "username"), secret_value(secret, "password"),
+                      secret_value(secret, "ca.crt")};
+  auto client = type == Type::kEmail ? context.mail(account) : context.http(account.ca_pem);
   if (!client) return client.error();
+  if (type == Type::kHeartbeat)
+    return make_heartbeat(std::move(context), parsed->interval, *std::move(endpoint),
+                          *std::move(client));
   auto make = [&]<class T>(std::type_identity<T>) {
     return Made(std::make_unique<T>(std::move(context), *std::move(parsed), *std::move(endpoint),
                                     *std::move(client)));
   };
-  if (parsed->type == Type::kSlack) return make(std::type_identity<ChatTarget>());
-  if (parsed->type == Type::kAlertmanager) return make(std::type_identity<AlertTarget>());
+  if (context.groups && is_chat(type)) return make(std::type_identity<Grouped<ChatTarget>>());
+  if (context.groups) return make(std::type_identity<Grouped<HttpTarget>>());
+  if (is_chat(type)) return make(std::type_identity<ChatTarget>());
+  if (type == Type::kAlertmanager) return make(std::type_identity<AlertTarget>());
   return make(std::type_identity<HttpTarget>());
 }
 

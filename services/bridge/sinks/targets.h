@@ -18,6 +18,8 @@ namespace kubus::bridge {
 // The decoded values of a Secret, by key.
 using SecretData = std::map<std::string, std::string>;
 
+enum class Severity : uint8_t { kInfo, kWarning, kCritical };
+
 struct TargetContext {
   bus::Ports ports;
   kit::Client& client;        // for the cluster's name, subjects and kinds
@@ -36,6 +38,19 @@ struct TargetContext {
   std::string source = {};     // of CloudEvents
   bool explain = false;
   int64_t generation = 0;  // of the Subscription
+  std::function<Result<std::unique_ptr<HttpClient>>(MailAccount)> mail = {};
+
+  Severity severity = Severity::kInfo;  // the lowest that is sent
+  bool groups = false;                  // see incidents.h; only people's targets do it
+  // A Problem gets another message when it becomes critical, which includes failing requests. Set
+  // by make_target(), unless the Subscription uses only what 0.3.0 had.
+  bool escalates = false;
+  // Whether the message about a lost node may name applications there. Not set: it names none.
+  std::function<bool(std::string_view ns)> sees_problems_in = {};
+  // Requests a delivery even without items, for messages that the sink has held back.
+  std::function<void()> wake = {};
+  // For a heartbeat: checks that the cluster could send an alert now. Calls back later.
+  std::function<void(std::function<void(Status)>)> vouch = {};
 };
 
 class TargetSink : public Sink {

@@ -76,6 +76,9 @@ struct TargetsTest : ::testing::Test {
     context.on_trouble = [this] { ++troubles; };
     context.dashboard = dashboard;
     context.explain = explain;
+    context.groups = groups;
+    context.severity = severity;
+    context.wake = [this] { route->wake(); };
     context.source = "/kubus/c";
     return make_target(std::move(context), json::parse(target), secret);
   }
@@ -98,7 +101,7 @@ struct TargetsTest : ::testing::Test {
     c.world.run_for(seconds(3));
   }
   void resolve_problem() {
-    c.store.erase({&problems, "shop", "deployment.web"});
+    controllers.remove({&problems, "shop", "deployment.web"}, {}, {}, [](const Status&) {});
     c.world.run_for(seconds(3));
   }
 
@@ -106,11 +109,13 @@ struct TargetsTest : ::testing::Test {
   kit::testing::Cluster c;
   bus::Ports ports = c.host("bridge").ports();
   kit::Client client{ports, c.client_options("bridge")};
+  kit::Client controllers{c.host("controllers").ports(), c.client_options("controllers")};
   testing::Disk disk;
   testing::MemoryPositions positions{ports.workers, disk};
   Receiver receiver;
   int troubles = 0;
-  bool explain = false;
+  bool explain = false, groups = false;
+  Severity severity = Severity::kInfo;
   std::string dashboard;
   std::optional<Route> route;
 };
@@ -137,6 +142,40 @@ TEST_F(TargetsTest, AProblemHasOneMessageWhenItOpensAndOneWhenItIsResolved) {
       "deployment/web -n shop`");
   EXPECT_THAT(string_in(receiver.body(1), "text"),
               StartsWith("✅ Resolved: `deployment/web` in `shop` (OutOfMemory"));
+}
+
+TEST_F(TargetsTest, AnEndThatIsHeldBackOutlastsARestartAndAFailingTarget) {
+  groups = true;
+  start(kSlack);
+  for (int i = 0; i < 5; ++i) {
+    put_problem("Crashing");
+    resolve_problem();
+  }
+  ASSERT_EQ(receiver.posts.size(), 3U);
+  EXPECT_THAT(string_in(receiver.body(2), "text"), StartsWith("🔴 Flapping: `deployment/web`"));
+  receiver.answer.status = 500;
+  start(kSlack);
+  c.world.run_for(seconds(60));
+  EXPECT_NE(route->trouble(), "");
+  receiver.answer.status = 200;
+  c.world.run_for(seconds(900));
+  ASSERT_EQ(receiver.posts.size(), 4U);
+  EXPECT_THAT(string_in(receiver.body(3), "text"), StartsWith("✅ Resolved"));
+}
+
+TEST_F(TargetsTest, ASeverityOmitsBothMessagesOfALesserProblem) {
+  severity = Severity::kCritical;
+  start(R"({"type":"PagerDuty","secretName":"s"})", {{"token", "key"}});
+  for (const char* reason : {"RequestsSlow", "RequestsFailing"}) {
+    put_problem(reason);
+    resolve_problem();
+  }
+  ASSERT_EQ(receiver.posts.size(), 2U);
+  EXPECT_EQ(receiver.posts[0].url.host + receiver.posts[0].url.target,
+            "events.pagerduty.com/v2/enqueue");
+  EXPECT_EQ(receiver.body(0).at_pointer("/payload/severity"), "critical");
+  EXPECT_EQ(string_in(receiver.body(1), "event_action"), "resolve");
+  EXPECT_EQ(string_in(receiver.body(1), "dedup_key"), string_in(receiver.body(0), "dedup_key"));
 }
 
 TEST_F(TargetsTest, EveryFormatLinksToTheWorkloadWhileItHadTheProblem) {

@@ -1,6 +1,7 @@
 #include "bus/host/candidate.h"
 #include "schemas/lib/base/range_list.h"
 #include "services/bridge/http/guarded_client.h"
+#include "services/bridge/http/mail_client.h"
 #include "services/bridge/subscriptions/subscriptions.h"
 
 int main(int argc, char** argv) {
@@ -36,6 +37,9 @@ int main(int argc, char** argv) {
   auto target_for = [&](bridge::TargetContext context, const boost::json::value& target,
                         const bridge::SecretData& secret) {
     context.http = http;
+    context.mail = [&](bridge::MailAccount account) {
+      return bridge::make_mail_client(host.loop(), network.network(), std::move(account), proxies);
+    };
     context.dashboard = program.values().text("dashboard");
     return bridge::make_target(std::move(context), target, secret);
   };

@@ -23,7 +23,8 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr bus::Duration kCheckEvery = std::chrono::seconds(5);
+constexpr bus::Duration kRetryStore = std::chrono::seconds(5);
+constexpr bus::Duration kCheckForExpiry = std::chrono::seconds(30);
 constexpr bus::Duration kReportProgress = std::chrono::seconds(1);
 // Each status is a revision, so the pause between two reports of mere progress grows with the
 // number of Subscriptions, up to this. A restart repeats the deliveries of that pause.
@@ -130,6 +131,7 @@ class Runner::Gate final : public Sink {
   }
   size_t most_items() const override { return sink_->most_items(); }
   size_t most_event_bytes() const override { return sink_->most_event_bytes(); }
+  std::optional<Revision> first_held() const override { return sink_->first_held(); }
   std::string target() const override { return sink_->target(); }
 
  private:
@@ -138,7 +140,8 @@ class Runner::Gate final : public Sink {
         [this, items = std::move(items), done = std::move(done)](const Status& allowed) {
           if (!allowed) return done({.taken = 0, .problem = allowed, .not_before = {}});
           sink_->deliver(items, [&runner = runner_, done](const Delivery& delivery) {
-            if (delivery.taken > 0) {
+            if (delivery.taken > 0) runner.position_due_ = true;
+            if (delivery.sent && (delivery.taken > 0 || delivery.problem)) {
               runner.delivered_at_ = runner.shared_.ports.clock.wall_seconds();
               runner.position_due_ = true;
               runner.sample_failure_.clear();
@@ -161,11 +164,11 @@ class Runner::Gate final : public Sink {
 Runner::Runner(Shared& shared, Object subscription)
     : shared_(shared), object_(std::move(subscription)), status_(table_of(object_, "status")) {
   position_ = Revision(static_cast<uint64_t>(number_in(status_, "position")));
-  if (!position_) position_ = object_.revision();
+  if (!position_ && object_.field("spec.since").value_or("").empty())
+    position_ = object_.revision();
   test_ = object_in(status_, "test");
   status_.erase("writer");
   check({});
-  check_later();
   catch_up_later();
 }
 
@@ -206,6 +209,7 @@ void Runner::check(std::function<void(Status)> done) {
                         if (answer && generation != object_.generation())
                           answer = Error(Code::kConflict, "the Subscription has changed");
                         Status allowed = answer ? on_checked(*answer) : Status(answer.error());
+                        check_later(allowed);
                         if (allowed) run_test();
                         if (done) done(allowed);
                       }));
@@ -240,9 +244,37 @@ void Runner::on_kinds_changed() {
   check({});
 }
 
-void Runner::check_later() {
-  check_timer_ = shared_.ports.clock.after(
-      kCheckEvery, [this] { check([this](const Status&) { check_later(); }); });
+// Changes of rights and Secrets arrive as events. This timer is for what has none.
+void Runner::check_later(const Status& result) {
+  bus::Duration delay = kCatchUpEvery;
+  // The store marks the writers that can expire. A machine may get the library that it lacks.
+  if (object_.field("status.writer.uid").value_or("").ends_with("/limited") ||
+      blocked_ == "Invalid")
+    delay = kCheckForExpiry;
+  if (!result && result.error().code != Code::kForbidden && result.error().code != Code::kInvalid &&
+      result.error().code != Code::kNotFound)
+    delay = kRetryStore;
+  check_timer_ = shared_.ports.clock.after(delay, [this] { check({}); });
+}
+
+void Runner::vouch(std::function<void(Status)> done) {
+  check([this, done = std::move(done)](const Status& allowed) {
+    if (!allowed) return done(allowed);
+    if (!shared_.can_alert())
+      return done(Error(Code::kUnavailable, "no Subscription to the cluster's Problems delivers"));
+    if (!shared_.pulse) shared_.pulse.emplace(shared_.ports, shared_.client);
+    shared_.pulse->send(shared_.fence, done);
+  });
+}
+
+void Runner::add_alerting(const json::object& spec, const subscriptions::Filter& filter,
+                          TargetContext* context) {
+  if (text_in(spec, "severity") == "warning") context->severity = Severity::kWarning;
+  if (text_in(spec, "severity") == "critical") context->severity = Severity::kCritical;
+  context->groups = flag_in(spec, "group") && filter.has_whole_problems();
+  context->sees_problems_in = [filter](std::string_view ns) { return filter.has_problems_of(ns); };
+  context->wake = [this] { route_->wake(); };
+  context->vouch = [this](std::function<void(Status)> done) { vouch(std::move(done)); };
 }
 
 Status Runner::start_route(SecretData secret) {
@@ -281,6 +313,7 @@ Status Runner::start_route(SecretData secret) {
     });
   };
   context.on_trouble = [this] { report_within(kReportProgress); };
+  add_alerting(spec, filter, &context);
   auto sink = shared_.make_target(std::move(context), value_in(spec, "target"), secret);
   if (!sink) return sink.error();
   secret_ = std::move(secret);
@@ -322,7 +355,8 @@ void Runner::run_test() {
   sink_->test([this, id = std::string(pending_test())](const Status& result) {
     testing_ = false;
     test_ = {{"id", id}, {"error", result ? "" : printable(result.error().message)}};
-    sample_failure_ = text_in(test_, "error");
+    // A heartbeat has no deliveries that would end this state, and reports its own trouble.
+    if (object_.field("spec.target.type") != "Heartbeat") sample_failure_ = text_in(test_, "error");
     if (result) route_->retry_now();
     report_within({});
   });
@@ -414,7 +448,7 @@ void Runner::report() {
         shared_.ports.log.warn(fmt::format("the status of {} isn't saved: {}", object_.key().str(),
                                            written.error().message));
         position_due_ = true;
-        report_within(kCheckEvery);
+        report_within(kRetryStore);
       }));
 }
 

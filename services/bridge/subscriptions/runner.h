@@ -10,7 +10,9 @@
 #include "schemas/lib/base/lifetime.h"
 #include "services/bridge/route.h"
 #include "services/bridge/sinks/targets.h"
+#include "services/bridge/subscriptions/pulse.h"
 #include "services/bridge/subscriptions/shared_memory.h"
+#include "services/common/kinds/subscriptions/filter.h"
 
 namespace kubus::bridge {
 
@@ -30,6 +32,9 @@ class Runner : private Positions {
     SharedItems items = {};
     // Targets that fail have turns of their own, so their retries delay nobody else.
     Turns first_attempts{ports.clock}, retries{ports.clock};
+    std::optional<Pulse> pulse = {};  // from the first heartbeat on
+    // False if the cluster has Subscriptions to all its Problems, and none of them delivers.
+    std::function<bool()> can_alert = {};
   };
 
   // Continues at the position in the status. `shared` outlives the runner.
@@ -38,6 +43,7 @@ class Runner : private Positions {
 
   // Starts again if the words in spec.kinds name other kinds now.
   void on_kinds_changed();
+  void on_rights_changed() { check({}); }
   // Takes a newer version of the same object.
   void update(Object subscription);
   std::string_view uid() const { return object_.uid(); }
@@ -52,7 +58,10 @@ class Runner : private Positions {
   // accordingly. `done` may be empty; it isn't called if the runner is destroyed.
   void check(std::function<void(Status)> done);
   Status on_checked(const kit::Answer& answer);
-  void check_later();
+  void check_later(const Status& result);
+  void vouch(std::function<void(Status)> done);
+  void add_alerting(const boost::json::object& spec, const subscriptions::Filter& filter,
+                    TargetContext* context);
   Status start_route(SecretData secret);
   void stop_route();
   Status block(std::string state, const Error& why);

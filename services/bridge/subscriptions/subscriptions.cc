@@ -1,8 +1,22 @@
 #include "services/bridge/subscriptions/subscriptions.h"
 
+#include "bus/metrics/metrics.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/subscriptions/filter.h"
 
 namespace kubus::bridge {
+namespace {
+
+// Anybody who may write a status chooses its state, so only known states become labels.
+void count_state(const Object& subscription, double change) {
+  for (const char* state : {"Active", "Failing", "Forbidden", "Invalid"}) {
+    bool has_it = subscription && subscription.field("status.state") == state;
+    metrics::gauge("kubus_subscriptions", "The cluster's Subscriptions", {{"state", state}})
+        .Increment(has_it ? change : 0);
+  }
+}
+
+}  // namespace
 
 Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
                              const SubscriptionsOptions& options, TargetFactory make_target)
@@ -14,6 +28,12 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
                                      : options.source},
       kinds_(ports, client),
       objects_(ports, client, {.kind = &subscriptions::kind()}),
+      rights_(ports, client,
+              [this](const std::string& ns) {
+                for (const auto& [key, runner] : runners_) {
+                  if (ns.empty() || key.ns == ns) runner->on_rights_changed();
+                }
+              }),
       election_(
           ports, client,
           {.lease = "kubus-subscriptions",
@@ -30,7 +50,10 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
             elected_ = false;
             runners_.clear();
           }) {
+  shared_.can_alert = [this] { return can_alert(); };
   objects_.on_change([this](const kit::Informer::Change& change) {
+    count_state(change.before, -1);
+    count_state(change.now, 1);
     if (change.now) return run(change.now);
     runners_.erase(change.before.key());
   });
@@ -38,6 +61,18 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
     for (const auto& [key, runner] : runners_) runner->on_kinds_changed();
   });
   kinds_.informer().on_synced([this] { objects_.start(); });
+}
+
+bool Subscriptions::can_alert() const {
+  bool has_any = false;
+  for (const auto& [key, object] : objects_.all()) {
+    boost::json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
+    if (!spec.is_object() || !subscriptions::reports_cluster_problems(spec.get_object())) continue;
+    std::string state = object.field("status.state").value_or("");
+    if (state.empty() || state == "Active") return true;
+    has_any = true;
+  }
+  return !has_any;
 }
 
 void Subscriptions::run(const Object& subscription) {

@@ -9,6 +9,7 @@
 #include "bus/kit/election.h"
 #include "bus/kit/informer.h"
 #include "bus/kit/kind_follower.h"
+#include "services/bridge/subscriptions/rights_watch.h"
 #include "services/bridge/subscriptions/runner.h"
 #include "services/bridge/subscriptions/shared_bus.h"
 
@@ -29,6 +30,7 @@ class Subscriptions {
 
  private:
   void run(const Object& subscription);
+  bool can_alert() const;
 
   SharedBus bus_;
   Runner::Shared shared_;
@@ -36,6 +38,7 @@ class Subscriptions {
   kit::Informer objects_;
   bool elected_ = false;
   std::map<ObjectKey, std::unique_ptr<Runner>> runners_;
+  RightsWatch rights_;
   kit::Election election_;
 };
 

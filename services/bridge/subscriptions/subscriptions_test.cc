@@ -134,6 +134,14 @@ struct SubscriptionsTest : ::testing::Test {
   std::map<std::string, std::unique_ptr<Process>> processes;
 };
 
+TEST_F(SubscriptionsTest, AskTheStoreNothingWhileIdle) {
+  subscribe_many(100);
+  start();
+  uint64_t before = processes["a"]->client.stats().sent;
+  c.world.run_for(seconds(60));
+  EXPECT_LT(processes["a"]->client.stats().sent - before, 100U) << "only the Lease is renewed";
+}
+
 TEST_F(SubscriptionsTest, StartsAtItsCreationAndFilters) {
   put("earlier", "d", R"("a.b":"1")");
   subscribe(R"("kinds":["cm","nodes"],"where":["data.a.b!=2","metadata.name!=n2"])");

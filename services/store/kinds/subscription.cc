@@ -88,9 +88,27 @@ void check_custom_paths(const Context& ctx, const subscriptions::Filter& filter,
   for (size_t i = 0; i < filter.where.size(); ++i) check("where", i, filter.where[i].path);
 }
 
+// Custom kinds are unknown here, and are left out.
+subscriptions::Filter builtin_filter(const json::object& spec) {
+  FieldErrors ignored;
+  return subscriptions::parse_filter(spec, "", schema::builtin_registry(), &ignored);
+}
+
 class Subscription final : public KindBehaviour {
  public:
   bool has_generation() const override { return true; }
+
+  // Not a default of the schema, because existing Subscriptions keep their messages.
+  void prepare_create(Context&, json::object& object) const override {
+    const json::object& spec = object_in(object, "spec");
+    auto type = targets::type_named(text_in(object_in(spec, "target"), "type"));
+    if (type && is_chat(*type) && builtin_filter(spec).has_whole_problems())
+      make_object(object, "spec").emplace("group", true);
+  }
+  void prepare_update(Context&, const json::object& before, json::object& after) const override {
+    if (!object_in(after, "spec").contains("group") && flag_in(object_in(before, "spec"), "group"))
+      make_object(after, "spec")["group"] = true;
+  }
 
   void prepare_status(Context&, const json::object& before, json::object& after) const override {
     carry(object_in(before, "status"), make_object(after, "status"), "writer");
@@ -108,12 +126,19 @@ class Subscription final : public KindBehaviour {
     return errors.error("Subscription", text_in(object_in(object, "metadata"), "name"));
   }
 
-  void validate(const json::object*, const json::object& object,
+  void validate(const json::object* before, const json::object& object,
                 FieldErrors* errors) const override {
     const Checked spec(object_in(object, "spec"), "spec", errors);
     if (!names_custom_kinds(spec.value()))
       subscriptions::parse_filter(spec.value(), "", schema::builtin_registry(), errors);
+    if (before && !spec.text("since").empty() &&
+        spec.text("since") != text_in(object_in(*before, "spec"), "since"))
+      errors->forbidden("spec.since", "only a new Subscription can start in the past");
     const Checked target = spec.at("target");
+    // So its writer needs the right to see the cluster's health.
+    if (target.text("type") == "Heartbeat" &&
+        std::ranges::count(array_in(spec.value(), "kinds"), json::value("clusterproblems")) == 0)
+      errors->forbidden("spec.kinds", "a heartbeat needs the kind clusterproblems");
     if (!target.text("secretName").empty())
       target.match("secretName", validation::check_dns1123_subdomain);
     // The schema reports a missing type.

@@ -7,6 +7,7 @@
 #include <boost/json/serialize.hpp>
 #include <ratio>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -204,6 +205,29 @@ Status check_subscription_count(const ObjectWrite& write, const View& view) {
                                       kMaxSubscriptionsInNamespace, kMaxSubscriptions));
 }
 
+// Returns the revision after which a new Subscription begins.
+Result<Revision> first_position(const ObjectWrite& write, const View& view) {
+  std::string_view since = text_in(object_in(write.now, "spec"), "since");
+  if (since.empty()) return write.revision;
+  auto invalid = [&](const std::string& why) {
+    validation::FieldErrors errors;
+    errors.invalid("spec.since", json::value(since), why);
+    return errors.error("Subscription", write.name);
+  };
+  if (auto revision = parse_integer<uint64_t>(since)) {
+    if (Revision(*revision) >= write.revision) return invalid("this revision lies in the future");
+    return Revision(*revision);
+  }
+  auto time = codec::parse_time(since);
+  if (!time || *time < 0)
+    return invalid("must be a revision, or a time such as 2026-01-31T08:00:00Z");
+  if (*time > view.time_ns() / std::nano::den) return write.revision;
+  // For a start that has left the history, the first message reports the gap.
+  auto found = view.revision_at(*time * std::nano::den);
+  if (!found && found.error().code == Code::kExpired) return Revision();
+  return found;
+}
+
 bool gets_new_writer(const ObjectWrite& write) {
   return write.old.is_null() || value_in(write.old, "spec") != value_in(write.now, "spec") ||
          is_adopted(write);
@@ -325,7 +349,11 @@ Status admit_for_subscriptions(const ObjectWrite& write, const Authorizer& autho
         fmt::format("it has the rights of its writer: {}", rights.error().message));
   }
   json::object& status = make_object(write.now.get_object(), "status");
-  if (write.old.is_null()) status["position"] = write.revision.value();
+  if (write.old.is_null()) {
+    auto position = first_position(write, view);
+    if (!position) return position.error();
+    status["position"] = position->value();
+  }
   status["writer"] = std::move(writer);
   return {};
 }

@@ -16,7 +16,8 @@
 namespace kubus::store {
 
 // Credentials select the recipient too: many services have one address for all their customers.
-inline constexpr std::array kRecipientKeys = {"url", "token", "username", "password"};
+inline constexpr std::array kRecipientKeys = {"url", "token", "username", "password",
+                                              "http-headers"};
 using subscriptions::kChosenByAnnotation;
 
 // A user or an actor in the form of status.writer.

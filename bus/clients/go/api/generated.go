@@ -4440,6 +4440,9 @@ type SubscriptionSpec struct {
 	By         string              `json:"by,omitempty" fb:"7"`
 	Target     *SubscriptionTarget `json:"target,omitempty" fb:"8"`
 	Explain    bool                `json:"explain,omitempty" fb:"9"`
+	Severity   string              `json:"severity,omitempty" fb:"10"`
+	Group      *bool               `json:"group,omitempty" fb:"11"`
+	Since      string              `json:"since,omitempty" fb:"12"`
 }
 
 type SubscriptionStatus struct {
@@ -4458,14 +4461,15 @@ type SubscriptionStatus struct {
 }
 
 type SubscriptionTarget struct {
-	Type       string            `json:"type,omitempty" fb:"0"`
-	URL        string            `json:"url,omitempty" fb:"1"`
-	SecretName string            `json:"secretName,omitempty" fb:"2"`
-	Headers    map[string]string `json:"headers,omitempty" fb:"3"`
-	Template   string            `json:"template,omitempty" fb:"4"`
-	Labels     map[string]string `json:"labels,omitempty" fb:"5"`
-	Subject    string            `json:"subject,omitempty" fb:"6"`
-	Batch      int32             `json:"batch,omitempty" fb:"7"`
+	Type            string            `json:"type,omitempty" fb:"0"`
+	URL             string            `json:"url,omitempty" fb:"1"`
+	SecretName      string            `json:"secretName,omitempty" fb:"2"`
+	Headers         map[string]string `json:"headers,omitempty" fb:"3"`
+	Template        string            `json:"template,omitempty" fb:"4"`
+	Labels          map[string]string `json:"labels,omitempty" fb:"5"`
+	Subject         string            `json:"subject,omitempty" fb:"6"`
+	Batch           int32             `json:"batch,omitempty" fb:"7"`
+	IntervalSeconds int32             `json:"intervalSeconds,omitempty" fb:"8"`
 }
 
 type SubscriptionTest struct {

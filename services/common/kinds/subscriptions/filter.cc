@@ -149,6 +149,16 @@ bool is_problem(const schema::KindInfo* kind) {
          (kind->builtin_resource() == "problems" || kind->builtin_resource() == "clusterproblems");
 }
 
+bool reports_cluster_problems(const json::object& spec) {
+  if (text_in(object_in(spec, "target"), "type") == "Heartbeat") return false;
+  Filter scope;
+  FieldErrors ignored;  // about custom kinds
+  read_scope(spec, "", schema::builtin_registry(), &ignored, &scope);
+  return std::ranges::any_of(scope.events.kinds, [&](const schema::KindInfo* named) {
+    return is_problem(named) && (!named->namespaced || scope.namespaces.empty());
+  });
+}
+
 bool Condition::holds(const json::value& object) const {
   return has_value(object, path, value) != negated;
 }
@@ -168,6 +178,19 @@ bool Filter::matches_rest(const kit::EventView& event) const {
   std::string_view subject = text_in(object_in(object_in(value, "spec"), "subject"), "name");
   if (!named && !subject.empty() && std::ranges::count(subjects, subject) == 0) return false;
   return std::ranges::all_of(where, [&](const Condition& c) { return c.holds(value); });
+}
+
+bool Filter::has_whole_problems() const {
+  return std::ranges::any_of(events.kinds, is_problem) && events.only.empty() &&
+         events.changed.empty();
+}
+
+bool Filter::has_problems_of(std::string_view ns) const {
+  auto is_namespaced = [](const schema::KindInfo* kind) {
+    return is_problem(kind) && kind->namespaced;
+  };
+  return std::ranges::any_of(events.kinds, is_namespaced) && subjects.empty() &&
+         (namespaces.empty() || std::ranges::count(namespaces, ns) > 0);
 }
 
 Filter parse_filter(const json::object& spec, std::string_view ns, const schema::Registry& kinds,

@@ -28,6 +28,9 @@ inline constexpr std::string_view kFirstReasonAnnotation = "kubus.io/first-reaso
 const schema::KindInfo& kind();
 // Returns whether the kind, which may be null, is Problem or ClusterProblem.
 bool is_problem(const schema::KindInfo* kind);
+// Returns whether the spec names the Problems of all namespaces, or ClusterProblems, whatever its
+// other filters are. A heartbeat reports none.
+bool reports_cluster_problems(const boost::json::object& spec);
 
 // PATH=VALUE or PATH!=VALUE. A path leads through all elements of a list, or through those that
 // [N] or [KEY=VALUE] select; one match is enough. An absent field equals "", 0 and false.
@@ -47,6 +50,10 @@ struct Filter {
 
   // Checks what `events` can't express.
   bool matches_rest(const kit::EventView& event) const;
+  // Returns whether it selects Problems, and of each both the start and the end.
+  bool has_whole_problems() const;
+  // Returns whether it selects the Problems of all objects in that namespace.
+  bool has_problems_of(std::string_view ns) const;
 };
 
 // `ns` is the Subscription's namespace. The result must not be used if there are errors.

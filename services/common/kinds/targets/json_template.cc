@@ -30,10 +30,10 @@ using Tag = mustache::tag_type;
 constexpr size_t kMaxTags = 200;  // in a string; also bounds the depth of sections
 constexpr size_t kMaxSteps = 20'000;
 // The members of bridge::json_of(Message).
-constexpr std::array<std::string_view, 21> kMessageNames{
-    "text",    "chat",      "type",   "severity", "time",    "revision", "cluster",
-    "kind",    "namespace", "name",   "who",      "changes", "reason",   "impact",
-    "command", "labels",    "object", "id",       "link",    "cause",    "wayBack"};
+constexpr std::array<std::string_view, 22> kMessageNames{
+    "text",      "chat", "type", "severity", "time",    "revision", "cluster", "kind",
+    "namespace", "name", "who",  "changes",  "reason",  "impact",   "command", "labels",
+    "object",    "id",   "link", "cause",    "wayBack", "ending"};
 
 Error bad_template(std::string message) {
   return {Code::kInvalid, std::move(message)};

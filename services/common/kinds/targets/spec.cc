@@ -18,8 +18,9 @@ namespace json = boost::json;
 using validation::FieldErrors;
 
 // In the order of Type.
-constexpr std::array<std::string_view, 6> kTypeNames{"Webhook", "Slack", "Alertmanager",
-                                                     "OTLP",    "JSON",  "NATS"};
+constexpr std::array<std::string_view, 12> kTypeNames{
+    "Webhook", "Slack", "Alertmanager", "OTLP",    "JSON",      "NATS",
+    "Email",   "Ntfy",  "Telegram",     "Discord", "PagerDuty", "Heartbeat"};
 constexpr std::array<std::string_view, 12> kOwnHeaders{"host",
                                                        "content-length",
                                                        "content-type",
@@ -84,16 +85,19 @@ void take_subject(const json::value& target, Target* out, FieldErrors* errors) {
 
 void take_url(const json::value& target, Target* out, FieldErrors* errors) {
   std::string text = string_in(target, "url");
+  if (out->type == Type::kPagerDuty && out->secret_name.empty())
+    return errors->required("secretName", "a Secret with the routing key as its key token");
   if (text.empty()) {
     if (out->secret_name.empty())
       errors->required("url", "or secretName, the name of a Secret with the key url");
     return;
   }
-  auto url = parse_url(text);
-  if (url)
-    out->url = *url;
+  auto address = parse_address(out->type, text);
+  if (address)
+    out->address = *address;
   else
-    errors->add({"FieldValueInvalid", "Invalid value: " + url.error().message, "url"});
+    errors->add({"FieldValueInvalid",
+                 fmt::format("Invalid value: \"{}\" {}", text, address.error().message), "url"});
 }
 
 void take_template(const json::value& target, Target* out, FieldErrors* errors) {
@@ -109,7 +113,9 @@ void take_template(const json::value& target, Target* out, FieldErrors* errors) 
 void refuse_unused(const json::value& target, Type type, FieldErrors* errors) {
   bool http = type != Type::kNats;
   for (auto [field, used] :
-       {std::pair("url", http), std::pair("secretName", http), std::pair("headers", http),
+       {std::pair("url", http), std::pair("secretName", http),
+        std::pair("headers", http && type != Type::kEmail),
+        std::pair("intervalSeconds", type == Type::kHeartbeat),
         std::pair("template", type == Type::kJson), std::pair("subject", !http),
         std::pair("labels", type == Type::kAlertmanager),
         std::pair("batch", type == Type::kWebhook)}) {
@@ -130,16 +136,24 @@ Error refusal_of(const FieldErrors& errors) {
 
 }  // namespace
 
+std::optional<Type> type_named(std::string_view name) {
+  const auto* found = std::ranges::find(kTypeNames, name);
+  if (found == kTypeNames.end()) return std::nullopt;
+  return static_cast<Type>(found - kTypeNames.begin());
+}
+
 Result<Target> parse(const json::value& target) {
   FieldErrors errors;
-  const auto* type = std::ranges::find(kTypeNames, text_in(target, "type"));
-  if (type == kTypeNames.end()) {
+  auto type = type_named(text_in(target, "type"));
+  if (!type) {
     errors.not_supported("type", json::string(text_in(target, "type")),
                          std::vector<std::string>(kTypeNames.begin(), kTypeNames.end()));
     return refusal_of(errors);
   }
   Target out;
-  out.type = static_cast<Type>(type - kTypeNames.begin());
+  out.type = *type;
+  if (int64_t seconds = number_in(target, "intervalSeconds"); seconds > 0)
+    out.interval = std::chrono::seconds(seconds);
   out.secret_name = string_in(target, "secretName");
   out.batch = static_cast<size_t>(std::max<int64_t>(number_in(target, "batch"), 0));
   refuse_unused(target, out.type, &errors);

@@ -582,9 +582,9 @@ export interface VolumeError { time?: string; message?: string; errorCode?: numb
 export interface VolumeNodeResources { count?: number }
 export interface Subscription { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SubscriptionSpec; status: SubscriptionStatus }
 export interface SubscriptionImpersonator { name?: string; groups?: Array<string>; uid?: string; credential?: WriterCredential }
-export interface SubscriptionSpec { kinds?: Array<string>; namespaces?: Array<string>; names?: Array<string>; labels?: string; changed?: Array<string>; where?: Array<string>; only?: Array<string>; by?: string; target?: SubscriptionTarget; explain?: boolean }
+export interface SubscriptionSpec { kinds?: Array<string>; namespaces?: Array<string>; names?: Array<string>; labels?: string; changed?: Array<string>; where?: Array<string>; only?: Array<string>; by?: string; target?: SubscriptionTarget; explain?: boolean; severity?: string; group?: boolean; since?: string }
 export interface SubscriptionStatus { writer?: SubscriptionWriter; position?: number; lag?: number; state?: string; error?: string; lastError?: string; lastErrorTime?: string; lastDeliveryTime?: string; target?: string; observedGeneration?: number; test?: SubscriptionTest; conditions?: Array<Condition> }
-export interface SubscriptionTarget { type?: string; url?: string; secretName?: string; headers?: Record<string, string>; template?: string; labels?: Record<string, string>; subject?: string; batch?: number }
+export interface SubscriptionTarget { type?: string; url?: string; secretName?: string; headers?: Record<string, string>; template?: string; labels?: Record<string, string>; subject?: string; batch?: number; intervalSeconds?: number }
 export interface SubscriptionTest { id?: string; error?: string }
 export interface SubscriptionWriter { name?: string; groups?: Array<string>; actor?: boolean; uid?: string; impersonator?: SubscriptionImpersonator; credential?: WriterCredential }
 export interface WriterCredential { type?: string; fingerprint?: string; certificate?: string; issuer?: string; loginTime?: string }
@@ -1173,9 +1173,9 @@ export const layouts = {
   VolumeNodeResources: '0:count:i32',
   Subscription: '0:metadata:ObjectMeta:0 1:spec:SubscriptionSpec:0 2:status:SubscriptionStatus:0',
   SubscriptionImpersonator: '0:name:string 1:groups:*string 2:uid:string 3:credential:WriterCredential',
-  SubscriptionSpec: '0:kinds:*string 1:namespaces:*string 2:names:*string 3:labels:string 4:changed:*string 5:where:*string 6:only:*string 7:by:string 8:target:SubscriptionTarget 9:explain:bool',
+  SubscriptionSpec: '0:kinds:*string 1:namespaces:*string 2:names:*string 3:labels:string 4:changed:*string 5:where:*string 6:only:*string 7:by:string 8:target:SubscriptionTarget 9:explain:bool 10:severity:string 11:group:bool 12:since:string',
   SubscriptionStatus: '0:writer:SubscriptionWriter 1:position:i64 2:lag:i64 3:state:string 4:error:string 5:lastError:string 6:lastErrorTime:time 7:lastDeliveryTime:time 8:target:string 9:observedGeneration:i64 10:test:SubscriptionTest 11:conditions:*Condition',
-  SubscriptionTarget: '0:type:string 1:url:string 2:secretName:string 3:headers:%string 4:template:string 5:labels:%string 6:subject:string 7:batch:i32',
+  SubscriptionTarget: '0:type:string 1:url:string 2:secretName:string 3:headers:%string 4:template:string 5:labels:%string 6:subject:string 7:batch:i32 8:intervalSeconds:i32',
   SubscriptionTest: '0:id:string 1:error:string',
   SubscriptionWriter: '0:name:string 1:groups:*string 2:actor:bool 3:uid:string 4:impersonator:SubscriptionImpersonator 5:credential:WriterCredential',
   WriterCredential: '0:type:string 1:fingerprint:string 2:certificate:string 3:issuer:string 4:loginTime:time',

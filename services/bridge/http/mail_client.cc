@@ -1,0 +1,248 @@
+#include "services/bridge/http/mail_client.h"
+
+#include <curl/curl.h>
+#include <dlfcn.h>
+#include <fmt/format.h>
+
+#include <atomic>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
+#include <cstdlib>
+#include <deque>
+#include <mutex>
+#include <thread>
+
+#include "schemas/lib/base/lifetime.h"
+
+namespace kubus::bridge {
+namespace {
+
+constexpr long kMailConnectSeconds = 10, kMailSeconds = 60;
+constexpr size_t kMaxMailServers = 4;
+
+// libcurl is loaded at its first use. All components are one program, whose start its many
+// libraries would slow down, and an upgrade installs no packages on a machine.
+struct Curl {
+  template <class Function>
+  Function* find(const char* name) const {
+    return reinterpret_cast<Function*>(dlsym(library, name));
+  }
+
+  void* library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
+  decltype(curl_easy_init)* init = find<decltype(curl_easy_init)>("curl_easy_init");
+  decltype(curl_easy_setopt)* set = find<decltype(curl_easy_setopt)>("curl_easy_setopt");
+  decltype(curl_easy_perform)* perform = find<decltype(curl_easy_perform)>("curl_easy_perform");
+  decltype(curl_easy_getinfo)* info = find<decltype(curl_easy_getinfo)>("curl_easy_getinfo");
+  decltype(curl_easy_strerror)* explain = find<decltype(curl_easy_strerror)>("curl_easy_strerror");
+  decltype(curl_easy_cleanup)* cleanup = find<decltype(curl_easy_cleanup)>("curl_easy_cleanup");
+};
+
+// A list in libcurl's form, which owns its texts.
+class CurlList {
+ public:
+  explicit CurlList(std::vector<std::string> texts) : texts_(std::move(texts)) {
+    for (auto text = texts_.rbegin(); text != texts_.rend(); ++text)
+      nodes_.push_front({text->data(), get()});
+  }
+  curl_slist* get() { return nodes_.empty() ? nullptr : &nodes_.front(); }
+
+ private:
+  std::vector<std::string> texts_;
+  std::deque<curl_slist> nodes_;
+};
+
+// An address that the Network permits.
+struct MailServer {
+  std::string address, port;
+  std::optional<http::Proxy> proxy;
+};
+
+// What a client shares with its threads, which can outlive it.
+struct Mailer {
+  Curl curl;
+  MailAccount account;
+  std::mutex ending;
+  std::atomic<bool> ended = false;  // set under `ending`; the loop may be gone afterwards
+};
+
+std::string host_and_port(const std::string& host, const std::string& port) {
+  return host.find(':') == host.npos ? host + ":" + port : fmt::format("[{}]:{}", host, port);
+}
+
+size_t read_mail(char* into, size_t size, size_t count, void* rest) {
+  auto* text = static_cast<std::string_view*>(rest);
+  const size_t copied = text->copy(into, size * count);
+  text->remove_prefix(copied);
+  return copied;
+}
+
+int aborts_mail(void* mailer, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+  return static_cast<Mailer*>(mailer)->ended ? 1 : 0;
+}
+
+void set_account(Mailer& mailer, CURL* easy) {
+  const auto set = mailer.curl.set;
+  MailAccount& account = mailer.account;
+  set(easy, CURLOPT_USE_SSL, static_cast<long>(CURLUSESSL_ALL));
+  set(easy, CURLOPT_MAIL_FROM, account.from.c_str());
+  if (!account.username.empty()) {
+    set(easy, CURLOPT_USERNAME, account.username.c_str());
+    set(easy, CURLOPT_PASSWORD, account.password.c_str());
+  }
+  // Unlike OpenSSL, libcurl doesn't read these variables, which the archive's launcher sets.
+  if (const char* file = std::getenv("SSL_CERT_FILE")) set(easy, CURLOPT_CAINFO, file);
+  if (const char* folder = std::getenv("SSL_CERT_DIR")) set(easy, CURLOPT_CAPATH, folder);
+  if (account.ca_pem.empty()) return;
+  curl_blob authorities{account.ca_pem.data(), account.ca_pem.size(), CURL_BLOB_COPY};
+  set(easy, CURLOPT_CAINFO_BLOB, &authorities);
+  set(easy, CURLOPT_CAPATH, nullptr);
+}
+
+// Blocks. Returns kUnavailable if another address may do better. The message has none of the
+// server's words, which could quote credentials.
+Status send_mail(Mailer& mailer, const HttpPost& mail, const MailServer& server) {
+  const Curl& curl = mailer.curl;
+  CurlList recipients(mailer.account.to);
+  CurlList pinned({"::" + host_and_port(server.address, server.port)});
+  CurlList login({"Proxy-Authorization: " + server.proxy.value_or(http::Proxy()).authorization});
+  std::string_view rest = mail.message.body;
+  const std::unique_ptr<CURL, decltype(curl.cleanup)> handle(curl.init(), curl.cleanup);
+  CURL* easy = handle.get();
+  // The path is the name in EHLO. Servers refuse one without a dot, as many machines have.
+  const std::string& from = mailer.account.from;
+  const std::string url =
+      fmt::format("{}://{}/{}", mail.url.tls ? "smtps" : "smtp",
+                  host_and_port(mail.url.host, mail.url.port), from.substr(from.find('@') + 1));
+  const std::string proxy =
+      server.proxy ? host_and_port(server.proxy->host, server.proxy->port) : "";
+  set_account(mailer, easy);
+  curl.set(easy, CURLOPT_URL, url.c_str());
+  curl.set(easy, CURLOPT_CONNECT_TO, pinned.get());
+  curl.set(easy, CURLOPT_PROXY, proxy.c_str());
+  curl.set(easy, CURLOPT_NOPROXY, "");
+  curl.set(easy, CURLOPT_HTTPPROXYTUNNEL, 1L);
+  curl.set(easy, CURLOPT_PROXYHEADER, login.get());
+  curl.set(easy, CURLOPT_MAIL_RCPT, recipients.get());
+  curl.set(easy, CURLOPT_MAIL_RCPT_ALLLOWFAILS, mail.to_all_endpoints ? 1L : 0L);
+  curl.set(easy, CURLOPT_UPLOAD, 1L);
+  curl.set(easy, CURLOPT_READFUNCTION, read_mail);
+  curl.set(easy, CURLOPT_READDATA, &rest);
+  curl.set(easy, CURLOPT_NOSIGNAL, 1L);
+  curl.set(easy, CURLOPT_CONNECTTIMEOUT, kMailConnectSeconds);
+  curl.set(easy, CURLOPT_TIMEOUT, kMailSeconds);
+  curl.set(easy, CURLOPT_NOPROGRESS, 0L);
+  curl.set(easy, CURLOPT_XFERINFOFUNCTION, aborts_mail);
+  curl.set(easy, CURLOPT_XFERINFODATA, &mailer);
+  const CURLcode result = curl.perform(easy);
+  if (result == CURLE_OK) return {};
+  long answer = 0;
+  curl.info(easy, CURLINFO_RESPONSE_CODE, &answer);
+  std::string why = curl.explain(result);
+  if (result == CURLE_USE_SSL_FAILED) why = "the server offers no STARTTLS";
+  if (result == CURLE_PEER_FAILED_VERIFICATION)
+    why = "the server's certificate isn't trusted or has another name; see --ca-file";
+  if (result == CURLE_SEND_ERROR && answer != 0)
+    why = "the server refuses the sender or a recipient, or needs a login";
+  if (answer >= 400) why += fmt::format(" ({})", answer);
+  const bool unreached = result == CURLE_COULDNT_CONNECT || result == CURLE_OPERATION_TIMEDOUT;
+  return Error(unreached ? Code::kUnavailable : Code::kInvalid, "the e-mail wasn't sent: " + why);
+}
+
+class MailClient final : public HttpClient {
+ public:
+  using Resolver = boost::asio::ip::tcp::resolver;
+
+  MailClient(boost::asio::io_context& loop, const Network& network, std::shared_ptr<Mailer> mailer,
+             http::Proxies proxies)
+      : loop_(loop),
+        network_(network),
+        mailer_(std::move(mailer)),
+        proxies_(std::move(proxies)),
+        resolver_(loop) {}
+  ~MailClient() override {
+    const std::lock_guard lock(mailer_->ending);
+    mailer_->ended = true;
+  }
+
+  void post(HttpPost mail, Done done) override {
+    const Network::Endpoint named{mail.url.host, mail.url.port};
+    const auto service = network_.find_service(named, turn_++);
+    if (!service)
+      return boost::asio::post(loop_, lifetime_.bind([service, done] { done(service.error()); }));
+    auto resolved = [this, mail, done](const boost::system::error_code&,
+                                       const Resolver::results_type& found) {
+      auto servers = permitted(mail.url.host, found);
+      if (!servers) return done(servers.error());
+      send_on_thread(mail, *std::move(servers), lifetime_.bind(done));
+    };
+    const Network::Endpoint endpoint = service->value_or(named);
+    resolver_.async_resolve(endpoint.host, endpoint.port, lifetime_.bind(resolved));
+  }
+
+ private:
+  Result<std::vector<MailServer>> permitted(const std::string& host,
+                                            const Resolver::results_type& found) const {
+    std::vector<MailServer> out;
+    Error refusal(Code::kUnavailable, fmt::format("can't resolve {}", host));
+    for (const auto& entry : found) {
+      MailServer server{
+          entry.endpoint().address().to_string(), std::to_string(entry.endpoint().port()), {}};
+      if (Status allowed = network_.permits(server.address); !allowed) {
+        refusal = allowed.error();
+        continue;
+      }
+      if (!network_.is_local(server.address)) {
+        auto proxy = proxies_.choose({true, host, server.address, server.port});
+        if (!proxy) return proxy.error();
+        server.proxy = *proxy;
+      }
+      if (out.size() < kMaxMailServers) out.push_back(std::move(server));
+    }
+    if (out.empty()) return refusal;
+    return out;
+  }
+
+  // Even libcurl's multi interface blocks while it waits for the server to accept an e-mail.
+  void send_on_thread(HttpPost mail, std::vector<MailServer> servers, Done done) {
+    std::thread([&loop = loop_, mailer = mailer_, mail = std::move(mail),
+                 servers = std::move(servers), done = std::move(done)]() mutable {
+      Status sent;
+      for (const MailServer& server : servers) {
+        sent = send_mail(*mailer, mail, server);
+        if (sent || sent.error().code != Code::kUnavailable) break;
+      }
+      const std::lock_guard lock(mailer->ending);
+      if (mailer->ended) return;
+      boost::asio::post(loop, [sent, done = std::move(done)] {
+        sent ? done(ClientAnswer{.status = 200}) : done(sent.error());
+      });
+    }).detach();
+  }
+
+  boost::asio::io_context& loop_;
+  const Network& network_;
+  std::shared_ptr<Mailer> mailer_;
+  http::Proxies proxies_;
+  Resolver resolver_;
+  size_t turn_ = 0;  // among the endpoints of a Service
+  Lifetime lifetime_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& loop,
+                                                     const Network& network, MailAccount account,
+                                                     http::Proxies proxies) {
+  auto mailer = std::make_shared<Mailer>();
+  if (mailer->curl.library == nullptr) {
+    return Error(
+        Code::kInvalid,
+        "e-mail needs libcurl; install the package libcurl4 on the control plane's machines");
+  }
+  mailer->account = std::move(account);
+  return std::unique_ptr<HttpClient>(
+      std::make_unique<MailClient>(loop, network, std::move(mailer), std::move(proxies)));
+}
+
+}  // namespace kubus::bridge

@@ -1,0 +1,15 @@
+// Sends e-mail by SMTP with libcurl, always over TLS with a verified certificate. It obeys the same
+// rules for addresses and proxies as the guarded client. Loop thread only.
+#pragma once
+
+#include "services/bridge/http/guarded_client.h"
+
+namespace kubus::bridge {
+
+// The body of each request is an entire e-mail, and the answer is 200 if the server has accepted
+// it. `network` must outlive the client. Returns kInvalid if the machine lacks libcurl.
+Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& loop,
+                                                     const Network& network, MailAccount account,
+                                                     http::Proxies proxies);
+
+}  // namespace kubus::bridge

@@ -1,0 +1,52 @@
+"""Runs the outside systems of alerts.sh: aiosmtpd, and a web server that accepts everything.
+
+usage: alerts_servers.py ADDRESS DIR     DIR/tls.pem has a key and a certificate
+Port 465 has TLS, 587 STARTTLS and 25 neither. E-mails go to DIR/mail, and requests to port 8000 to DIR/<first word of the path>.
+"""
+
+import email.policy
+import ssl
+import sys
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from aiosmtpd.controller import Controller
+from aiosmtpd.smtp import AuthResult
+
+address, folder = sys.argv[1], Path(sys.argv[2])
+
+
+def record(name, line):
+    with (folder / name).open("a", encoding="utf-8") as out:
+        out.write(line + "\n")
+
+
+class Mailbox:
+    async def handle_DATA(self, _server, session, envelope):
+        if not session.authenticated:
+            return "530 log in first"
+        mail = email.message_from_bytes(envelope.content, policy=email.policy.strict)
+        record("mail", f"to={','.join(envelope.rcpt_tos)} subject={mail['Subject']} | {' '.join(mail.get_content().split())}")
+        return "250 accepted"
+
+
+def log_in(*arguments):
+    return AuthResult(success=tuple(arguments[-1]) == (b"kubus@example.org", b"a/b"), handled=False)
+
+
+class Web(BaseHTTPRequestHandler):
+    def do_POST(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        record(self.path.split("/")[1], f"{self.command} {self.path} key={self.headers['X-Api-Key']} {body}")
+        self.send_response(200)
+        self.end_headers()
+
+    def do_GET(self):
+        self.do_POST()
+
+
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+tls.load_cert_chain(folder / "tls.pem")
+for port, options in {465: {"ssl_context": tls}, 587: {"tls_context": tls}, 25: {}}.items():
+    Controller(Mailbox(), address, port, server_hostname="mail", authenticator=log_in, auth_require_tls=False, **options).start()
+ThreadingHTTPServer((address, 8000), Web).serve_forever()
