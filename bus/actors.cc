@@ -53,6 +53,15 @@ ActorInfo acme_client(const Permit& events, const Permit& elections) {
           .single = true};
 }
 
+// Follows the Users, to give programs their present rights in a replay.
+ActorInfo replayer() {
+  return {.name = "replay",
+          .place = Place::kControlPlane,
+          .role = Role::kReplay,
+          .lanes = {{kKubus, "users"}},
+          .permits = {{{"get", "list"}, {"users"}, "", kKubus}}};
+}
+
 }  // namespace
 
 const std::vector<ActorInfo>& actors() {
@@ -79,7 +88,7 @@ const std::vector<ActorInfo>& actors() {
        .person = true},
       {.name = "cli", .place = kOnDemand, .role = Role::kAdmin, .reach = Reach::kEverything,
        .person = true},
-      {"replay", kControlPlane, Role::kReplay},
+      replayer(),
       // Reads the snapshot of a plan. It also lists confidential kinds, without their values.
       {.name = "rehearsal", .place = kControlPlane, .role = Role::kReader, .reach = Reach::kRead,
        .single = true},

@@ -11,6 +11,7 @@
 #include "bus/provider_subjects.h"
 #include "bus/questions.h"
 #include "bus/rehearsal_subjects.h"
+#include "bus/replay_subjects.h"
 #include "bus/request_subjects.h"
 #include "bus/subscription_subjects.h"
 #include "bus/webhook_subjects.h"
@@ -48,6 +49,8 @@ void add_replays(const Subjects& s, const BusUser& user, Permissions* p) {
   p->publish.push_back(twin(s.prefix() + "api." + escape_actor(user.actor) + ".>"));
   for (size_t i = 0, n = p->subscribe.size(); i < n; ++i)
     p->subscribe.push_back(twin(p->subscribe[i]));
+  if (user.role == Role::kAdmin || user.actor.starts_with(kUserActorPrefix))
+    p->subscribe.push_back(all_replay_ends().str());
 }
 
 // Follows lanes, and answers the requests that it subscribes to.
@@ -106,13 +109,16 @@ void add_member_keeper(const Subjects& s, Permissions* p) {
   p->subscribe.push_back(rotation_requests(s).str());
 }
 
-// A replay can neither publish nor receive anything of the cluster.
-Permissions replay_permissions() {
+// In the cluster itself, a replay can only send its own requests and follow its lanes.
+void add_replayer(const Subjects& s, const BusUser& user, Permissions* p) {
   auto all = [](const char* rest) { return Subjects::all_replays(rest).str(); };
-  return {
-      {all("event.>"), all("node.>"), all("head.>"), all("reply.>"), all("heartbeat.replay.clock")},
-      {all("api.>"), all("control")},
-      true};
+  p->publish = {s.prefix() + "api." + escape_actor(user.actor) + ".>", all_replay_ends().str()};
+  for (const char* rest : {"event.>", "node.>", "head.>", "reply.>", "heartbeat.replay.clock"})
+    p->publish.push_back(all(rest));
+  p->subscribe.insert(p->subscribe.end(), {all("api.>"), all("control")});
+  for (const LaneId& lane : user.lanes)
+    p->subscribe.insert(p->subscribe.end(), {s.events_of(lane).str(), s.heads_of(lane).str()});
+  p->answers = true;
 }
 
 Permissions permissions_of(const Subjects& s, const BusUser& user) {
@@ -178,7 +184,8 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
       add_reader(s, user, &p);
       break;
     case Role::kReplay:
-      return replay_permissions();
+      add_replayer(s, user, &p);
+      break;
     default:
       break;
   }

@@ -82,7 +82,8 @@ TEST_F(KnownUsers, TheServerLetsThemDoTheirPartAlone) {
             "\"kubus.default.event._.pods.shop.*\", \"kubus.default.head.namespace._.pods.shop\", "
             "\"kubus.replay.*.reply.user:a%2Eb.>\", \"kubus.replay.*.leader\", "
             "\"kubus.replay.*.event._.pods.shop.*\", "
-            "\"kubus.replay.*.head.namespace._.pods.shop\", \"kubus.default.admission.images\"] }");
+            "\"kubus.replay.*.head.namespace._.pods.shop\", \"kubus.replay.*.end\", "
+            "\"kubus.default.admission.images\"] }");
   EXPECT_EQ(line("allow_responses"), "allow_responses: { max: 1, expires: \"1m\" }");
   EXPECT_EQ(config.find("no-password"), std::string::npos);
 }

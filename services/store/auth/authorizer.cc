@@ -103,8 +103,8 @@ Attributes log_attributes(std::string_view ns) {
 
 class FixedRoles final : public Authorizer {
  public:
-  FixedRoles(const Roles& roles, std::optional<std::string> own_node)
-      : roles_(roles), own_node_(std::move(own_node)) {}
+  FixedRoles(const Roles& roles, std::optional<std::string> own_node, RightsOfUser rights_of = {})
+      : roles_(roles), own_node_(std::move(own_node)), rights_of_(std::move(rights_of)) {}
 
   Status authorize(const Access& a, const View& view) const override {
     if (is_member(a.actor, view) && may(a, view)) return {};
@@ -145,7 +145,7 @@ class FixedRoles final : public Authorizer {
     if (needs(a, Permission::kAdminister) || wire::is_stream(a.subresource))
       return row != nullptr && (row->role == bus::Role::kAdmin || dials_pod(*row, a));
     if (std::string_view user = outside_user(a.actor); !user.empty())
-      return may_outside(a, user, view);
+      return rights_of_ ? may_outside(a, rights_of_(user), view) : may_outside(a, user, view);
     if (row == nullptr) return false;
     if (row_permits(*row, a)) return true;
     // Reads confidential objects for authorized watchers, because their events lack the content.
@@ -288,6 +288,7 @@ class FixedRoles final : public Authorizer {
 
   const Roles& roles_;
   std::optional<std::string> own_node_;
+  RightsOfUser rights_of_;
 };
 
 }  // namespace
@@ -320,6 +321,10 @@ Attributes attributes_of(const Access& a) {
 std::unique_ptr<Authorizer> create_authorizer(const Roles& roles,
                                               std::optional<std::string> own_node) {
   return std::make_unique<FixedRoles>(roles, std::move(own_node));
+}
+
+std::unique_ptr<Authorizer> create_authorizer_with(const Roles& roles, RightsOfUser rights_of) {
+  return std::make_unique<FixedRoles>(roles, std::nullopt, std::move(rights_of));
 }
 
 }  // namespace kubus::store

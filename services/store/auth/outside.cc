@@ -14,22 +14,6 @@ using bus::Grant;
 using bus::Right;
 using wire::Permission;
 
-std::vector<Grant> grants_of(std::string_view user, const View& view) {
-  static const schema::KindInfo& kUsers = schema::builtin_kind("kubus.io", "users");
-  std::vector<Grant> grants;
-  if (user.size() > kMaxName) return grants;
-  Stored found = view.find(kUsers, "", user);
-  if (!found) return grants;
-  Object object = found.object(kUsers);
-  const auto* spec = object.as<access::v1::User>()->spec();
-  if (object.terminating() || spec == nullptr || spec->may() == nullptr) return grants;
-  for (const auto* text : *spec->may()) {
-    auto grant = bus::parse_grant(text_of(text), view.kinds());
-    if (grant) grants.push_back(*std::move(grant));
-  }
-  return grants;
-}
-
 // Checks an access of one user against its rights.
 class Rights {
  public:
@@ -78,7 +62,26 @@ std::string_view outside_user(std::string_view actor) {
 }
 
 bool may_outside(const Access& access, std::string_view user, const View& view) {
-  return Rights(access, grants_of(user, view)).may();
+  static const schema::KindInfo& kUsers = schema::builtin_kind("kubus.io", "users");
+  if (user.size() > kMaxName) return false;
+  Stored found = view.find(kUsers, "", user);
+  return found && may_outside(access, listed_rights(found.object(kUsers)), view);
+}
+
+std::vector<std::string> listed_rights(const Object& user) {
+  std::vector<std::string> rights;
+  const auto* spec = user && !user.terminating() ? user.as<access::v1::User>()->spec() : nullptr;
+  if (spec == nullptr || spec->may() == nullptr) return rights;
+  for (const auto* text : *spec->may()) rights.push_back(string_of(text));
+  return rights;
+}
+
+bool may_outside(const Access& access, const std::vector<std::string>& rights, const View& view) {
+  std::vector<Grant> grants;
+  for (const std::string& text : rights) {
+    if (auto grant = bus::parse_grant(text, view.kinds())) grants.push_back(*std::move(grant));
+  }
+  return Rights(access, std::move(grants)).may();
 }
 
 }  // namespace kubus::store

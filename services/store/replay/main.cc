@@ -21,6 +21,7 @@ int main(int argc, char** argv) {
   std::unique_ptr<bus::Timer> ending;
   auto on_end = [&](const Status& s) {
     if (!s) host.ports().log.error(s.error().message);
+    if (!s && options->waits) return host.stop(1);
     if (!options->end_at_end) return;
     ending = host.ports().clock.after(std::chrono::seconds(2),
                                       [&, ok = s.ok()] { host.stop(ok ? 0 : 1); });

@@ -1,5 +1,7 @@
 #include "services/store/replay/options.h"
 
+#include "bus/grants.h"
+
 namespace kubus::store {
 namespace {
 
@@ -25,6 +27,8 @@ void declare_replay_options(Options* options) {
   options->number("to-time", "NANOSECONDS", "Replay what happened up to this Unix time");
   options->text("speed", "SPEED", "N times as fast, max or step", "1");
   options->flag("paused", "Start paused");
+  options->flag("wait", "Start when an outside program follows; exit if playing fails");
+  options->list("may", "RIGHT", "A right of outside programs, on a bus of the replay's own");
   options->flag("standing", "Only serve reads, of the last revision");
   options->flag("end", "Exit after the last event");
   options->text("sweep", "DIR",
@@ -47,6 +51,8 @@ Result<ReplayProgramOptions> read_replay_options(const bus::HostProgram& program
   out.from = point_of(given, "from");
   out.to = point_of(given, "to");
   out.paused = given.flag("paused");
+  out.waits = given.flag("wait");
+  out.may = given.list("may");
   out.standing = given.flag("standing");
   out.end_at_end = given.flag("end");
   auto speed = replay::Speed::parse(given.text("speed"));
@@ -61,6 +67,11 @@ Result<ReplayerOptions> replayer_options(const ReplayProgramOptions& options, co
   out.name = options.name;
   out.home = options.home;
   out.standing = options.standing;
+  out.waits = options.waits;
+  out.may = options.may;
+  for (const std::string& right : out.may) {
+    if (auto grant = bus::parse_grant(right, whole.kinds()); !grant) return grant.error();
+  }
   out.play.speed = options.speed;
   out.play.paused = options.paused;
   out.play.to = whole.revision();

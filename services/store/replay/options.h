@@ -24,6 +24,8 @@ struct ReplayProgramOptions {
   replay::Speed speed;
   std::string name;
   bool paused = false;
+  bool waits = false;
+  std::vector<std::string> may;
   bool standing = false;    // stays at `to`: only reads
   bool end_at_end = false;  // the program ends a little after the last event
   std::string sweep;        // create this directory, and remove it once standard input ends

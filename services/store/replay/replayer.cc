@@ -1,5 +1,6 @@
 #include "services/store/replay/replayer.h"
 
+#include "bus/replay_subjects.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/store/executor/publish.h"
@@ -11,7 +12,7 @@ namespace kubus::store {
 namespace {
 
 constexpr bus::Duration kHeadsEvery = std::chrono::seconds(1);
-// For a gateway that starts later.
+// For a gateway or a feed that starts later.
 constexpr bus::Duration kClockEvery = std::chrono::milliseconds(200);
 constexpr int64_t kReplayedSecond = 1'000'000'000;
 
@@ -26,6 +27,10 @@ Published published_of(const kit::EventView& event, const State& state) {
   p.event = event.payload();
   p.notices = state.notices_of(p.revision);
   return p;
+}
+
+bool has_own_bus(const ReplayerOptions& options) {
+  return options.home == bus::Subjects::replay(options.name);
 }
 
 }  // namespace
@@ -56,7 +61,9 @@ Replayer::Replayer(bus::Ports ports, ReplayerOptions options, std::unique_ptr<St
       on_end_(std::move(on_end)),
       state_(std::move(state)),
       roles_(ports.kinds, &credentials_),
-      authorizer_(read_only(create_authorizer(roles_))),
+      rights_(ports, has_own_bus(options_) ? ClusterName() : options_.home, options_.may),
+      authorizer_(read_only(create_authorizer_with(
+          roles_, [this](std::string_view user) { return rights_.of(user); }))),
       allocator_(std::move(allocator)),
       replier_(ports.bus, ports.log) {
   intake_ = std::make_unique<Intake>(
@@ -72,7 +79,13 @@ Replayer::Replayer(bus::Ports ports, ReplayerOptions options, std::unique_ptr<St
 Replayer::~Replayer() = default;
 
 void Replayer::serve() {
-  intake_->listen();
+  requests_ =
+      ports_.bus.subscribe(subjects_.all_api(), [this](const bus::Message& m) { on_request(m); });
+  if (options_.waits) {
+    options_.play.paused = true;
+    follower_wait_ = std::make_unique<FollowerWait>(ports_.clock, options_.play.to,
+                                                    [this] { player_->resume(); });
+  }
   player_ = std::make_unique<replay::Player>(
       ports_.clock, *source_, options_.play,
       [this](const kit::EventView& event) { return publish(event); },
@@ -84,6 +97,16 @@ void Replayer::serve() {
   on_heads_timeout();
   move_clock_to(options_.play.from);
   on_clock_timeout();
+}
+
+void Replayer::on_request(const bus::Message& message) {
+  auto subject = subjects_.parse_api(message.subject);
+  if (subject && !outside_user(subject->actor).empty()) {
+    // The program repeats an unanswered request, but would take a refusal as final.
+    if (!rights_.known()) return;
+    if (follower_wait_) follower_wait_->on_request(message.payload.view());
+  }
+  intake_->on_message(message);
 }
 
 // Moves readers to the event before it is published.
@@ -137,6 +160,10 @@ void Replayer::move_clock_to(Revision position) {
 
 void Replayer::on_clock_timeout() {
   clock_.publish(subjects_, clock_.past_seconds());
+  // A player that has failed ends before `to`. An empty range ends before anybody follows it.
+  replay::PlayState play = player_->state();
+  if (play.ended && play.position == play.to && !(follower_wait_ && follower_wait_->waits()))
+    ports_.bus.publish(bus::replay_end(subjects_), ByteView());
   clock_timer_ = ports_.clock.after(kClockEvery, [this] { on_clock_timeout(); });
 }
 

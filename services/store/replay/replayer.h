@@ -16,6 +16,7 @@
 #include "services/store/auth/credentials.h"
 #include "services/store/executor/executor.h"
 #include "services/store/intake/intake.h"
+#include "services/store/replay/programs.h"
 #include "services/store/state/state.h"
 
 namespace kubus::store {
@@ -25,6 +26,9 @@ struct ReplayerOptions {
   ClusterName home;  // the cluster of the administrator who controls it
   replay::PlayerOptions play;
   bool standing = false;  // readers are pinned to `play.to`; nothing is published
+  bool waits = false;     // paused until an outside program follows
+  // The rights of outside programs on a bus of the replay's own. Otherwise `home` has their Users.
+  std::vector<std::string> may;
   QueueLimits queues;
   ExecutorOptions executor;
 };
@@ -47,6 +51,7 @@ class Replayer {
   Replayer(bus::Ports ports, ReplayerOptions options, std::unique_ptr<State> state,
            std::unique_ptr<ClusterAllocator> allocator, OnEnd on_end);
   void serve();
+  void on_request(const bus::Message& message);
   bool publish(const kit::EventView& event);
   void on_seek(Revision position);
   void on_end(Status status);
@@ -64,6 +69,7 @@ class Replayer {
   std::unique_ptr<State> state_;
   Credentials credentials_{ports_.clock, {}, {}};
   Roles roles_;
+  PresentRights rights_;
   std::unique_ptr<Authorizer> authorizer_;
   std::unique_ptr<ClusterAllocator> allocator_;
   Replier replier_;
@@ -72,6 +78,8 @@ class Replayer {
   std::unique_ptr<replay::Source> source_;
   std::unique_ptr<replay::Player> player_;
   std::unique_ptr<replay::Control> control_;
+  std::unique_ptr<FollowerWait> follower_wait_;
+  std::unique_ptr<bus::Subscription> requests_;
   std::map<std::string, std::pair<Lane, Revision>> moved_;  // since the last heads
   std::unique_ptr<bus::Timer> heads_timer_, clock_timer_;
 };

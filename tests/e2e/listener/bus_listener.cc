@@ -38,6 +38,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"heartbeat.balancer.*", "reports.BalancerHeartbeat"},
     {"heartbeat.replay.clock", "reports.ReplayClock"},
     {"control", "reports.ReplayCommand", "reports.ReplayState"},
+    {"end", kSignal},
     {"leader", kSignal},
     {"member.returned", kSignal},
     {"member.status.*", "wire.MemberStatus"},
