@@ -3,16 +3,20 @@
 package kubus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"kubus.local/kubus/api"
+	"kubus.local/kubus/internal/wire"
 )
 
 const (
@@ -26,6 +30,7 @@ const (
 type Cluster struct {
 	conn                   *nats.Conn
 	prefix, actor, replyTo string
+	replay                 bool            // feeds end with the replay, and keep no position
 	life                   context.Context // ends with the reason for which the connection is unusable
 	end                    context.CancelCauseFunc
 	clockOffset            atomic.Int64 // the store's clock minus this machine's, in ms
@@ -37,13 +42,29 @@ type Cluster struct {
 	refusedSince time.Time
 }
 
+// ConnectOption is an option of Connect.
+type ConnectOption struct{ replay string }
+
+// Replay connects to the `kubus replay --republish` of that name; "" to the cluster itself. Feeds end with the replay, and ignore
+// their Position.
+func Replay(name string) ConnectOption { return ConnectOption{replay: name} }
+
 // Connect reads a credentials file and connects to one of its servers. It gives up after ten seconds, or when ctx ends.
-func Connect(ctx context.Context, credentialsFile string) (*Cluster, error) {
-	credentials, err := readCredentials(credentialsFile)
+func Connect(ctx context.Context, credentialsFile string, options ...ConnectOption) (*Cluster, error) {
+	// `kubus replay --run` sets the variable, so a program needs no change to be tested.
+	played := os.Getenv("KUBUS_REPLAY_CREDENTIALS")
+	credentials, err := readCredentials(cmp.Or(played, credentialsFile))
 	if err != nil {
 		return nil, err
 	}
+	replay := played != ""
+	for _, option := range options {
+		if option.replay != "" && played == "" {
+			credentials.Cluster, replay = "replay."+option.replay, true
+		}
+	}
 	c := &Cluster{
+		replay:       replay,
 		prefix:       credentials.prefix(),
 		actor:        actorToken(credentials.Actor),
 		calls:        map[string]*pendingCall{},
@@ -59,11 +80,23 @@ func Connect(ctx context.Context, credentialsFile string) (*Cluster, error) {
 	if err == nil {
 		_, err = c.conn.Subscribe(c.prefix+".leader", func(*nats.Msg) { c.interrupt() })
 	}
+	if err == nil && replay {
+		err = c.findReplay(ctx, strings.TrimPrefix(credentials.Cluster, "replay."))
+	}
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
+}
+
+// findReplay keeps feeds from waiting for a misspelt replay for ever. Every user may list the custom kinds.
+func (c *Cluster) findReplay(ctx context.Context, name string) error {
+	missing := errorf("NotFound", "no replay called %s answers; start it with `kubus replay --republish`", name)
+	ctx, cancel := context.WithTimeoutCause(ctx, connectTimeout, missing)
+	defer cancel()
+	_, err := c.request(ctx, operation(wire.VerbList, api.Find("customkinds"), Ref{}), nil)
+	return err
 }
 
 // Close ends the connection, and with it all calls, feeds and admission handlers.

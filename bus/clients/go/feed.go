@@ -7,6 +7,7 @@ import (
 	"iter"
 	"math"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -22,7 +23,10 @@ const (
 	maxSilence = 30 * time.Second
 )
 
-var errLoopEnded = errors.New("the reader has left the loop")
+var (
+	errLoopEnded   = errors.New("the reader has left the loop")
+	errReplayEnded = errors.New("the replay has ended")
+)
 
 // FollowOptions are the options of Follow.
 type FollowOptions struct {
@@ -58,6 +62,9 @@ type Feed struct {
 
 // Follow returns a feed for a kind such as "pods" or "deployments.apps", or "*" for all changes of the cluster.
 func (c *Cluster) Follow(kind string, options FollowOptions) *Feed {
+	if c.replay {
+		options.Position = ""
+	}
 	return &Feed{cluster: c, kind: kind, options: options, call: c.insist, interrupted: c.interrupted}
 }
 
@@ -65,7 +72,7 @@ func (c *Cluster) Follow(kind string, options FollowOptions) *Feed {
 // what doesn't fit into a small queue is read from the cluster's history later.
 //
 // Outages are no errors. The sequence ends with an error when ctx ends, or if a retry can't help: a missing right, a deleted user,
-// an unusable position file.
+// an unusable position file. In a replay, it ends without an error after the last event.
 func (f *Feed) Events(ctx context.Context) iter.Seq2[*Event, error] {
 	return func(yield func(*Event, error) bool) {
 		ctx, cancel := f.cluster.bind(ctx)
@@ -75,7 +82,7 @@ func (f *Feed) Events(ctx context.Context) iter.Seq2[*Event, error] {
 		if err == nil {
 			err = f.run(ctx)
 		}
-		if err != errLoopEnded {
+		if err != errLoopEnded && err != errReplayEnded {
 			yield(nil, err)
 		}
 	}
@@ -117,11 +124,19 @@ func (f *Feed) subscribe(ctx context.Context) (err error) {
 	}
 	inbox := f.inbox
 	events, heads := f.lane.subjects()
-	for _, subject := range []string{events, heads} {
+	handlers := map[string]nats.MsgHandler{
+		events: func(m *nats.Msg) { inbox.push(notice{m.Data, false}) },
+		heads:  func(m *nats.Msg) { inbox.push(notice{m.Data, true}) },
+	}
+	if f.cluster.replay {
+		end := sync.OnceFunc(func() { close(inbox.replayEnded) })
+		handlers["end"] = func(*nats.Msg) { end() }
+	}
+	for subject, handler := range handlers {
 		if subject == "" {
 			continue
 		}
-		subscription, err := f.cluster.conn.Subscribe(f.cluster.prefix+"."+subject, func(m *nats.Msg) { inbox.push(notice{m.Data, subject == heads}) })
+		subscription, err := f.cluster.conn.Subscribe(f.cluster.prefix+"."+subject, handler)
 		if err != nil {
 			return cmp.Or(context.Cause(ctx), err)
 		}
@@ -253,6 +268,8 @@ func (f *Feed) followLive(ctx context.Context, interrupted <-chan struct{}) erro
 		case next == nil:
 			select {
 			case <-f.inbox.ready:
+			case <-f.inbox.replayEnded:
+				return cmp.Or(f.catchUp(ctx), errReplayEnded)
 			case <-interrupted:
 				return nil
 			case <-time.After(maxSilence + rand.N(maxSilence)):

@@ -15,7 +15,8 @@ type notice struct {
 
 // inbox queues live messages for a feed. It never blocks the connection: when it is full, it drops messages.
 type inbox struct {
-	ready chan struct{} // has a value after a push
+	ready       chan struct{} // has a value after a push
+	replayEnded chan struct{} // closed after a replay's last event
 
 	mutex sync.Mutex
 	queue []notice
@@ -23,7 +24,9 @@ type inbox struct {
 	lost  bool
 }
 
-func newInbox() *inbox { return &inbox{ready: make(chan struct{}, 1)} }
+func newInbox() *inbox {
+	return &inbox{ready: make(chan struct{}, 1), replayEnded: make(chan struct{})}
+}
 
 func (in *inbox) push(n notice) {
 	in.mutex.Lock()

@@ -196,17 +196,29 @@ class Cluster:
         await self._bus.serve(Listener(f"{self._bus.credentials.prefix}.{subject}", on_message))
 
 
+async def _find_replay(store: Store) -> None:
+    """Without this check, feeds would wait for a misspelt replay for ever. Every user may list the custom kinds."""
+    try:
+        async with asyncio.timeout(_CONNECT_WITHIN_S):
+            await store.ask("List", kind_named("customkinds"), patient=True, limit=1)
+    except TimeoutError:
+        raise Error("NotFound", f"no replay called {store.bus.credentials.replay} answers; start it with `kubus replay --republish`") from None
+
+
 @asynccontextmanager
-async def connect(credentials: FilePath, *, timeout: float = 30) -> AsyncIterator[Cluster]:
+async def connect(credentials: FilePath, *, timeout: float = 30, replay: str | None = None) -> AsyncIterator[Cluster]:
     """Connects with a file of `kubus user create`, and again whenever the connection is lost.
 
     `timeout`: seconds after which reads and writes give up. Feeds never do.
+    `replay`: the name of a `kubus replay --republish` to read instead. Feeds then end with it, and ignore their `position`.
     """
-    bus = Bus(Credentials(credentials))
+    bus = Bus(Credentials(credentials, replay))
     store = Store(bus, timeout)
     try:
         await store.start()
         await bus.open(min(timeout, _CONNECT_WITHIN_S))
+        if bus.credentials.replay:
+            await _find_replay(store)
         yield Cluster(store)
     finally:
         await bus.close()

@@ -17,7 +17,10 @@ def tokens(*texts: str) -> str:
 
 
 class Credentials:
-    def __init__(self, path: str | os.PathLike[str]) -> None:
+    def __init__(self, path: str | os.PathLike[str], replay: str | None = None) -> None:
+        # `kubus replay --run` sets the variable, so a program needs no change to be tested.
+        if played := os.environ.get("KUBUS_REPLAY_CREDENTIALS"):
+            path, replay = played, None
         try:
             with open(path, encoding="utf-8") as file:
                 given = json.load(file)
@@ -37,8 +40,9 @@ class Credentials:
                     self.tls.load_verify_locations(cafile=given["ca"])
                 if given.get("cert"):
                     self.tls.load_cert_chain(given["cert"], given["key"])
-            replay = cluster.removeprefix("replay.")
-            self.prefix = "kubus." + (tokens("replay", replay) if replay != cluster else tokens(cluster))
+            name = replay or cluster.removeprefix("replay.")
+            self.prefix = "kubus." + (tokens("replay", name) if replay or name != cluster else tokens(cluster))
+            self.replay: str = name if replay or played else ""  # if set, feeds end with it and keep no position
             self.actor = re.sub(r"[^A-Za-z0-9:@-]", _escape, actor)
         except KeyError as missing:
             raise Error("BadRequest", f"the credentials {path} lack {missing}") from None

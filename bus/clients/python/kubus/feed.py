@@ -58,6 +58,7 @@ class _Inbox:
         self.waiting: deque[bytes] = deque()
         self.bytes = self.head = 0
         self.in_doubt = False
+        self.replay_ended = False
         self.news = asyncio.Event()
 
     async def on_event(self, message: Msg) -> None:
@@ -70,6 +71,10 @@ class _Inbox:
     async def on_head(self, message: Msg) -> None:
         self.head = max(self.head, codec.decode("wire.Head", message.data)["revision"])
         self.news.set()
+
+    async def on_replay_end(self, _: Msg) -> None:
+        self.replay_ended = True
+        self.doubt()
 
     def doubt(self) -> None:
         self.in_doubt = True
@@ -94,7 +99,7 @@ class Feed(Generic[T]):
         self._store, self._kind, self._namespace, self._name = store, kind, namespace, name
         self._existing, self._synced = existing, synced
         lane = f"{kind.resource or '*'}.{kind.group}/{namespace}/{name}"
-        self._file = PositionFile(position, lane) if position else None
+        self._file = PositionFile(position, lane) if position and not store.bus.credentials.replay else None
         self._position = after
         self._stale = False  # whether the reader may know objects that no position stands for
         if self._file and self._file.path.exists():
@@ -150,15 +155,20 @@ class Feed(Generic[T]):
     async def _run(self) -> AsyncGenerator[Event[T], None]:
         bus, inbox = self._store.bus, _Inbox()
         listeners = self._listeners(inbox)
+        if bus.credentials.replay:
+            listeners.append(Listener(f"{bus.credentials.prefix}.end", inbox.on_replay_end))
         bus.on_doubt.add(inbox.doubt)
         try:
             for listener in listeners:
                 await bus.listen(listener)
             while True:
+                last_round = inbox.replay_ended and self._position is not None
                 try:
                     async for event in self._begin() if self._position is None else self._follow(inbox):
                         yield event
                         self.save()
+                    if last_round:
+                        return
                 except Error as error:
                     if error.reason != "Expired":
                         raise
@@ -210,7 +220,7 @@ class Feed(Generic[T]):
                 yield event
         self.save()
         until = monotonic() + _ASK_EVERY_S * (1 + random.random())
-        while True:
+        while not inbox.replay_ended:
             while inbox.waiting:
                 message = inbox.take()
                 if self._previous(message) > self.revision or message["revision"] - self.revision >= _MIN_JUMP:

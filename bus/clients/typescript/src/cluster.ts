@@ -38,6 +38,8 @@ const MAX_TIMEOUT_MS = 9 * 60_000;
 export interface ConnectOptions {
   /** The time after which a read or write fails with "Timeout". Default: 30 seconds; up to 9 minutes. */
   timeoutMs?: number;
+  /** The name of a `kubus replay --republish` to read instead. Feeds then end with it, and ignore their `position`. */
+  replay?: string;
 }
 
 type Cause = number | { revision: number };
@@ -63,11 +65,14 @@ export interface WriteResult<T> {
 }
 
 /** Reads a credentials file and connects to one of its servers. Gives up after ten seconds. */
-export async function connect(credentialsFile: string, { timeoutMs = 30_000 }: ConnectOptions = {}): Promise<Cluster> {
-  return new Cluster(
-    await Connection.open(await readCredentials(credentialsFile)),
-    Math.min(timeoutMs, MAX_TIMEOUT_MS),
-  );
+export async function connect(credentialsFile: string, options: ConnectOptions = {}): Promise<Cluster> {
+  const { timeoutMs = 30_000, replay } = options;
+  // `kubus replay --run` sets the variable, so a program needs no change to be tested.
+  const played = process.env.KUBUS_REPLAY_CREDENTIALS;
+  const credentials = await readCredentials(played || credentialsFile);
+  if (replay && !played) credentials.cluster = `replay.${replay}`;
+  const connection = await (replay || played ? Connection.openReplay(credentials) : Connection.open(credentials));
+  return new Cluster(connection, Math.min(timeoutMs, MAX_TIMEOUT_MS));
 }
 
 /** A connection that survives restarts and moves between the cluster's servers. Failures are thrown as KubusError. */

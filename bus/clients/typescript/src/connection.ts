@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as nats from '@nats-io/transport-node';
 import { decodeMessage, encodeMessage, type Input } from './codec.js';
 import { actorToken, type Credentials, connectionOptions, prefixOf, serversOf, token } from './credentials.js';
-import { KubusError, messageOf } from './errors.js';
+import { KubusError, messageOf, reasonOf } from './errors.js';
 import type { Cause, Operation, Outcome, Reply } from './generated/wire.js';
 
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -76,6 +76,8 @@ export class Connection {
   readonly listeners = new Set<() => void>();
   /** Why the connection is unusable. */
   ended?: KubusError;
+  /** Whether feeds end with a replay, and keep no position. */
+  replay?: boolean;
   private readonly calls = new Map<string, { subject: string; wake: (reply?: Input<Reply>) => void }>();
   private readonly replyTo: string;
   private connected = true;
@@ -85,6 +87,22 @@ export class Connection {
 
   static async open(credentials: Credentials): Promise<Connection> {
     return new Connection(await dial(credentials), prefixOf(credentials.cluster), actorToken(credentials.actor));
+  }
+
+  /** Checks that the replay answers, because feeds would wait for ever. Every user may list the custom kinds. */
+  static async openReplay(credentials: Credentials): Promise<Connection> {
+    const connection = await Connection.open(credentials);
+    connection.replay = true;
+    try {
+      const operation = { verb: 'List', group: 'kubus.io', resource: 'customkinds', limit: 1 } as const;
+      await connection.request(operation, { timeoutMs: CONNECT_TIMEOUT_MS });
+      return connection;
+    } catch (error) {
+      await connection.close();
+      if (reasonOf(error) !== 'Timeout') throw error;
+      const name = credentials.cluster.slice('replay.'.length);
+      throw new KubusError('NotFound', `no replay called ${name} answers; start it with \`kubus replay --republish\``);
+    }
   }
 
   private constructor(

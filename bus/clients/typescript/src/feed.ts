@@ -37,7 +37,7 @@ export interface FollowOptions {
 }
 
 /** @internal */
-export type Source = Pick<Connection, 'subscribe' | 'request' | 'listeners' | 'ended'>;
+export type Source = Pick<Connection, 'subscribe' | 'request' | 'listeners' | 'ended' | 'replay'>;
 
 type Events = AsyncGenerator<FeedEvent, void>;
 
@@ -45,8 +45,8 @@ type Events = AsyncGenerator<FeedEvent, void>;
  * The changes of a kind, in order and without gaps. An event counts as handled when the loop asks for the next one. The loop may take
  * any time: what doesn't fit into a small queue is read from the cluster's history later.
  *
- * Outages are no errors. The loop ends when the cluster is closed or the signal is aborted. It throws if a retry can't help: a missing
- * right, a deleted user, an unusable position file.
+ * Outages are no errors. The loop ends when the cluster is closed, the signal is aborted or a replay is over. It throws if a retry
+ * can't help: a missing right, a deleted user, an unusable position file.
  */
 export class Feed<T = AnyObject> implements AsyncIterable<FeedEvent<T>> {
   private readonly lane: Lane;
@@ -60,6 +60,7 @@ export class Feed<T = AnyObject> implements AsyncIterable<FeedEvent<T>> {
   /** The reader may have objects, so a further list needs a Reset. */
   private started = false;
   private lost = false;
+  private replayEnded = false;
   private wake = () => {};
 
   /** @internal */
@@ -72,7 +73,7 @@ export class Feed<T = AnyObject> implements AsyncIterable<FeedEvent<T>> {
     if (!Number.isSafeInteger(after) || after < 0)
       throw new KubusError('BadRequest', `after must be a revision, not ${after}`);
     this.lane = new Lane(kind, options.namespace, options.name);
-    this.file = new PositionFile(options.position, String(this.lane));
+    this.file = new PositionFile(source.replay ? undefined : options.position, String(this.lane));
   }
 
   /** The revision up to which the feed has delivered all events. Undefined before the start and during a list. */
@@ -98,6 +99,12 @@ export class Feed<T = AnyObject> implements AsyncIterable<FeedEvent<T>> {
     const { events, heads } = this.lane.subjects();
     const subscriptions = [source.subscribe(events, (data) => this.push(data, false))];
     if (heads) subscriptions.push(source.subscribe(heads, (data) => this.push(data, true)));
+    const onReplayEnd = () => {
+      this.replayEnded = true;
+      interrupt();
+    };
+    this.replayEnded = false;
+    if (source.replay) subscriptions.push(source.subscribe('end', onReplayEnd));
     source.listeners.add(interrupt);
     signal?.addEventListener('abort', interrupt);
     const stopped = () => signal?.aborted || source.ended?.reason === 'Closed';
@@ -126,9 +133,11 @@ export class Feed<T = AnyObject> implements AsyncIterable<FeedEvent<T>> {
       try {
         if (reset || !this.placed) yield* this.start(reset);
         for (;;) {
+          const lastRound = this.replayEnded;
           yield* this.catchUp();
           onStart?.(this.position);
           onStart = undefined;
+          if (lastRound) return;
           yield* this.followLive();
         }
       } catch (error) {
