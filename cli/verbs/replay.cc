@@ -5,6 +5,7 @@
 #include "agents/machine/interface/private_replay.h"
 #include "cli/command/session.h"
 #include "cli/history/export.h"
+#include "cli/history/replay_program.h"
 #include "cli/history/replay_session.h"
 #include "cli/history/text_replay.h"
 #include "cli/objects/resources.h"
@@ -26,6 +27,14 @@ void declare(Options* options) {
   options->text("serve", "ADDRESS:PORT",
                 "Serve the state as a read-only Kubernetes API; port 0: any free port");
   options->flag("paused", "With --republish and --serve: start paused");
+  options->flag("wait", "With --republish: start when a program follows, and stay after the end");
+  options->flag("run", "Play to the program after `--`, by default at full speed");
+  options->list("may", "RIGHT", "With --run: the program's rights (default: follow and read)")
+      .take_several();
+  options->text(
+      "timeout", "TIME",
+      "With --run: time for the program to follow, and to end after the last event; 0: no limit",
+      "30s");
   options->text("name", "NAME", "Name for `kubus replay control`");
 }
 
@@ -102,7 +111,8 @@ Status add_range(const Invocation& call, int64_t now_ns, std::vector<std::string
       out->insert(out->end(), {name + "-revision", std::to_string(at->revision)});
     if (at->time_ns != 0) out->insert(out->end(), {name + "-time", std::to_string(at->time_ns)});
   }
-  out->insert(out->end(), {"--speed", call.options.text("speed")});
+  bool full_speed = call.options.flag("run") && !call.options.given("speed");
+  out->insert(out->end(), {"--speed", full_speed ? "max" : call.options.text("speed")});
   if (call.options.flag("paused")) out->push_back("--paused");
   return {};
 }
@@ -130,20 +140,47 @@ Result<PrivateReplayOptions> private_options(const Invocation& call, Session* li
   return out;
 }
 
-Status serve(const Invocation& call) {
-  std::unique_ptr<Session> live;
-  if (call.options.text("file").empty()) {
-    auto session = open_machine_session(call);
-    if (!session) return session.error();
-    live = *std::move(session);
+// Returns null with --file.
+Result<std::unique_ptr<Session>> open_live(const Invocation& call) {
+  if (!call.options.text("file").empty()) return std::unique_ptr<Session>();
+  return open_machine_session(call);
+}
+
+Status play_to(const Invocation& call, const replay::Speed& speed) {
+  if (call.words.empty())
+    return Error(Code::kBadRequest, "name the program, as in `--run -- python3 watch.py`");
+  for (std::string other : {"serve", "republish", "paused", "namespace", "output"}) {
+    if (call.options.given(other))
+      return Error(Code::kBadRequest, "--run can't be combined with --" + other);
   }
-  auto options = private_options(call, live.get());
+  if (speed.mode == replay::Speed::Mode::kStep)
+    return Error(Code::kBadRequest, "--run can't be combined with --speed step");
+  auto live = open_live(call);
+  if (!live) return live.error();
+  auto options = private_options(call, live->get());
+  if (!options) return options.error();
+  options->name = name_of(call, "past");
+  options->may = call.options.list("may");
+  if (options->may.empty())
+    options->may = {"watch:*",         "history:*",          "watch:secrets",
+                    "get:secrets",     "history:secrets",    "watch:lastoutputs",
+                    "get:lastoutputs", "history:lastoutputs"};
+  auto code = play_to_program(call, *std::move(options));
+  if (!code) return code.error();
+  call.exit_code = *code;
+  return {};
+}
+
+Status serve(const Invocation& call) {
+  auto live = open_live(call);
+  if (!live) return live.error();
+  auto options = private_options(call, live->get());
   if (!options) return options.error();
   options->name = name_of(call, "past");
   options->api = call.options.text("serve");
   auto replay = PrivateReplay::start(*options);
   if (!replay) return replay.error();
-  live.reset();
+  live->reset();
   auto session = Session::open((*replay)->layout());
   if (!session) return session.error();
   const std::string& dir = (*replay)->layout().dir;
@@ -169,7 +206,7 @@ Status republish(const Invocation& call) {
         Code::kUnavailable,
         "the bus has no user for replays; restart the cluster with `kubus down` and `kubus up`");
   }
-  options->range.emplace_back("--end");
+  options->range.emplace_back(call.options.flag("wait") ? "--wait" : "--end");
   auto replay = PrivateReplay::start(*options);
   if (!replay) return replay.error();
   std::printf("republishing as cluster replay.%s\n", options->name.c_str());
@@ -178,10 +215,25 @@ Status republish(const Invocation& call) {
   return control_replay(**session, options->name, **replay);
 }
 
+Status check_program_options(const OptionValues& options) {
+  for (std::string name : {"may", "timeout"}) {
+    if (options.given(name) && !options.flag("run"))
+      return Error(Code::kBadRequest, "--" + name + " needs --run");
+  }
+  if (options.flag("wait") && !options.has("republish"))
+    return Error(Code::kBadRequest, "--wait needs --republish");
+  if (options.flag("wait") && options.flag("paused"))
+    return Error(Code::kBadRequest, "--wait can't be combined with --paused");
+  return {};
+}
+
 Status run(const Invocation& call) {
-  if (!call.words.empty() && call.words[0] == "control") return control(call);
+  if (Status s = check_program_options(call.options); !s) return s;
+  bool runs = call.options.flag("run");
+  if (!runs && !call.words.empty() && call.words[0] == "control") return control(call);
   auto speed = replay::Speed::parse(call.options.text("speed"));
   if (!speed) return speed.error();
+  if (runs) return play_to(call, *speed);
   bool serves = !call.options.text("serve").empty(),
        publishes = !call.options.text("republish").empty();
   if (!serves && !publishes) return print(call, *speed);
@@ -197,13 +249,18 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "replay",
     .group = VerbGroup::kHistory,
-    .summary = "Replay the history at any speed, as text, on the bus or as an API",
-    .usage = {"replay [KIND [NAME]] [options]", "replay control NAME pause|resume|state",
-              "replay control NAME step [N]", "replay control NAME seek POINT",
-              "replay control NAME speed SPEED"},
+    .summary = "Replay the history at any speed, as text, to programs or as an API",
+    .usage = {"replay [KIND [NAME]] [options]", "replay --run [options] -- PROGRAM [ARGUMENT…]",
+              "replay control NAME pause|resume|state", "replay control NAME step [N]",
+              "replay control NAME seek POINT", "replay control NAME speed SPEED"},
+    .details =
+        "With --run, the command starts the program, plays once it follows events, and ends with "
+        "its exit code. The client libraries connect to the replay in place of their cluster, and "
+        "their feeds end with the recording. With --file, that needs neither a cluster nor root.",
     .examples = {{"kubus replay --from -10m --speed 20", "ten minutes in half a minute"},
                  {"kubus replay pods -A --from 1200 --to 1300 --speed max"},
                  {"kubus replay deployment web --speed step", "n or Enter shows the next event"},
+                 {"kubus replay --file incident.kubus --run -- python3 watch.py"},
                  {"kubus replay --serve 127.0.0.1:0 --from -8h --speed 60"},
                  {"kubus replay --republish night --file incident.kubus --speed max"},
                  {"kubus replay control night seek 2026-11-23T02:00:00Z"}},

@@ -79,7 +79,7 @@ int main(int argc, char** argv) {
       host.ports(), gateway.client(), [&](std::function<void()> f) { host.post(std::move(f)); },
       options->exported_ns, &streams, &rehearsals);
   std::optional<gateway::history::BusQuestions> questions;
-  if (is_live || options->exported_ns != 0)
+  if (credentials.actor == "gateway")
     questions.emplace(host.ports(), gateway.client().subjects(), history);
   gateway.serve_history(
       [&](std::shared_ptr<gateway::Exchange> e) { history.answer(std::move(e)); });

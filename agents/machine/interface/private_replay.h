@@ -25,6 +25,7 @@ struct PrivateReplayOptions {
   std::vector<std::string> range;  // options of kubus-replay for range and speed
   std::string api;                 // ADDRESS:PORT of the API, port 0: any; "" : none
   bool standing = false;           // stays at the end of the file, for questions about its history
+  std::vector<std::string> may;    // the rights of program_credentials(); empty: no such user
 };
 
 class PrivateReplay {
@@ -36,6 +37,8 @@ class PrivateReplay {
 
   const Layout& layout() const { return layout_; }
   const ClusterConfig& config() const { return config_; }
+  // The path of a file like that of `kubus user create`.
+  std::string program_credentials() const;
   // When the file was exported, in Unix nanoseconds; 0: it was fetched just now.
   int64_t time_ns() const { return time_ns_; }
   // The first process that has ended; null while all run.
@@ -45,6 +48,7 @@ class PrivateReplay {
   PrivateReplay() = default;
   Status make_directory();
   Status prepare(const PrivateReplayOptions& options);
+  Status add_program_user(const std::vector<std::string>& may);
   Status run(const PrivateReplayOptions& options);
   Status run_gateway(const PrivateReplayOptions& options);
   Result<ChildProcess*> add(const std::vector<std::string>& argv, const std::string& log);

@@ -5,10 +5,15 @@
 #include <unistd.h>
 
 #include <boost/asio/io_context.hpp>
+#include <boost/json/serialize.hpp>
 #include <charconv>
 
+#include "agents/machine/bus_users/credentials.h"
+#include "agents/machine/setup/bus_config.h"
 #include "agents/machine/setup/components.h"
 #include "agents/machine/setup/prepare.h"
+#include "agents/machine/state/known_users.h"
+#include "agents/machine/state/passwords.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "bus/host/loop_clock.h"
 #include "bus/subjects.h"
@@ -21,6 +26,7 @@ namespace kubus::machine::commands {
 namespace {
 
 constexpr const char* kLoopback = "127.0.0.1";
+constexpr const char* kProgramUser = "program";
 constexpr int kMaxPolls = 500, kPollEveryMs = 20;
 constexpr int kMaxNames = 10;
 
@@ -75,7 +81,23 @@ Status PrivateReplay::prepare(const PrivateReplayOptions& options) {
   config_.bus_port = free_port(kLoopback, 0);
   if (Status s = prepare_replay(config_, layout_, now_seconds(), !options.api.empty()); !s)
     return s;
+  if (Status s = add_program_user(options.may); !s) return s;
   return take_lock(layout_.lock());
+}
+
+std::string PrivateReplay::program_credentials() const {
+  return layout_.credentials(kProgramUser);
+}
+
+Status PrivateReplay::add_program_user(const std::vector<std::string>& may) {
+  if (may.empty()) return {};
+  std::string password = random_password();
+  auto hash = bcrypt_hash(password);
+  if (!hash) return hash.error();
+  if (Status s = write_known_users(layout_, {{kProgramUser, *hash, may}}); !s) return s;
+  if (Status s = write_bus_config(config_, layout_); !s) return s;
+  auto credentials = credentials_of(config_, kProgramUser, password, may, "");
+  return write_file(program_credentials(), boost::json::serialize(credentials), kSecretMode);
 }
 
 Status PrivateReplay::make_directory() {
@@ -122,6 +144,7 @@ Status PrivateReplay::run(const PrivateReplayOptions& options) {
                                 "--work",
                                 layout_.store()};
   argv.insert(argv.end(), options.range.begin(), options.range.end());
+  for (const std::string& right : options.may) argv.push_back("--may=" + right);
   if (options.standing) argv.emplace_back("--standing");
   auto replay = add(argv, "replay");
   if (!replay) return replay.error();

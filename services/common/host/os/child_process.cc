@@ -43,6 +43,17 @@ Result<std::string> read_line(int from) {
   ::_exit(127);
 }
 
+// Starts a process that is killed when this one ends. Returns fork()'s result.
+pid_t fork_dependent(const std::vector<std::string>& argv, int in, int out, int err) {
+  std::vector<char*> args = argument_pointers(argv);
+  pid_t parent = ::getpid(), pid = ::fork();
+  if (pid != 0) return pid;
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (::getppid() != parent) ::_exit(127);
+  std::signal(SIGPIPE, SIG_DFL);
+  become(args.data(), in, out, err);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std::string>& argv,
@@ -55,13 +66,7 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
   if (::pipe2(output, O_CLOEXEC) != 0) return errno_error("pipe", Code::kUnavailable);
   int nothing = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
   int err = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  std::vector<char*> args = argument_pointers(argv);
-  pid_t parent = ::getpid(), pid = ::fork();
-  if (pid == 0) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (::getppid() != parent) ::_exit(127);
-    become(args.data(), nothing, output[1], err);
-  }
+  pid_t pid = fork_dependent(argv, nothing, output[1], err);
   for (int fd : {nothing, err, output[1]}) ::close(fd);
   if (pid < 0) {
     ::close(output[0]);
@@ -70,18 +75,35 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
   return std::unique_ptr<ChildProcess>(new ChildProcess(std::move(name), log, pid, output[0]));
 }
 
+Result<std::unique_ptr<ChildProcess>> ChildProcess::start_attached(
+    const std::vector<std::string>& argv, const std::vector<std::string>& variables) {
+  std::vector<std::string> command{"/usr/bin/env"};
+  command.insert(command.end(), variables.begin(), variables.end());
+  command.insert(command.end(), argv.begin(), argv.end());
+  pid_t pid = fork_dependent(command, STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO);
+  if (pid < 0) return errno_error("fork", Code::kUnavailable);
+  std::unique_ptr<ChildProcess> out(new ChildProcess(argv[0], "", pid, -1));
+  out->group_ = pid;
+  return out;
+}
+
 ChildProcess::ChildProcess(std::string name, std::string log, pid_t pid, int output)
     : name_(std::move(name)), log_(std::move(log)), pid_(pid), output_(output) {}
 
 ChildProcess::~ChildProcess() {
-  ::close(output_);
+  if (output_ >= 0) ::close(output_);
+  stop(SIGTERM);
+  if (group_ != 0) ::kill(-group_, SIGKILL);
+}
+
+void ChildProcess::stop(int signal) {
   if (!runs()) return;
-  ::kill(pid_, SIGTERM);
+  ::kill(group_ != 0 ? -group_ : pid_, signal);
   for (int waited = 0; waited < kStopTimeoutMs && runs(); waited += kPollMs)
     ::poll(nullptr, 0, kPollMs);
   if (!runs()) return;
   ::kill(pid_, SIGKILL);
-  ::waitpid(pid_, nullptr, 0);
+  while (runs()) ::poll(nullptr, 0, kPollMs);
 }
 
 bool ChildProcess::runs() {

@@ -16,13 +16,19 @@ class ChildProcess {
   // Writes the process's standard error to the file `log`. kUnavailable: it can't be started.
   static Result<std::unique_ptr<ChildProcess>> start(const std::vector<std::string>& argv,
                                                      const std::string& log);
-  ~ChildProcess();  // sends SIGTERM, then SIGKILL
+  // Starts a user's command by env(1), with this process's standard streams and with
+  // `variables` (NAME=VALUE). Its process group ends with this object. It has no line() and no log.
+  static Result<std::unique_ptr<ChildProcess>> start_attached(
+      const std::vector<std::string>& argv, const std::vector<std::string>& variables);
+  ~ChildProcess();  // stops it with SIGTERM
   ChildProcess(const ChildProcess&) = delete;
 
   // Blocks until the process has written a line to standard output. kUnavailable: it ended before;
   // the message is last_error().
   Result<std::string> line();
   bool runs();
+  // Sends the signal, and SIGKILL three seconds later. Blocks until the process has ended.
+  void stop(int signal);
   // Valid once runs() is false. 128 and more: killed by a signal.
   int exit_code() const { return exit_code_; }
   const std::string& name() const { return name_; }
@@ -33,6 +39,7 @@ class ChildProcess {
   ChildProcess(std::string name, std::string log, pid_t pid, int output);
   std::string name_, log_;
   pid_t pid_ = 0;
+  pid_t group_ = 0;  // of an attached process
   int output_ = -1, exit_code_ = 0;
 };
 
