@@ -94,6 +94,7 @@ e2e_test(e2e_dashboard_basics "${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run;hostile na
 set_tests_properties(e2e_dashboard e2e_dashboard_basics PROPERTIES TIMEOUT 600) # a browser is slow beside other tests
 set_tests_properties(e2e_dashboard_basics PROPERTIES FAIL_REGULAR_EXPRESSION " pass [0-2][^0-9]") # a renamed case would be skipped
 e2e_test(e2e_login ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/login SKIP DOWNLOADS)
+e2e_test(e2e_client_replays ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_replays.sh SKIP DOWNLOADS)
 e2e_test(e2e_client_requests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_requests.sh SKIP DOWNLOADS)
 e2e_test(e2e_memory ${CMAKE_CURRENT_SOURCE_DIR}/e2e/memory.sh SKIP)
 e2e_test(e2e_why ${CMAKE_CURRENT_SOURCE_DIR}/e2e/why.sh SKIP)
@@ -181,10 +182,11 @@ foreach(machines access api_address backups boot_alone bundle certificates contr
 endforeach()
 e2e_test(e2e_life "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,join,delete-user,prune-claim,undo-deletion,go-back,power-cut" SKIP DOWNLOADS)
 e2e_test(e2e_life_short "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,power-cut" SKIP DOWNLOADS)
-foreach(story tutorial pipeline)
+foreach(story tutorial pipeline manifests)
   e2e_test(guides_${story} "${CMAKE_CURRENT_SOURCE_DIR}/e2e/guides/follow;${story}" SKIP)
   set_tests_properties(guides_${story} PROPERTIES TIMEOUT 600) # they wait as long as a reader does
 endforeach()
+e2e_test(guides_events "${CMAKE_CURRENT_SOURCE_DIR}/e2e/guides/follow;events" SKIP DOWNLOADS)
 foreach(fault bus_away corrupt disk_full kills network pause)
   e2e_test(faults_${fault} ${CMAKE_CURRENT_SOURCE_DIR}/e2e/faults/${fault}.sh SKIP LABEL faults)
 endforeach()

@@ -3,9 +3,10 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from lab import Failure, Machine
+from lab import Failure, Machine, wait_for
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
+KEEPS_RUNNING = "# keeps running"
 # Each block continues with the variables and the folder of the page's last block on that machine, like a terminal that stays open.
 TERMINAL = """cd; [ ! -e {file} ] || . {file}
 set -aeuo pipefail
@@ -30,6 +31,8 @@ def read_blocks(name: str) -> list[Block]:
                 blocks.append(Block(step, re.split(", | and ", place[1]), body[place.end():]))
             elif language == "text":
                 blocks[-1].output += body
+            elif language == "python" and (file := re.search(r"Save this program as `(.*?)`", section)):
+                blocks.append(Block(step, blocks[-1].places, f"cat >{file[1]} <<'END'\n{body}END"))
             elif language != "yaml":
                 raise Failure(f"{name}.md: no test would run this block; mark it as sh, and begin it with `# On MACHINE`:\n{body}")
     return blocks
@@ -47,6 +50,8 @@ class Page:
     def __init__(self, name: str, machines: dict[str, Machine]):
         self.name, self.machines, self.waiting = name, machines, read_blocks(name)
         self.printed = ""
+        self.running: Machine | None = None  # where a command of this step keeps running
+        self.step = 0
 
     def __enter__(self) -> "Page":
         return self
@@ -64,16 +69,32 @@ class Page:
 
     def next_block(self) -> None:
         block = self.waiting.pop(0)
+        if block.step != self.step:
+            self.running, self.step = None, block.step
         commands = "\n".join(self.as_typed(line) for line in block.commands.splitlines())
         for place in block.places:
             output = self.machines[place].run("bash", "-c", TERMINAL.format(file=f"/run/terminal-{id(self)}", commands=commands)).out
             self.printed += output
+            if KEEPS_RUNNING in block.commands:
+                self.running = self.machines[place]
             for sample in block.output.splitlines():
                 if not shows(output, sample):
-                    raise Failure(f"{self.name}.md, step {block.step}: the output lacks \"{sample.strip()}\":\n{output}")
+                    self.await_line(sample, output)
+
+    def await_line(self, sample: str, output: str = "") -> None:
+        """Requires the line from the command of this step that keeps running."""
+        fault = f"{self.name}.md, step {self.step}: the output lacks \"{sample.strip()}\""
+        if not (machine := self.running):
+            raise Failure(f"{fault}:\n{output}")
+        wait_for(fault, lambda: shows(machine.run("cat", self.running_output()).out, sample), 30)
+
+    def running_output(self) -> str:
+        return f"/run/output-{self.name.replace('/', '-')}-{self.step}"
 
     def as_typed(self, line: str) -> str:
         line = line.replace("10.0.0.", "10.77.0.")
+        if line.endswith(KEEPS_RUNNING):
+            return f"{line.removesuffix(KEEPS_RUNNING)} </dev/null >{self.running_output()} 2>&1 &"
         if line.endswith("token delete ID"):
             return line.removesuffix("ID") + self.copied(r"--token (\w+)\.")
         if "…" in line:

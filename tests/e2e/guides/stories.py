@@ -26,6 +26,41 @@ def tutorial(w: World) -> None:
     w.check_rest(m1)
 
 
+def events(w: World) -> None:
+    m1, laptop = w.install(w.machine()), w.install(w.machine("laptop"))
+    for machine in (m1, laptop):
+        w.offer_library(machine)
+    sh(m1, "kubus up")
+    with Page("guides/monitor", w.named) as monitor:
+        monitor.through(4)
+    with Page("guides/replay", w.named) as page:
+        page.through(3)
+        monitor.await_line("has crashed")
+        for file in ("incident.kubus", "monitor.py"):
+            copy(m1, file, laptop)
+        page.through(5)
+    sh(laptop, f"chown -R nobody .; chmod o+x {w.work}")
+    played = sh(laptop, "setpriv --reuid nobody --regid nogroup --clear-groups kubus replay --file incident.kubus --run -- venv/bin/python monitor.py")
+    live = sh(m1, f"grep crashed {monitor.running_output()}")
+    check(all(line in played for line in live.splitlines()), f"without root, the replay lacks the crashes of the live cluster:\n{live}")
+    w.check_rest(m1)
+
+
+def manifests(w: World) -> None:
+    m1 = w.install(w.machine())
+    sh(m1, "kubus up")
+    with Page("guides/manifests", w.named) as page:
+        page.through(2)
+        check(sh(m1, "kubus get configmap/api-config -n tutorial -o jsonpath={.data.PORT}").strip() == "8080", "a refused command has changed the port")
+        for step, replicas in ((3, "2"), (4, "3"), (5, "2")):
+            page.through(step)
+            found = sh(m1, "kubus get deployment/api -n tutorial -o jsonpath={.spec.replicas}").strip()
+            check(found == replicas, f"step {step} leaves {found} replicas")
+        page.through(6)
+    wait_for("the namespace isn't deleted", lambda: "tutorial" not in sh(m1, "kubus get namespaces"))
+    w.check_rest(m1)
+
+
 def pipeline(w: World) -> None:
     m1, runner = w.install(w.machine()), w.install(w.machine("runner"))
     sh(m1, "kubus up")
@@ -251,9 +286,11 @@ class Story:
     play: Callable[[World], None]
     needs_archive: bool = True
     needs_internet: bool = True
+    needs_wheels: bool = False
 
 
 STORIES = {story.play.__name__: story for story in (
     Story(tutorial, needs_archive=False, needs_internet=False), Story(pipeline, needs_archive=False, needs_internet=False),
+    Story(events, needs_archive=False, needs_internet=False, needs_wheels=True), Story(manifests, needs_archive=False, needs_internet=False),
     Story(deploy), Story(replacement), Story(death), Story(disaster), Story(offline),
     Story(move, needs_internet=False), Story(upgrade, needs_internet=False), Story(reboot, needs_archive=False, needs_internet=False))}

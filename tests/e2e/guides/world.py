@@ -4,7 +4,9 @@ import os
 import shutil
 import ssl
 import subprocess
+import tempfile
 import threading
+import tomllib
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,6 +15,8 @@ from lab import Failure, Lab, Machine, host, wait_for
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
+WHEELS = ROOT / "build/guides/wheels"
+LIBRARY = Path("bus/clients/python")
 
 
 class World(Lab):
@@ -55,6 +59,12 @@ class World(Lab):
         sh(machine, f"sh {self.archive.name}" if self.archive else
            f"mkdir /opt/kubus; ln -s {self.work}/{{build/images,examples}} /opt/kubus; ln -s {self.work}/build/bin/kubus /usr/local/bin")
         return machine
+
+    def offer_library(self, machine: Machine) -> None:
+        """Puts the Python library's part of a checkout into the home folder, and lets pip find what download_wheels() has fetched."""
+        shutil.copytree(ROOT / LIBRARY, machine.disk / "root/kubus" / LIBRARY)
+        shutil.copytree(WHEELS, machine.disk / "opt/wheels")
+        sh(machine, "cat >/etc/pip.conf", "[global]\nno-index = true\nfind-links = /opt/wheels\n")
 
     def start_internet(self, images: Path) -> None:
         host(HERE / "internet", self.work, images)
@@ -104,6 +114,13 @@ class World(Lab):
         for machine in self.machines:
             if os.path.isdir(logs := machine.disk / "root/.kubus/default/logs"):
                 subprocess.run(["cp", "-r", logs, folder / machine.name])
+
+
+def download_wheels() -> None:
+    project = tomllib.loads((ROOT / LIBRARY / "pyproject.toml").read_text())
+    with tempfile.TemporaryDirectory() as venv:
+        host("/usr/bin/python3", "-m", "venv", venv)
+        host(f"{venv}/bin/pip", "download", "-q", "-d", WHEELS, *project["build-system"]["requires"], *project["project"]["dependencies"])
 
 
 def sh(machine: Machine, commands: str, stdin: str = "") -> str:
