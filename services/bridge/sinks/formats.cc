@@ -134,10 +134,11 @@ Proto log_record(const Message& m, int64_t now_ns) {
 std::string cloudevent_of(const Message& message, std::string_view source, size_t max_bytes) {
   json::object values = json_of(message);
   if (!message.event) {
+    std::string type = fmt::format("io.kubus.subscription.{}", name_of(message.type));
     return json::serialize(json::object{{"specversion", "1.0"},
                                         {"id", message.id},
                                         {"source", source},
-                                        {"type", "io.kubus.subscription.test"},
+                                        {"type", type},
                                         {"time", time_text(message.time_ns)},
                                         {"datacontenttype", "application/json"},
                                         {"data", json::object{{"message", std::move(values)}}}});

@@ -61,6 +61,7 @@ class MessageSink : public TargetSink {
     return source_.encode(event);
   }
   size_t most_event_bytes() const override { return kMaxCloudEventBytes; }
+  void test(std::function<void(Status)> done) override { announce(sample(), std::move(done)); }
 
  protected:
   // Calls send(), or `done` with an error; never before it has returned.
@@ -111,8 +112,7 @@ class HttpTarget : public MessageSink {
   std::string target() const override {
     return targets::origin_of(target_.type, endpoint_.address.url);
   }
-  void test(std::function<void(Status)> done) override {
-    Message message = sample();
+  void announce(Message message, std::function<void(Status)> done) override {
     post({}, {&message, 1}, [done = std::move(done)](const Delivery& d) { done(d.problem); });
   }
 
@@ -156,8 +156,7 @@ class HttpTarget : public MessageSink {
   // everything, for example for a wrong signature, loses nothing.
   void post_gap(const Message& refused, const Result<ClientAnswer>& refusal, Done done) {
     Delivery failed = judge(1, refusal);
-    if (refused.type == Message::Type::kTest || refused.type == Message::Type::kLost)
-      return done(std::move(failed));
+    if (!refused.revision || refused.type == Message::Type::kLost) return done(std::move(failed));
     cloudevents::Loss loss{Revision(refused.revision.value() - 1), refused.revision,
                            context().ports.clock.wall_ns(),
                            fmt::format("{}/{}", context().ns, context().name), "refused"};
@@ -445,18 +444,24 @@ class NatsTarget final : public MessageSink {
   }
   size_t most_items() const override { return kMaxBatchItems; }
   std::string target() const override { return events_->target(); }
-  void test(std::function<void(Status)> done) override {
-    tests_.push_back(std::move(done));
-    if (tests_.size() > 1) return;
-    Item item{{},
-              {"kubus.io", "subscriptions", context().ns, context().name, ""},
-              cloudevent_of(sample(), context().source, SIZE_MAX)};
-    samples_->deliver({std::make_shared<const Item>(std::move(item))}, [this](const Delivery& d) {
-      for (const auto& each : std::exchange(tests_, {})) each(d.problem);
-    });
+  void announce(Message message, std::function<void(Status)> done) override {
+    announcements_.emplace_back(std::move(message), std::move(done));
+    if (announcements_.size() == 1) announce_next();
   }
 
  private:
+  void announce_next() {
+    Item item{{},
+              {"kubus.io", "subscriptions", context().ns, context().name, ""},
+              cloudevent_of(announcements_.front().first, context().source, SIZE_MAX)};
+    samples_->deliver({std::make_shared<const Item>(std::move(item))}, [this](const Delivery& d) {
+      auto done = std::move(announcements_.front().second);
+      announcements_.erase(announcements_.begin());
+      if (!announcements_.empty()) announce_next();
+      done(d.problem);
+    });
+  }
+
   std::unique_ptr<NatsSubjects> publisher(const std::string& subject, const char* purpose) const {
     const TargetContext& c = context();
     const bus::Subjects& subjects = c.client.subjects();
@@ -479,7 +484,7 @@ class NatsTarget final : public MessageSink {
   }
 
   std::unique_ptr<NatsSubjects> events_, samples_;
-  std::vector<std::function<void(Status)>> tests_;
+  std::vector<std::pair<Message, std::function<void(Status)>>> announcements_;
 };
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "bus/kit/client.h"
 #include "bus/kit/event_filter.h"
 #include "services/bridge/http/http_client.h"
+#include "services/bridge/sinks/message.h"
 #include "services/bridge/sinks/sink.h"
 
 namespace kubus::bridge {
@@ -58,6 +59,8 @@ class TargetSink : public Sink {
   // Sends a sample once, also while a delivery is under way. `done` is called once, never before
   // this has returned or after the sink is destroyed.
   virtual void test(std::function<void(Status)> done) = 0;
+  // Like test(), with a message that has no event and no revision.
+  virtual void announce(Message message, std::function<void(Status)> done) = 0;
   // Returns why the sink's work between deliveries fails; "" if it doesn't.
   virtual std::string trouble() const { return ""; }
 };
@@ -67,5 +70,9 @@ class TargetSink : public Sink {
 Result<std::unique_ptr<TargetSink>> make_target(TargetContext context,
                                                 const boost::json::value& target,
                                                 const SecretData& secret);
+
+// make_target(), with the HTTP client of the process.
+using TargetFactory = std::function<Result<std::unique_ptr<TargetSink>>(
+    TargetContext, const boost::json::value& target, const SecretData& secret)>;
 
 }  // namespace kubus::bridge

@@ -16,10 +16,6 @@
 
 namespace kubus::bridge {
 
-// make_target(), with the HTTP client of the process.
-using TargetFactory = std::function<Result<std::unique_ptr<TargetSink>>(
-    TargetContext, const boost::json::value& target, const SecretData& secret)>;
-
 class Runner : private Positions {
  public:
   struct Shared {

@@ -57,6 +57,7 @@ class ReceiverSink final : public TargetSink {
       done(receiver_.down ? Status(Error(Code::kUnavailable, "refused")) : Status());
     });
   }
+  void announce(Message, std::function<void(Status)> done) override { test(std::move(done)); }
   size_t most_items() const override { return receiver_.pause ? 4096 : 1; }
   size_t most_event_bytes() const override { return 1 << 20; }
   std::string target() const override { return "receiver"; }

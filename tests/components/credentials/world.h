@@ -30,6 +30,9 @@ class NameSink final : public bridge::TargetSink {
     });
   }
   void test(std::function<void(Status)>) override {}
+  void announce(bridge::Message, std::function<void(Status)> done) override {
+    test(std::move(done));
+  }
   size_t most_items() const override { return 1; }
   size_t most_event_bytes() const override { return 1 << 20; }
   std::string target() const override { return "names"; }
