@@ -51,12 +51,23 @@ eventually 60 one,two,three, maps
 expect '"link":"https://kubus.example.com/ui/object/configmaps/shop/three?at=' cat "$work/taken"
 
 say "It ends with its writer's rights, until somebody adopts it"
-k delete rolebinding bob >/dev/null
+expect "Warning: subscription/maps in shop stops: configmaps is forbidden" k delete rolebinding bob
 k create configmap four >/dev/null
 eventually 20 'Forbidden 0 configmaps is forbidden: User "bob" cannot watch' state maps
 equal one,two,three, maps
 k annotate subscription maps kubus.io/adopt=1 >/dev/null
 eventually 20 one,two,three,four, maps
+
+say "A command that stops one says so"
+expect "subscription/maps in shop stops: it needs the Secret hook" k delete secret hook --dry-run=server
+kubus user create ann --role edit -n shop --kubeconfig "$work/ann" >/dev/null
+k create serviceaccount robot >/dev/null
+k create rolebinding robot --clusterrole edit --serviceaccount shop:robot >/dev/null
+expect created subscribe anns 'kinds: [jobs]' --kubeconfig "$work/ann"
+expect created subscribe robots 'kinds: [jobs]' --as system:serviceaccount:shop:robot
+expect 'subscription/anns in shop stops: the user "ann" was deleted' kubus user delete ann
+expect "subscription/robots in shop stops" kubus delete serviceaccount robot -n shop
+k delete subscriptions anns robots >/dev/null
 
 say "It continues after an undo of its deletion, and after a restore"
 k delete subscription maps >/dev/null

@@ -38,6 +38,7 @@ struct Draft {
   std::string violation;                  // of the rules that the namespace audits
   Buffer bytes;                           // the stored form of `now`
   bool unchanged = false;                 // these bytes are stored already
+  std::vector<ObjectKey> subscriptions;   // that run before the write, and may need the object
   Revision revision;
 };
 

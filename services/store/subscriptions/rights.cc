@@ -142,14 +142,6 @@ Status check_chooser(const json::object& spec, std::string_view ns, const Author
                            subscriptions::kAdoptAnnotation));
 }
 
-std::vector<Object> users_of_secret(std::string_view ns, std::string_view secret,
-                                    const View& view) {
-  std::vector<Object> out = stored_objects(subscriptions::kind(), ns, view);
-  std::erase_if(out,
-                [&](const Object& one) { return one.field("spec.target.secretName") != secret; });
-  return out;
-}
-
 std::string_view annotation_in(const json::value& object, std::string_view key) {
   return text_in(object_in(object_in(object, "metadata"), "annotations"), key);
 }
@@ -308,6 +300,14 @@ std::vector<Object> stored_objects(const schema::KindInfo& kind, std::string_vie
   std::vector<Object> out;
   if (!view.list(query, &page)) return out;
   for (const Stored& stored : page.items) out.push_back(stored.object(kind));
+  return out;
+}
+
+std::vector<Object> users_of_secret(std::string_view ns, std::string_view secret,
+                                    const View& view) {
+  std::vector<Object> out = stored_objects(subscriptions::kind(), ns, view);
+  std::erase_if(out,
+                [&](const Object& one) { return one.field("spec.target.secretName") != secret; });
   return out;
 }
 

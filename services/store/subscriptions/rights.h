@@ -52,6 +52,8 @@ class PresentWriter {
 // Returns the objects of a namespace; "": all.
 std::vector<Object> stored_objects(const schema::KindInfo& kind, std::string_view ns,
                                    const View& view);
+// Returns the Subscriptions that name the Secret.
+std::vector<Object> users_of_secret(std::string_view ns, std::string_view secret, const View& view);
 
 // Checks that the caller of `access` may watch all that a Subscription in `ns` sends.
 Status may_watch_all_of(Access access, const boost::json::object& spec, std::string_view ns,

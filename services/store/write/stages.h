@@ -67,6 +67,13 @@ Step heed_brake(Scope& s, Draft* draft);
 // Adds the change to the batch, and sets `revision`.
 Step emit(Scope& s, Draft* draft);
 
+// ---- stopped_subscriptions.cc ----
+
+// Sets `subscriptions`.
+Step find_running_subscriptions(Scope& s, Draft* draft);
+// Adds warnings for those that can't run any longer. Names only what the caller may read.
+Step warn_of_stopped_subscriptions(Scope& s, Draft* draft);
+
 // ---- tickets.cc ----
 
 // Notes the store's history among the keys of a new NodeCredential. A dry run loses its

@@ -123,6 +123,7 @@ Step write_object(Scope& s, Draft* draft) {
       {charge_quotas, kIfChanged},
       {heed_brake, kIfChanged},  // last, so that it counts no write that the others refuse
 
+      {find_running_subscriptions, kIfChanged},
       {emit, kIfChanged},
 
       // Other writes follow from it, each through this function.
@@ -131,6 +132,7 @@ Step write_object(Scope& s, Draft* draft) {
       {create_companions, kIfCreated},
 
       {add_warnings, kIfCreated},
+      {warn_of_stopped_subscriptions, kIfChanged},
       {audit_violation, kIfProposed},
       {add_tickets, kIfCreated},
       {answer_write, kAlways},

@@ -52,6 +52,33 @@ struct Subscriptions : ::testing::Test {
   ApiWorld w;
 };
 
+TEST_F(Subscriptions, AWriteThatStopsOneWarns) {
+  using ::testing::ElementsAre;
+  w.grant("ann", "default", "pods", kWatchPods);
+  w.grant("ann", "default", "spare", kWatchPods);
+  ASSERT_TRUE(subscribe("ann", kPods));
+  EXPECT_THAT(w.remove("rolebindings", "default", "spare").outcome.warnings, ElementsAre());
+  auto stops = ElementsAre(HasSubstr("subscription/s in default stops: pods is forbidden"));
+  wire::RequestT dry = StoreWorld::request(wire::Verb::Delete, "rolebindings", "default", "pods");
+  dry.dry_run = true;
+  EXPECT_THAT(w.call(std::move(dry)).outcome.warnings, stops);
+  EXPECT_TRUE(delivery());
+  EXPECT_THAT(w.patch("roles", "default", "pods", R"({"rules":[]})").outcome.warnings, stops);
+  EXPECT_THAT(w.remove("rolebindings", "default", "pods").outcome.warnings, ElementsAre());
+}
+
+TEST_F(Subscriptions, TheWarningNamesOnlyWhatTheCallerMayRead) {
+  using ::testing::ElementsAre;
+  ASSERT_TRUE(w.create("secrets", "default",
+                       R"({"metadata":{"name":"to"},"stringData":{"url":"https://a.example"}})"));
+  ASSERT_TRUE(w.create("subscriptions", "default", object(kPods, R"("secretName":"to")")));
+  EXPECT_THAT(w.patch("secrets", "default", "to", R"({"data":null})").outcome.warnings,
+              ElementsAre("subscription/s in default stops: it needs the key url"));
+  w.grant("eve", "default", "secrets", kSecrets);
+  Got deleted = w.as("eve", StoreWorld::request(wire::Verb::Delete, "secrets", "default", "to"));
+  EXPECT_THAT(deleted.outcome.warnings, ElementsAre("this stops 1 Subscription"));
+}
+
 struct Explanations : Subscriptions {
   // The administrator is the writer.
   void subscribe_to(std::string_view target) {
