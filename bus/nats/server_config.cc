@@ -174,6 +174,7 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
       if (user.actor == "subscriptions") {
         p.publish.push_back(subscription_messages(s, "").str());
         p.subscribe.push_back(subscription_messages(s, "MARKERS").str());
+        p.subscribe.push_back(member_statuses(s).str());
       }
       // For its figures. Not `answers`, because it receives its own messages.
       for (const char* to : {"gateway", "admin"}) p.publish.push_back(s.replies(Actor(to)).str());

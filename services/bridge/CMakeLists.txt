@@ -13,8 +13,12 @@ component(bridge MAIN main.cc
   TESTS http/beast_client_test.cc
   DEPS kubus_bridge_targets kubus_bus_host)
 component(subscription_runner
-  SRCS subscriptions/pulse.cc subscriptions/rights_watch.cc subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc
+  SRCS sinks/rights_check.cc subscriptions/pulse.cc subscriptions/rights_watch.cc subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc
   TESTS subscriptions/subscriptions_test.cc
   DEPS kubus_bridge_route kubus_inquiry kubus_subscription_filter
   TEST_DEPS kubus_bus_kit_testing)
-component(subscriptions MAIN subscriptions/main.cc DEPS kubus_subscription_runner kubus_bridge_targets kubus_bus_host)
+component(majority_alarm SRCS majority/alarm.cc majority/last_known.cc majority/watch.cc
+  TESTS majority/alarm_test.cc
+  DEPS kubus_subscription_runner kubus_bridge_targets kubus_schema_members
+  TEST_DEPS kubus_bus_kit_testing)
+component(subscriptions MAIN subscriptions/main.cc DEPS kubus_majority_alarm kubus_subscription_runner kubus_bridge_targets kubus_bus_host)

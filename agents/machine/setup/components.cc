@@ -473,6 +473,20 @@ ChildSpec controllers_of(const ClusterConfig& c, const Layout& layout) {
   return elected("controllers", layout, std::move(more));
 }
 
+ChildSpec subscriptions_of(const ClusterConfig& c, const Layout& layout) {
+  ChildSpec spec = elected("subscriptions", layout,
+                           {"--allow-addresses", c.subscription_addresses, "--dashboard",
+                            dashboard_url_of(c, layout), "--source", c.subscription_source});
+  spec.uses_proxies = c.subscription_proxy;
+  if (!is_replicated(layout)) return spec;
+  // For alerts without a majority. The program of an earlier release would refuse new options.
+  spec.environment["KUBUS_ALARM_FILE"] = PlaneFiles(layout).dir + "/alarm";
+  std::string& addresses = spec.environment["KUBUS_MEMBERS"];
+  for (const PlaneMachine& machine : machines_of(layout).machines)
+    addresses += (addresses.empty() ? "" : ",") + machine.address;
+  return spec;
+}
+
 // A reload checks every connection again, so it happens only after a change of the server's files.
 ChildSpec server_for_others(const std::string& name, const Layout& layout,
                             const std::string& config) {
@@ -649,12 +663,8 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   out.push_back(controllers_of(c, layout));
   add_cloud(c, layout, &out);
   if (!c.acme_email.empty() && !is_trial(layout)) out.push_back(acme_of(c, layout));
-  if (read_needs(layout).subscriptions && !is_trial(layout)) {
-    out.push_back(elected("subscriptions", layout,
-                          {"--allow-addresses", c.subscription_addresses, "--dashboard",
-                           dashboard_url_of(c, layout), "--source", c.subscription_source}));
-    out.back().uses_proxies = c.subscription_proxy;
-  }
+  if (read_needs(layout).subscriptions && !is_trial(layout))
+    out.push_back(subscriptions_of(c, layout));
   if (c.hollow > 0) {
     out.push_back(
         {.name = "hollow",

@@ -243,9 +243,7 @@ ClusterNetwork::ClusterNetwork(bus::Ports ports, kit::Client& client,
       lists_(
           ports.bus.subscribe(bus::Pattern::given(bus::machine_list(client.subjects()).str()),
                               [this](const bus::Message& m) { on_machines(m.payload.view()); })) {
-  for (const schema::KindInfo* kind :
-       {&schema::builtin_kind("", "nodes"), &schema::builtin_kind("", "services"),
-        &schema::builtin_kind("discovery.k8s.io", "endpointslices")}) {
+  for (const schema::KindInfo* kind : kinds()) {
     kit::Informer& informer = *informers_.emplace_back(
         std::make_unique<kit::Informer>(ports, client, kit::InformerOptions{.kind = kind}));
     informer.on_change([this, kind](const kit::Informer::Change& change) {
@@ -268,10 +266,36 @@ void ClusterNetwork::on_machines(ByteView list) {
   check_complete();
 }
 
+std::vector<const schema::KindInfo*> ClusterNetwork::kinds() {
+  return {&schema::builtin_kind("", "nodes"), &schema::builtin_kind("", "services"),
+          &schema::builtin_kind("discovery.k8s.io", "endpointslices")};
+}
+
+bool ClusterNetwork::is_synced() const {
+  return !awaits_machines_ &&
+         std::ranges::all_of(informers_, [](const auto& each) { return each->synced(); });
+}
+
+void ClusterNetwork::assume(const std::vector<Object>& objects,
+                            const std::vector<ip::Address>& machines) {
+  if (is_synced()) return;
+  if (awaits_machines_) machines_ = machines;
+  for (const Object& object : objects) {
+    const ObjectKey& key = *assumed_.insert(object.key()).first;
+    network_.set(key.kind->resource, key.ns, key.name, object);
+  }
+  network_.set_complete();
+}
+
 void ClusterNetwork::check_complete() {
-  if (awaits_machines_ ||
-      !std::ranges::all_of(informers_, [](const auto& each) { return each->synced(); }))
-    return;
+  if (!is_synced()) return;
+  // An informer reports no deletion of an object that it never had.
+  for (const ObjectKey& key : std::exchange(assumed_, {})) {
+    for (const auto& informer : informers_) {
+      if (informer->options().kind == key.kind)
+        network_.set(key.kind->resource, key.ns, key.name, informer->find(key.ns, key.name));
+    }
+  }
   network_.set_complete();
   if (on_complete_) std::exchange(on_complete_, nullptr)();
 }

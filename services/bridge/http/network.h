@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -86,6 +87,13 @@ class ClusterNetwork {
   // Calls it once, when the Network becomes complete. Set it before the loop runs.
   void on_complete(std::function<void()> callback) { on_complete_ = std::move(callback); }
 
+  // Returns the kinds that it follows.
+  static std::vector<const schema::KindInfo*> kinds();
+  bool is_synced() const;
+  // For a start without a majority: until is_synced(), the Network decides by these objects of
+  // kinds() and these machines of the control plane. Doesn't call the callback of on_complete().
+  void assume(const std::vector<Object>& objects, const std::vector<ip::Address>& machines);
+
  private:
   void on_machines(ByteView list);
   void check_complete();
@@ -93,6 +101,7 @@ class ClusterNetwork {
   std::vector<ip::Address> machines_;  // of a replicated control plane, which need not be Nodes
   Network network_;
   bool awaits_machines_;
+  std::set<ObjectKey> assumed_;
   std::function<void()> on_complete_;
   std::unique_ptr<bus::Subscription> lists_;
   std::vector<std::unique_ptr<kit::Informer>> informers_;

@@ -1,8 +1,37 @@
 #include "bus/host/candidate.h"
 #include "schemas/lib/base/range_list.h"
+#include "schemas/lib/base/strings.h"
 #include "services/bridge/http/guarded_client.h"
 #include "services/bridge/http/mail_client.h"
+#include "services/bridge/majority/alarm.h"
 #include "services/bridge/subscriptions/subscriptions.h"
+#include "services/common/host/node/latest_write.h"
+#include "services/common/host/os/files.h"
+
+namespace kubus::bridge {
+namespace {
+
+// Returns nullopt unless a member's supervisor has set the variables. Earlier releases set none.
+std::optional<MajorityAlarmOptions> alarm_options(const bus::HostProgram& program,
+                                                  bus::Ports ports) {
+  const char *file = std::getenv("KUBUS_ALARM_FILE"), *addresses = std::getenv("KUBUS_MEMBERS");
+  if (file == nullptr || addresses == nullptr) return std::nullopt;
+  MajorityAlarmOptions out;
+  out.member = program.values().text("member");
+  out.source = program.values().text("source");
+  for (const std::string& text : split(addresses, ',')) {
+    if (auto address = ip::parse_address(text)) out.machines.push_back(*address);
+  }
+  out.saved = read_or_empty(file);
+  out.save = [path = std::string(file),
+              writes = agents::LatestWrite(ports, "alarm")](const std::string& text) mutable {
+    writes.run([path, text] { return write_file(path, text); });
+  };
+  return out;
+}
+
+}  // namespace
+}  // namespace kubus::bridge
 
 int main(int argc, char** argv) {
   using namespace kubus;
@@ -48,5 +77,8 @@ int main(int argc, char** argv) {
   network.on_complete([&] {
     subscriptions.emplace(host.ports(), client, bus::as_candidate(program, options), target_for);
   });
+  std::optional<bridge::MajorityAlarm> alarm;
+  if (auto given = bridge::alarm_options(program, host.ports()))
+    alarm.emplace(host.ports(), client, network, target_for, *std::move(given));
   return host.run();
 }

@@ -14,8 +14,8 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/bridge/sinks/rights_check.h"
 #include "services/common/kinds/subscriptions/filter.h"
-#include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/people.h"
 
 namespace kubus::bridge {
@@ -36,22 +36,6 @@ constexpr size_t kAllQueuesBytes = 32 << 20, kMinQueueBytes = 128 << 10, kMaxQue
 json::object table_of(const Object& object, std::string_view field) {
   json::value part = codec::part_to_value(object.kind(), object.bytes(), field);
   return part.is_object() ? std::move(part.get_object()) : json::object();
-}
-
-SecretData data_of(const Object& secret) {
-  SecretData out;
-  json::value whole = codec::to_value(secret.kind(), secret.bytes());
-  const json::object& data = object_in(whole, "data");
-  for (const auto& entry : data) {
-    if (auto plain = codec::from_base64(text_in(data, entry.key())))
-      out.emplace(entry.key(), as_text(*plain));
-  }
-  return out;
-}
-
-Result<Object> object_in_answer(const kit::Answer& answer, size_t i, const schema::KindInfo& kind) {
-  if (Status st = kit::status_of(answer.outcome(i)); !st) return st.error();
-  return inquiry::object_in(answer, kind, answer.outcome(i).object());
 }
 
 bool is_by(std::string_view by, const kit::EventView& event) {
@@ -196,14 +180,7 @@ void Runner::keep(const std::string&, Revision, std::function<void(Status)> done
 }
 
 void Runner::check(std::function<void(Status)> done) {
-  wire::RequestT request = kit::request_for(wire::Verb::Get, object_.key());
-  std::string secret = object_.field("spec.target.secretName").value_or("");
-  if (!secret.empty()) {
-    ObjectKey key{&schema::builtin_kind("", "secrets"), std::string(object_.ns()), secret};
-    request.operations.push_back(std::move(kit::request_for(wire::Verb::Get, key).operations[0]));
-    request.operations.back()->label_selector = fmt::format("subscription={}", object_.name());
-  }
-  shared_.client.call(std::move(request),
+  shared_.client.call(rights_request(object_),
                       lifetime_.bind([this, generation = object_.generation(),
                                       done = std::move(done)](Result<kit::Answer> answer) {
                         if (answer && generation != object_.generation())
@@ -216,22 +193,12 @@ void Runner::check(std::function<void(Status)> done) {
 }
 
 Status Runner::on_checked(const kit::Answer& answer) {
-  auto stored = object_in_answer(answer, 0, object_.kind());
-  if (!stored && stored.error().code == Code::kForbidden) return block("Forbidden", stored.error());
-  if (!stored && stored.error().code == Code::kInvalid) return block("Invalid", stored.error());
-  if (!stored) return stored.error();
-  // The answer is about the rights for another spec, which update() is about to bring.
-  if (stored->uid() != object_.uid() || stored->generation() != object_.generation())
-    return Error(Code::kConflict, "the Subscription has changed");
-  SecretData data;
-  if (answer.reply().outcomes()->size() > 1) {
-    auto secret = object_in_answer(answer, 1, schema::builtin_kind("", "secrets"));
-    if (!secret && secret.error().code == Code::kNotFound) return block("Invalid", secret.error());
-    if (!secret) return secret.error();
-    data = data_of(*secret);
-  }
-  if (route_ && data == secret_) return {};
-  Status started = start_route(std::move(data));
+  auto data = secret_if_permitted(object_, answer);
+  if (!data && data.error().code == Code::kForbidden) return block("Forbidden", data.error());
+  if (!data && data.error().code == Code::kInvalid) return block("Invalid", data.error());
+  if (!data) return data.error();
+  if (route_ && *data == secret_) return {};
+  Status started = start_route(*std::move(data));
   return started ? started : block("Invalid", started.error());
 }
 

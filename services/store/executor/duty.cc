@@ -72,7 +72,9 @@ bool Executor::is_for_another(const Incoming& incoming) {
   }
   // Components must not act on a state that may be out of date.
   bool from_people = incoming.actor == "admin" || incoming.actor == "gateway";
-  if (from_people && !has_write(*incoming.request, env_.ports.kinds) &&
+  // The exception: the alarm about the missing majority reads its recipients, in dry runs.
+  bool for_alarm = incoming.actor == "subscriptions" && incoming.request->dry_run();
+  if ((from_people || for_alarm) && !has_write(*incoming.request, env_.ports.kinds) &&
       !follows_beyond(*incoming.request, env_.state.committed().revision()))
     return false;
   if (duty_ == Duty::kNoMajority)

@@ -51,7 +51,7 @@ struct ExecutorStats {
 enum class Duty : uint8_t {
   kLead,
   kFollow,     // answers only the reads that the leader passes on
-  kNoMajority  // answers people's reads with a warning, and nothing else
+  kNoMajority  // answers only the reads of people and of the majority's alarm, with a warning
 };
 
 class Executor {

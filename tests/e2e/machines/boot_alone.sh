@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # One member of three boots alone, after a power cut and after a clean shutdown. Its Pods keep both their addresses, its site answers,
-# and its NetworkPolicies hold, also without the proxy's copy of them. Needs root.
+# and its NetworkPolicies hold, also without the proxy's copy of them. It reports the missing majority. Needs root.
 here=$(cd "$(dirname "$0")" && pwd)
 [[ -n ${LAB:-} ]] || exec "$here/../life/in-lab" "$0"
 source "$here/../lib.sh"
@@ -14,6 +14,20 @@ callers() { heard | cut -d / -f 1 | xargs; }
 tried() { on m1 ls /run/tried | xargs; }
 reserved() { on m1 find "$state/containerd/addresses" -name '10.*' -o -name 'fd*' | wc -l; }
 site() { curl -sf -m 3 -H 'Host: web.test' http://10.77.0.1/; }
+# Each Subscription sends its name and the message to this server. The writer of "former" loses its rights.
+touch "$work/alerts"
+python3 "$here/../http_sink.py" 9001 "$work/alerts" --address 10.77.0.254 &
+alerted() { jq -r --arg words "$1" 'select(.text | contains($words)).to' "$work/alerts" | sort -u | xargs; }
+# subscription NAME NAMESPACE [ADDRESS]
+subscription() {
+  cat <<YAML
+---
+{apiVersion: v1, kind: Secret, metadata: {name: $1}, stringData: {url: "http://${3:-10.77.0.254}:9001/horse-staple"}}
+---
+{apiVersion: kubus.io/v1, kind: Subscription, metadata: {name: $1}, spec: {kinds: [problems], namespaces: ["$2"],
+  target: {type: JSON, secretName: $1, template: '{"to": "$1", "text": "{{text}}"}'}}}
+YAML
+}
 # pod NAME [COMMAND]
 pod() {
   local call="busybox timeout 2 busybox wget -qO- http://10.77.0.254:9000/$1\$(busybox ip -o address show scope global | busybox awk '{ printf \\\"/%s\\\", \$4 }')"
@@ -46,6 +60,10 @@ on m1 kubus up --schedulable --pod-cidr 10.244.0.0/16,fd44::/56 --service-cidr 1
 read -ra join < <(on m1 kubus token create --control-plane --api-address 10.77.0.200)
 for host in m2 m3; do on $host "${join[@]}" >/dev/null; done
 on m1 kubus image import "$bin/../images/web.tar" >/dev/null
+{ subscription all '*' && subscription narrow default && subscription machine '*' 10.77.0.3; } | on m1 kubus apply -f - >/dev/null
+on m1 kubus user create ann --role cluster-admin -A --kubeconfig "$work/ann" >/dev/null
+subscription former '*' | on m1 kubus apply --kubeconfig "$work/ann" -f - >/dev/null
+on m1 kubus user delete ann >/dev/null 2>&1
 # The addresses of the other Pods don't start at the beginning of the range.
 pod finished true | on m1 kubus apply -f - >/dev/null
 eventually 60 Completed on m1 kubus get pod finished
@@ -69,12 +87,16 @@ expect /fd44: cat "$work/before"
 # Other agents write their copies some seconds later.
 eventually 30 web.test on m1 grep -rah web.test "$state/ingress"
 on m1 sync -f "$state"
+equal "" alerted majority
 
 say "a power cut"
 power_cut m1 m2 m3
 # A reservation whose content wasn't synced.
 boot on m1 sh -c "cd $state/containerd/addresses/* && touch 10.244.0.99"
 serves_as_before
+eventually 30 all alerted "reaches no majority (NoMajority). It gets no answer from m2, m3."
+eventually 10 "10.77.0.3 is an address of one of the cluster's machines" on m1 grep "about the majority" "$state/logs/subscriptions.log"
+refuse "" on m1 grep -rq horse-staple "$state"/{store,control-plane,logs,run}
 
 say "a clean shutdown"
 on m1 kubus down >/dev/null
@@ -92,4 +114,6 @@ say "the others start when the majority returns"
 power_on m2
 on m2 kubus up --wait 0 >/dev/null
 serves_as_before
+eventually 30 all alerted "reaches a majority again"
+equal all alerted majority
 say ok
