@@ -13,6 +13,8 @@ import sites
 from database import CLAIM, IMAGE, POD, READ_ROWS, WORKLOAD, Writer, manifests, query
 from lab import DAY, HERE, Failure, Lab, Machine, Result, wait_for
 from observers import Front, Observers
+from receiver import CHAT, MONITOR
+from verdict import HEARTBEAT_SECONDS
 
 KEEP_VOLUME_SECONDS = DAY
 API_ADDRESS, INGRESS_ADDRESS = "10.77.0.200", "10.77.0.201"
@@ -56,7 +58,7 @@ class Cluster:
         self.ended: list[Any] = []  # of credentials.Credential
         self.writer = Writer(lab.now, lambda: self.first.address)
         # Earlier releases lack some options. The test runs without them, to show that it finds the faults of such a release.
-        self.help = "".join(self.kubus(f"{verb} --help", quiet=True).text for verb in ("backup", "restore", "up"))
+        self.help = "".join(self.kubus(f"{verb} --help", quiet=True).text for verb in ("backup", "restore", "subscribe", "up"))
         self.has_ingress_address = shape in (Shape.WITH_WORKER, Shape.MEMBERS) and "--ingress-address" in self.help
         self.observers = Observers(lab, self.front)
 
@@ -78,7 +80,8 @@ class Cluster:
             address, entrances = INGRESS_ADDRESS, self.machines
         elif self.is_replicated:
             address, entrances = API_ADDRESS, self.members
-        return Front(address, frozenset(machine.name for machine in entrances), frozenset(machine.name for machine in self.machines if machine.is_started))
+        return Front(address, frozenset(machine.name for machine in entrances), frozenset(machine.name for machine in self.machines if machine.is_started),
+                     deletion.target if (deletion := self.deletion) else "")
 
     def kubus(self, line: str, **options: Any) -> Result:
         """Runs a command on the first machine. The administrator saves the keys when a command requests that."""
@@ -110,6 +113,9 @@ class Cluster:
         if self.shape == Shape.WITH_WORKER:
             self.add_worker()
         self.import_images()
+        self.kubus(f"subscribe problems -A --slack {CHAT} --test")
+        if "--heartbeat" in self.help:
+            self.kubus(f"subscribe --heartbeat {MONITOR} --every {HEARTBEAT_SECONDS}s")
         for namespace, text in {"shop": manifests() + sites.shop(), "blog": sites.blog(), "street": sites.street()}.items():
             self.first.run("kubectl", "create", "namespace", namespace)
             self.kubus(f"apply -f - -n {namespace}", stdin=text)
@@ -226,6 +232,11 @@ class Cluster:
             raise Failure(f"outcome 1: {len(missing)} of {len(required)} rows are missing, from {min(missing)} to {max(missing)}")
         wait_for("outcome 4: the database isn't ready", lambda: self.kubus(f"exec {POD} -n shop -- true", quiet=True))
         self.volume = (self.get(f"pvc {CLAIM} -n shop")["spec"]["volumeName"], self.get(f"pod {POD} -n shop")["spec"]["nodeName"])
+
+    def check_heartbeat(self, since: float) -> None:
+        """A heartbeat that never returns would pass for a report of every outage."""
+        if "--heartbeat" in self.help:
+            wait_for("outcome 7: no heartbeat arrives", lambda: max(self.observers.receiver.heartbeats, default=0) > since - HEARTBEAT_SECONDS, 90)
 
     def check_rest(self) -> None:
         """Judges the second half of outcome 4."""

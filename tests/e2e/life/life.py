@@ -12,6 +12,7 @@ from lab import Failure, Lab, Machine
 from observers import ObservedFault
 from sites import BLOG, SITES
 from steps import STEPS, STEPS_WITH_DAYS
+from verdict import long_outages
 
 
 def judge(c: Cluster) -> None:
@@ -22,6 +23,7 @@ def judge(c: Cluster) -> None:
         c.lab.note("the database has its rows")
     c.check_rest()
     c.observers.settle((BLOG,) if c.deletion else SITES, began)
+    c.check_heartbeat(began)
     credentials.check(c)
     backups.listed(c)  # reads the schedule's log, which a later step can destroy
 
@@ -59,6 +61,8 @@ def live(c: Cluster, seed: int, count: int, names: list[str], done: list[str]) -
         backups.check(c, backups.restorable(c))
     outages = " and ".join(f"{c.observers.longest_outage(site).seconds:.0f} s of {site.host}" for site in SITES)
     print(f"seed {seed} passed, with {len(c.writer.acknowledged)} rows, {len(c.backups)} backups and {len(c.ended)} ended credentials; the longest outages were {outages}", flush=True)
+    long, receiver = sum(len(long_outages(c.observers.visits[site][:])) for site in SITES), c.observers.receiver
+    print(f"seed {seed} had {long} outages of over a minute, {len(receiver.lines)} lines in the chat and {len(receiver.heartbeats)} heartbeats", flush=True)
 
 
 def note_state(c: Cluster) -> None:

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import verdict
 from lab import SWITCH, Failure, Lab
+from receiver import Receiver
 from sites import PORT, PROCESSES, SITES, TARGETS, Site
 from verdict import Census, Duty, Knock, Pod, Visit
 
@@ -29,6 +30,7 @@ class Front(NamedTuple):
     address: str  # in the sites' DNS records
     entrances: frozenset[str]
     serving: frozenset[str]
+    deleted: str  # such as "namespace/shop"
 
 
 def running_pods(lab: Lab) -> frozenset[Pod]:
@@ -66,9 +68,11 @@ class Observers:
         self.desk = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.desk.bind((SWITCH, PORT))
         self.target = socket.create_server((SWITCH, PORT))
+        self.receiver = Receiver(lab)
         self.crash: Exception | None = None
         self.count()
         self.repeat(self.count, 1)
+        self.repeat(self.receiver.serve_forever, 0)
         self.repeat(self.receive_knock, 0)
         self.repeat(lambda: self.target.accept()[0].close(), 0)
         for site in SITES:
@@ -97,7 +101,7 @@ class Observers:
         error = fetch(site, address)
         if not visits or error != visits[-1].error:
             self.lab.note(f"{site.host} at {address}: {error or 'answers'}")
-        visits.append(Visit(self.lab.elapsed(), error))
+        visits.append(Visit(self.lab.elapsed(), error, self.front().deleted == f"namespace/{site.namespace}"))
 
     def receive_knock(self) -> None:
         role, machine, target, connected, successes = self.desk.recv(200).decode().split()
@@ -115,12 +119,14 @@ class Observers:
         return verdict.longest_outage(site.parts, self.censuses[:], self.visits[site][:])
 
     def faults(self) -> list[str]:
-        """Judges the outcomes 5 and 6 for the life so far."""
+        """Judges the outcomes 5 to 7 for the life so far."""
         faults = [f"outcome 6: the intruder on {knock.machine} has connected to {knock.target}, as it reported at {knock.time:.0f} s"
                   for knock in verdict.breaches(list(self.knocks.values()))]
         for site in SITES:
             if (outage := self.longest_outage(site)).seconds > verdict.MAX_OUTAGE_SECONDS:
                 faults.append(f"outcome 5: {site.host} has failed for {outage.seconds:.0f} s until {outage.end:.0f} s, while {outage.duty.value}: {outage.error}")
+            faults += [f"outcome 7: {site.host}: {fault}" for fault in
+                       verdict.alert_faults(site.namespace, self.visits[site][:], self.receiver.lines[:], self.receiver.heartbeats[:], self.lab.elapsed())]
         return faults
 
     def check(self) -> None:

@@ -7,6 +7,7 @@ import restores
 from cluster import Cluster
 from lab import Failure, Machine, wait_for
 from sites import BLOG
+from verdict import REPORTED_SECONDS
 
 # Nodes leave a member without a leader after 10 seconds, and the kubelet measures its disk as often.
 NOTICE_SECONDS = 15
@@ -76,6 +77,14 @@ def cut_all(c: Cluster) -> None:
     for machine in c.machines:
         machine.power_off()
     boot_in_any_order(c, c.machines)
+
+
+def long_outage(c: Cluster) -> None:
+    """The database can't move, so the shop fails for long enough to need a report."""
+    machine = restores.volume_machine(c)
+    machine.power_off()
+    c.observers.watch(REPORTED_SECONDS + NOTICE_SECONDS)
+    boot_in_any_order(c, [machine])
 
 
 def reboot_in_turn(c: Cluster) -> None:

@@ -14,13 +14,14 @@ Json = dict[str, Any]
 
 
 class Site(NamedTuple):
+    namespace: str
     host: str
     page: str
     parts: frozenset[str]
 
 
-SHOP = Site("shop.test", "shop", frozenset({"web", "database"}))
-BLOG = Site("blog.test", "page", frozenset({"blog"}))
+SHOP = Site("shop", "shop.test", "shop", frozenset({"web", "database"}))
+BLOG = Site("blog", "blog.test", "page", frozenset({"blog"}))
 SITES = (SHOP, BLOG)
 ALL_PARTS = SHOP.parts | BLOG.parts
 # The beginning of the command line of each part's process. PostgreSQL starts that one when it has recovered.

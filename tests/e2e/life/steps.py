@@ -108,6 +108,7 @@ STEPS = {
     "reboot-without-majority": Step(outages.reboot_without_majority, replicated, 3),
     "recover-majority": Step(outages.recover_majority, lambda c: replicated(c) and serving(c) and backed_up(c), stops=DATABASE),
     "boot-in-any-order": Step(outages.cut_all, always, 5),
+    "long-outage": Step(outages.long_outage, serving, 4),
     "reboot-in-turn": Step(outages.reboot_in_turn, always, 4),
     "full-disk": Step(outages.full_disk, serving, stops=DATABASE),  # PostgreSQL ends when it can't write its log
     "neighbour-wrong-key": Step(neighbour.wrong_key, always),

@@ -1,4 +1,5 @@
-"""Judges the outcomes 5 and 6 from what was observed, with pure functions. verdict_test.py has their cases."""
+"""Judges the outcomes 5 to 7 from what was observed, with pure functions. verdict_test.py has their cases."""
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum
 from typing import NamedTuple
@@ -6,6 +7,9 @@ from typing import NamedTuple
 MAX_OUTAGE_SECONDS = 30
 START_SECONDS = 30  # for a Pod to run again, after which it is no longer an excuse
 CALM_VISITS = 10  # so many answers in a row end an outage
+REPORTED_SECONDS = 60  # a longer outage must be reported
+HEARTBEAT_SECONDS, MISSED_SECONDS = 10, 30  # the interval, and the silence after which the monitor alerts
+TRAVEL_SECONDS = 5  # a message can be this much later than the visitors, or earlier
 
 
 class Pod(NamedTuple):
@@ -27,6 +31,7 @@ class Census(NamedTuple):
 class Visit(NamedTuple):
     time: float  # of its end
     error: str  # empty if the page arrived
+    is_deleted: bool = False  # the administrator has deleted the entire site
 
 
 class Knock(NamedTuple):
@@ -38,6 +43,13 @@ class Knock(NamedTuple):
     target: str
     connected: bool
     successes: int  # since the Pod's start
+
+
+class Line(NamedTuple):
+    """A line of a message in the chat."""
+
+    time: float
+    text: str
 
 
 class Duty(Enum):
@@ -96,6 +108,48 @@ def longest_outage(parts: frozenset[str], censuses: Iterable[Census], visits: Se
         if visit.error and seconds > longest.seconds:
             longest = Outage(seconds, visit.time, duty, visit.error)
     return longest
+
+
+def long_outages(visits: Iterable[Visit]) -> list[tuple[float, float]]:
+    """Returns the first and the last failed visit of each outage that must be reported. A new or deleted site has none before its next answer."""
+    spans: list[tuple[float, float]] = []
+    answers, has_answered = CALM_VISITS, False
+    for visit in visits:
+        if visit.is_deleted:
+            answers, has_answered = CALM_VISITS, False
+        elif not visit.error:
+            answers, has_answered = answers + 1, True
+        elif has_answered:
+            spans.append((visit.time if answers >= CALM_VISITS else spans.pop()[0], visit.time))
+            answers = 0
+    return [(start, end) for start, end in spans if end - start > REPORTED_SECONDS]
+
+
+def is_reported(namespace: str, start: float, end: float, lines: Sequence[Line]) -> bool:
+    """A line counts if it is about the site's namespace or a machine. An earlier one counts until another line about its object follows, as with a flapping Problem."""
+    latest: dict[str, str] = {}
+    for line in lines:
+        subject = re.search("`[^`]+`", line.text)
+        if not subject or not re.search(f"`{namespace}[`/]|`node/|member `", line.text):
+            continue
+        if line.time < start:
+            latest[subject[0]] = line.text
+        elif line.time <= end + TRAVEL_SECONDS and re.match("🔴|Deleted:|Stopped:", line.text):
+            return True
+    return any(text.startswith("🔴") and f"`{namespace}`" in text for text in latest.values())
+
+
+def alert_faults(namespace: str, visits: Iterable[Visit], lines: Sequence[Line], heartbeats: Sequence[float], now: float) -> list[str]:
+    """Judges outcome 7. An outage that lasts may still get its message. A monitor that never had a heartbeat misses none."""
+    faults = []
+    for start, end in long_outages(visits):
+        outage = f"the outage from {start:.0f} s to {end:.0f} s"
+        missed = any(max(last + MISSED_SECONDS, start) < min(following, end) for last, following in zip(heartbeats, [*heartbeats[1:], now]))
+        if now > end + TRAVEL_SECONDS and not missed and not is_reported(namespace, start, end, lines):
+            faults.append(f"{outage} caused no message and no missing heartbeat")
+        faults += [f"at {line.time:.0f} s, during {outage}, the chat got: {line.text}" for line in lines
+                   if start + TRAVEL_SECONDS < line.time < end - TRAVEL_SECONDS and "Resolved" in line.text and f"`{namespace}`" in line.text]
+    return faults
 
 
 def is_calm(visits: Sequence[Visit], since: float) -> bool:

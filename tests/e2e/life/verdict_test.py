@@ -5,7 +5,7 @@ import unittest
 from collections.abc import Callable
 
 sys.dont_write_bytecode = True
-from verdict import Census, Duty, Knock, Outage, Pod, Visit, breaches, is_calm, longest_outage, missing_proofs  # noqa: E402
+from verdict import Census, Duty, Knock, Line, Outage, Pod, Visit, alert_faults, breaches, is_calm, longest_outage, missing_proofs  # noqa: E402
 
 WEB, DATABASE, NEW_WEB = Pod("m1", "web", "a"), Pod("m2", "database", "b"), Pod("m3", "web", "c")
 
@@ -79,6 +79,34 @@ class Knocks(unittest.TestCase):
         self.assertEqual(missing_proofs(both, 4, ["m1", "m2"], ["blog"], True), ["the intruder on m2 doesn't try blog"])
         self.assertEqual(len(missing_proofs(both, 5, ["m1"], ["blog"], True)), 2)
         self.assertEqual(missing_proofs([self.refused, self.admitted._replace(connected=False)], 4, ["m1"], ["blog"], True), ["the friend doesn't reach blog"])
+
+
+class Alerts(unittest.TestCase):
+    problem, resolved = "🔴 Problem: `deployment/web` in `shop`", "✅ Resolved: `deployment/web` in `shop`"
+
+    def faults(self, *lines: Line, down: range = range(100, 200), silent: range = range(0)) -> int:
+        visits = [Visit(second, "503" if second in down else "") for second in range(300)]
+        return len(alert_faults("shop", visits, lines, [second for second in range(0, 300, 10) if second not in silent], 300))
+
+    def test_only_a_long_outage_of_a_site_that_has_answered_needs_a_report(self) -> None:
+        self.assertEqual([self.faults(down=down) for down in (range(100, 200), range(100, 200, 2), range(100, 160), range(200))], [1, 1, 0, 0])
+
+    def test_the_message_must_be_about_the_site_and_in_time(self) -> None:
+        self.assertFalse(self.faults(Line(130, self.problem)))
+        self.assertFalse(self.faults(Line(130, "🔴 Problem: `node/m2`")))
+        self.assertFalse(self.faults(Line(50, self.problem)))
+        self.assertTrue(self.faults(Line(50, self.problem), Line(60, self.resolved)))
+        self.assertTrue(self.faults(Line(130, self.problem.replace("shop", "street"))))
+        self.assertTrue(self.faults(Line(250, self.problem)))
+
+    def test_the_heartbeat_must_be_missed_during_the_outage(self) -> None:
+        self.assertEqual([self.faults(silent=silent) for silent in (range(100, 150), range(100, 120), range(10, 90), range(300))], [0, 1, 1, 1])
+
+    def test_a_deleted_site_has_no_outage(self) -> None:
+        self.assertFalse(alert_faults("shop", [Visit(second, "404" if second > 10 else "", 20 < second < 100) for second in range(200)], [], [], 300))
+
+    def test_resolved_must_wait_for_the_end(self) -> None:
+        self.assertEqual([self.faults(Line(130, self.problem), Line(second, self.resolved)) for second in (150, 210)], [1, 0])
 
 
 if __name__ == "__main__":
