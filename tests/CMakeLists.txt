@@ -182,7 +182,7 @@ foreach(machines access api_address backups boot_alone bundle certificates contr
 endforeach()
 e2e_test(e2e_life "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,join,delete-user,prune-claim,undo-deletion,go-back,power-cut" SKIP DOWNLOADS)
 e2e_test(e2e_life_short "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,power-cut" SKIP DOWNLOADS)
-foreach(story tutorial pipeline manifests)
+foreach(story tutorial pipeline manifests subscribe)
   e2e_test(guides_${story} "${CMAKE_CURRENT_SOURCE_DIR}/e2e/guides/follow;${story}" SKIP)
   set_tests_properties(guides_${story} PROPERTIES TIMEOUT 600) # they wait as long as a reader does
 endforeach()

@@ -9,7 +9,7 @@ ip address add $host/32 dev outside
 mkdir "$got"
 openssl req -x509 -newkey ed25519 -nodes -subj /CN=mail -addext subjectAltName=IP:$host -keyout "$got/tls.pem" -out "$work/ca.pem" 2>/dev/null
 cat "$work/ca.pem" >>"$got/tls.pem"
-/usr/bin/python3 "$(dirname "$0")/alerts_servers.py" $host "$got" 2>"$work/servers.log" &
+/usr/bin/python3 "$(dirname "$0")/alerts_servers.py" $host "$got" kubus@example.org a/b 2>"$work/servers.log" &
 ntfy serve --listen-http $host:80 --visitor-request-limit-burst 100000 >"$work/ntfy.log" 2>&1 &
 phone() { curl -fs "http://$host/$1/json?poll=1" | jq -r '"\(.priority) \(.title) | \(.message)"'; }
 mail() { kubus subscribe problems -n shop --name mail --test --email "$1?from=kubus@example.org&to=a@example.org,b@example.org" "${@:2}"; }

@@ -1,6 +1,6 @@
 """Runs the outside systems of alerts.sh: aiosmtpd, and a web server that accepts everything.
 
-usage: alerts_servers.py ADDRESS DIR     DIR/tls.pem has a key and a certificate
+usage: alerts_servers.py ADDRESS DIR USER PASSWORD     DIR/tls.pem has a key and a certificate
 Port 465 has TLS, 587 STARTTLS and 25 neither. E-mails go to DIR/mail, and requests to port 8000 to DIR/<first word of the path>.
 """
 
@@ -31,7 +31,7 @@ class Mailbox:
 
 
 def log_in(*arguments):
-    return AuthResult(success=tuple(arguments[-1]) == (b"kubus@example.org", b"a/b"), handled=False)
+    return AuthResult(success=[word.decode() for word in arguments[-1]] == sys.argv[3:], handled=False)
 
 
 class Web(BaseHTTPRequestHandler):

@@ -15,6 +15,13 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (what == "url") {
     auto url = targets::parse_url(std::string(in.rest()));
     KUBUS_CHECK(!url || url->target.starts_with('/'));
+    using enum targets::Type;
+    for (targets::Type type : {kEmail, kNtfy, kTelegram, kDiscord, kPagerDuty}) {
+      auto address = targets::parse_address(type, in.rest());
+      if (!address) continue;
+      KUBUS_CHECK(address->url.target.starts_with('/'));
+      for (const std::string& to : address->to) KUBUS_CHECK(to.find_first_of("\r\n <>") == to.npos);
+    }
   } else if (what == "spec") {
     (void)targets::parse(json::parse(in.rest(), malformed));
   } else if (what == "filter") {

@@ -149,7 +149,8 @@ Result<std::unique_ptr<TargetSink>> MajorityAlarm::make_sink(const Recipient& re
       .also = [filter](const kit::EventView& event) { return filter.matches_rest(event); },
       .source = options_.source,
       .explain = flag_in(recipient.spec, "explain"),
-      .generation = object.generation()};
+      .generation = object.generation(),
+      .severity = severity_named(text_in(recipient.spec, "severity"))};
   // The sink repeats the alerts of the last known Problems, which would otherwise end as resolved.
   context.call = [this, repeats = is_lost() && needs_repetition(recipient)](
                      wire::RequestT request, kit::Client::Done<kit::Answer> done) {

@@ -38,6 +38,10 @@ class Heartbeat final : public TargetSink {
   std::string target() const override { return targets::origin_of(endpoint_.address.url); }
   std::string trouble() const override { return trouble_; }
   void test(std::function<void(Status)> done) override { beat(std::move(done)); }
+  // A monitor would take any request for a sign of health.
+  void announce(Message, std::function<void(Status)> done) override {
+    deliver({}, [done = std::move(done)](const Delivery&) { done({}); });
+  }
 
  private:
   void beat(std::function<void(Status)> done) {

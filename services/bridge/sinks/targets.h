@@ -20,6 +20,11 @@ namespace kubus::bridge {
 using SecretData = std::map<std::string, std::string>;
 
 enum class Severity : uint8_t { kInfo, kWarning, kCritical };
+// Parses spec.severity.
+inline Severity severity_named(std::string_view name) {
+  if (name == "critical") return Severity::kCritical;
+  return name == "warning" ? Severity::kWarning : Severity::kInfo;
+}
 
 struct TargetContext {
   bus::Ports ports;

@@ -236,8 +236,7 @@ void Runner::vouch(std::function<void(Status)> done) {
 
 void Runner::add_alerting(const json::object& spec, const subscriptions::Filter& filter,
                           TargetContext* context) {
-  if (text_in(spec, "severity") == "warning") context->severity = Severity::kWarning;
-  if (text_in(spec, "severity") == "critical") context->severity = Severity::kCritical;
+  context->severity = severity_named(text_in(spec, "severity"));
   context->groups = flag_in(spec, "group") && filter.has_whole_problems();
   context->sees_problems_in = [filter](std::string_view ns) { return filter.has_problems_of(ns); };
   context->wake = [this] { route_->wake(); };

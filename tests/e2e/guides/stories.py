@@ -61,6 +61,22 @@ def manifests(w: World) -> None:
     w.check_rest(m1)
 
 
+def subscribe(w: World) -> None:
+    got, phone = w.start_targets(), "https://ntfy.example.com/ops/json?poll=1"
+    m1 = w.install(w.machine())
+    sh(m1, "kubus up")
+    with Page("guides/subscribe", w.named) as page:
+        page.through(3)
+        w.await_page(phone, "None serves", seconds=60)
+        w.await_page(phone, "kubus-admin changed configmap/api-config (PORT)")
+        page.through(4)
+        w.await_page(phone, "Resolved: deployment/api", seconds=90)
+        wait_for("no e-mail reports the end", lambda: "Resolved: deployment/api" in (got / "mail").read_text())
+        check(page.through(5).count("Active") == 4, "a Subscription isn't Active")
+    wait_for("the inventory hasn't caught up", lambda: "created deployment/api" in (got / "events").read_text())
+    w.check_rest(m1)
+
+
 def pipeline(w: World) -> None:
     m1, runner = w.install(w.machine()), w.install(w.machine("runner"))
     sh(m1, "kubus up")
@@ -292,5 +308,6 @@ class Story:
 STORIES = {story.play.__name__: story for story in (
     Story(tutorial, needs_archive=False, needs_internet=False), Story(pipeline, needs_archive=False, needs_internet=False),
     Story(events, needs_archive=False, needs_internet=False, needs_wheels=True), Story(manifests, needs_archive=False, needs_internet=False),
+    Story(subscribe, needs_archive=False, needs_internet=False),
     Story(deploy), Story(replacement), Story(death), Story(disaster), Story(offline),
     Story(move, needs_internet=False), Story(upgrade, needs_internet=False), Story(reboot, needs_archive=False, needs_internet=False))}

@@ -69,6 +69,24 @@ class World(Lab):
     def start_internet(self, images: Path) -> None:
         host(HERE / "internet", self.work, images)
 
+    def start_targets(self) -> Path:
+        """Starts ntfy, a mail server and a web server, which end with the lab. Returns the folder with what the last two receive."""
+        router, got = "10.77.0.254", self.work / "targets"
+        got.mkdir()
+        with (self.work / "hosts").open("a") as hosts:
+            print(router, *(f"{name}.example.com" for name in ("ntfy", "mail", "status", "inventory")), file=hosts)
+        key, certificate = got / "key.pem", self.work / "trusted.crt"
+        host("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=targets", "-addext", "subjectAltName=DNS:*.example.com",
+             "-keyout", key, "-out", certificate)
+        (got / "tls.pem").write_text(key.read_text() + certificate.read_text())
+        with (got / "servers.log").open("w") as log:
+            subprocess.Popen(["/usr/bin/python3", HERE.parent / "alerts_servers.py", router, got, "kubus@example.com", "PASSWORD"], stderr=log)
+            subprocess.Popen(["ntfy", "serve", "--listen-https", f"{router}:443", "--key-file", key, "--cert-file", certificate,
+                              "--visitor-request-limit-burst", "100000"], stderr=log)
+        self.await_page("https://ntfy.example.com/v1/health", "true")
+        self.await_page("http://status.example.com:8000/up", "")
+        return got
+
     def configure_rclone(self, *machines: Machine) -> None:
         for machine in machines:
             sh(machine, f"rclone config create offsite alias remote={self.share}/offsite")
