@@ -121,6 +121,12 @@ void add_replayer(const Subjects& s, const BusUser& user, Permissions* p) {
   p->answers = true;
 }
 
+void add_sender(const Subjects& s, Permissions* p) {
+  p->publish.push_back(subscription_messages(s, "").str());
+  p->subscribe.push_back(subscription_messages(s, "MARKERS").str());
+  p->subscribe.push_back(member_statuses(s).str());
+}
+
 Permissions permissions_of(const Subjects& s, const BusUser& user) {
   Actor actor(user.actor);
   const std::string& prefix = s.prefix();
@@ -171,11 +177,7 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
       p.subscribe.insert(p.subscribe.end(),
                          {prefix + "event.>", prefix + "head.>", s.cloudevents().str(),
                           s.stats("bridge", user.actor).str()});
-      if (user.actor == "subscriptions") {
-        p.publish.push_back(subscription_messages(s, "").str());
-        p.subscribe.push_back(subscription_messages(s, "MARKERS").str());
-        p.subscribe.push_back(member_statuses(s).str());
-      }
+      if (user.actor == "subscriptions") add_sender(s, &p);
       // For its figures. Not `answers`, because it receives its own messages.
       for (const char* to : {"gateway", "admin"}) p.publish.push_back(s.replies(Actor(to)).str());
       break;

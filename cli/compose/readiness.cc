@@ -16,6 +16,8 @@
 #include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/storage.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/source_view.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -113,6 +115,10 @@ bool report_trouble(Session& session, const Place& place, const ObjectKey& key) 
   auto problem = session.get(
       {&schema::builtin_kind("kubus.io", "problems"), key.ns, key.kind->singular + "." + key.name});
   if (!problem) return false;
+  // The Problem of a failed release stays open while the Pods of its repair start.
+  diagnosis::SourceView view(session, {}, {.now = session.now_ns() / std::nano::den});
+  if (auto workload = session.get(key); workload && !diagnosis::diagnose(view, *workload))
+    return false;
   fmt::print(stderr, "waiting for {0}{1}\n  `kubus why {2}/{0} -n {3}` explains it\n", key.name,
              reason_of(session, place, key.name, line_at(fields_in(*problem), "/spec/impact")),
              key.kind->singular, key.ns);

@@ -199,7 +199,7 @@ SubscriptionTarget with_hidden_credentials(SubscriptionTarget target, const std:
                                            bool headers) {
   const auto url = targets::parse_url(text_in(target.fields, "url"));
   const std::string type = string_in(target.fields, "type");
-  if (url && type != "Ntfy" && (type == "JSON" ? url->target != "/" : may_hold_token(*url))) {
+  if (url && (type == "JSON" ? url->target != "/" : may_hold_token(*url))) {
     target.secret["url"] = text_in(target.fields, "url");
     target.fields.erase("url");
   }

@@ -18,7 +18,6 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/subscriptions/filter.h"
-#include "services/history/inquiry/points.h"
 
 namespace kubus::cli::verb_subscribe {
 namespace {
@@ -85,18 +84,9 @@ Status add_message_options(const OptionValues& options, json::object* spec) {
       return usage_error(fmt::format("--{} needs the kind problems", option));
     (*spec)[option] = options.text(option) == "on";
   }
-  if (options.given("severity")) (*spec)["severity"] = options.text("severity");
-  if (!options.given("since")) return {};
-  std::chrono::nanoseconds now = std::chrono::system_clock::now().time_since_epoch();
-  if (options.text("since") == "0") {
-    (*spec)["since"] = "0";
-    return {};
+  for (const char* option : {"severity", "since"}) {
+    if (options.given(option)) (*spec)[option] = options.text(option);
   }
-  auto point = inquiry::parse_point("--since", options.text("since"), now.count());
-  if (!point) return point.error();
-  if (!*point || point->time_ns > now.count()) return usage_error("--since must lie in the past");
-  (*spec)["since"] = point->revision != 0 ? std::to_string(point->revision)
-                                          : codec::format_time(point->time_ns / std::nano::den);
   return {};
 }
 
@@ -285,18 +275,6 @@ void hide_credentials(Session& session, Plan* plan) {
     *plan = std::move(hidden);
 }
 
-// A repeated command must not fail because its age now means another time.
-void settle_since(Session& session, Plan& plan) {
-  if (!plan.spec().contains("since")) return;
-  auto present = session.get(plan.subscription.key);
-  if (!present) return;
-  fmt::print(stderr,
-             "The Subscription exists, so it continues at its position. To start again at --since, "
-             "delete it first.\n");
-  plan.spec()["since"] = present->field("spec.since").value_or("");
-  if (text_in(plan.spec(), "since").empty()) plan.spec().erase("since");
-}
-
 Status patch_metadata(Session& session, const ObjectKey& key, json::object metadata) {
   json::object patch;
   patch["metadata"] = std::move(metadata);
@@ -428,7 +406,6 @@ Status run(const Invocation& call) {
   auto session = open_session(call);
   if (!session) return session.error();
   if (Status s = check_secret(**session, *plan); !s) return s;
-  settle_since(**session, *plan);
   settle_explain(**session, *plan, options.given("explain"));
   // A printed manifest would be useless without the Secret.
   if (!dry_run || !options.given("output")) hide_credentials(**session, &*plan);

@@ -6,14 +6,13 @@
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <cstdlib>
 #include <deque>
-#include <mutex>
-#include <thread>
 
+#include "bus/ports/lanes.h"
 #include "schemas/lib/base/lifetime.h"
+#include "services/common/net/http/name_lookup.h"
 
 namespace kubus::bridge {
 namespace {
@@ -58,12 +57,11 @@ struct MailServer {
   std::optional<http::Proxy> proxy;
 };
 
-// What a client shares with its threads, which can outlive it.
+// What a client shares with its jobs, which can outlive it.
 struct Mailer {
   Curl curl;
   MailAccount account;
-  std::mutex ending;
-  std::atomic<bool> ended = false;  // set under `ending`; the loop may be gone afterwards
+  std::atomic<bool> ended = false;
 };
 
 std::string host_and_port(const std::string& host, const std::string& port) {
@@ -151,49 +149,46 @@ Status send_mail(Mailer& mailer, const HttpPost& mail, const MailServer& server)
 
 class MailClient final : public HttpClient {
  public:
-  using Resolver = boost::asio::ip::tcp::resolver;
-
-  MailClient(boost::asio::io_context& loop, const Network& network, std::shared_ptr<Mailer> mailer,
-             http::Proxies proxies)
+  MailClient(boost::asio::io_context& loop, bus::Ports ports, const Network& network,
+             std::shared_ptr<Mailer> mailer, http::Proxies proxies)
       : loop_(loop),
+        workers_(ports.workers),
+        lane_(bus::hanging_lane(ports.random.uuid())),
         network_(network),
         mailer_(std::move(mailer)),
-        proxies_(std::move(proxies)),
-        resolver_(loop) {}
-  ~MailClient() override {
-    const std::lock_guard lock(mailer_->ending);
-    mailer_->ended = true;
-  }
+        proxies_(std::move(proxies)) {}
+  ~MailClient() override { mailer_->ended = true; }
 
   void post(HttpPost mail, Done done) override {
     const Network::Endpoint named{mail.url.host, mail.url.port};
-    const auto service = network_.find_service(named, turn_++);
+    const size_t turn = turn_++;
+    const auto service = network_.find_service(named, turn);
     if (!service)
       return boost::asio::post(loop_, lifetime_.bind([service, done] { done(service.error()); }));
-    auto resolved = [this, mail, done](const boost::system::error_code&,
-                                       const Resolver::results_type& found) {
-      auto servers = permitted(mail.url.host, found);
-      if (!servers) return done(servers.error());
-      send_on_thread(mail, *std::move(servers), lifetime_.bind(done));
-    };
     const Network::Endpoint endpoint = service->value_or(named);
-    resolver_.async_resolve(endpoint.host, endpoint.port, lifetime_.bind(resolved));
+    auto resolved = [this, mail, done, turn,
+                     port = endpoint.port](const http::NameLookup::Found& found) {
+      lookups_.erase(turn);
+      auto servers = permitted({mail.url.host, port}, found);
+      if (!servers) return done(servers.error());
+      send(mail, *std::move(servers), done);
+    };
+    lookups_.try_emplace(turn, loop_, endpoint.host, resolved);
   }
 
  private:
-  Result<std::vector<MailServer>> permitted(const std::string& host,
-                                            const Resolver::results_type& found) const {
+  Result<std::vector<MailServer>> permitted(const Network::Endpoint& named,
+                                            const http::NameLookup::Found& found) const {
     std::vector<MailServer> out;
-    Error refusal(Code::kUnavailable, fmt::format("can't resolve {}", host));
-    for (const auto& entry : found) {
-      MailServer server{
-          entry.endpoint().address().to_string(), std::to_string(entry.endpoint().port()), {}};
+    Error refusal(Code::kUnavailable, fmt::format("can't resolve {}", named.host));
+    for (const auto& address : found.addresses) {
+      MailServer server{address.to_string(), named.port, {}};
       if (Status allowed = network_.permits(server.address); !allowed) {
         refusal = allowed.error();
         continue;
       }
       if (!network_.is_local(server.address)) {
-        auto proxy = proxies_.choose({true, host, server.address, server.port});
+        auto proxy = proxies_.choose({true, named.host, server.address, server.port});
         if (!proxy) return proxy.error();
         server.proxy = *proxy;
       }
@@ -204,36 +199,35 @@ class MailClient final : public HttpClient {
   }
 
   // Even libcurl's multi interface blocks while it waits for the server to accept an e-mail.
-  void send_on_thread(HttpPost mail, std::vector<MailServer> servers, Done done) {
-    std::thread([&loop = loop_, mailer = mailer_, mail = std::move(mail),
-                 servers = std::move(servers), done = std::move(done)]() mutable {
-      Status sent;
+  void send(HttpPost mail, std::vector<MailServer> servers, Done done) {
+    auto sent = std::make_shared<Status>();
+    auto job = [sent, mailer = mailer_, mail = std::move(mail), servers = std::move(servers)] {
       for (const MailServer& server : servers) {
-        sent = send_mail(*mailer, mail, server);
-        if (sent || sent.error().code != Code::kUnavailable) break;
+        *sent = send_mail(*mailer, mail, server);
+        if (*sent || sent->error().code != Code::kUnavailable) return;
       }
-      const std::lock_guard lock(mailer->ending);
-      if (mailer->ended) return;
-      boost::asio::post(loop, [sent, done = std::move(done)] {
-        sent ? done(ClientAnswer{.status = 200}) : done(sent.error());
-      });
-    }).detach();
+    };
+    workers_.run(lane_, job, lifetime_.bind([sent, done = std::move(done)] {
+      *sent ? done(ClientAnswer{.status = 200}) : done(sent->error());
+    }));
   }
 
   boost::asio::io_context& loop_;
+  bus::Workers& workers_;
+  std::string lane_;  // its own, so that a silent server delays no other Subscription
   const Network& network_;
   std::shared_ptr<Mailer> mailer_;
   http::Proxies proxies_;
-  Resolver resolver_;
-  size_t turn_ = 0;  // among the endpoints of a Service
+  std::map<size_t, http::NameLookup> lookups_;  // by turn
+  size_t turn_ = 0;                             // among the endpoints of a Service
   Lifetime lifetime_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& loop,
-                                                     const Network& network, MailAccount account,
-                                                     http::Proxies proxies) {
+                                                     bus::Ports ports, const Network& network,
+                                                     MailAccount account, http::Proxies proxies) {
   auto mailer = std::make_shared<Mailer>();
   if (mailer->curl.library == nullptr) {
     return Error(
@@ -242,7 +236,7 @@ Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& lo
   }
   mailer->account = std::move(account);
   return std::unique_ptr<HttpClient>(
-      std::make_unique<MailClient>(loop, network, std::move(mailer), std::move(proxies)));
+      std::make_unique<MailClient>(loop, ports, network, std::move(mailer), std::move(proxies)));
 }
 
 }  // namespace kubus::bridge

@@ -9,7 +9,7 @@ namespace kubus::bridge {
 // The body of each request is an entire e-mail, and the answer is 200 if the server has accepted
 // it. `network` must outlive the client. Returns kInvalid if the machine lacks libcurl.
 Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& loop,
-                                                     const Network& network, MailAccount account,
-                                                     http::Proxies proxies);
+                                                     bus::Ports ports, const Network& network,
+                                                     MailAccount account, http::Proxies proxies);
 
 }  // namespace kubus::bridge

@@ -120,10 +120,7 @@ void MajorityAlarm::send(const Recipient& recipient, const Message& message) {
   auto done = [this, uid, name = recipient.subscription.key().str()](const Status& sent) {
     if (!sent) return end_step(Error(sent.error().code, name + ": " + sent.error().message));
     channels_[uid].accepted = true;
-    if (is_lost())
-      alarmed_.insert(uid);
-    else
-      alarmed_.erase(uid);
+    if (!is_lost()) alarmed_.erase(uid);
     end_step({});
   };
   std::unique_ptr<TargetSink>& sink = channels_[uid].sink;
@@ -132,6 +129,9 @@ void MajorityAlarm::send(const Recipient& recipient, const Message& message) {
     if (!made) return done(made.error());
     sink = *std::move(made);
   }
+  // The target may accept it even if its answer is lost.
+  if (is_lost()) alarmed_.insert(uid);
+  save();
   sink->announce(message, done);
 }
 

@@ -71,6 +71,9 @@ void LastKnown::check_next(const std::shared_ptr<Checking>& checking) {
          if (auto secret = secret_if_permitted(recipient.subscription, *answer)) {
            recipient.secret = *std::move(secret);
            checking->permitted.push_back(std::move(recipient));
+         } else if (secret.error().code == Code::kConflict ||
+                    secret.error().code == Code::kUnavailable) {
+           return checking->done(secret.error());
          }
          checking->unchecked.pop_back();
          check_next(checking);

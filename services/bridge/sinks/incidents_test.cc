@@ -26,7 +26,7 @@ struct IncidentsTest : ::testing::Test {
     incidents.add(m, now, {});
   }
   void pass(int seconds) {
-    for (int i = 0; i < seconds; ++i, now += std::chrono::seconds(1)) {
+    for (int i = 0; i < seconds; ++i, now = now + std::chrono::seconds(1)) {
       if (const auto due = incidents.next_due(); !due || *due > now) continue;
       std::string post;
       for (const Message& m : incidents.take_due(now)) {

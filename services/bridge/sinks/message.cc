@@ -95,7 +95,7 @@ void limit_changes(std::vector<FieldChange>* changes) {
 std::string application_of(const Object& pod) {
   ObjectKey key = diagnosis::owner_key(pod).value_or(pod.key());
   std::string hash = fmt::format("-{}", pod.label("pod-template-hash").value_or(""));
-  if (key.kind->kind == "ReplicaSet" && key.name.ends_with(hash))
+  if (key.kind->builtin_name() == "ReplicaSet" && key.name.ends_with(hash))
     return "deployment/" + key.name.substr(0, key.name.size() - hash.size());
   return fmt::format("{}/{}", key.kind->singular, key.name);
 }
@@ -131,13 +131,18 @@ void add_applications(const std::vector<Object>& pods, Message* message) {
   }
   Sentence& out = message->sentence;
   size_t shown = 0;
+  std::string_view last_ns;
   for (const auto& [stateless, ns, name] : applications) {
-    if (shown == kMaxApplications) break;
-    out.words(shown++ == 0 ? ". It had Pods of " : ", ").value(name).words(" in ").value(ns);
-    if (!stateless) out.words(" (with a volume)");
+    if (shown++ == kMaxApplications) break;
+    if (std::exchange(last_ns, ns) == ns) {
+      out.words(", ");
+    } else {
+      out.words(shown == 1 ? ". Affected in " : "; in ").value(ns).words(": ");
+    }
+    out.value(name).words(stateless ? "" : " (with a volume)");
   }
-  if (shown < applications.size())
-    out.words(fmt::format(" and {} more", applications.size() - shown));
+  if (applications.size() > kMaxApplications)
+    out.words(fmt::format(" and {} more", applications.size() - kMaxApplications));
 }
 
 bool is_of_problem(const Message& message) {

@@ -498,6 +498,8 @@ Result<std::unique_ptr<TargetSink>> make_target(TargetContext context,
   const Type type = parsed->type;
   context.groups &= is_chat(type) || type == Type::kPagerDuty || type == Type::kJson;
   context.escalates = context.groups || context.severity != Severity::kInfo || type > Type::kNats;
+  // An alert's labels otherwise follow from how its Problem opened.
+  if (context.severity == Severity::kCritical) parsed->labels.emplace("severity", "critical");
   if (!context.escalates) context.sees_problems_in = nullptr;
   if (type == Type::kNats)
     return Made(std::make_unique<NatsTarget>(std::move(context), parsed->subject));

@@ -67,7 +67,8 @@ int main(int argc, char** argv) {
                         const bridge::SecretData& secret) {
     context.http = http;
     context.mail = [&](bridge::MailAccount account) {
-      return bridge::make_mail_client(host.loop(), network.network(), std::move(account), proxies);
+      return bridge::make_mail_client(host.loop(), host.ports(), network.network(),
+                                      std::move(account), proxies);
     };
     context.dashboard = program.values().text("dashboard");
     return bridge::make_target(std::move(context), target, secret);

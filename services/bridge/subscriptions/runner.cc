@@ -129,6 +129,7 @@ class Runner::Gate final : public Sink {
               runner.delivered_at_ = runner.shared_.ports.clock.wall_seconds();
               runner.position_due_ = true;
               runner.sample_failure_.clear();
+              runner.earlier_failure_.clear();
             }
             if (!delivery.skipped.empty()) runner.failure_ = delivery.skipped;
             if (!delivery.problem) runner.failure_ = delivery.problem.error().message;
@@ -288,7 +289,22 @@ Status Runner::start_route(SecretData secret) {
       std::make_unique<Route>(shared_.ports, shared_.client, static_cast<Positions&>(*this),
                               std::move(options), std::make_unique<Gate>(*this, *std::move(sink)));
   report_within({});
+  if (text_in(status_, "state") == "Failing" &&
+      number_in(status_, "observedGeneration") == object_.generation()) {
+    earlier_failure_ = text_in(status_, "error");
+    drop_earlier_failure_later();
+  }
   return route_->start();
+}
+
+// A restart doesn't make a dead target Active. But if no message waits, nothing would try it.
+void Runner::drop_earlier_failure_later() {
+  failure_timer_ = shared_.ports.clock.after(kRetryStore, [this] {
+    if (earlier_failure_.empty()) return;
+    if (route_->waiting() > 0 || sink_->first_held()) return drop_earlier_failure_later();
+    earlier_failure_.clear();
+    report_within({});
+  });
 }
 
 void Runner::stop_route() {
@@ -297,6 +313,7 @@ void Runner::stop_route() {
   sink_ = nullptr;
   secret_.clear();
   blocked_.clear();
+  earlier_failure_.clear();
   sample_failure_.clear();
   testing_ = false;
 }
@@ -323,6 +340,7 @@ void Runner::run_test() {
     test_ = {{"id", id}, {"error", result ? "" : printable(result.error().message)}};
     // A heartbeat has no deliveries that would end this state, and reports its own trouble.
     if (object_.field("spec.target.type") != "Heartbeat") sample_failure_ = text_in(test_, "error");
+    earlier_failure_.clear();
     if (result) route_->retry_now();
     report_within({});
   });
@@ -347,6 +365,7 @@ json::object Runner::next_status() const {
   std::string error = printable(route_ ? route_->trouble() : blocked_by_);
   if (route_ && error.empty()) error = printable(sink_->trouble());
   if (error.empty()) error = sample_failure_;
+  if (error.empty()) error = earlier_failure_;
   if (number_in(status_, "observedGeneration") == object_.generation() &&
       is_same_answer(error, text_in(status_, "error")))
     error = text_in(status_, "error");

@@ -60,6 +60,7 @@ class Runner : private Positions {
                     TargetContext* context);
   Status start_route(SecretData secret);
   void stop_route();
+  void drop_earlier_failure_later();
   Status block(std::string state, const Error& why);
   std::string_view pending_test() const;
   void run_test();
@@ -76,16 +77,17 @@ class Runner : private Positions {
   SecretData secret_;            // that the sink was created with
   // Why there is no route: the state and its error. Empty before the first check.
   std::string blocked_, blocked_by_;
-  std::string failure_;         // of a delivery since the last report
-  std::string sample_failure_;  // until the target accepts something
-  boost::json::object status_;  // as last written
-  boost::json::object test_;    // the latest result
-  int64_t delivered_at_ = 0;    // unix seconds; 0: not by this runner
+  std::string failure_;          // of a delivery since the last report
+  std::string sample_failure_;   // until the target accepts something
+  std::string earlier_failure_;  // of the route before, until this one has tried the target
+  boost::json::object status_;   // as last written
+  boost::json::object test_;     // the latest result
+  int64_t delivered_at_ = 0;     // unix seconds; 0: not by this runner
   bool testing_ = false, writing_ = false;
   bool position_due_ = false;  // write the position even if nothing else changed
   bus::Instant report_at_;
   bus::Instant progress_from_;  // until then, progress alone isn't written
-  std::unique_ptr<bus::Timer> check_timer_, report_timer_, catch_up_timer_;
+  std::unique_ptr<bus::Timer> check_timer_, report_timer_, catch_up_timer_, failure_timer_;
   TargetSink* sink_ = nullptr;  // owned by the route
   std::unique_ptr<Route> route_;
   Lifetime lifetime_;

@@ -64,15 +64,17 @@ Subscriptions::Subscriptions(bus::Ports ports, kit::Client& client,
 }
 
 bool Subscriptions::can_alert() const {
-  bool has_any = false;
+  bool any_fails = false;
   for (const auto& [key, object] : objects_.all()) {
     boost::json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
     if (!spec.is_object() || !subscriptions::reports_cluster_problems(spec.get_object())) continue;
     std::string state = object.field("status.state").value_or("");
-    if (state.empty() || state == "Active") return true;
-    has_any = true;
+    bool delivers = state.empty() || state == "Active";
+    // The bus accepts messages even if nobody listens.
+    if (delivers && object.field("spec.target.type") != "NATS") return true;
+    any_fails = any_fails || !delivers;
   }
-  return !has_any;
+  return !any_fails;
 }
 
 void Subscriptions::run(const Object& subscription) {

@@ -135,6 +135,22 @@ struct SubscriptionsTest : ::testing::Test {
   std::map<std::string, std::unique_ptr<Process>> processes;
 };
 
+TEST_F(SubscriptionsTest, ARestartDoesNotMakeASilentTargetActive) {
+  subscribe(kMaps);
+  receiver.down = true;
+  put("waits");
+  start();
+  ASSERT_EQ(status("state"), "Failing");
+  kill();
+  receiver.delay = seconds(60);
+  start("b");
+  c.world.run_for(seconds(20));
+  EXPECT_EQ(status("state"), "Failing");
+  receiver.down = false;
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(status("state"), "Active");
+}
+
 TEST_F(SubscriptionsTest, AskTheStoreNothingWhileIdle) {
   subscribe_many(100);
   start();

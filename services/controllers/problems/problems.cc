@@ -8,9 +8,11 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/subscriptions/filter.h"
 #include "services/common/kinds/subscriptions/problems.h"
 #include "services/controllers/problems/cached_view.h"
 #include "services/controllers/problems/ending.h"
@@ -105,6 +107,15 @@ bool means_the_same(const Object& problem, const Object& subject, const diagnosi
          text_of(spec->impact()) == finding.summary;
 }
 
+// If the cluster's alerts don't arrive, those who get only critical ones must hear of it.
+bool is_critical(const Object& subject, const diagnosis::Finding& finding) {
+  if (finding.reason != diagnosis::Reason::kNotDelivering)
+    return subscriptions::is_critical(subject.kind().kind, name_of(finding.reason),
+                                      finding.summary);
+  json::value spec = codec::part_to_value(subject.kind(), subject.bytes(), "spec");
+  return spec.is_object() && subscriptions::reports_cluster_problems(spec.get_object());
+}
+
 }  // namespace
 
 class Problems : public Controller {
@@ -122,6 +133,7 @@ class Problems : public Controller {
     std::optional<bus::Instant> written;
     // Since when there has been no finding, and since when the ending has been known.
     std::optional<bus::Instant> resolved, proven;
+    std::optional<int64_t> generation;  // of the subject when its Problem opened
     bus::Duration pause = kFirstPause;
   };
 
@@ -130,6 +142,11 @@ class Problems : public Controller {
   }
   Object stored(const ObjectKey& key) const {
     return (key.kind->namespaced ? problems_ : cluster_problems_).find(key.ns, key.name);
+  }
+  // A repair that fails after a while is news, with a cause and a way back of its own.
+  bool is_another_fault(const Pace& pace, const Object& subject) const {
+    return pace.resolved && clock_.now() - *pace.resolved > kLingerOfRestarts &&
+           pace.generation != subject.generation();
   }
   void reconcile(kit::Pass& pass);
   bool is_still_there(const Object& problem, const Object& subject);
@@ -204,9 +221,12 @@ void Problems::reconcile(kit::Pass& pass) {
   if (ObjectKey holder = subject_of(problem, kinds_); holder != key && holder != place) return;
   if (!finding && *key.kind == guards::kind()) return end_problem(pass, problem, Ending::kExpired);
   if (!exists) return end_problem(pass, problem, Ending::kDeleted);
+  if (!paces_[pass.key()].generation) paces_[pass.key()].generation = subject.generation();
   if (!finding && is_still_there(problem, subject))
     return void(paces_[pass.key()].resolved.reset());
   if (!finding) return resolve(pass, problem, subject);
+  if (is_another_fault(paces_[pass.key()], subject))
+    return end_problem(pass, problem, Ending::kUnconfirmed);
   paces_[pass.key()].resolved.reset();
   if (!early && !means_the_same(problem, subject, *finding, kinds_))
     update(pass, problem, problem_of(subject, *finding));
@@ -217,7 +237,7 @@ json::object Problems::problem_of(const Object& subject, const diagnosis::Findin
   if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
     metadata["annotations"].emplace_object()[kAlarmAnnotation] =
         annotation_of(*view_.alarms().of(subject));
-  if (subscriptions::is_critical(subject.kind().kind, name_of(finding.reason), finding.summary))
+  if (is_critical(subject, finding))
     make_object(metadata, "annotations")[subscriptions::kCriticalAnnotation] = "true";
   return {{"metadata", std::move(metadata)}, {"spec", problem_spec(subject, finding)}};
 }

@@ -88,6 +88,20 @@ std::optional<BadStatus> bad_status_of(const Object& object) {
   return {};
 }
 
+// Operators pass through these states each time that they try again.
+bool is_unsettled(const Object& object) {
+  constexpr std::string_view kWords[] = {"creating",     "initializing", "pending", "progressing",
+                                         "provisioning", "reconciling",  "unknown", "updating"};
+  boost::json::value status = codec::part_to_value(object.kind(), object.bytes(), "status");
+  for (const boost::json::value& condition : array_in(status, "conditions")) {
+    if (text_in(condition, "type") == "Ready") return text_in(condition, "status") != "True";
+  }
+  std::array words{text_in(status, "phase"), text_in(status, "state"),
+                   text_in(object_in(status, "health"), "status")};
+  return std::ranges::any_of(
+      words, [&](std::string_view word) { return std::ranges::count(kWords, to_lower(word)) > 0; });
+}
+
 }  // namespace
 
 bool is_custom(const schema::KindInfo& kind) {
@@ -95,7 +109,7 @@ bool is_custom(const schema::KindInfo& kind) {
 }
 
 bool may_have_finding(const Object& custom) {
-  return custom && (custom.terminating() || bad_status_of(custom));
+  return custom && (custom.terminating() || bad_status_of(custom) || is_unsettled(custom));
 }
 
 Verdict check_custom(View& view, const Object& object) {

@@ -31,7 +31,8 @@ std::vector<Finding> diagnose_all(View& view, std::string_view ns);
 const std::vector<const schema::KindInfo*>& subject_kinds();
 // Whether only a definition describes the kind. Its objects are subjects too.
 bool is_custom(const schema::KindInfo& kind);
-// False if the object of such a kind has no finding, whatever the time. It may be empty.
+// False if the object of such a kind has no finding, whatever the time, and its status is settled.
+// It may be empty.
 bool may_have_finding(const Object& custom);
 
 // Returns the key of the workload that the object is directly a part of.

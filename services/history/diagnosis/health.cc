@@ -73,6 +73,7 @@ Health health_of(View& view, const Object& subject, std::string_view reason, int
   const std::string_view kind = subject.kind().builtin_name();
   // The garbage collector may need a moment, and the end is then a deletion.
   if (subject.terminating()) return Health::kAwaited;
+  if (is_custom(subject.kind())) return proven_if(!may_have_finding(subject));
   if (kind == "CronJob") return health_of_cron_job(view, subject, since);
   if (is_workload(subject.kind())) return health_of_workload(view, subject);
   if (kind == "Node")

@@ -132,7 +132,8 @@ class WorkloadReader {
       return complete || working_ > 0 ? Health::kProven : Health::kAwaited;
     }
     if (wanted_ == 0) return Health::kStopped;
-    return working_ >= wanted_ ? Health::kProven : Health::kAwaited;
+    // Old Pods that serve prove nothing about new ones.
+    return working_ >= std::max(wanted_, live_) ? Health::kProven : Health::kAwaited;
   }
 
  private:

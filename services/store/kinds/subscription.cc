@@ -133,7 +133,8 @@ class Subscription final : public KindBehaviour {
       subscriptions::parse_filter(spec.value(), "", schema::builtin_registry(), errors);
     if (before && !spec.text("since").empty() &&
         spec.text("since") != text_in(object_in(*before, "spec"), "since"))
-      errors->forbidden("spec.since", "only a new Subscription can start in the past");
+      errors->forbidden("spec.since",
+                        "only a new Subscription can start in the past; delete this one first");
     const Checked target = spec.at("target");
     // So its writer needs the right to see the cluster's health.
     if (target.text("type") == "Heartbeat" &&

@@ -7,6 +7,7 @@
 #include <boost/json/serialize.hpp>
 #include <ratio>
 
+#include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
@@ -210,10 +211,16 @@ Result<Revision> first_position(const ObjectWrite& write, const View& view) {
     if (Revision(*revision) >= write.revision) return invalid("this revision lies in the future");
     return Revision(*revision);
   }
+  const int64_t now = view.time_ns() / std::nano::den;  // of the last change
   auto time = codec::parse_time(since);
-  if (!time || *time < 0)
-    return invalid("must be a revision, or a time such as 2026-01-31T08:00:00Z");
-  if (*time > view.time_ns() / std::nano::den) return write.revision;
+  if (auto age = parse_duration(since.substr(since.starts_with('-') ? 1 : 0)))
+    time = now - *age / std::chrono::seconds(1);
+  if (!time || *time <= 0)
+    return invalid(
+        "must be a revision, a time such as 2026-01-31T08:00:00Z, or an age such as -1h");
+  constexpr int64_t kMaxSecondsAhead = 60;
+  if (*time > now + kMaxSecondsAhead) return invalid("this time lies in the future");
+  if (*time > now) return write.revision;
   // For a start that has left the history, the first message reports the gap.
   auto found = view.revision_at(*time * std::nano::den);
   if (!found && found.error().code == Code::kExpired) return Revision();

@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <boost/url/pct_string_view.hpp>
 
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/words.h"
 
@@ -16,6 +16,18 @@ constexpr size_t kMaxRecipients = 20, kMaxMailboxBytes = 254, kMaxTopicBytes = 6
 
 Error bad_address(std::string why) {
   return {Code::kBadRequest, std::move(why)};
+}
+
+// A malformed escape stays, and so fails the check of the value's characters.
+std::string decoded_value(std::string_view text) {
+  std::string out;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const auto byte = parse_integer<uint8_t>(text.substr(i + 1, 2), 16);
+    const bool is_escape = text[i] == '%' && byte;
+    out += is_escape ? static_cast<char>(*byte) : text[i];
+    if (is_escape) i += 2;
+  }
+  return out;
 }
 
 // The path and the parameters of a URL.
@@ -33,9 +45,7 @@ struct Resource {
     std::vector<std::string> out;
     std::erase_if(parameters, [&](std::string_view value) {
       if (take_until(&value, '=') != name) return false;
-      const auto encoded = boost::urls::make_pct_string_view(value);
-      for (std::string& one : split(encoded ? encoded->decode() : std::string(value), ','))
-        out.push_back(std::move(one));
+      for (std::string& one : split(decoded_value(value), ',')) out.push_back(std::move(one));
       return true;
     });
     return out;
