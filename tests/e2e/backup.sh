@@ -107,6 +107,7 @@ expect '"2"' kubus get cm a -o json --at "$second"
 refuse "was restored to revision $last" kubus get cm a --at $((last + 1))
 kubus backup "$work/restored.kubus" >/dev/null
 diff <(kubus events cm a) <(kubus events cm a --file "$work/restored.kubus")
+expect configmap/a kubus replay --file "$work/restored.kubus" --from "$second" --run -- "$bin/kubus" get cm a -o name
 
 say "an export starts later and omits Secrets"
 expect "records" kubus export "$work/later.kubus" --from "$second" --to "$last"

@@ -322,7 +322,9 @@ bool Executor::run_request(Incoming incoming) {
   // The batch with a jump records a restore. A reader that came before it would take the restored
   // objects for current ones: a controller would see volumes as expired, or resume an old Guard.
   Revision written = (tx_ ? tx_->view() : env_.state.latest()).revision();
-  if (written.value() >= committed.value() + bus::kMinJump) needed = std::max(needed, written);
+  // In a replay, readers are meant to be behind.
+  if (written.value() >= committed.value() + bus::kMinJump && !env_.state.committed().past())
+    needed = std::max(needed, written);
   bool own = incoming.reply_to.empty();
   if (!own && needed > committed) {
     park(std::move(incoming), needed);
