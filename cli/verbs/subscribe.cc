@@ -303,7 +303,13 @@ Result<const char*> write_plan(Session& session, Plan& plan, bool dry_run, bool 
   if (Status s = may_replace ? Status() : check_is_not_replaced(session, plan); !s)
     return s.error();
   if (dry_run) return checked;
-  bool is_new = plan.target.has_own_secret() && !session.get(plan.secret_key(plan.own_secret()));
+  auto secret_revision = [&] {
+    if (!plan.target.has_own_secret()) return Revision();
+    auto secret = session.get(plan.secret_key(plan.own_secret()));
+    return secret ? secret->revision() : Revision();
+  };
+  const Revision before = secret_revision();
+  bool is_new = plan.target.has_own_secret() && !before;
   Result<bool> new_key = plan.target.has_own_secret() ? write_own_secret(session, plan) : false;
   if (!new_key) {
     return Error(new_key.error().code,
@@ -318,6 +324,8 @@ Result<const char*> write_plan(Session& session, Plan& plan, bool dry_run, bool 
                "'jsonpath={{.data.signing-key}}' | base64 -d\n",
                plan.own_secret(), plan.subscription.key.ns);
   }
+  if (done && *done == std::string_view("unchanged") && secret_revision() != before)
+    return "configured";
   return done;
 }
 
@@ -346,7 +354,8 @@ Status send_sample(Session& session, const Invocation& call, const ObjectKey& ke
   if (std::string_view error = text_in(object_in(status, "test"), "error"); !error.empty()) {
     return Error(Code::kInvalid,
                  fmt::format("the sample wasn't delivered: {0}. The Subscription stays; try again "
-                             "with `kubus subscribe --test --name {1} -n {2}`",
+                             "with `kubus subscribe --test --name {1} -n {2}`, or correct your "
+                             "command and add --name {1}",
                              printable(error), key.name, key.ns));
   }
   std::string_view target = text_in(status, "target");

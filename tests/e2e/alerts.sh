@@ -82,6 +82,8 @@ kill -STOP "$controllers"
 refuse "withheld: a write didn't pass" kubus subscribe --test --name heartbeat
 kill -CONT "$controllers"
 eventually 60 accepted kubus subscribe --test --name heartbeat
+kubus subscribe problems -A --name narrow --where spec.subject.kind=CronJob --ntfy http://$host/narrow >/dev/null
+kubus subscribe problems -A --nats unheard >/dev/null
 kubus delete secret subscription-problems-ntfy >/dev/null
 eventually 30 "withheld: no Subscription" kubus get subscription heartbeat
 beats=$(wc -l <"$got/beat")

@@ -47,6 +47,7 @@ class Web(BaseHTTPRequestHandler):
 
 tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 tls.load_cert_chain(folder / "tls.pem")
-for port, options in {465: {"ssl_context": tls}, 587: {"tls_context": tls}, 25: {}}.items():
-    Controller(Mailbox(), address, port, server_hostname="mail", authenticator=log_in, auth_require_tls=False, **options).start()
+for port, from_start, on_request in ((465, tls, None), (587, None, tls), (25, None, None)):
+    Controller(Mailbox(), address, port, server_hostname="mail", authenticator=log_in, auth_require_tls=False,
+               ssl_context=from_start, tls_context=on_request).start()
 ThreadingHTTPServer((address, 8000), Web).serve_forever()

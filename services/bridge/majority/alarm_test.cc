@@ -121,14 +121,14 @@ TEST_F(MajorityAlarmTest, RetriesBothMessages) {
                                   HasSubstr("io.kubus.subscription.resolved")));
 }
 
-TEST_F(MajorityAlarmTest, ClosesNothingThatItCouldNotOpen) {
+TEST_F(MajorityAlarmTest, ClosesAnAlarmThatMayHaveArrivedDespiteAnError) {
   subscribe("Slack");
   answer = 503;
   run(60, "");
   run(10, "b");
   answer = 200;
   run(60, "b");
-  EXPECT_THAT(bodies, IsEmpty());
+  EXPECT_THAT(bodies, ::testing::ElementsAre(::testing::HasSubstr("reaches a majority again")));
 }
 
 TEST_F(MajorityAlarmTest, KeepsItsAlertAndThoseOfOpenProblemsFiring) {

@@ -9,6 +9,7 @@
 #include <array>
 #include <boost/json.hpp>
 #include <map>
+#include <set>
 
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/strings.h"
@@ -99,19 +100,18 @@ Sentence group_line(const std::vector<const Message*>& group) {
 
 std::string summary_of(Type type, Messages messages, size_t room) {
   constexpr size_t kLastLineBytes = 32;
+  const auto [first, last] = std::ranges::minmax_element(messages, {}, &Message::revision);
   // Warnings sort first.
   using Key = std::tuple<bool, std::string_view, std::string_view, Message::Type, std::string_view>;
   std::map<Key, std::vector<const Message*>> groups;
   for (const Message& m : messages)
     groups[Key(!m.warning, m.ns, m.kind, m.type, outcome_of(m))].push_back(&m);
-  std::string out =
-      fmt::format("And {} more, in revisions {} to {}:", messages.size(),
-                  messages.front().revision.value(), messages.back().revision.value());
+  std::string out = fmt::format("And {} more, in revisions {} to {}:", messages.size(),
+                                first->revision.value(), last->revision.value());
   auto fits = [&](const std::string& more) {
     return out.size() + more.size() + kLastLineBytes < room;
   };
-  const std::string link =
-      link_for(type, link_between(messages.front(), messages.back()), "Compare");
+  const std::string link = link_for(type, link_between(*first, *last), "Compare");
   if (fits(link)) out += link;
   size_t shown = 0, left = messages.size();
   for (const auto& [key, group] : groups) {
@@ -121,6 +121,18 @@ std::string summary_of(Type type, Messages messages, size_t room) {
     out.append("\n").append(line);
     left -= group.size();
   }
+  return out;
+}
+
+// Warnings must not push an outage into the summary. The messages of one subject keep their order.
+std::vector<Message> critical_first(Messages messages) {
+  std::set<std::string> critical;
+  for (const Message& m : messages) {
+    if (m.critical) critical.insert(subject_of(m));
+  }
+  std::vector out(messages.begin(), messages.end());
+  std::ranges::stable_partition(out,
+                                [&](const Message& m) { return critical.contains(subject_of(m)); });
   return out;
 }
 
@@ -206,7 +218,8 @@ std::string quoted_printable(std::string_view text) {
 
 }  // namespace
 
-std::string chat_text(Type type, Messages messages) {
+std::string chat_text(Type type, Messages in_order) {
+  const std::vector<Message> messages = critical_first(in_order);
   const size_t max_bytes = max_bytes_for(type);
   const size_t max_lines = type == Type::kEmail ? kMailLines : kChatLines;
   std::string text = line_for(type, messages.front());
@@ -214,7 +227,7 @@ std::string chat_text(Type type, Messages messages) {
     const std::string line = line_for(type, messages[i]);
     text += '\n';
     if (i == max_lines || text.size() + line.size() > max_bytes - kSummaryBytes)
-      return text + summary_of(type, messages.subspan(i), max_bytes - text.size());
+      return text + summary_of(type, Messages(messages).subspan(i), max_bytes - text.size());
     text += line;
   }
   return text;

@@ -37,6 +37,14 @@ TEST(Chat, StaysWithinTheLimitsOfEachService) {
   }
 }
 
+TEST(Chat, WarningsHideNoOutage) {
+  std::vector messages(20, naming("warning"));
+  Message& outage = messages.emplace_back(naming("outage"));
+  outage.name = "web";
+  outage.critical = true;
+  EXPECT_THAT(chat_text(targets::Type::kNtfy, messages), ::testing::StartsWith("set outage"));
+}
+
 TEST(Chat, UsersTextAddsNoHeaderToAnEMail) {
   const std::vector messages{naming("ä\r\nBcc: x@example.org\r\n.\r\n", 50)};
   const std::string mail = mail_text({{}, {"a@example.org"}, "k@example.org"}, messages, "id", 0);

@@ -30,6 +30,11 @@ bool is_loss(const Message& message) {
   return message.reason == diagnosis::name_of(diagnosis::Reason::kNodeLost);
 }
 
+// The reasons of a loop of restarts count as one.
+std::string family_of(const std::string& reason) {
+  return diagnosis::is_restart_reason(reason) ? "" : reason;
+}
+
 template <class T>
 void lower_to(const T& value, std::optional<T>* least) {
   if (!*least || value < **least) *least = value;
@@ -70,8 +75,7 @@ void Incidents::open(Incident* incident, Message message, bus::Instant at) {
   incident->ending.reset();
   const bool follows = follows_loss(message, at);
   const bool is_worse = message.critical && !std::exchange(incident->critical, true);
-  const std::string reason = diagnosis::is_restart_reason(message.reason) ? "" : message.reason;
-  const bool has_new_reason = incident->reasons.insert(reason).second;
+  const bool has_new_reason = incident->reasons.insert(family_of(message.reason)).second;
   const Revision cause(static_cast<uint64_t>(number_in(message.cause, "revision")));
   const bool repeats =
       returns && !has_new_reason && incident->recovery && cause < incident->recovery;
@@ -114,6 +118,7 @@ void Incidents::end(Incident* incident, Message message, bus::Instant at, bus::I
     // It opened before this process began to follow.
     incident->opened = at;
     incident->reported = true;
+    incident->reasons.insert(family_of(message.reason));
     incident->of_loss = is_loss(message);
   }
   if (incident->of_loss && message.kind == "Node") loss_changed_ = at;

@@ -56,7 +56,7 @@ void describe_problem(const kit::EventView& event, const Object& problem, Messag
     m->ending = subscriptions::ending_of(problem, text_of(event->actor()));
     m->command += fmt::format(" --at {}", last_open_revision(event));
     if (m->ending == subscriptions::Ending::kUnconfirmed)
-      m->sentence.words(". Nothing shows the fault any more, but nothing proves that it works");
+      m->sentence.words(". Nothing proves that it works again");
   } else {
     m->type = Message::Type::kOpened;
     m->warning = true;

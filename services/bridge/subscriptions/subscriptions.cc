@@ -1,6 +1,7 @@
 #include "services/bridge/subscriptions/subscriptions.h"
 
 #include "bus/metrics/metrics.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/subscriptions/filter.h"
 
@@ -14,6 +15,15 @@ void count_state(const Object& subscription, double change) {
     metrics::gauge("kubus_subscriptions", "The cluster's Subscriptions", {{"state", state}})
         .Increment(has_it ? change : 0);
   }
+}
+
+// Returns whether somebody hears of each outage, and of the other Subscriptions' failures, through
+// this one. The bus accepts messages even if nobody listens.
+bool covers_for_others(const boost::json::object& spec) {
+  validation::FieldErrors ignored;  // about custom kinds
+  auto filter = subscriptions::parse_filter(spec, "", schema::builtin_registry(), &ignored);
+  return filter.has_whole_problems() && filter.has_problems_of("*") && filter.where.empty() &&
+         text_in(object_in(spec, "target"), "type") != "NATS";
 }
 
 }  // namespace
@@ -70,8 +80,7 @@ bool Subscriptions::can_alert() const {
     if (!spec.is_object() || !subscriptions::reports_cluster_problems(spec.get_object())) continue;
     std::string state = object.field("status.state").value_or("");
     bool delivers = state.empty() || state == "Active";
-    // The bus accepts messages even if nobody listens.
-    if (delivers && object.field("spec.target.type") != "NATS") return true;
+    if (delivers && covers_for_others(spec.get_object())) return true;
     any_fails = any_fails || !delivers;
   }
   return !any_fails;

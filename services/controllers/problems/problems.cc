@@ -32,7 +32,8 @@ using subscriptions::Ending;
 constexpr bus::Duration kGatherTime = milliseconds(200);
 // How long a Problem outlasts the proof of health. A Pod that replaces a crashing one looks sound
 // at first.
-constexpr bus::Duration kLinger = seconds(2), kLingerOfRestarts = seconds(15);
+constexpr bus::Duration kLinger = seconds(2), kLingerOfRestarts = seconds(15),
+                        kLingerAfterBoot = seconds(60);
 // How long it waits for that proof after its finding has ended.
 constexpr bus::Duration kMaxWaitForProof = std::chrono::minutes(10);
 // The pause between two writes of a Problem doubles while its meaning keeps changing.
@@ -134,6 +135,7 @@ class Problems : public Controller {
     // Since when there has been no finding, and since when the ending has been known.
     std::optional<bus::Instant> resolved, proven;
     std::optional<int64_t> generation;  // of the subject when its Problem opened
+    bool inherited = false;             // from an earlier leader
     bus::Duration pause = kFirstPause;
   };
 
@@ -221,6 +223,7 @@ void Problems::reconcile(kit::Pass& pass) {
   if (ObjectKey holder = subject_of(problem, kinds_); holder != key && holder != place) return;
   if (!finding && *key.kind == guards::kind()) return end_problem(pass, problem, Ending::kExpired);
   if (!exists) return end_problem(pass, problem, Ending::kDeleted);
+  paces_[pass.key()].inherited = diagnosis::creation_of(problem) < leading_since;
   if (!paces_[pass.key()].generation) paces_[pass.key()].generation = subject.generation();
   if (!finding && is_still_there(problem, subject))
     return void(paces_[pass.key()].resolved.reset());
@@ -294,7 +297,11 @@ void Problems::resolve(kit::Pass& pass, const Object& problem, const Object& sub
     return overdue ? end_problem(pass, problem, Ending::kUnconfirmed) : pass.again_after(kLinger);
   }
   if (pace.proven < pace.resolved) pace.proven = clock_.now();
-  bus::Duration left = (restarts ? kLingerOfRestarts : kLinger) - (clock_.now() - *pace.proven);
+  bus::Duration linger = restarts ? kLingerOfRestarts : kLinger;
+  // After a boot, a Pod's status no longer shows how long its runs used to last.
+  if (restarts && pace.inherited && *pace.resolved < began_to_lead_ + kLingerAfterBoot)
+    linger = kLingerAfterBoot;
+  bus::Duration left = linger - (clock_.now() - *pace.proven);
   if (left > bus::Duration(0)) return pass.again_after(left);
   end_problem(pass, problem, *ending);
 }

@@ -17,6 +17,8 @@ Verdict check_subscription(View& view, const Object& subscription) {
   if (!view.moment().lasted(since, state == "Failing" ? kFailingSeconds : kBlockedSeconds))
     return {};
   const char* impact = "Its messages don't reach the target";
+  if (subscription.field("spec.target.type") == "Heartbeat")
+    impact = "Its monitor gets no heartbeat";
   if (state == "Forbidden") impact = "It sends nothing, because a permission is missing";
   if (state == "Invalid") impact = "It sends nothing, because its Secret or a kind can't be used";
   Finding out = finding_of(subscription, Reason::kNotDelivering, impact, since);

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "bus/actors.h"
-#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -483,11 +482,13 @@ json::object to_json(const Explanation& e) {
   put(out, "where", printable(e.where));
   if (!e.measured.empty()) out["measured"] = texts_json(e.measured);
   if (!e.only_copies.empty()) out["onlyCopies"] = texts_json(e.only_copies);
+  json::array outages;
   for (const Outage& outage : e.outages) {
     json::object times{{"start", codec::format_time(outage.start_ns / kSecond)}};
     if (outage.end_ns != 0) times["end"] = codec::format_time(outage.end_ns / kSecond);
-    make_array(out, "outages").push_back(std::move(times));
+    outages.push_back(std::move(times));
   }
+  if (!outages.empty()) out["outages"] = std::move(outages);
   if (!e.unchecked.empty()) out["notChecked"] = texts_json(e.unchecked);
   if (e.fault != Fault::kNone) out["fault"] = e.fault == Fault::kMachine ? "machine" : "outside";
   out["otherChanges"] = std::move(others);

@@ -27,6 +27,14 @@ bool writes_problem(const wire::Event& event) {
          text_of(event.actor()).starts_with("controllers");
 }
 
+// A Problem's ending and its deletion are one request, which counts once.
+bool records_ending(const Chronicle& chronicle, size_t index) {
+  if (index + 1 == chronicle.events().size()) return false;
+  const kit::EventView &mark = chronicle.events()[index], &next = chronicle.events()[index + 1];
+  return next->type() == wire::EventType::Deleted && next->previous_object() == mark->revision() &&
+         text_of(next->request_id()) == text_of(mark->request_id());
+}
+
 // Call it kRestTime after `written` was the latest revision.
 void check_compacted(const Cluster& cluster, uint64_t written, Story& story) {
   const ClusterSpec& spec = cluster.spec();
@@ -74,6 +82,7 @@ void check_rest(Cluster& cluster, const Chronicle& chronicle, Story& story) {
     const wire::Event& event = chronicle.events()[i].event();
     if (renews_or_expires(event)) continue;
     if (reports_node_status(event) && reported.insert(name_of(event)).second) continue;
+    if (writes_problem(event) && records_ending(chronicle, i)) continue;
     if (writes_problem(event) && reported.insert(name_of(event)).second) continue;
     return story.wrong("rest", describe_write(event));
   }
