@@ -124,6 +124,7 @@ void add_replayer(const Subjects& s, const BusUser& user, Permissions* p) {
 void add_sender(const Subjects& s, Permissions* p) {
   p->publish.push_back(subscription_messages(s, "").str());
   p->subscribe.push_back(subscription_messages(s, "MARKERS").str());
+  p->subscribe.push_back(request_figures_in(s, "").str());
   p->subscribe.push_back(member_statuses(s).str());
 }
 

@@ -13,9 +13,9 @@ component(bridge MAIN main.cc
   TESTS http/beast_client_test.cc
   DEPS kubus_bridge_targets kubus_bus_host)
 component(subscription_runner
-  SRCS sinks/rights_check.cc subscriptions/pulse.cc subscriptions/rights_watch.cc subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc
+  SRCS sinks/rights_check.cc subscriptions/failing_sites.cc subscriptions/pulse.cc subscriptions/rights_watch.cc subscriptions/runner.cc subscriptions/shared_bus.cc subscriptions/shared_memory.cc subscriptions/subscriptions.cc
   TESTS subscriptions/subscriptions_test.cc
-  DEPS kubus_bridge_route kubus_inquiry kubus_subscription_filter
+  DEPS kubus_bridge_route kubus_inquiry kubus_requests kubus_subscription_filter
   TEST_DEPS kubus_bus_kit_testing)
 component(majority_alarm SRCS majority/alarm.cc majority/last_known.cc majority/watch.cc
   TESTS majority/alarm_test.cc

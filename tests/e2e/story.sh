@@ -54,8 +54,8 @@ k patch deployment web -p '{"spec": {"template": {"metadata": {"annotations": {"
 eventually 60 "Problem: deployment/web (Crashing)" cat "$work/story"
 kill_component subscriptions
 k delete deployment web >/dev/null
-eventually 20 "Resolved: deployment/web (Crashing" cat "$work/story"
-for name in explained limited plain; do eventually 60 "Resolved: deployment/web in shop (Crashing" alerts $name .annotations.summary; done
+eventually 20 "Deleted: deployment/web (Crashing" cat "$work/story"
+for name in explained limited plain; do eventually 60 "Deleted: deployment/web in shop (Crashing" alerts $name .annotations.summary; done
 equal "Unschedulable critical" alerts explained '"\(.labels.reason) \(.labels.severity)"'
 equal "null warning null" alerts plain '"\(.labels.reason) \(.labels.severity) \(.annotations.cause)"'
 equal null alerts limited .annotations.cause

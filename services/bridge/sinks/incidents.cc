@@ -69,6 +69,16 @@ bool Incidents::follows_loss(const Message& message, bus::Instant at) const {
          std::ranges::any_of(kConsequences, has_reason);
 }
 
+bool Incidents::echoes_outage(const Message& message) const {
+  if (message.reason != diagnosis::name_of(diagnosis::Reason::kRequestsFailing)) return false;
+  const std::string prefix = message.ns + "/";
+  for (auto at = incidents_.lower_bound(prefix);
+       at != incidents_.end() && at->first.starts_with(prefix); ++at) {
+    if (at->second.of_workload && at->second.critical && !at->second.ended) return true;
+  }
+  return false;
+}
+
 void Incidents::open(Incident* incident, Message message, bus::Instant at) {
   const bool returns = std::exchange(incident->ended, std::nullopt).has_value();
   if (returns || !incident->opened) incident->opened = at;
@@ -81,6 +91,7 @@ void Incidents::open(Incident* incident, Message message, bus::Instant at) {
       returns && !has_new_reason && incident->recovery && cause < incident->recovery;
 
   incident->of_node = message.kind == "Node";
+  incident->of_workload = message.api_version == "apps/v1" || message.kind == "Pod";
   incident->of_loss = follows || is_loss(message) || (incident->of_loss && !returns);
   Held opening{std::move(message), at};
   if (is_loss(opening.message) && !follows) {
@@ -89,7 +100,10 @@ void Incidents::open(Incident* incident, Message message, bus::Instant at) {
     if (!incident->of_node) opening.due = at + 3 * kInFlight;
     if (digest_at_ <= at) digest_at_ = incident->of_node ? at + kFirstDigest : opening.due;
   }
-  if (repeats && !follows && !std::exchange(incident->flapping, true)) {
+  if (!follows && !incident->reported && echoes_outage(opening.message)) {
+    opening.due = at + kLasting;
+    opening.only_if_lasting = true;
+  } else if (repeats && !follows && !std::exchange(incident->flapping, true)) {
     opening.message.sentence.replace_first("Flapping: ")
         .words(
             ". It comes and goes. The next message follows if it lasts, or after 10 calm minutes");
@@ -165,6 +179,18 @@ std::optional<bus::Instant> Incidents::next_due() const {
       lower_to(incident.ending->due, &out);
   }
   return out;
+}
+
+void Incidents::doubt_recoveries(const std::function<bool(const std::string&)>& fails,
+                                 bus::Instant now) {
+  constexpr std::chrono::seconds kNextCheck{5};
+  for (auto& [key, incident] : incidents_) {
+    std::optional<Held>& ending = incident.ending;
+    if (!ending || ending->due > now || !incident.recovery || !fails(ending->message.ns)) continue;
+    ending->doubted = ending->doubted.value_or(now);
+    // Another site of the namespace may fail for good.
+    if (now < *ending->doubted + kMaxSettle) ending->due = now + kNextCheck;
+  }
 }
 
 std::vector<Message> Incidents::take_due(bus::Instant now) {

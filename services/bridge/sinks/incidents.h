@@ -2,6 +2,8 @@
 //
 // - A Problem that returns soon after its end is reported once more, as flapping. After that, only
 //   an unusually long outage, a worse one and the final end are reported.
+// - A route's failing requests are part of the outage of a workload in its namespace, unless they
+//   last.
 // - The Problems that follow the loss of a machine are reported together, if they last. Their ends
 //   wait for each other.
 //
@@ -9,6 +11,7 @@
 // Invariant: each Problem that stays open is reported, and so is the end of each reported one.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -24,6 +27,9 @@ class Incidents {
  public:
   // Takes the messages in the order of their revisions. `age`: how long ago the change happened.
   void add(Message message, bus::Instant now, bus::Duration age);
+  // Postpones the recoveries that are due in namespaces whose visitors get errors, each for a
+  // limited time. Call it before take_due().
+  void doubt_recoveries(const std::function<bool(const std::string& ns)>& fails, bus::Instant now);
   // Removes and returns the messages that are due. They count as reported from then on.
   std::vector<Message> take_due(bus::Instant now);
   // Returns when take_due() will have something; nullopt if nothing is held back.
@@ -36,6 +42,7 @@ class Incidents {
     Message message;
     bus::Instant due;
     bool only_if_lasting = false;  // an opening that is dropped if its Problem ends first
+    std::optional<bus::Instant> doubted = {};  // since when an ending has been postponed
   };
   // The recent Problems of one subject.
   struct Incident {
@@ -46,13 +53,14 @@ class Incidents {
     std::set<std::string> reasons;
     bool reported = false;  // the last message that people got was an opening
     bool critical = false, flapping = false;
-    bool of_loss = false, of_node = false;
+    bool of_loss = false, of_node = false, of_workload = false;
   };
 
   void open(Incident* incident, Message message, bus::Instant at);
   void end(Incident* incident, Message message, bus::Instant at, bus::Instant now);
   void release(Incident* incident);
   bool follows_loss(const Message& message, bus::Instant at) const;
+  bool echoes_outage(const Message& message) const;
   std::optional<bus::Instant> end_of_loss() const;
 
   std::map<std::string, Incident> incidents_;

@@ -17,6 +17,7 @@ struct IncidentsTest : ::testing::Test {
     m.type = opens ? Message::Type::kOpened : Message::Type::kResolved;
     m.revision = Revision(++revision);
     m.kind = name.starts_with("node") ? "Node" : "Deployment";
+    m.api_version = name == "site" ? "networking.k8s.io/v1" : "apps/v1";
     m.name = name;
     m.reason = reason;
     m.critical = critical;
@@ -27,6 +28,7 @@ struct IncidentsTest : ::testing::Test {
   }
   void pass(int seconds) {
     for (int i = 0; i < seconds; ++i, now = now + std::chrono::seconds(1)) {
+      incidents.doubt_recoveries([&](const std::string&) { return visitors_fail; }, now);
       if (const auto due = incidents.next_due(); !due || *due > now) continue;
       std::string post;
       for (const Message& m : incidents.take_due(now)) {
@@ -51,6 +53,7 @@ struct IncidentsTest : ::testing::Test {
   Incidents incidents;
   bus::Instant now = bus::Instant() + std::chrono::hours(1);
   uint64_t revision = 0, cause = 0;
+  bool visitors_fail = false;
   std::vector<std::string> posts;
   std::map<std::string, bool> is_open, seems_open;
 };
@@ -80,6 +83,28 @@ TEST_F(IncidentsTest, FlappingHidesNoLongOutageNoWorseOneAndNoNewCause) {
   EXPECT_EQ(posts.size(), 6U);
 }
 
+TEST_F(IncidentsTest, ARouteThatFailsWithItsWorkloadIsReportedOnlyIfItLasts) {
+  for (const int seconds : {30, 30, 30, 55}) {
+    add(true, "web", "ProbeFailing", true);
+    add(true, "site", "RequestsFailing", true);
+    pass(seconds);
+    add(false, "web", "ProbeFailing");
+    add(false, "site", "RequestsFailing");
+    pass(20);
+  }
+  EXPECT_THAT(posts, ElementsAre("Problem: web", "Resolved: web", "Flapping: web", "Problem: site",
+                                 "Resolved: site"));
+}
+
+TEST_F(IncidentsTest, ARecoveryWaitsForFiveMinutesWhileVisitorsGetErrors) {
+  visitors_fail = true;
+  flap(1);
+  pass(250);
+  EXPECT_THAT(posts, ElementsAre("Problem: web"));
+  pass(60);
+  EXPECT_EQ(posts.back(), "Resolved: web");
+}
+
 TEST_F(IncidentsTest, ALostMachineIsOneConversationThatDelaysNothingElse) {
   add(true, "node", "NodeLost");
   for (int i = 0; i < 20; ++i) {
@@ -103,8 +128,8 @@ TEST_F(IncidentsTest, ALostMachineIsOneConversationThatDelaysNothingElse) {
 }
 
 TEST_F(IncidentsTest, AfterAnyHistoryPeopleKnowWhatIsOpen) {
-  const std::array names{"node", "node-2", "web", "db", "api"};
-  const std::array reasons{"NodeLost", "Crashing", "ImageUnavailable"};
+  const std::array names{"node", "node-2", "web", "db", "site"};
+  const std::array reasons{"NodeLost", "Crashing", "ImageUnavailable", "RequestsFailing"};
   for (unsigned seed = 0; seed < 300 && !HasFailure(); ++seed) {
     std::mt19937 random(seed);
     for (int step = 0; step < 30; ++step) {

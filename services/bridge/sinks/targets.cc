@@ -301,6 +301,8 @@ class Grouped final : public Target {
     for (const Message& m : messages)
       incidents_.add(m, clock().now(),
                      bus::Duration(std::max<int64_t>(clock().wall_ns() - m.time_ns, 0)));
+    if (this->context().has_failing_site)
+      incidents_.doubt_recoveries(this->context().has_failing_site, clock().now());
     // Nothing counts as reported until the target accepts it. So an end that has waited for the
     // target is still dropped if its Problem returns.
     auto after = std::make_shared<Incidents>(incidents_);

@@ -53,6 +53,8 @@ struct TargetContext {
   bool escalates = false;
   // Whether the message about a lost node may name applications there. Not set: it names none.
   std::function<bool(std::string_view ns)> sees_problems_in = {};
+  // Whether visitors of that namespace get errors right now. Optional.
+  std::function<bool(const std::string& ns)> has_failing_site = {};
   // Requests a delivery even without items, for messages that the sink has held back.
   std::function<void()> wake = {};
   // For a heartbeat: checks that the cluster could send an alert now. Calls back later.

@@ -240,6 +240,13 @@ void Runner::add_alerting(const json::object& spec, const subscriptions::Filter&
   context->severity = severity_named(text_in(spec, "severity"));
   context->groups = flag_in(spec, "group") && filter.has_whole_problems();
   context->sees_problems_in = [filter](std::string_view ns) { return filter.has_problems_of(ns); };
+  if (context->groups) {
+    if (!shared_.failing_sites)
+      shared_.failing_sites.emplace(shared_.ports, shared_.client.subjects());
+    context->has_failing_site = [this](const std::string& ns) {
+      return shared_.failing_sites->include(ns);
+    };
+  }
   context->wake = [this] { route_->wake(); };
   context->vouch = [this](std::function<void(Status)> done) { vouch(std::move(done)); };
 }

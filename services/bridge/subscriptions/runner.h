@@ -10,6 +10,7 @@
 #include "schemas/lib/base/lifetime.h"
 #include "services/bridge/route.h"
 #include "services/bridge/sinks/targets.h"
+#include "services/bridge/subscriptions/failing_sites.h"
 #include "services/bridge/subscriptions/pulse.h"
 #include "services/bridge/subscriptions/shared_memory.h"
 #include "services/common/kinds/subscriptions/filter.h"
@@ -28,7 +29,8 @@ class Runner : private Positions {
     SharedItems items = {};
     // Targets that fail have turns of their own, so their retries delay nobody else.
     Turns first_attempts{ports.clock}, retries{ports.clock};
-    std::optional<Pulse> pulse = {};  // from the first heartbeat on
+    std::optional<Pulse> pulse = {};                 // from the first heartbeat on
+    std::optional<FailingSites> failing_sites = {};  // from the first grouped Subscription on
     // False if the cluster has Subscriptions to all its Problems, and none of them delivers.
     std::function<bool()> can_alert = {};
   };
