@@ -217,7 +217,7 @@ struct Feed::Impl {
               ? EventView::from(payload.part({bytes->bytes()->data(), bytes->bytes()->size()}),
                                 ports.kinds)
               : std::nullopt;
-      if (!event || !rides_on(event->event(), lane) || event->previous(lane) > position) {
+      if (!event || !rides_on(event->event(), lane) || !is_next(*event)) {
         failed(Error(Code::kInternal, "the answer is not a sequence of events"));
         return false;
       }
@@ -280,10 +280,16 @@ struct Feed::Impl {
     waiting.push_back(std::move(event));
   }
 
+  // For an event that the store has confirmed. Only a replay answers across the jump of a restore.
+  bool is_next(const EventView& event) const {
+    return event.previous(lane) <= position ||
+           (lane.form() == bus::LaneId::Form::kCluster &&
+            bus::is_jump(position.value(), event.revision().value()));
+  }
+
   void deliver(const EventView& event) {
     // Every event once, in order, and without a gap. Otherwise only a new list helps.
-    if (!KUBUS_HOLDS(ports.log, event.previous(lane) <= position && position < event.revision()))
-      return expire();
+    if (!KUBUS_HOLDS(ports.log, is_next(event) && position < event.revision())) return expire();
     position = event.revision();
     ++stats.delivered;
     on_event(event);

@@ -113,6 +113,18 @@ equal "exit 130." cat "$work/code"
 expect "cleaned up" cat "$work/interrupted"
 equal "" find "$work" -maxdepth 1 -name "kubus-replay-$player-*"
 
+say "a feed goes on across a restore"
+kubus backup "$work/backup.kubus" >/dev/null
+kubus down >/dev/null
+kubus restore "$work/backup.kubus" --replace >/dev/null
+kubus up >/dev/null
+config after 1
+config after 2
+kubus export "$work/restored.kubus" >/dev/null
+for language in "${!languages[@]}"; do
+  expect "Modified after" kubus replay --file "$work/restored.kubus" --from "$from" --run -- "$installed/$language/driver" none.json "" configmaps "$work/position"
+done
+
 say "bad arguments"
 refuse "name the program" play
 refuse "a right begins with" play --may pods -- true

@@ -21,6 +21,8 @@ Revision View::compacted() const {
 }
 
 Revision View::last_jump() const {
+  // The followers of a replay have seen nothing that a restore undid, so they go on across it.
+  if (past_) return {};
   const Jumps::Jump* jump = context_->jumps.before(revision_.value());
   return jump != nullptr && Revision(jump->base) > compacted() ? Revision(jump->base) : Revision();
 }
