@@ -1,4 +1,5 @@
 #include <fcntl.h>
+#include <net/if.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -14,6 +15,7 @@
 #include "agents/machine/commands/cluster/lost_claims.h"
 #include "agents/machine/commands/cluster/store_program.h"
 #include "agents/machine/commands/cluster/trial.h"
+#include "agents/machine/containerd/containerd.h"
 #include "agents/machine/interface/commands.h"
 #include "agents/machine/state/config.h"
 #include "agents/machine/state/control_plane.h"
@@ -197,6 +199,17 @@ void print_next_steps(const Layout& layout, const archive::FileHeader& header,
   }
 }
 
+// In the backup, this node may have another range for its Pods, or none yet. containerd takes the
+// range from the kubelet only while it has no network. Pods that still run keep theirs.
+Status drop_pod_range(const Layout& layout) {
+  if (::if_nametoindex(agents::bridge_name(layout.containerd()).c_str()) != 0) return {};
+  std::string network = layout.containerd() + "/cni";
+  std::error_code code;
+  std::filesystem::remove_all(network, code);
+  if (code) return Error(Code::kInternal, "cannot remove " + network + ": " + code.message());
+  return {};
+}
+
 Status restore_objects(const Command& call) {
   const std::string& backup = call.words[0];
   Layout layout = layout_of(call.options.text("state"));
@@ -223,8 +236,10 @@ Status restore_objects(const Command& call) {
       !s)
     return s;
   // Otherwise the store's program refuses.
-  if (call.options.flag("replace") || !exists(layout.store() + "/tables"))
+  if (call.options.flag("replace") || !exists(layout.store() + "/tables")) {
+    if (Status s = drop_pod_range(layout); !s) return s;
     print_next_steps(layout, header, backup);
+  }
   std::vector<std::string> options{"--restore", file};
   if (to->revision != 0)
     options.insert(options.end(), {"--to-revision", std::to_string(to->revision)});
