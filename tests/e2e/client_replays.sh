@@ -114,6 +114,7 @@ expect "cleaned up" cat "$work/interrupted"
 equal "" find "$work" -maxdepth 1 -name "kubus-replay-$player-*"
 
 say "a feed goes on across a restore"
+kubus up >/dev/null
 kubus backup "$work/backup.kubus" >/dev/null
 kubus down >/dev/null
 kubus restore "$work/backup.kubus" --replace >/dev/null
