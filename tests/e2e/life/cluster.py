@@ -48,6 +48,7 @@ class Cluster:
         self.first = lab.new_machine()  # where the administrator works
         self.peers: list[Machine] = []  # the other members
         self.workers: list[Machine] = []
+        self.node_uids: dict[str, str] = {}  # of each machine's latest join
         self.safe = lab.work / "safe"  # the saved keys
         self.keys_saved_at = 0.0
         self.deletion: Deletion | None = None
@@ -138,8 +139,13 @@ class Cluster:
         command = self.kubus(f"token create {'--control-plane' if is_member else ''} {options}").out.split()
         machine.is_started = True
         machine.run(*command, "--ingress", "on", "--wait", 120)
+        self.node_uids[machine.name] = self.get(f"node {machine.name}")["metadata"]["uid"]
         if is_member:
             self.kubus(f"token delete {command[command.index('--token') + 1].partition('.')[0]}")
+
+    def knows_join_of(self, machine: Machine) -> bool:
+        """False if the restored backup is older than the machine's latest join, even if it has a Node of that name."""
+        return any(node["metadata"]["uid"] == self.node_uids[machine.name] for node in self.get("nodes")["items"])
 
     def add(self, group: list[Machine], options: str = "") -> Machine:
         group.append(machine := self.lab.new_machine())

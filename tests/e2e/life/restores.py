@@ -42,8 +42,10 @@ def repair_nodes(c: Cluster, output: str) -> None:
             c.kubus(f"node remove {machine.name} --lost")
         c.join(machine)
     for machine in c.workers:
-        if machine.name not in nodes:  # it joined after the backup
+        if not c.knows_join_of(machine):
             c.down(machine, "--force")
+            if machine.name in nodes:
+                c.kubus(f"node remove {machine.name} --lost")
             c.join(machine)
     c.delete_orphaned_pods()  # the restore omits machines that were removed after the backup
     c.import_images()
@@ -61,8 +63,7 @@ def restore_objects(c: Cluster, backup: Backup, days_pass: bool = False) -> str:
     before = backups.schedule_log(c)
     output = c.kubus(f"restore {backup.path} --replace").text + c.up(c.first).text
     if days_pass:
-        nodes = c.names("nodes")
-        c.start([machine for machine in c.workers if machine.name in nodes])  # the others join again
+        c.start([machine for machine in c.workers if c.knows_join_of(machine)])  # the others join again
     repair_nodes(c, output)
     if days_pass:
         backups.await_schedule(c, before)  # an administrator is slower than the schedule
