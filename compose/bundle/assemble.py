@@ -121,8 +121,9 @@ class Bundle:
         for path, folder in (("usr/sbin/haproxy", helpers), ("bin/ip", helpers), ("usr/bin/wg", helpers), ("usr/bin/rsync", helpers),
                              ("usr/sbin/keepalived", helpers), ("usr/sbin/xtables-nft-multi", fallback)):
             self.add_program(root / path, self.origins.debian_part(root / path), folder)
-        # keepalived doesn't start without this file. If /etc lacks it, it looks beside the path by which it was called.
-        self.copy_from_debian(root / "etc/keepalived/keepalived.config-opts", helpers / "keepalived.config-opts")
+        # Debian 13's keepalived doesn't start without this file. If /etc lacks it, it looks beside the path by which it was called.
+        if (options := root / "etc/keepalived/keepalived.config-opts").exists():
+            self.copy_from_debian(options, helpers / options.name)
         for extension in (self.libraries / "xtables").glob("lib[ix]*.so"):
             self.copy_from_debian(extension, self.folder / "lib/xtables" / extension.name)
             self.add_libraries_of(extension)
