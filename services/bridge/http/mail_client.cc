@@ -25,10 +25,10 @@ constexpr size_t kMaxMailServers = 4;
 struct Curl {
   template <class Function>
   Function* find(const char* name) const {
-    return reinterpret_cast<Function*>(dlsym(library, name));
+    return reinterpret_cast<Function*>(dlsym(handle, name));
   }
 
-  void* library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
+  void* handle = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
   decltype(curl_easy_init)* init = find<decltype(curl_easy_init)>("curl_easy_init");
   decltype(curl_easy_setopt)* set = find<decltype(curl_easy_setopt)>("curl_easy_setopt");
   decltype(curl_easy_perform)* perform = find<decltype(curl_easy_perform)>("curl_easy_perform");
@@ -229,7 +229,7 @@ Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& lo
                                                      bus::Ports ports, const Network& network,
                                                      MailAccount account, http::Proxies proxies) {
   auto mailer = std::make_shared<Mailer>();
-  if (mailer->curl.library == nullptr) {
+  if (mailer->curl.handle == nullptr) {
     return Error(
         Code::kInvalid,
         "e-mail needs libcurl; install the package libcurl4 on the control plane's machines");
