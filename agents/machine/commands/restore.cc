@@ -203,9 +203,9 @@ void print_next_steps(const Layout& layout, const archive::FileHeader& header,
 // range from the kubelet only while it has no network. Pods that still run keep theirs.
 Status drop_pod_range(const Layout& layout) {
   if (::if_nametoindex(agents::bridge_name(layout.containerd()).c_str()) != 0) return {};
-  std::string network = layout.containerd() + "/cni";
+  std::string network = layout.containerd() + "/cni/10-containerd-net.conflist";
   std::error_code code;
-  std::filesystem::remove_all(network, code);
+  std::filesystem::remove(network, code);
   if (code) return Error(Code::kInternal, "cannot remove " + network + ": " + code.message());
   return {};
 }
