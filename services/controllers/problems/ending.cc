@@ -17,6 +17,9 @@ void end_problem(kit::Pass& pass, const Object& problem, subscriptions::Ending e
     annotations[subscriptions::kLastSeenAnnotation] = std::to_string(problem.revision().value());
     auto mark = kit::merge_patch_request(problem.key(), boost::json::serialize(patch), options);
     request.operations.insert(request.operations.begin(), std::move(mark.operations.front()));
+    // Without the mark, the deletion would read as a recovery. But a full store accepts only
+    // deletions, and a namespace must be able to end there.
+    request.atomic = ending != subscriptions::Ending::kDeleted;
   }
   pass.send(std::move(request));
 }

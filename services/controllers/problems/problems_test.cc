@@ -122,6 +122,7 @@ TEST_F(ProblemsTest, SaysWhyTheProblemOfAWorkloadHasEnded) {
   workload("statefulsets", "db", 0);
   EXPECT_EQ(after(20), "");
   EXPECT_EQ(ending(), "stopped");
+  EXPECT_TRUE(c.store.writes().back().atomic) << "a refused mark must keep the Problem open";
   c.store.erase(crash().key());
   EXPECT_EQ(after(1), "");
   EXPECT_EQ(ending(), "deleted");
