@@ -63,8 +63,8 @@ plan::Operation deletion(const std::string& object) {
   return operation_on(object, plan::Operation::Verb::kDelete);
 }
 
-Site::Site(uint64_t seed, int nodes, bus::Duration quiet)
-    : cluster(seed, {.nodes = nodes, .gateways = 0}),
+Site::Site(uint64_t seed, int nodes, bus::Duration quiet, int controllers)
+    : cluster(seed, {.nodes = nodes, .controllers = controllers, .gateways = 0}),
       quiet_(quiet),
       ports_(cluster.outside("ann").ports()),
       admin_(ports_, cluster.client_options("admin")) {

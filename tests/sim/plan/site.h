@@ -36,7 +36,7 @@ struct Outcome {
 class Site : public inquiry::Source {
  public:
   // `quiet`: after that time without a change of Problems or Pods, the cluster is at rest.
-  Site(uint64_t seed, int nodes, bus::Duration quiet);
+  Site(uint64_t seed, int nodes, bus::Duration quiet, int controllers = 1);
   ~Site() override;
 
   // With all permissions.
