@@ -3,12 +3,13 @@ flatbuffer_schema(rehearsal OBJECT_API FILES bus/rehearsal.fbs)
 flatbuffer_schema(audit OBJECT_API FILES bus/audit.fbs)
 flatbuffer_schema(metrics FILES bus/metrics.fbs)
 flatbuffer_schema(requests FILES bus/requests.fbs)
+flatbuffer_schema(recall FILES bus/recall.fbs)
 flatbuffer_schema(machines FILES bus/machines.fbs bus/rotation.fbs)
 flatbuffer_schema(members FILES bus/members.fbs bus/replication.fbs)
 # Every schema of an API group belongs to the API: a new file is found by itself.
 file(GLOB api RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS */v*/*.fbs)
 flatbuffer_schema(api READ_ONLY FILES ${api})
-flatbuffer_reflection(FILES ${api} bus/orders.fbs bus/questions.fbs bus/reports.fbs)
+flatbuffer_reflection(FILES ${api} bus/orders.fbs bus/questions.fbs bus/reports.fbs bus/test_requests.fbs)
 # The attributes declare no type, but the headers of the others include their header. Writing it only if it differs avoids
 # rebuilding everything after each configuration.
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/schemas/attributes_generated.h CONTENT "#pragma once\n")

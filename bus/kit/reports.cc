@@ -28,7 +28,10 @@ const schema::TypeInfo& table_of(Report report) {
                                      "Rotation",
                                      "RotationReport",
                                      "BackupJob",
-                                     "BackupReply"};
+                                     "BackupReply",
+                                     "TestAgent",
+                                     "TestOrder",
+                                     "TestAnswer"};
   std::string name = std::string("kubus.reports.") + kNames.at(static_cast<size_t>(report));
   return *schema::builtin_registry().type(name);
 }

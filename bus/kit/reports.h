@@ -1,5 +1,5 @@
-// The tables of schemas/bus/{reports,questions,orders}.fbs as JSON values. Earlier releases send
-// these values as JSON texts, and expect them so. Pure.
+// The tables of schemas/bus/{reports,questions,orders,test_requests}.fbs as JSON values. Earlier
+// releases send these values as JSON texts, and expect them so. Pure.
 #pragma once
 
 #include <boost/json/value.hpp>
@@ -30,7 +30,10 @@ enum class Report : uint8_t {
   kRotation,
   kRotationReport,
   kBackupJob,
-  kBackupReply
+  kBackupReply,
+  kTestAgent,
+  kTestOrder,
+  kTestAnswer
 };
 
 // Drops fields that the table lacks, and repairs UTF-8. Empty if a value doesn't fit its field.

@@ -14,6 +14,7 @@
 #include "bus/replay_subjects.h"
 #include "bus/request_subjects.h"
 #include "bus/subscription_subjects.h"
+#include "bus/test_subjects.h"
 #include "bus/webhook_subjects.h"
 
 namespace kubus::bus {
@@ -126,6 +127,17 @@ void add_sender(const Subjects& s, Permissions* p) {
   p->subscribe.push_back(subscription_messages(s, "MARKERS").str());
   p->subscribe.push_back(request_figures_in(s, "").str());
   p->subscribe.push_back(member_statuses(s).str());
+}
+
+// Ingress agents trust an order, so only those who check a user's rights may give one.
+void add_test_requests(const Subjects& s, const std::string& actor, Permissions* p) {
+  if (actor == "gateway" || actor.starts_with("controllers"))
+    p->publish.insert(p->publish.end(), {test_search(s).str(), all_test_orders(s).str()});
+  if (actor.starts_with("controllers")) p->publish.push_back(figures_recall(s).str());
+  if (!actor.starts_with("ingress:")) return;
+  p->subscribe.insert(p->subscribe.end(), {test_search(s).str(), figures_recall(s).str(),
+                                           test_order(s, node_of_agent(actor)).str()});
+  p->answers = true;
 }
 
 Permissions permissions_of(const Subjects& s, const BusUser& user) {
@@ -328,6 +340,7 @@ Permissions all_permissions(const ClusterName& cluster, const BusUser& user) {
   }
   if (user.role == Role::kAdmin || user.actor.starts_with("controllers"))
     p.subscribe.push_back(request_figures_in(subjects, "").str());
+  add_test_requests(subjects, user.actor, &p);
   if (user.keeps_member) add_member_keeper(subjects, &p);
   if (user.serves_metrics) {
     p.subscribe.push_back(metrics::subject_of(subjects, user.actor).str());

@@ -88,6 +88,7 @@ struct ClusterConfig {
   int64_t pod_eviction_seconds = 300;  // for which new Pods tolerate a lost node by default
   bool replace_pods_early = false;     // the controllers read it from the ClusterSettings
   bool move_pods_at_shutdown = false;  // likewise
+  bool test_requests = false;          // likewise
   std::string ingress_address;         // that the machines share for visitors; "": none
   // For which a provider's groups count after a person's last login, "12h"; "": the store's
   // default.

@@ -479,6 +479,9 @@ std::vector<Setting> control_plane() { return {
    kWithRestart, "on|off",
    "Whether Pods of rolling Deployments without data get ready on other nodes before their machine "
    "shuts down (default: on for a new cluster)", 0, 0, {"on", "off"}},
+  {"test-requests", "testRequests", field<&C::test_requests>(), kCluster, kWithRestart, "on|off",
+   "Whether guarded commands and `kubus check` send requests of their own to sites and Services "
+   "(default: on for a new cluster)", 0, 0, {"on", "off"}},
   {"ingress-address", "ingressAddress", field<&C::ingress_address>(), kCluster, kWithRestart,
    "ADDRESS",
    "Unused IPv4 address of the local network for visitors. A machine whose Ingress works holds it, "

@@ -3388,9 +3388,10 @@ type Guard struct {
 func (o *Guard) Meta() *ObjectMeta { return &o.Metadata }
 
 type GuardSpec struct {
-	WatchSeconds   int32 `json:"watchSeconds,omitempty" fb:"0"`
-	ConfirmSeconds int32 `json:"confirmSeconds,omitempty" fb:"1"`
-	Canary         bool  `json:"canary,omitempty" fb:"2"`
+	WatchSeconds   int32     `json:"watchSeconds,omitempty" fb:"0"`
+	ConfirmSeconds int32     `json:"confirmSeconds,omitempty" fb:"1"`
+	Canary         bool      `json:"canary,omitempty" fb:"2"`
+	TestRequests   *TestPlan `json:"testRequests,omitempty" fb:"3"`
 }
 
 type GuardStatus struct {
@@ -3416,6 +3417,33 @@ type GuardedObject struct {
 	Name     string `json:"name,omitempty" fb:"0"`
 	Revision int64  `json:"revision,omitempty" fb:"1"`
 	Note     string `json:"note,omitempty" fb:"2"`
+}
+
+type TestBaseline struct {
+	Target    *TestTarget `json:"target,omitempty" fb:"0"`
+	Sent      int32       `json:"sent,omitempty" fb:"1"`
+	Answered  int32       `json:"answered,omitempty" fb:"2"`
+	Succeeded int32       `json:"succeeded,omitempty" fb:"3"`
+}
+
+type TestPath struct {
+	Host string `json:"host,omitempty" fb:"0"`
+	Path string `json:"path,omitempty" fb:"1"`
+	Text string `json:"text,omitempty" fb:"2"`
+}
+
+type TestPlan struct {
+	Paths     []TestPath     `json:"paths,omitempty" fb:"0"`
+	Baselines []TestBaseline `json:"baselines,omitempty" fb:"1"`
+}
+
+type TestTarget struct {
+	Resource string `json:"resource,omitempty" fb:"0"`
+	Name     string `json:"name,omitempty" fb:"1"`
+	Host     string `json:"host,omitempty" fb:"2"`
+	Path     string `json:"path,omitempty" fb:"3"`
+	Text     string `json:"text,omitempty" fb:"4"`
+	Port     int32  `json:"port,omitempty" fb:"5"`
 }
 
 type Image struct {
@@ -4281,6 +4309,7 @@ type ClusterSettingsSpec struct {
 	ReplacePodsEarly           bool              `json:"replacePodsEarly,omitempty" fb:"49"`
 	MovePodsAtShutdown         bool              `json:"movePodsAtShutdown,omitempty" fb:"50"`
 	IngressAddress             string            `json:"ingressAddress,omitempty" fb:"51"`
+	TestRequests               bool              `json:"testRequests,omitempty" fb:"52"`
 }
 
 type ClusterSettingsStatus struct {

@@ -1,0 +1,146 @@
+#include "services/common/kinds/test_requests/test_requests.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/requests/names.h"
+
+namespace kubus::test_requests {
+namespace {
+
+namespace json = boost::json;
+
+constexpr size_t kMaxBytes = 253;  // of a host, a path and a text
+
+using PathsByHost = std::map<std::string, std::vector<std::string>>;
+
+// Whether the text can stand in a request's line or in its Host header.
+bool is_word(std::string_view text) {
+  return text.size() <= kMaxBytes &&
+         std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~' && c != '#'; });
+}
+
+// Of a regular expression such as /api(/|$)(.*), only the literal start counts.
+void add_path(const std::string& host, std::string_view path, PathsByHost* to) {
+  path = path.substr(0, std::min(path.find_first_of("([{*+?|^$\\"), path.find(".*")));
+  if (path.empty()) path = "/";
+  if (path.starts_with('/') && is_word(path) && is_word(host)) (*to)[host].emplace_back(path);
+}
+
+PathsByHost paths_of_ingress(const json::value& spec) {
+  PathsByHost out;
+  for (const json::value& rule : array_in(spec, "rules")) {
+    for (const json::value& path : array_in(object_in(rule, "http"), "paths"))
+      add_path(string_in(rule, "host"), text_in(path, "path"), &out);
+  }
+  if (value_in(spec, "defaultBackend").is_null()) return out;
+  for (const json::value& rule : array_in(spec, "rules"))
+    add_path(string_in(rule, "host"), "/", &out);
+  if (out.empty()) add_path("", "/", &out);
+  return out;
+}
+
+PathsByHost paths_of_http_route(const json::value& spec) {
+  std::vector<std::string> hosts;
+  for (const json::value& host : array_in(spec, "hostnames")) {
+    if (host.is_string()) hosts.emplace_back(host.get_string());
+  }
+  if (hosts.empty()) hosts.emplace_back();
+  PathsByHost out;
+  for (const std::string& host : hosts) {
+    for (const json::value& rule : array_in(spec, "rules")) {
+      if (array_in(rule, "matches").empty()) add_path(host, "/", &out);
+      for (const json::value& match : array_in(rule, "matches"))
+        add_path(host, text_in(object_in(match, "path"), "value"), &out);
+    }
+  }
+  return out;
+}
+
+std::vector<Target> route_targets(const Object& route, const PathsByHost& served,
+                                  const std::vector<Path>& named) {
+  std::vector<Target> out;
+  for (const auto& [host, prefixes] : served) {
+    Target target{route.kind().resource, std::string(route.name()), host,
+                  std::ranges::min(prefixes, {}, &std::string::size)};
+    out.push_back(target);
+    for (const Path& path : named) {
+      auto covers = [&](const std::string& prefix) { return path.path.starts_with(prefix); };
+      if ((!path.host.empty() && path.host != host) || std::ranges::none_of(prefixes, covers))
+        continue;
+      target.path = path.path;
+      target.text = path.text;
+      if (std::ranges::count(out, target) == 0) out.push_back(target);
+    }
+  }
+  return out;
+}
+
+std::vector<Target> service_targets(const Object& service, const json::value& spec) {
+  std::vector<Target> out;
+  if (object_in(spec, "selector").empty() || text_in(spec, "type") == "ExternalName") return out;
+  for (const json::value& port : array_in(spec, "ports")) {
+    std::string_view protocol = text_in(port, "protocol");
+    if (!protocol.empty() && protocol != "TCP") continue;
+    out.push_back({.resource = "services",
+                   .name = std::string(service.name()),
+                   .port = static_cast<int>(number_in(port, "port"))});
+  }
+  return out;
+}
+
+}  // namespace
+
+void Baseline::count(const Reply& reply) {
+  if (reply.kind != Reply::Kind::kUnknown) ++sent;
+  if (reply.answered()) ++answered;
+  if (reply.succeeded()) ++succeeded;
+}
+
+std::vector<Target> targets_of(const Object& route_or_service, const std::vector<Path>& paths) {
+  const Object& object = route_or_service;
+  if (!object || object.annotation(kAnnotation) == "off") return {};
+  json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
+  const std::string& resource = object.kind().resource;
+  if (resource == "services") return service_targets(object, spec);
+  if (resource == "ingresses") return route_targets(object, paths_of_ingress(spec), paths);
+  if (resource == "httproutes") return route_targets(object, paths_of_http_route(spec), paths);
+  return {};
+}
+
+Status check(const std::vector<Path>& paths) {
+  if (paths.size() > kMaxPaths)
+    return Error(Code::kBadRequest, fmt::format("up to {} paths can be tested", kMaxPaths));
+  for (const Path& p : paths) {
+    if (std::max({p.host.size(), p.path.size(), p.text.size()}) > kMaxBytes) {
+      return Error(
+          Code::kBadRequest,
+          fmt::format("a host, a path and a text can each have up to {} bytes", kMaxBytes));
+    }
+    if (!p.path.starts_with('/')) return Error(Code::kBadRequest, "a path must start with /");
+    if (!is_word(p.host) || !is_word(p.path)) {
+      return Error(Code::kBadRequest,
+                   "a host or path can have only visible ASCII characters other than #; write "
+                   "others as %XX");
+    }
+  }
+  return {};
+}
+
+Status check(const Order& order) {
+  if (order.ns.empty()) return Error(Code::kBadRequest, "test requests need a namespace");
+  if (order.targets.size() > kMaxOrderSize)
+    return Error(Code::kBadRequest,
+                 fmt::format("an order can have up to {} targets", kMaxOrderSize));
+  for (const Target& target : order.targets) {
+    if (!target.is_service() && !requests::is_route(target.resource))
+      return Error(Code::kBadRequest, "a target's resource is ingresses, httproutes or services");
+  }
+  return check(order.paths);
+}
+
+}  // namespace kubus::test_requests
