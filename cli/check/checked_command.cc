@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <boost/asio/io_context.hpp>
 #include <csignal>
 
 #include "services/common/host/os/files.h"
@@ -12,14 +13,15 @@
 namespace kubus::cli::check {
 
 CheckedCommand::CheckedCommand(Session& session)
-    : signals_(own_loop_, SIGINT, SIGTERM, SIGCHLD),
-      session_signals_(session.host().loop(), SIGINT, SIGTERM, SIGCHLD) {
+    : session_(session), signals_(session.host().loop(), SIGINT, SIGTERM, SIGCHLD) {
   pass_on_signals();
-  wake_session();
 }
 
 CheckedCommand::~CheckedCommand() {
-  while (runs()) own_loop_.run_one();
+  // The session no longer runs its loop once it is interrupted.
+  while (runs()) {
+    if (session_.host().loop().run_one() == 0) session_.host().loop().restart();
+  }
 }
 
 Status CheckedCommand::start(const std::vector<std::string>& argv, bool output_to_stderr) {
@@ -58,14 +60,6 @@ bool CheckedCommand::runs() {
 
 void CheckedCommand::send(int signal) {
   if (runs()) ::kill(pid_, signal);
-}
-
-void CheckedCommand::wake_session() {
-  session_signals_.async_wait([this](const boost::system::error_code& cancelled, int /*signal*/) {
-    if (cancelled) return;
-    own_loop_.poll();
-    wake_session();
-  });
 }
 
 // SIGCHLD only wakes the loop.

@@ -4,7 +4,6 @@
 
 #include <sys/types.h>
 
-#include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <optional>
 #include <string>
@@ -31,12 +30,9 @@ class CheckedCommand {
 
  private:
   void pass_on_signals();
-  void wake_session();
 
-  // The loop of an interrupted session must never run again: it would deliver answers to callers
-  // that have returned. So signals are passed on from a loop of their own.
-  boost::asio::io_context own_loop_;
-  boost::asio::signal_set signals_, session_signals_;
+  Session& session_;
+  boost::asio::signal_set signals_;
   pid_t pid_ = 0;
   std::optional<int> exit_code_;
 };

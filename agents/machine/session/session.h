@@ -49,11 +49,13 @@ class Session : public inquiry::Source {
   bool run_until(const std::function<bool()>& done);
   // Runs the loop for that time. Returns false if the user interrupted.
   bool run_for(bus::Duration time);
-  // Runs the loop until `start` has called back. kTimeout: the user interrupted.
+  // Runs the loop until `start` has called back. kTimeout: the user interrupted, and a later answer
+  // is dropped.
   template <class T>
   Result<T> await(const std::function<void(std::function<void(Result<T>)>)>& start) {
     std::optional<Result<T>> answer;
-    start([&](Result<T> r) { answer.emplace(std::move(r)); });
+    const Lifetime waiting;
+    start(waiting.bind([&](Result<T> r) { answer.emplace(std::move(r)); }));
     if (!run_until([&] { return answer.has_value(); })) return Error(Code::kTimeout, "interrupted");
     return *std::move(answer);
   }
