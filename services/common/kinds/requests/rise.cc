@@ -4,6 +4,8 @@
 #include <cmath>
 #include <set>
 
+#include "services/common/kinds/requests/comparison.h"
+
 namespace kubus::requests {
 namespace {
 
@@ -33,13 +35,12 @@ class Course {
   // A rollout raises the share Pod by Pod, so a rise may continue an earlier one.
   std::optional<Rise> find() const {
     constexpr size_t kMinSteps = 3;
-    constexpr uint64_t kMinBad = 5;
     size_t end = steps_.size();
     auto split = last_split(end);
     while (auto earlier = split ? last_split(split->at) : std::nullopt) split = earlier;
     if (!split && what_.signal != Signal::kLatency && share(0, end) > 0.8 && lasts(0, 0, end))
       split = Split{0, 0};
-    if (!split || bad_[end] - bad_[split->at] < kMinBad) return std::nullopt;
+    if (!split || bad_[end] - bad_[split->at] < kMinBadRequests) return std::nullopt;
     // One burst is no rise, unless nothing else has been asked since.
     if (spoiled_[end] - spoiled_[split->at] < kMinSteps && share(split->at, end) < 1)
       return std::nullopt;
@@ -65,17 +66,10 @@ class Course {
     size_t from = 0, at = 0;  // the starts of the good and of the bad part
   };
 
-  double share(size_t from, size_t to) const {
-    return share_of(bad_[to] - bad_[from], all_[to] - all_[from]);
+  Sample sample(size_t from, size_t to) const {
+    return {bad_[to] - bad_[from], all_[to] - all_[from]};
   }
-
-  // The logarithm of how likely the range's requests are with its own share.
-  double fit(size_t from, size_t to) const {
-    double p = share(from, to);
-    if (p <= 0 || p >= 1) return 0;
-    return static_cast<double>(all_[to] - all_[from]) *
-           (p * std::log(p) + (1 - p) * std::log(1 - p));
-  }
+  double share(size_t from, size_t to) const { return sample(from, to).share(); }
 
   // Looks at as many of the last requests as should have several bad ones.
   bool lasts(size_t from, size_t at, size_t end) const {
@@ -104,15 +98,15 @@ class Course {
     for (size_t length = 4, from = end; from > 0; length += length / 2) {
       from = end - std::min(end, length);
       std::optional<Split> best;
-      double most = kMinGain + fit(from, end);
+      double most = kMinGain;
       for (size_t at = from + 1; at < end; ++at) {
-        double before = share(from, at);
-        if (share(at, end) < std::min(2 * before, (1 + before) / 2) + margin) continue;
+        const Sample before = sample(from, at), after = sample(at, end);
+        if (!has_risen(after, before, margin)) continue;
+        double gain = evidence_of_difference(after, before);
         // A few requests suffice if all were good and then all are bad.
-        double both =
-            before == 0 && share(at, end) == 1 ? kCleanCutGain : fit(from, at) + fit(at, end);
-        if (both > most) best = Split{from, at};
-        most = std::max(most, both);
+        if (before.bad == 0 && after.bad == after.all) gain += kCleanCutGain;
+        if (gain > most) best = Split{from, at};
+        most = std::max(most, gain);
       }
       if (best && lasts(from, best->at, end) && !recovers(best->at, end)) return best;
     }
