@@ -9,6 +9,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/rollouts/progress.h"
 #include "services/common/kinds/subscriptions/filter.h"
 #include "services/history/inquiry/event_sentence.h"
 #include "services/history/inquiry/events.h"
@@ -63,22 +64,18 @@ Story::Line Story::of_rollout(const kit::EventView& event) {
     rollouts_[uid] = false;
     return {};
   }
-  if (!modifies(event, "status") || flag_in(object_in(workload, "spec"), "paused")) return {};
-  const boost::json::object& status = object_in(workload, "status");
+  const rollouts::Progress pods = rollouts::progress_of(workload.get_object());
+  if (!modifies(event, "status") || pods.hold == rollouts::Hold::kPause) return {};
   Progress progress = progress_of(*event.kind(), workload.get_object());
   std::string name = typed_name(event, ns_);
   if (progress.complete) {
     if (rollouts_.erase(uid) == 0) return {};
-    int64_t ready = number_in(status, "readyReplicas", number_in(status, "numberReady"));
-    return {fmt::format("{} is rolled out: {} {} ready", name, ready,
-                        ready == 1 ? "Pod is" : "Pods are"),
+    return {fmt::format("{} is rolled out: {} {} ready", name, pods.ready,
+                        pods.ready == 1 ? "Pod is" : "Pods are"),
             Color::kGreen};
   }
   // Old Pods show a rollout that began before the first event.
-  bool has_old =
-      number_in(status, "updatedReplicas") < number_in(status, "replicas") ||
-      number_in(status, "updatedNumberScheduled") < number_in(status, "currentNumberScheduled");
-  if (progress.failed || (!has_old && !rollouts_.contains(uid))) return {};
+  if (progress.failed || (pods.old_pods() == 0 && !rollouts_.contains(uid))) return {};
   if (std::exchange(rollouts_[uid], true)) return {};
   return {fmt::format("{} is rolling out", name)};
 }

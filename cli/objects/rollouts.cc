@@ -7,7 +7,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
-#include "services/history/verdict/standing.h"
+#include "services/common/kinds/rollouts/progress.h"
 
 namespace kubus::cli {
 namespace {
@@ -61,18 +61,19 @@ Progress progress_of(const schema::KindInfo& kind, const json::object& o) {
   auto waits = [&](const std::string& why) {
     return Progress{"Waiting for " + name + " rollout to finish: " + why + "...", false, false};
   };
-  if (text(o, {"spec", "updateStrategy", "type"}) == "OnDelete")
+  const rollouts::Progress n = rollouts::progress_of(o);
+  if (n.hold == rollouts::Hold::kOnDelete)
     return {name + " updates Pods only when they are deleted", false, true};
-  if (number(o, {"metadata", "generation"}) > number(o, {"status", "observedGeneration"})) {
+  if (!n.observed) {
     return {"Waiting for " + name + " spec update to be observed...", false, false};
   }
   if (deadline_passed(o)) return {name + " exceeded its progress deadline", false, true};
-  verdict::PodNumbers n = verdict::pod_numbers(kind, o);
-  if (n.updated < n.to_update) {
-    return waits(std::to_string(n.updated) + " out of " + std::to_string(n.to_update) +
+  if (n.updated < n.to_update()) {
+    return waits(std::to_string(n.updated) + " out of " + std::to_string(n.to_update()) +
                  " new replicas have been updated");
   }
-  if (n.old > 0) return waits(std::to_string(n.old) + " old replicas are pending termination");
+  if (n.to_delete() > 0)
+    return waits(std::to_string(n.to_delete()) + " old replicas are pending termination");
   if (n.available < n.wanted) {
     return waits(std::to_string(n.available) + " of " + std::to_string(n.wanted) +
                  " updated replicas are available");

@@ -1,7 +1,9 @@
 // States that may be intended. They are no problems, but whoever asks about the object gets them.
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/balancing/node_addresses.h"
 #include "services/common/kinds/policy/policy.h"
+#include "services/common/kinds/rollouts/progress.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/changed_settings.h"
 #include "services/history/explanation/moves.h"
@@ -51,17 +53,15 @@ std::optional<Repair> describe_switch(Reader& reader, const Object& object, Expl
 }
 
 std::optional<Repair> describe_strategy(Reader& reader, const Object& workload, Explanation* out) {
+  auto progress_of = [](const Object& version) {
+    if (!version) return rollouts::Progress();
+    return rollouts::progress_of(codec::to_value(version.kind(), version.bytes()).as_object());
+  };
   Check check{"spec.updateStrategy", "all Pods are replaced", {}, [&](const Scene& scene) {
-                json::object strategy =
-                    object_in(section_of(scene.get(workload.key()), "spec"), "updateStrategy");
-                return text_in(strategy, "type") != "OnDelete" &&
-                       number_in(object_in(strategy, "rollingUpdate"), "partition") == 0;
+                const rollouts::Hold hold = progress_of(scene.get(workload.key())).hold;
+                return hold != rollouts::Hold::kOnDelete && hold != rollouts::Hold::kPartition;
               }};
-  json::object status = section_of(workload, "status");
-  if (check.passes(Scene(reader)) == true ||
-      number_in(status, "updatedReplicas", number_in(status, "updatedNumberScheduled")) >=
-          number_in(status, "replicas", number_in(status, "currentNumberScheduled")))
-    return {};
+  if (check.passes(Scene(reader)) == true || progress_of(workload).old_pods() == 0) return {};
   out->summary = "Its update strategy keeps Pods with an older template";
   Repair repair =
       prove(reader, check, touching(changes_of(reader, workload.key()), {check.name}), out);

@@ -2,6 +2,7 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/rollouts/progress.h"
 
 namespace kubus::explanation {
 
@@ -89,14 +90,11 @@ bool may_have_worked(Reader& reader, const ObjectKey& workload, const Change& ch
     boost::json::object status = section_of(version, "status");
     auto success = codec::parse_time(text_in(status, "lastSuccessfulTime"));
     if (success > change.time_ns / kSecond || number_in(status, "succeeded") > 0) break;
-    if (number_in(status, "observedGeneration") != version.generation()) continue;
-    int64_t all = number_in(status, "replicas", number_in(status, "desiredNumberScheduled"));
-    int64_t ready = number_in(status, "readyReplicas", number_in(status, "numberReady"));
-    int64_t updated =
-        number_in(status, "updatedReplicas", number_in(status, "updatedNumberScheduled"));
-    int64_t needed = progress == Progress::kOnePod ? 1 : replicas_of(version).value_or(all);
+    const rollouts::Progress pods =
+        rollouts::progress_of(codec::to_value(version.kind(), version.bytes()).as_object());
+    int64_t needed = progress == Progress::kOnePod ? 1 : pods.wanted;
     // Even if all old Pods are ready, this many new ones are.
-    if (ready - (all - updated) >= needed) break;
+    if (pods.observed && pods.ready - pods.old_pods() >= needed) break;
   }
   return true;
 }

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/rollouts/progress.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/pod_template.h"
 #include "services/history/graph/parts.h"
@@ -130,13 +131,11 @@ json::object rollout_of(const Context& context, const Family& family, Headers* o
   json::array items;
   for (const Object& version : versions) items.push_back(version_json(family, version, starts));
   outline::Condition r = outline::condition_of(family.workload);
-  const char* updated = family.workload.kind().builtin_name() == "DaemonSet"
-                            ? "updatedNumberScheduled"
-                            : "updatedReplicas";
+  const rollouts::Progress progress = rollouts::progress_of(family.value);
   return {{"desired", r.desired},
-          {"updated", number_in(object_in(family.value, "status"), updated)},
+          {"updated", progress.updated},
           {"ready", r.ready},
-          {"paused", flag_in(object_in(family.value, "spec"), "paused")},
+          {"paused", progress.hold == rollouts::Hold::kPause},
           {"revisions", std::move(items)}};
 }
 

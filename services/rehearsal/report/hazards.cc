@@ -9,6 +9,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/admission/quota.h"
 #include "services/common/kinds/policy/policy.h"
+#include "services/common/kinds/rollouts/progress.h"
 #include "services/controllers/autoscaler/plan.h"
 #include "services/controllers/deployment/rollout.h"
 #include "services/controllers/pods.h"
@@ -209,35 +210,33 @@ struct Hold {
   bool total = false;  // it is meant to be lifted, and until then no Pod is updated
 };
 
-Hold hold_in(const json::value& spec) {
-  const json::object& strategy = object_in(spec, "updateStrategy");
-  int64_t partition = number_in(object_in(strategy, "rollingUpdate"), "partition");
-  if (flag_in(spec, "paused")) return {"it is paused", true};
-  if (text_in(strategy, "type") == "OnDelete") return {"its update strategy is OnDelete"};
-  if (partition == 0) return {};
-  return {fmt::format("its partition is {}", partition), partition >= number_in(spec, "replicas")};
+Hold hold_in(const rollouts::Progress& progress) {
+  using enum rollouts::Hold;
+  if (progress.hold == kPause) return {"it is paused", true};
+  if (progress.hold == kOnDelete) return {"its update strategy is OnDelete"};
+  if (progress.hold == kNone) return {};
+  return {fmt::format("its partition is {}", progress.partition), progress.to_update() == 0};
 }
 
 void note_workload(Trial& trial, const Span& span) {
   ObjectKey key = span.last.key();
-  json::value was = part_of(span.first, "spec"), spec = part_of(span.last, "spec"),
-              status = part_of(span.last, "status");
-  Hold hold = hold_in(spec);
-  int64_t pods = number_in(status, "replicas", number_in(status, "currentNumberScheduled"));
-  int64_t old =
-      pods - number_in(status, "updatedReplicas", number_in(status, "updatedNumberScheduled"));
+  json::value was = part_of(span.first, "spec"), spec = part_of(span.last, "spec");
+  const rollouts::Progress progress =
+      rollouts::progress_of({{"spec", spec}, {"status", part_of(span.last, "status")}});
+  Hold hold = hold_in(progress);
+  const int64_t pods = progress.existing, old = progress.old_pods();
   if (!hold.reason.empty() && old > 0 && value_in(was, "template") != value_in(spec, "template")) {
     trial
         .note("RolloutHeld", Level::kWarning, key,
               fmt::format("The new template of {} {} not reach {}, because {}.", trial.name(key),
                           kWould, count_of_pods(static_cast<uint64_t>(old)), hold.reason))
         .consequence.count = static_cast<uint64_t>(old);
-  } else if (hold.total && pods > 0 && !hold_in(was).total) {
+  } else if (hold.total && pods > 0 && !hold_in(rollouts::progress_of({{"spec", was}})).total) {
     trial.note("RolloutHeld", Level::kWarning, key,
                fmt::format("{} {} hold back later changes of its template, because {}.",
                            trial.name(key), kWould, hold.reason));
   }
-  if (number_in(status, "desiredNumberScheduled") == 0 &&
+  if (progress.wanted == 0 &&
       number_in(part_of(span.first, "status"), "desiredNumberScheduled") > 0) {
     trial.note("DaemonSetWithoutNodes", Level::kWarning, key,
                fmt::format("{} {} run on no node any more.", trial.name(key), kWould));

@@ -1,0 +1,2 @@
+optimize_less()
+component(rollouts DEPS kubus_base Boost::json)
