@@ -17,7 +17,7 @@
 #include "schemas/lib/base/printable.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/kept/gauges.h"
-#include "services/history/verdict/trial.h"
+#include "services/history/verdict/observer.h"
 
 namespace kubus::cli::check {
 namespace {
@@ -90,10 +90,10 @@ class Check {
   Step step(bool runs) {
     if (Status s = read_changes(session_, task_.scope, !until_, &changes_); !s) return s.error();
     if (!changes_.own.empty() && count_changes() != tried_) {
-      if (Status s = start_trial(); !s) return s.error();
+      if (Status s = start_observer(); !s) return s.error();
     }
     if (!runs && !until_) begin_to_watch();
-    if (!trial_) return runs ? std::optional<Report>() : without_changes();
+    if (!observer_) return runs ? std::optional<Report>() : without_changes();
     if (!runs && !changes_.replaced.empty()) {
       const auto& [key, event] = *changes_.replaced.begin();
       return std::optional(finish(
@@ -102,8 +102,9 @@ class Check {
                                          bus::shown_name(author_name(event)), name_of(key))));
     }
     kept::Gauges gauges(session_, fetch_for(session_));
-    bool over = trial_->facts().subjects.empty() || now() >= until_.value_or(changed_ + task_.time);
-    auto verdict = trial_->look(session_, {over, &gauges});
+    bool over =
+        observer_->facts().subjects.empty() || now() >= until_.value_or(changed_ + task_.time);
+    auto verdict = observer_->poll(session_, {over, &gauges, task_.send_tests, rollback_});
     if (!verdict) return verdict.error();
     std::string text = to_text(*verdict, verdict->subject ? name_of(*verdict->subject) : "");
     if (runs) {
@@ -116,12 +117,14 @@ class Check {
     return std::optional<Report>();
   }
 
-  Status start_trial() {
+  Status start_observer() {
     auto watched = verdict::find_watched(session_, changes_.own, &unlisted_);
     if (!watched) return watched.error();
     // A hook may call a changed Service. It stays failed after the tool's own rollback.
     for (const ObjectKey& job : changes_.hook_jobs) watched->erase(job);
-    trial_.emplace(changes_.own, *watched);
+    std::optional<verdict::Tester> tester;
+    if (task_.tests) tester.emplace(task_.scope.ns, *task_.tests);
+    observer_.emplace(changes_.own, *watched, tester);
     tried_ = count_changes();
     changed_ = calm_ = now();
     std::set<ObjectKey> changed;
@@ -138,7 +141,7 @@ class Check {
   void begin_to_watch() {
     until_ = command_failed() ? now() : now() + task_.time;
     reported_ = now();
-    if (!trial_) return;
+    if (!observer_) return;
     if (command_failed()) allow_for_rollback();
     say_once(fmt::format("{} changed {}", printable(bus::shown_name(task_.scope.author)),
                          short_list(report_.changed)));
@@ -150,13 +153,15 @@ class Check {
   // A tool that has written an object again may have rolled back. Then only what follows counts.
   void allow_for_rollback() {
     constexpr seconds kProofTime{20};
-    std::set<ObjectKey> seen, rewritten;
+    const kit::EventView& last = changes_.own.back();
+    const verdict::PastState end{last.revision(), last->time() / std::nano::den};
+    std::set<ObjectKey> seen;
     for (const kit::EventView& event : changes_.own) {
       if (ObjectKey key = verdict::key_of_change(event); !seen.insert(key).second)
-        rewritten.insert(key);
+        rollback_.taken[key] = end;
     }
-    if (rewritten.empty()) return;
-    trial_->resume(changes_.own.back()->time() / std::nano::den, rewritten);
+    if (rollback_.taken.empty()) return;
+    rollback_.ended = end;
     until_ = now() + std::min<bus::Duration>(task_.time, kProofTime);
   }
 
@@ -191,7 +196,7 @@ class Check {
     auto is_gap = [&](const std::string& what) {
       return verdict.requests == 0 || !what.starts_with("the requests of ");
     };
-    return !unlisted_.empty() || std::ranges::any_of(trial_->unchecked(), is_gap);
+    return !unlisted_.empty() || std::ranges::any_of(observer_->unchecked(), is_gap);
   }
 
   bool awaits_gaps() {
@@ -201,12 +206,12 @@ class Check {
 
   Report conclude(const verdict::Verdict& verdict, const std::string& text, kept::Gauges* gauges) {
     report_.requests = verdict.requests;
-    for (const std::string& what : trial_->unchecked())
+    for (const std::string& what : observer_->unchecked())
       report_.unchecked.push_back(printable(what));
     for (const std::string& resource : unlisted_)
       report_.unchecked.push_back(resource + ", which you may not list");
-    for (const auto& [key, subject] : trial_->facts().subjects) {
-      if (verdict::can_restart(*key.kind) && !subject.rolls &&
+    for (const auto& [key, subject] : observer_->facts().subjects) {
+      if (verdict::can_restart(*key.kind) && !subject.rollout.rolls() &&
           !subject.watched.configuration.empty())
         report_.unchecked.push_back(
             fmt::format("whether {} starts with the new {}: nothing has restarted it", name_of(key),
@@ -268,8 +273,9 @@ class Check {
   const Task& task_;
   CheckedCommand command_;
   Changes changes_;
-  std::optional<verdict::Trial> trial_;  // starts again when the command changes more
-  size_t tried_ = 0;                     // count_changes() at its start
+  std::optional<verdict::Observer> observer_;  // starts again when the command changes more
+  size_t tried_ = 0;                           // count_changes() at its start
+  verdict::LaterReleases rollback_;
   std::set<std::string> unlisted_, said_;
   std::set<std::pair<ObjectKey, std::string>> awaited_;  // subjects with their reasons
   Report report_;

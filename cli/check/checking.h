@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cli/check/changes.h"
+#include "services/common/kinds/test_requests/test_requests.h"
 #include "services/history/explanation/explanation.h"
 
 namespace kubus::cli::check {
@@ -15,9 +16,11 @@ namespace kubus::cli::check {
 struct Task {
   Scope scope;
   Revision after;
-  bus::Duration time{};              // to watch, from the end of the command
-  std::vector<std::string> command;  // may be empty
-  std::FILE* progress = stdout;      // also gets the command's output
+  bus::Duration time{};                           // to watch, from the end of the command
+  std::vector<std::string> command;               // may be empty
+  std::FILE* progress = stdout;                   // also gets the command's output
+  std::optional<test_requests::Plan> tests = {};  // for scope.ns; not set: none are sent
+  test_requests::Sender send_tests = {};
 };
 
 enum class Ending : uint8_t { kGood, kBad, kOtherCause, kUnproven, kCommandFailed, kUnchanged };

@@ -14,7 +14,6 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
-#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -25,8 +24,8 @@
 #include "services/history/inquiry/people.h"
 #include "services/history/kept/gauges.h"
 #include "services/history/undo/request.h"
+#include "services/history/verdict/judge.h"
 #include "services/history/verdict/watched.h"
-#include "services/history/verdict/wording.h"
 
 namespace kubus::cli {
 namespace {
@@ -181,18 +180,18 @@ class GuardFollower {
   void report(const json::value& status) {
     std::string_view state = text_in(status, "state");
     std::string_view message = text_in(status, "message");
+    std::string_view awaited = text_in(status, "waitsFor");
+    const bool only_watches = awaited == "Time" || (awaited.empty() && message == guards::kWatches);
     if (state == guards::kWatching) report_start(status);
-    if (state != guards::kPending && message != guards::kWatches)
-      say_once(name_ + ": " + printable(message));
+    if (state != guards::kPending && !only_watches) say_once(name_ + ": " + printable(message));
     if (state != guards::kWatching) return;
-    if (std::exchange(holds_, !array_in(status, "held").empty()) && !holds_ &&
-        message == guards::kWatches)
+    if (std::exchange(holds_, !array_in(status, "held").empty()) && !holds_ && only_watches)
       say("  the rollouts go on");
     if (!text_in(status, "confirmTime").empty()) say_once("  confirmed");
     bus::Duration left = began_ + std::chrono::seconds(times_.watch) - now();
     if (now() - reported_ < kGuardReportTime || left < std::chrono::seconds(2)) return;
     reported_ = now();
-    say(fmt::format("  {}{} left", message == guards::kWatches ? "no verdict yet; " : "",
+    say(fmt::format("  {}{} left", only_watches ? "no verdict yet; " : "",
                     duration_text(std::chrono::round<std::chrono::seconds>(left))));
   }
 
@@ -300,8 +299,9 @@ class GuardFollower {
     if (std::string left = left_by_guard(session_, guard); !left.empty() && state != guards::kKept)
       result += "\nIt left:\n" + left.substr(0, left.size() - 1);
     if (state == guards::kFailed) return Error(Code::kConflict, result);
-    bool plainly_good = state == guards::kKept && has_phrase(result, verdict::kRolloutsFinished) &&
-                        result.ends_with(verdict::kNoRiseOfFailures);
+    bool plainly_good = text_in(status, "rule") == verdict::kAnswered &&
+                        array_in(status, "left").empty() &&
+                        std::ranges::none_of(steps_, &ApplyStep::prunes);
     std::string requests = tally && plainly_good ? tally() : "";
     say(requests.empty() ? result : fmt::format("guard: {}; the changes stay", requests));
     if (state == guards::kReverted) call_.exit_code = kExitReverted;

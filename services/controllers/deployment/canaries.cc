@@ -6,6 +6,7 @@
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/controllers/guards/state.h"
 
 namespace kubus::controllers::deployment {
 namespace {
@@ -40,7 +41,7 @@ bool Canaries::holds(const Object& deployment) const {
     const auto* status = at->second.as<guards::v1::Guard>()->status();
     // For a moment, the Guard doesn't know its Deployments yet.
     if (text_of(status->state()) == guards::kPending && status->first_revision() &&
-        status->message() == nullptr)
+        guard::read_guard(at->second).status.waits_for != guard::Wait::kLogin)
       return true;
     for (const auto* held : Elements(status->held())) {
       if (text_of(held->name()) != name) continue;

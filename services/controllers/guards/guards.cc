@@ -31,8 +31,10 @@ constexpr bus::Duration kFirstRetry = std::chrono::milliseconds(50),
 // Runs one blocking function. Its requests suspend it until they are answered.
 class BlockingRun : public inquiry::Source {
  public:
+  using Replies = Result<std::vector<test_requests::Reply>>;
+
   BlockingRun(Shared& shared, std::optional<kit::Fence> fence,
-              std::function<void(inquiry::Source&)> body, std::function<void()> done)
+              std::function<void(BlockingRun&)> body, std::function<void()> done)
       : shared_(shared),
         fence_(std::move(fence)),
         done_(std::move(done)),
@@ -42,6 +44,15 @@ class BlockingRun : public inquiry::Source {
   void resume() {
     coroutine_.resume();
     if (coroutine_.done()) return std::exchange(done_, nullptr)();
+    if (order_) {
+      sending_ = test_requests::send(shared_.ports, shared_.client.subjects(),
+                                     shared_.client.options().actor, *std::exchange(order_, {}),
+                                     [this](Replies replies) {
+                                       replies_ = std::move(replies);
+                                       resume();
+                                     });
+      return;
+    }
     shared_.client.call(std::move(request_), lifetime_.bind([this](Result<kit::Answer> answer) {
       answer_.emplace(std::move(answer));
       resume();
@@ -61,6 +72,11 @@ class BlockingRun : public inquiry::Source {
     }
     return answer;
   }
+  Replies send_tests(const test_requests::Order& order) {
+    order_ = order;
+    if (!coroutine_.suspend()) return Error(Code::kUnavailable, "this process no longer leads");
+    return replies_;
+  }
   const schema::Registry& kinds() const override { return shared_.ports.kinds; }
   int64_t now_ns() override { return shared_.ports.clock.wall_ns(); }
 
@@ -70,6 +86,9 @@ class BlockingRun : public inquiry::Source {
   std::function<void()> done_;
   wire::RequestT request_;
   std::optional<Result<kit::Answer>> answer_;
+  std::optional<test_requests::Order> order_;  // is sent in place of a request
+  test_requests::Handle sending_;
+  Replies replies_ = std::vector<test_requests::Reply>();
   Lifetime lifetime_;
   bus::Coroutine coroutine_;  // last: its destructor runs the rest of the function
 };
@@ -182,13 +201,19 @@ class Guards : public Controller {
       return;
     }
     running_.insert(key);
+    for (const std::string& ns : job.findings.namespaces) figures_.recall(ns);
     std::string expired(expiry ? guard.uid() : "");
-    auto body = [this, key, &job, expired](inquiry::Source& cluster) {
+    auto body = [this, key, &job, expired](BlockingRun& cluster) {
+      const RoundPorts ports{cluster,
+                             shared_.ports.log,
+                             std::bind_front(&BlockingRun::send_tests, &cluster),
+                             [this] { return dependents(); },
+                             all_guards(),
+                             figures_,
+                             leading_since_};
       Status ran = contain([&] {
-        job.next = expired.empty() ? run_round({cluster, [this] { return dependents(); },
-                                                all_guards(), figures_, leading_since_},
-                                               key, &job.findings)
-                                   : remove(cluster, key, expired);
+        job.next =
+            expired.empty() ? run_round(ports, key, &job.findings) : remove(cluster, key, expired);
       });
       if (!ran) job.next = ran.error();
     };

@@ -47,6 +47,25 @@ void RecentFigures::add(requests::Figures figures) {
   if (!timer_) tidy();
 }
 
+// After a power cut the nodes return one by one, so the question is repeated for a while.
+void RecentFigures::recall(const std::string& ns) {
+  constexpr int64_t kRepeatSeconds = 10;
+  const int64_t now = shared_.ports.clock.wall_seconds(), guarded = guarded_since_(ns);
+  if (ns.empty() || guarded == 0 || guarded - kPastSeconds >= listens_since_) return;
+  Recalled& recalled = recalled_[ns];
+  if (now < recalled.asked_at + kRepeatSeconds || recalled.asked_at > listens_since_ + kPastSeconds)
+    return;
+  recalled.asked_at = now;
+  recalled.asking = test_requests::recall(
+      shared_.ports, shared_.client.subjects(), shared_.client.options().actor,
+      {ns, guarded - kPastSeconds, listens_since_},
+      [this, &recalled](const requests::Figures& one) {
+        if (one.start + one.seconds < listens_since_)
+          recalled.by_node_and_start[{one.route, one.node, one.start}] = one;
+      });
+  if (!timer_) tidy();
+}
+
 void RecentFigures::tidy() {
   int64_t now = shared_.ports.clock.wall_seconds();
   for (auto& [route, steps] : steps_) {
@@ -67,21 +86,23 @@ void RecentFigures::tidy() {
     steps = std::move(kept);
   }
   std::erase_if(steps_, [](const auto& entry) { return entry.second.empty(); });
-  timer_ = steps_.empty() ? nullptr
-                          : shared_.ports.clock.after(std::chrono::seconds(kCoarseSeconds),
-                                                      [this] { tidy(); });
+  std::erase_if(recalled_, [&](const auto& entry) { return guarded_since_(entry.first) == 0; });
+  if (steps_.empty() && recalled_.empty()) return timer_.reset();
+  timer_ = shared_.ports.clock.after(std::chrono::seconds(kCoarseSeconds), [this] { tidy(); });
 }
 
 kept::Measured RecentFigures::of(const std::string& ns, const std::string& owner) const {
   kept::Measured out;
-  for (auto at = steps_.lower_bound({ns, "", ""}); at != steps_.end() && at->first.ns == ns; ++at) {
-    bool whole = owner.empty() || owner == at->first.owner();
-    for (requests::Figures step : at->second) {
-      std::erase_if(step.rows, [&](const auto& row) {
-        return !whole && !requests::counts_for(row.first, owner);
-      });
-      if (!step.rows.empty()) out.figures.push_back(std::move(step));
-    }
+  auto take = [&](requests::Figures step) {
+    if (!owner.empty() && owner != step.route.owner())
+      std::erase_if(step.rows,
+                    [&](const auto& row) { return !requests::counts_for(row.first, owner); });
+    if (!step.rows.empty()) out.figures.push_back(std::move(step));
+  };
+  for (auto at = steps_.lower_bound({ns, "", ""}); at != steps_.end() && at->first.ns == ns; ++at)
+    std::ranges::for_each(at->second, take);
+  if (recalled_.contains(ns)) {
+    for (const auto& [id, step] : recalled_.at(ns).by_node_and_start) take(step);
   }
   std::ranges::stable_sort(out.figures, {}, &requests::Figures::start);
   return out;

@@ -1,6 +1,6 @@
 // The figures of requests that Guards need, as the Ingress agents publish them. Without a Guard, a
 // namespace keeps only sums of five minutes, which are the past of its next Guard. A process that
-// doesn't lead listens too. Loop thread only.
+// doesn't lead listens too, and one that has just started asks the nodes. Loop thread only.
 #pragma once
 
 #include <deque>
@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "services/common/kinds/test_requests/exchange.h"
 #include "services/controllers/controller.h"
 #include "services/history/kept/gauges.h"
 
@@ -23,15 +24,28 @@ class RecentFigures {
 
   // `owner`: as in kept::Query.
   kept::Measured of(const std::string& ns, const std::string& owner) const;
+  // Asks the nodes for what the namespace's Guards need from before this process started. Call it
+  // for each round.
+  void recall(const std::string& ns);
+  int64_t listens_since() const { return listens_since_; }  // in Unix seconds
 
  private:
+  struct Recalled {
+    int64_t asked_at = 0;
+    test_requests::Handle asking;
+    std::map<std::tuple<requests::RouteName, std::string, int64_t>, requests::Figures>
+        by_node_and_start;
+  };
+
   void add(requests::Figures figures);
   void tidy();
 
   Shared& shared_;
   std::function<int64_t(const std::string&)> guarded_since_;
   std::map<requests::RouteName, std::deque<requests::Figures>> steps_;
-  std::unique_ptr<bus::Timer> timer_;  // while there are steps
+  int64_t listens_since_ = shared_.ports.clock.wall_seconds();
+  std::map<std::string, Recalled> recalled_;  // by namespace
+  std::unique_ptr<bus::Timer> timer_;         // while there are figures
   std::unique_ptr<bus::Subscription> subscription_;
 };
 

@@ -1,39 +1,36 @@
-// One look at a Guard that hasn't ended: restarts workloads, asks for the verdict, reverts, or ends
-// it. Blocking.
+// One step of a Guard that hasn't ended: reads what decide.h needs, and executes the decision.
+// Blocking.
 #pragma once
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "services/controllers/guards/decide.h"
 #include "services/controllers/guards/recent_figures.h"
-#include "services/controllers/guards/succession.h"
-#include "services/history/verdict/trial.h"
+#include "services/controllers/guards/writes.h"
 
 namespace kubus::controllers::guard {
 
-// What a round leaves for the next one. A new leader finds the same again.
+// What a round has read, for the next one. A new leader reads it again.
 struct Findings {
   std::string uid;  // of the Guard
-  inquiry::Events command;
-  verdict::WatchList watched;
-  std::set<std::string> unlisted;    // kinds of workloads that the writer may not list
+  Command command;
   std::set<ObjectKey> problems;      // those that the watched objects would have
   std::set<std::string> namespaces;  // of the watched objects
-  std::optional<verdict::Trial> trial;
+  std::unique_ptr<verdict::Observer> observer;
   Successors successors;
-  Succession succession;
-  std::string why_it_reverts;
-  std::set<ObjectKey> only;              // as in SparingInput
-  int64_t looked_at = 0;                 // Unix seconds
-  std::optional<int64_t> refused_since;  // when the revert first failed, Unix seconds
+  Decision to_revert;     // for the details that the status lacks, while it is Reverting
+  int64_t polled_at = 0;  // Unix seconds
+  std::optional<int64_t> refused_since;  // see revert()
 };
 
 struct RoundPorts {
   inquiry::Source& cluster;  // with the controllers' rights
+  bus::Log& log;
+  test_requests::Sender send_tests;
   // Returns all claims, Guards and objects with owners.
   std::function<Result<std::vector<Object>>()> dependents;
   std::vector<Object> guards;  // all

@@ -30,9 +30,11 @@ using verdict::key_of_change;
 using SparedAction = UndoStep::Action;
 
 constexpr std::string_view kChangedSince = "somebody has changed it since",
+                           kHoldsData = "it holds data",
                            kLowersLimit = "a lower limit would delete data",
                            kTakesClaim = "a claim would be deleted with it",
-                           kScalesClaims = "scaling it down would delete claims",
+                           kScalesClaims =
+                               "its replicas, because scaling it down would delete claims",
                            kTakesOthers = "another writer's objects would be deleted with it",
                            kTakesGuard = "a Guard would be deleted with it",
                            kInUse = "an object that stays uses it",
@@ -176,10 +178,8 @@ class Sparer {
   bool is_guarded(const kit::EventView& event) const {
     return std::ranges::any_of(in_.dependents, [&](const Object& guard) {
       if (guard.kind() != guards::kind()) return false;
-      boost::json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
-      auto revision = static_cast<int64_t>(event.revision().value());
-      return revision >= number_in(status, "firstRevision") &&
-             revision <= number_in(status, "lastRevision");
+      const Guard other = read_guard(guard);
+      return event.revision() >= other.first && event.revision() <= other.last;
     });
   }
 
@@ -212,10 +212,12 @@ class Sparer {
         continue;
       if (is_taken_back(e, guard)) continue;
       bool patches = step->action == SparedAction::kPatch;
-      if (patches && paths_overlap(*own, e) && !paths_overlap(*own, e, kReplicas)) {
+      // Whoever ends the command's pause only lets its release begin.
+      if (patches && !paths_overlap(*own, e, "spec.paused")) continue;
+      if (patches && !paths_overlap(*own, e, kReplicas)) {
         leave_field(step, "replicas", kScaledSince);
         if (step->action == SparedAction::kNothing) return {};
-      } else if (patches ? paths_overlap(*own, e) : !inquiry::is_marking(e)) {
+      } else if (patches || !inquiry::is_marking(e)) {
         overwritten = true;
         if (is_guarded(e)) released_.insert(step->key);
       }
@@ -236,12 +238,21 @@ class Sparer {
         for (const std::string& limit : loss.limits) leave_field(&step, limit, kLowersLimit);
         if (!loss.limits.empty()) continue;
         bool itself = step.key == loss.holder || step.key.name == loss.volume;
-        leave(&step, itself                                ? kHoldsData
-                     : step.action == SparedAction::kPatch ? kScalesClaims
-                                                           : kTakesClaim);
+        if (!itself && step.action == SparedAction::kPatch) {
+          leave_replicas(&step);
+        } else {
+          leave(&step, itself ? kHoldsData : kTakesClaim);
+        }
       }
     }
     return {};
+  }
+
+  // The rest of the patch goes on only if it destroys nothing by itself.
+  void leave_replicas(UndoStep* step) {
+    leave_field(step, "replicas", kScalesClaims);
+    auto losses = inquiry::data_losses(in_.cluster, inquiry::proposals_of({*step}));
+    if (!losses || !losses->empty()) leave(step, kTakesClaim);
   }
 
   Status check_deletions() {

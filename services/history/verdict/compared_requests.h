@@ -4,12 +4,16 @@
 
 #include <vector>
 
-#include "services/history/verdict/judge.h"
+#include "services/history/verdict/samples.h"
 
 namespace kubus::verdict {
 
-// Returns a verdict for each rule of a route whose requests fail more than before. Adds the number
-// of the requests that show the change's effect to `judged`.
-std::vector<Verdict> judge_requests(const Facts& facts, uint64_t* judged);
+// Returns a verdict for each way in which the rule's requests fail more than before.
+std::vector<Verdict> judge_requests(const Facts& facts, const RuleName& name,
+                                    const RuleSamples& samples);
+
+// Names the watched rules in that namespace which had requests before the change, and hardly
+// errors.
+std::set<std::string> sound_rules(const Facts& facts, const std::string& ns);
 
 }  // namespace kubus::verdict

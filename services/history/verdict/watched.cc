@@ -405,6 +405,32 @@ Result<std::map<ObjectKey, json::object>> dependent_objects(inquiry::Source& sou
   return out;
 }
 
+Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::string& ns,
+                                           const WatchList& watched) {
+  auto objects = dependent_objects(source, ns, Revision());
+  if (!objects) return objects.error();
+  std::set<ObjectKey> out;
+  auto is_affected = [&](const ObjectKey& key) {
+    return out.contains(key) || (watched.contains(key) && watched.at(key).has_requests());
+  };
+  for (const auto& [key, service] : *objects) {
+    if (!is_kind(key, {"services"})) continue;
+    for (const auto& [backend, object] : *objects) {
+      if (runs_pods(backend, object) && service_selects(service, pod_labels(backend, object)) &&
+          number_in(object_in(object, "spec"), "replicas", 1) > 0 &&
+          (is_affected(key) || is_affected(backend)))
+        out.insert(key);
+    }
+  }
+  for (const auto& [key, route] : *objects) {
+    if (!is_kind(key, {"ingresses", "httproutes"})) continue;
+    if (is_affected(key) || std::ranges::any_of(references::references_of(*key.kind, route),
+                                                is_affected, &references::Reference::target))
+      out.insert(key);
+  }
+  return out;
+}
+
 ObjectKey key_of_change(const kit::EventView& event) {
   return {event.kind(), string_of(event->namespace_()), string_of(event->name())};
 }
@@ -412,10 +438,6 @@ ObjectKey key_of_change(const kit::EventView& event) {
 bool is_admission_kind(const schema::KindInfo& kind) {
   return kind.builtin_resource() == "admissionsubscribers" ||
          (!kind.custom && kind.group == "admissionregistration.k8s.io");
-}
-
-bool can_restart(const schema::KindInfo& kind) {
-  return is_kind({&kind, "", ""}, {"deployments", "statefulsets", "daemonsets"});
 }
 
 json::object restart_patch(int64_t now_ns) {

@@ -9,6 +9,7 @@
 
 #include "services/history/diagnosis/finding.h"
 #include "services/history/inquiry/events.h"
+#include "services/history/releases/standing.h"
 
 namespace kubus::verdict {
 
@@ -39,12 +40,16 @@ Result<std::map<ObjectKey, boost::json::object>> dependent_objects(
     inquiry::Source& source, const std::string& ns, Revision at,
     std::set<std::string>* unlisted = nullptr);
 
+// Returns the Services and routes of a namespace that are watched or lead to watched objects.
+// Leaves out a Service whose workloads are scaled to zero or gone.
+Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::string& ns,
+                                           const WatchList& watched);
+
 ObjectKey key_of_change(const kit::EventView& event);
 // Whether the kind configures admission: webhooks, policies and admission subscribers.
 bool is_admission_kind(const schema::KindInfo& kind);
-// Whether a new template makes objects of the kind replace their Pods.
-bool can_restart(const schema::KindInfo& kind);
-// Returns the merge patch that restarts such a workload.
+using releases::can_restart;
+// Returns the merge patch that restarts a workload.
 boost::json::object restart_patch(int64_t now_ns);
 
 }  // namespace kubus::verdict

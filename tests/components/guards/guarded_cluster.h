@@ -7,7 +7,7 @@
 #include "bus/kit/feed.h"
 #include "bus/request_subjects.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/kinds/requests/figures.h"
+#include "services/common/kinds/test_requests/exchange.h"
 #include "services/controllers/testing/process.h"
 #include "tests/components/guards/commands.h"
 
@@ -149,6 +149,7 @@ struct GuardedCluster : GuardWorld {
       failed_requests += fails ? 1 : 0;
       figures.rows[{"*/", "web", name_of(pod)}].count(fails ? 500 : 200, 5);
     }
+    kept_.push_back(figures);
     ports.bus.publish(bus::request_figures(bus::Subjects(client_options("controllers").cluster),
                                            "shop", "ingresses", "front", "n1"),
                       as_bytes(requests::encode(figures)));
@@ -173,6 +174,10 @@ struct GuardedCluster : GuardWorld {
   std::set<std::string> crashing_;               // uids
   std::map<std::string, std::string> reported_;  // by uid
   size_t next_request_ = 0;
+  std::vector<requests::Figures> kept_;
+  test_requests::Handle recalls_ = test_requests::serve_recalls(
+      host("controllers").ports().bus, bus::Subjects(client_options("controllers").cluster),
+      [this](const auto& /*range*/, const auto& reply) { reply(kept_); });
 };
 
 }  // namespace kubus::store::testing

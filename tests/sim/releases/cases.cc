@@ -44,6 +44,8 @@ class CaseMaker {
       (this->*kind.fill)();
       break;
     }
+    // Without any request, no Guard can know that a program answers wrongly.
+    case_.sends_tests = case_.requests_per_second == 0 || one_in(2);
     return std::move(case_);
   }
 
@@ -197,6 +199,7 @@ std::string describe(const ReleaseCase& one) {
   if (one.background_percent > 0) out += fmt::format(", {} % errors", one.background_percent);
   if (one.configured) out += ", ConfigMap";
   if (one.canary) out += ", canary";
+  if (one.sends_tests) out += ", test requests";
   if (one.person_at) out += fmt::format(", person at {} s", *one.person_at);
   if (const auto& change = one.leader_change)
     out += fmt::format(", leader down at {} s for {} s{}", change->at, change->down_seconds,

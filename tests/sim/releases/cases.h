@@ -52,6 +52,7 @@ struct ReleaseCase {
   int background_percent = 0;  // of the requests fail in all versions
   int watch_seconds = 0;
   bool canary = false;
+  bool sends_tests = false;
   std::vector<Version> versions;  // the first is healthy, and runs before the commands
   // When a person resumes the Deployment, or deletes the Pods of a workload with OnDelete.
   std::optional<int> person_at;

@@ -70,6 +70,7 @@ class Player {
     Operations command = manifests_of(case_, number);
     if (case_.versions[number].guarded) {
       boost::json::object spec{{"watchSeconds", case_.watch_seconds}, {"canary", case_.canary}};
+      if (case_.sends_tests) spec["testRequests"] = test_requests::to_json(shop_.take_baselines());
       command.push_back(creation(fmt::format("guard/default/v{}", number),
                                  boost::json::object{{"spec", std::move(spec)}}));
       out_.guards[number] = {};

@@ -105,6 +105,32 @@ Shop::Shop(Site& site, const ReleaseCase& one)
       interval_{{"default", "ingresses", "front"}, "n1", 0, requests::kIntervalSeconds, {}} {
   pods_.start();
   services_.start();
+  orders_ = test_requests::serve_orders(
+      ports_.bus, client_.subjects(), "n1",
+      [this](const test_requests::Order& order, const test_requests::Respond& reply) {
+        std::vector<test_requests::Reply> replies;
+        replies.reserve(order.targets.size());
+        for (const auto& target : order.targets) replies.push_back(test(target));
+        reply(replies);
+      });
+  recalls_ = test_requests::serve_recalls(
+      ports_.bus, client_.subjects(),
+      [this](const auto& /*range*/, const auto& reply) { reply(kept_); });
+}
+
+test_requests::Reply Shop::test(const test_requests::Target& target) {
+  using enum test_requests::Reply::Kind;
+  const Response response = respond(endpoints());
+  if (target.is_service()) return {response.status == 503 ? kFailed : kAnswered};
+  return {kAnswered, static_cast<uint16_t>(response.status), true, response.pod};
+}
+
+test_requests::Plan Shop::take_baselines() {
+  test_requests::Baseline page{{"ingresses", "front", "shop.test", "/"}};
+  test_requests::Baseline port{{.resource = "services", .name = "web", .port = 80}};
+  for (int i = 0; i < 10; ++i) page.count(test(page.target));
+  for (int i = 0; i < 3; ++i) port.count(test(port.target));
+  return {.baselines = {page, port}};
 }
 
 std::vector<std::string> Shop::pod_names() const {
@@ -168,10 +194,12 @@ void Shop::tick() {
   crash_without_migration();
   const int64_t now = ports_.clock.wall_seconds();
   if (const int64_t start = now - now % requests::kIntervalSeconds; start != interval_.start) {
-    if (!interval_.rows.empty())
+    if (!interval_.rows.empty()) {
+      kept_.push_back(interval_);
       ports_.bus.publish(
           bus::request_figures(client_.subjects(), "default", "ingresses", "front", "n1"),
           as_bytes(requests::encode(interval_)));
+    }
     interval_.rows.clear();
     interval_.start = start;
   }

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "services/common/kinds/requests/figures.h"
+#include "services/common/kinds/test_requests/exchange.h"
 #include "tests/sim/plan/site.h"
 #include "tests/sim/releases/cases.h"
 
@@ -25,6 +25,8 @@ class Shop {
   // Whether the Service leads to all replicas, and only to Pods of that version.
   bool serves(size_t version) const;
   std::vector<std::string> pod_names() const;
+  // Returns the baselines that the CLI takes before a command.
+  test_requests::Plan take_baselines();
 
  private:
   struct Response {
@@ -35,6 +37,7 @@ class Shop {
   std::vector<Object> endpoints() const;
   bool has_wrong_port() const;
   Response respond(const std::vector<Object>& endpoints);
+  test_requests::Reply test(const test_requests::Target& target);
   void crash_without_migration();
 
   Site& site_;
@@ -45,6 +48,8 @@ class Shop {
   std::mt19937_64 random_;
   size_t next_endpoint_ = 0;
   requests::Figures interval_;
+  std::vector<requests::Figures> kept_;
+  test_requests::Handle orders_, recalls_;
 };
 
 }  // namespace kubus::sim

@@ -25,14 +25,8 @@ inline constexpr std::string_view kPending = "Pending", kWatching = "Watching",
                                   kReverting = "Reverting", kKept = "Kept", kReverted = "Reverted",
                                   kFailed = "Failed";
 
-// The message of a Guard in any state that has not ended.
-inline constexpr std::string_view kAwaitsLogin =
-    "it can't revert until its writer logs in again: the provider's groups no longer count";
-
-// The message of a Guard that has nothing else to tell.
+// The message of a Guard that only waits for its time. Release 0.3.0 has no field for that.
 inline constexpr std::string_view kWatches = "it watches the changes";
-// The start of the message of a Guard that has reverted, but not everything.
-inline constexpr std::string_view kRevertedInPart = "it reverted the changes in part";
 
 inline const schema::KindInfo& kind() {
   static const schema::KindInfo& kKind = schema::builtin_kind("kubus.io", "guards");

@@ -1,0 +1,49 @@
+// The messages of a Guard. They are for people, and no decision depends on them. Pure.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <string>
+
+#include "services/controllers/guards/state.h"
+
+namespace kubus::controllers::guard::text {
+
+inline constexpr const char* kAwaitsConfirmation = "it waits for a confirmation";
+inline constexpr const char* kAwaitsLogin =
+    "it can't revert until its writer logs in again: the provider's groups no longer count";
+
+inline std::string name_of(const Entry& entry) {
+  return entry.name.empty() ? "a watched object" : entry.name;
+}
+
+// The store's own refusal can name what readers of the Guard may not see.
+inline std::string undo_hint(const Guard& guard) {
+  return fmt::format("`kubus undo {} --dry-run` shows why", guard.first.value());
+}
+
+// Says why it reverts, as far as the status shows that.
+inline std::string fault(const GuardStatus& status) {
+  if (!status.problem) return "they weren't confirmed in time";
+  return fmt::format("{} got the Problem {}", name_of(*status.problem), status.problem->note);
+}
+
+inline std::string failure(const GuardStatus& status, std::string_view why) {
+  return fmt::format("{}, so {} stay", why,
+                     status.state == State::kReverting ? "some or all changes" : "the changes");
+}
+
+// `later` "": in another namespace.
+inline std::string takeover(const std::string& later) {
+  return (later.empty() ? "a later Guard" : "guard/" + later) +
+         " has taken over, and it waits for the result";
+}
+
+inline std::string awaits_decision(const Guard& guard, std::string_view why) {
+  return fmt::format(
+      "{}, so it only holds its canary. Delete the Guard to roll the release out, or revert the "
+      "release with `kubus undo {}`",
+      why, guard.first.value());
+}
+
+}  // namespace kubus::controllers::guard::text

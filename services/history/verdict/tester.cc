@@ -1,0 +1,153 @@
+#include "services/history/verdict/tester.h"
+
+#include <algorithm>
+
+#include "services/common/kinds/requests/names.h"
+#include "services/history/verdict/samples.h"
+
+namespace kubus::verdict {
+namespace {
+
+using test_requests::Baseline;
+using test_requests::Reply;
+using test_requests::Target;
+
+std::string rule_of(const Target& target) {
+  if (target.is_service()) return "port " + std::to_string(target.port);
+  return target.host + target.path;
+}
+
+// A host keeps its baseline if another route takes it over.
+bool is_same_target(const Target& a, const Target& b) {
+  if (a.is_service() || b.is_service()) return a == b;
+  return std::tie(a.host, a.path, a.text) == std::tie(b.host, b.path, b.text);
+}
+
+}  // namespace
+
+requests::Tally tally_of(const Reply& reply, bool expects_page) {
+  requests::Tally out;
+  // A new login, allow-list or rate limit is meant to refuse strangers.
+  const bool is_protection =
+      reply.status == 401 || reply.status == 429 || (reply.status == 403 && reply.pod.empty());
+  if (reply.kind == Reply::Kind::kUnknown || is_protection) return out;
+  if (!reply.answered()) {
+    out.count(reply.kind == Reply::Kind::kFailed ? 503 : reply.status, 0);
+  } else if (expects_page && !reply.succeeded()) {
+    out.count(404, 0);
+    out.missing_pages = 1;
+  } else {
+    out.count(200, 0);
+  }
+  return out;
+}
+
+void Tester::inherit(const test_requests::Plan& earlier) {
+  for (const Baseline& one : earlier.baselines) {
+    if (std::ranges::count(plan_.baselines, one) == 0) plan_.baselines.push_back(one);
+  }
+}
+
+Baseline Tester::baseline_of(const Target& target) const {
+  auto rank = [](const Baseline& one) { return std::tie(one.succeeded, one.answered, one.sent); };
+  Baseline out;
+  for (const Baseline& one : plan_.baselines) {
+    if (is_same_target(one.target, target) && rank(one) > rank(out)) out = one;
+  }
+  return out;
+}
+
+bool Tester::is_named(const Target& target) const {
+  return std::ranges::any_of(plan_.paths, [&](const test_requests::Path& path) {
+    return path.path == target.path && (path.host.empty() || path.host == target.host);
+  });
+}
+
+Status Tester::find_targets(inquiry::Source& source, Facts* facts) {
+  WatchList watched;
+  for (const auto& [key, subject] : facts->subjects) watched[key] = subject.watched;
+  auto entrances = find_entrances(source, ns_, watched);
+  if (!entrances) return entrances.error();
+  for (const ObjectKey& key : *entrances) {
+    auto object = inquiry::read_object(source, key);
+    if (!object && object.error().code == Code::kNotFound) continue;
+    if (!object) return object.error();
+    facts->limits[{ns_, key.kind->resource, key.name}] =
+        requests::limits_in(object->annotation(requests::kLimitsAnnotation).value_or(""));
+    for (const Target& target : test_requests::targets_of(*object, plan_.paths)) {
+      if (results_.size() < test_requests::kMaxBaselines) results_.try_emplace(target);
+    }
+  }
+  has_targets_ = true;
+  return {};
+}
+
+size_t Tester::count_due(const Target& target, const Facts& facts) const {
+  constexpr size_t kGetsPerPoll = 4;
+  if (!target.is_service())
+    return std::min(kGetsPerPoll, test_requests::kMaxOrderSize / results_.size());
+  // Databases log connections without a login, and some block their source. So a port that accepts
+  // them gets one after the rollouts, and one at the end.
+  const int64_t settled = settled_at(facts);
+  const bool is_due = baseline_of(target).succeeded > 0 && facts.now > settled &&
+                      results_.at(target).connected_at < std::max(settled, facts.over_at);
+  return is_due ? 1 : 0;
+}
+
+void Tester::record(const Target& target, const Reply& reply, int64_t time) {
+  const requests::Tally tally =
+      tally_of(reply, is_named(target) || baseline_of(target).succeeded > 0);
+  if (tally.total() == 0) return;
+  Results& results = results_.at(target);
+  if (target.is_service()) {
+    // Connections are too few for shares, so only the present series counts.
+    if (reply.succeeded() || results.connected_at != 0) results.steps.clear();
+    results.connected_at = reply.succeeded() ? time : 0;
+  }
+  if (results.steps.empty() || results.steps.back().start != time)
+    results.steps.push_back({{ns_, target.resource, target.name}, "", time, 1, {}});
+  results.steps.back().rows[{rule_of(target), "", reply.pod}] += tally;
+}
+
+void Tester::report(Facts* facts) const {
+  facts->tests.clear();
+  for (const auto& [target, results] : results_) {
+    facts->tests.insert(facts->tests.end(), results.steps.begin(), results.steps.end());
+    const Baseline baseline = baseline_of(target);
+    // A page that a user has named must work afterwards, even if it didn't before.
+    if (baseline.sent == 0 || (is_named(target) && baseline.succeeded == 0)) continue;
+    requests::Tally before;
+    for (int i = 0; i < baseline.sent; ++i) {
+      const Reply::Kind kind =
+          i < baseline.answered ? Reply::Kind::kAnswered : Reply::Kind::kFailed;
+      before += tally_of({kind, 200, i < baseline.succeeded}, baseline.succeeded > 0);
+    }
+    facts->tests.push_back({{ns_, target.resource, target.name},
+                            "",
+                            facts->changed_at - 1,
+                            1,
+                            {{{rule_of(target), "", "*"}, before}}});
+  }
+}
+
+Status Tester::test(inquiry::Source& source, const test_requests::Sender& send, Facts* facts) {
+  if (!has_targets_) {
+    if (Status s = find_targets(source, facts); !s) return s;
+  }
+  // The Ingress needs a moment to apply the change, and events cause additional polls.
+  if (std::abs(facts->now - std::max(sent_at_, facts->changed_at)) < requests::kIntervalSeconds)
+    return {};
+  sent_at_ = facts->now;
+  test_requests::Order order{ns_, {}, plan_.paths};
+  for (const auto& [target, results] : results_)
+    order.targets.insert(order.targets.end(), count_due(target, *facts), target);
+  if (order.targets.empty()) return {};
+  const auto replies = send(order);
+  facts->tests_unsent = !replies;
+  for (size_t i = 0; replies && i < order.targets.size(); ++i)
+    record(order.targets[i], replies->at(i), facts->now);
+  report(facts);
+  return {};
+}
+
+}  // namespace kubus::verdict

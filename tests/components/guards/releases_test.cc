@@ -1,0 +1,122 @@
+// The typed status of Guards, and results that the judge in tests/sim/releases doesn't check.
+#include <gmock/gmock.h>
+
+#include "services/common/kinds/backups/restores.h"
+#include "services/controllers/guards/decide.h"
+#include "tests/components/guards/guarded_cluster.h"
+
+namespace kubus::store::testing {
+namespace {
+
+using ::testing::HasSubstr;
+namespace machine = controllers::guard;
+
+struct GuardedReleases : ::testing::Test, GuardedCluster {
+  std::string status(const std::string& field) { return guard().text("status." + field); }
+};
+
+TEST_F(GuardedReleases, RepeatedCrashesAreDecidedWithinTheTime) {
+  behaviour["web:2"] = "crash";
+  put(guarded({app("web", "web:2")}, R"({"watchSeconds":40})"), "bob");
+  run(42);
+  EXPECT_EQ(state(), "Reverted Problem");
+  EXPECT_EQ(status("rule"), "CrashLoop");
+}
+
+TEST_F(GuardedReleases, AnApprovalNamesFailuresThatHaveStopped) {
+  put({service("web", "web"), front("web")});
+  requests_per_second = 5;
+  run(20);
+  put(guarded({app("web", "web:2")}), "bob");
+  run(15);
+  behaviour["web:2"] = "500";
+  run(20);
+  behaviour.clear();
+  run(30);
+  EXPECT_EQ(state(), "Kept NoProblem");
+  EXPECT_THAT(status("message"), HasSubstr(fmt::format("requests, {} failed", failed_requests)));
+}
+
+TEST_F(GuardedReleases, ARestoreReleasesNoCanary) {
+  const char* three = R"("replicas":3,)";
+  put({app("web", "web:1", three)});
+  run(3);
+  put(guarded({app("web", "web:2", three)}, R"({"watchSeconds":20,"canary":true})"), "bob");
+  run(3);
+  ASSERT_TRUE(patch("namespaces", "", "kube-system",
+                    fmt::format(R"({{"metadata":{{"annotations":{{"{}":"{}"}}}}}})",
+                                backups::kRestoredRevision, version_of(guard()))));
+  run(60);
+  EXPECT_EQ(status("waitsFor"), "Decision");
+  EXPECT_EQ(count_pods("web:2"), 1);
+  put({app("web", "web:3", three)});
+  run(15);
+  EXPECT_EQ(state(), "Failed Error");
+  EXPECT_EQ(count_pods("web:3"), 3);
+}
+
+TEST_F(GuardedReleases, TheTemplateReturnsWithoutReplicasThatHoldClaims) {
+  auto database = [](const char* image, int replicas) {
+    const std::string spec = fmt::format(
+        R"("replicas":{},"persistentVolumeClaimRetentionPolicy":{{"whenScaled":"Delete"}},
+        "volumeClaimTemplates":[{{"metadata":{{"name":"d"}},"spec":{{"accessModes":["ReadWriteOnce"],
+        "resources":{{"requests":{{"storage":"1Gi"}}}}}}}}],)",
+        replicas);
+    return app("db", image, spec.c_str(), "statefulsets");
+  };
+  GuardedWrite of_second_replica = claim();
+  of_second_replica.name = "d-db-1";
+  put({database("db:1", 1)});
+  put(guarded({database("db:2", 2)}, R"({"confirmSeconds":5})"));
+  put({of_second_replica});
+  run(10);
+  const Got now = get("statefulsets", "shop", "db");
+  EXPECT_EQ(image_of(now.at("spec.template")), "db:1");
+  EXPECT_EQ(now.at("spec.replicas"), 2);
+  EXPECT_EQ(guard().at("status.partial"), true);
+}
+
+TEST_F(GuardedReleases, OnlyTheMessagesOfAnEarlierReleaseAreRead) {
+  kill_controllers();
+  put(guarded({app("web", "web:2")}), "bob");
+  auto read_with = [&](const char* fields) {
+    EXPECT_TRUE(patch("guards", "shop", "g", fmt::format(R"({{"status":{}}})", fields), "status",
+                      "controllers"));
+    return machine::read_guard(event(version_of(guard())).object().value_or(Object())).status;
+  };
+  EXPECT_TRUE(read_with(R"({"message":"it reverted the changes in part, because"})").partial);
+  EXPECT_EQ(
+      read_with(R"({"message":"guard/b has taken over, and it waits for the result"})").successor,
+      "b");
+  EXPECT_EQ(read_with(R"({"waitsFor":"Time"})").successor, "");
+}
+
+TEST(GuardDecisions, FollowFromTheVerdictAndTheLaterCommands) {
+  using enum verdict::Outcome;
+  using machine::State;
+  const ObjectKey web{&schema::builtin_kind("apps", "deployments"), "shop", "web"};
+  machine::Guard guard{.status = {.state = State::kWatching}};
+  machine::Succession later;
+  auto after = [&](verdict::Outcome outcome) {
+    machine::Observation seen{100, 90, {.outcome = outcome, .subject = web, .workloads = {web}}};
+    return decide(guard, later, seen).status;
+  };
+  EXPECT_EQ(after(kWaiting).waits_for, machine::Wait::kVerdict);
+  EXPECT_EQ(after(kGood).state, State::kKept);
+  EXPECT_EQ(after(kUnproven).state, State::kFailed);
+  EXPECT_EQ(after(kBad).state, State::kReverting);
+  later.running = "b";
+  EXPECT_EQ(after(kBad).state, State::kReverting) << "the later command leaves this workload";
+  later.taken[web] = {};
+  guard.status = after(kBad);
+  EXPECT_EQ(guard.status.successor, "b");
+  later.running.reset();
+  EXPECT_EQ(after(kGood).state, State::kKept) << "the later command was reverted";
+  later.stay = true;
+  EXPECT_EQ(after(kGood).reason, machine::Reason::kSuperseded);
+  guard.confirm_by = 200;
+  EXPECT_EQ(after(kGood).waits_for, machine::Wait::kConfirmation);
+}
+
+}  // namespace
+}  // namespace kubus::store::testing
