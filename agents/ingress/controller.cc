@@ -8,6 +8,7 @@
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/acme/tls_entries.h"
 #include "services/common/kinds/requests/names.h"
@@ -117,15 +118,39 @@ void Controller::on_objects() {
   // Even the first configuration must respect the reserved hosts.
   if (!requesters_.empty()) nodes_.follow();
   secrets_.request(secrets);
-  if (!services_ && (!served_.empty() || !gateways_.objects().gateways.empty())) {
-    services_ = std::make_unique<agents::ServiceWatch>(ports_, client_);
-    services_->on_change([this](const std::string& service) {
-      if (used_services_.contains(service)) arm();
-    });
-    services_->on_synced([this] { arm(); });
-    services_->start();
-  }
+  if (!served_.empty() || !gateways_.objects().gateways.empty()) follow_services();
   arm();
+}
+
+void Controller::follow_services() {
+  if (services_) return;
+  services_ = std::make_unique<agents::ServiceWatch>(ports_, client_);
+  services_->on_change([this](const std::string& service) {
+    if (used_services_.contains(service)) arm();
+  });
+  services_->on_synced([this] { arm(); });
+  services_->start();
+}
+
+bool Controller::is_ready() const {
+  if (!classes_.synced() || !ingresses_.synced() || !gateways_.synced()) return false;
+  return (served_.empty() && gateways_.objects().gateways.empty()) ||
+         (saved_ && !running_.id.empty());
+}
+
+std::optional<Served> Controller::served() {
+  follow_services();
+  if (!services_->synced()) return std::nullopt;
+  auto find = [this](std::string_view resource, const std::string& key) -> Object {
+    if (resource == "services") return services_->find(key);
+    if (resource == "ingresses") return value_or_empty(served_, key);
+    for (const Object& route : gateways_.objects().routes) {
+      if (namespaced_name(route) == key) return route;
+    }
+    return {};
+  };
+  return Served{*model_, options_.settings, find,
+                [this](const std::string& key) { return services_->slices_of(key); }};
 }
 
 void Controller::arm(bus::Duration delay) {
@@ -195,13 +220,17 @@ void Controller::serve_earlier(const Inputs& inputs) {
 
 void Controller::apply(Routing routing, std::function<void(const Running&, const Status&)> done) {
   used_services_ = std::move(routing.services);
-  report_targets(std::move(routing.model.rules));
+  report_targets(routing.model.rules);
   routing.model.challenges = nodes_.challenges();
   Plan plan = make_plan(running_, routing.model, options_.settings);
   auto finish = [this, next = Running{plan.files.id, plan.slots},
-                 challenges = routing.model.challenges, done = std::move(done)](const Status& s) {
+                 model = std::make_shared<Model>(std::move(routing.model)),
+                 done = std::move(done)](const Status& s) {
     saved_ = s.ok();
-    if (s) nodes_.confirm(challenges);
+    if (s) {
+      model_ = model;
+      nodes_.confirm(model->challenges);
+    }
     done(next, s);
   };
   if (saved_ && !plan.reload && plan.commands.empty()) return finish({});

@@ -14,6 +14,7 @@
 #include "agents/ingress/quarantine.h"
 #include "agents/ingress/secrets.h"
 #include "agents/ingress/serving_nodes.h"
+#include "agents/ingress/test_requests/ways.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
 #include "bus/kit/reconciler.h"
@@ -36,12 +37,19 @@ class Controller {
   Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions options);
   Controller(const Controller&) = delete;
 
+  // Whether the routes are known, and haproxy serves them if there are any.
+  bool is_ready() const;
+  // The result is valid during this turn of the loop. Without routes, the first call starts to
+  // follow the Services. Returns nullopt until they are known.
+  std::optional<Served> served();
+
  private:
   void follow_settings();
   void on_settings(const kit::Informer::Change& change);
   void resume();
   void on_resumed(Result<Running> running);
   void on_objects();
+  void follow_services();
   void arm(bus::Duration delay = {});
   void on_turn();
   bool checks_ports();
@@ -78,6 +86,7 @@ class Controller {
   NodePorts node_ports_;
   std::set<uint16_t> checked_ports_;  // those in node_ports_.busy, and free ones
   Running running_;
+  std::shared_ptr<const Model> model_ = std::make_shared<Model>();  // the last that haproxy took
   bool known_ = false;  // `running_` is what haproxy runs
   bool saved_ = false;  // the files on the disk are those of `running_`
   bool busy_ = false;

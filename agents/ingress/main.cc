@@ -5,6 +5,8 @@
 #include "agents/ingress/haproxy/main_file.h"
 #include "agents/ingress/haproxy/report_reader.h"
 #include "agents/ingress/requests/counter.h"
+#include "agents/ingress/requests/recall.h"
+#include "agents/ingress/test_requests/tester.h"
 #include "agents/ingress/visitors/keepalived.h"
 #include "agents/ingress/visitors/leaving.h"
 #include "agents/ingress/visitors/upkeep.h"
@@ -62,6 +64,17 @@ int serve(const bus::HostProgram& program) {
                     .all_addresses = given.flag("all-addresses"),
                     .shared_address = last.shared_address},
        .on_targets = on_targets});
+  const bus::Subjects subjects{ClusterName(credentials.cluster)};
+  ingress::Tester tester(host.ports(), host.loop(), state, controller, counter);
+  test_requests::Handle orders = test_requests::serve_orders(
+      host.ports().bus, subjects, given.text("node"),
+      std::bind_front(&ingress::Tester::execute, &tester), [&] { return controller.is_ready(); });
+  test_requests::Handle recalls;
+  if (files) {
+    recalls = test_requests::serve_recalls(
+        host.ports().bus, subjects,
+        std::bind_front(ingress::recall_figures, host.ports(), files->dir(), given.text("node")));
+  }
   return host.run();
 }
 

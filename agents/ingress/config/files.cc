@@ -10,6 +10,7 @@
 #include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handling.h"
 #include "agents/ingress/config/health.h"
+#include "agents/ingress/config/test_socket.h"
 #include "agents/ingress/requests/report.h"
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/hex.h"
@@ -132,8 +133,8 @@ class Renderer {
     std::string out;
     auto add = [&](const std::string& name, const Frontend& f) {
       out += "frontend " + name + "\n" + binds(f.port, f.tls ? tls_options(f) : "") + kHealthRules +
-             fmt::format(kReporting, kMaxReportBytes, kReportFormat) + trust() + challenges(f) +
-             routing(f);
+             fmt::format(kReporting, kMaxReportBytes, kReportFormat) + kTestRulesBefore + trust() +
+             challenges(f) + routing(f);
     };
     add("http", {settings_.http_port, false, true});
     add("https", {settings_.https_port, true, true});
@@ -145,6 +146,7 @@ class Renderer {
   // "transparent" lets haproxy listen on an address that another machine holds at the moment.
   std::string binds(uint16_t port, const std::string& options) const {
     std::string out = fmt::format("  bind {}:{}{}\n", settings_.listen_address(), port, options);
+    out += fmt::format("  bind unix@{} {}\n", test_socket(port), kTestBindOptions);
     if (settings_.shared_address.empty()) return out;
     return out +
            fmt::format("  bind {}:{} transparent{}\n", settings_.shared_address, port, options);
@@ -269,7 +271,7 @@ class Renderer {
       out += "  http-request set-var(txn.backend) " + lookup + otherwise + "\n";
       otherwise = " unless { var(txn.backend) -m found }";
     }
-    return out + further + headers(frontend) +
+    return out + further + kTestRulesAfter + headers(frontend) +
            fmt::format("  use_backend %[var(txn.backend),field(1,{})]\n", kRuleMark);
   }
 
@@ -395,9 +397,10 @@ class Renderer {
     }
     std::string out;
     for (const auto& [backend, servers] : slots) {
-      out += "backend " + backend + "\n" +
-             render_closed_connections(timeouts[backend].value_or(kResponseTimeout)) +
-             handling[backend];
+      const std::chrono::milliseconds timeout = timeouts[backend].value_or(kResponseTimeout);
+      out += "backend " + backend + "\n" + render_closed_connections(timeout) + handling[backend];
+      if (timeout.count() == 0 || timeout > kTestTimeout)
+        out += fmt::format(kTestTimeoutRule, kTestTimeout.count());
       handling.erase(backend);
       for (size_t i = 0; i < servers.size(); ++i) {
         const Endpoint& e = servers[i];

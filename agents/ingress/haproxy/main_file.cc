@@ -62,7 +62,7 @@ std::string without_busy_ports(const std::string& text) {
     out.append(line).append("\n");
     if (!line.starts_with(' ')) is_further_port = line.starts_with("frontend port");
     auto bind = parse_bind(line);
-    if (!is_further_port || !bind || bind->is_shared()) continue;
+    if (!is_further_port || !bind || bind->port == 0 || bind->is_shared()) continue;
     if (!busy_ports(bind->address, {bind->port}).empty()) out += "  disabled\n";
   }
   size_t description = out.find(kDescription);

@@ -98,6 +98,13 @@ Result<int> listen_at(const std::string& directory, const std::string& socket) {
   return errno_error("can't listen on " + path);
 }
 
+Result<int> connect_at(const std::string& directory, const std::string& socket) {
+  int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (connect_to(fd, directory, socket)) return fd;
+  Descriptor unused(fd);
+  return Error(Code::kUnavailable, directory + "/" + socket + ": " + std::strerror(errno));
+}
+
 int listener_of(const std::string& directory, const std::string& socket) {
   Descriptor connection(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   ucred listener{};

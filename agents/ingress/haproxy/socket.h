@@ -19,6 +19,9 @@ Status set_variable(const std::string& directory, const std::string& name, int v
 // Returns a descriptor that listens without blocking, for any user who can reach the directory.
 Result<int> listen_at(const std::string& directory, const std::string& socket);
 
+// Returns a connected descriptor, without blocking.
+Result<int> connect_at(const std::string& directory, const std::string& socket);
+
 // The process that listens on the socket; 0: none, or one that starts or reloads.
 int listener_of(const std::string& directory, const std::string& socket);
 

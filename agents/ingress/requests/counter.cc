@@ -79,6 +79,13 @@ void RequestCounter::add(std::string_view lines) {
   }
 }
 
+std::string RequestCounter::log_test(const Report& report) {
+  if (!timer_) arm();
+  const Resolved& to = resolve(report.target);
+  if (to.route != nullptr && logs_access_) log(report, to, report.ended_ms);
+  return to.pod;
+}
+
 void RequestCounter::count(const Report& report, int64_t now_ms) {
   bool unmatched = report.target.starts_with(kHostMark);
   const Resolved& to = resolve(unmatched ? "" : report.target);
@@ -141,6 +148,7 @@ const RequestCounter::Resolved& RequestCounter::resolve(std::string_view target)
   out.route = &gathered_of(rule.route, rule.revision);
   out.tally = &out.route->interval.rows[place];
   out.host = rule.host;
+  out.pod = place.pod;
   out.edition = rule.edition;
   out.tail = fmt::format(" {} {}\n", place.pod.empty() ? "-" : place.pod, rule.text);
   return out;

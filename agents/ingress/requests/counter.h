@@ -28,6 +28,8 @@ class RequestCounter {
   void set_targets(Targets targets);
   // Takes whole lines.
   void add(std::string_view lines);
+  // Adds a test request to the access log, but to no figures. Returns its Pod, if it has one.
+  std::string log_test(const Report& report);
 
  private:
   template <class T>
@@ -46,7 +48,7 @@ class RequestCounter {
     Gathered* route = nullptr;
     requests::Tally* tally = nullptr;  // null: no rule has matched
     uint64_t rule = 0, edition = 0;
-    std::string host, tail;  // the tail of a line in the access log
+    std::string host, pod, tail;  // the tail of a line in the access log
   };
 
   void count(const Report& report, int64_t now_ms);

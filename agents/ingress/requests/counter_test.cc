@@ -6,6 +6,7 @@
 
 #include <filesystem>
 
+#include "agents/ingress/requests/recall.h"
 #include "bus/kit/testing/cluster.h"
 #include "bus/request_subjects.h"
 #include "services/common/kinds/request_files/answers.h"
@@ -62,6 +63,26 @@ class Counting : public ::testing::Test {
         published_.push_back(requests::decode(as_text(m.payload.view())).value());
       });
 };
+
+TEST_F(Counting, ANewLeaderRecallsTheVisitorsRequestsOfOneNamespace) {
+  const int64_t since = ports_.clock.wall_seconds();
+  report(2, 200, "/");
+  report(1, 200, "/", "blog:web:80~b 10.1.0.2");
+  EXPECT_EQ(counter_.log_test({.status = 500, .target = "shop:web:80~a 10.1.0.1"}), "web-0");
+  report(3, 500, "/");
+  const bus::Subjects subjects{ClusterName("c")};
+  auto serving = test_requests::serve_recalls(ports_.bus, subjects,
+                                              std::bind_front(recall_figures, ports_, dir_, "n1"));
+  pass(1);
+  std::vector<requests::Figures> recalled;
+  auto asking = test_requests::recall(c_.host("leader").ports(), subjects, Actor("controllers"),
+                                      {"shop", since, INT64_MAX},
+                                      [&](const requests::Figures& f) { recalled.push_back(f); });
+  pass(1);
+  ASSERT_EQ(recalled.size(), 2U);
+  EXPECT_EQ(recalled[1].sum().total(), 3U);
+  EXPECT_EQ(recalled, published_);
+}
 
 TEST_F(Counting, PublishesOnlyWhileThereAreRequests) {
   report(3, 502, "/\x1b[2J??token=hunter2");

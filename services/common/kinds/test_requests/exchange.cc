@@ -40,6 +40,10 @@ const Table* verified(ByteView message, Buffer* aligned) {
   return flatbuffers::GetRoot<Table>(aligned->data());
 }
 
+Error no_agent() {
+  return {Code::kUnavailable, "no node has an Ingress agent that can send test requests"};
+}
+
 class Sending : public bus::Subscription {
  public:
   using Done = std::function<void(Result<std::vector<Reply>>)>;
@@ -54,8 +58,7 @@ class Sending : public bus::Subscription {
       fail_after({}, s.error());
       return;
     }
-    fail_after(kSearchTimeout,
-               Error(Code::kUnavailable, "no node's Ingress agent offers test requests"));
+    fail_after(kSearchTimeout, no_agent());
     agents_ = ask(ports_, subjects_, actor_, bus::test_search(subjects_),
                   kit::encode_report(kit::Report::kQuery, boost::json::object()),
                   [this](const bus::Message& m) { on_agent(m); });
@@ -64,6 +67,8 @@ class Sending : public bus::Subscription {
  private:
   void on_agent(const bus::Message& message) {
     if (replies_ || !done_) return;
+    // The bus server answers so if nobody listens.
+    if (message.payload.empty()) return finish(no_agent());
     auto agent = kit::decode_report(kit::Report::kTestAgent, message.payload.view());
     if (!agent) return;
     fail_after(kOrderTimeout, Error(Code::kTimeout, "the Ingress agent didn't answer"));
@@ -124,9 +129,10 @@ Handle serve_orders(bus::Bus& bus, const bus::Subjects& subjects, const std::str
     answer(bus, m.reply,
            kit::encode_report(kit::Report::kTestAgent, boost::json::object{{"node", node}}));
   };
-  auto on_order = [&bus, execute = std::move(execute)](const bus::Message& m) {
+  auto on_order = [&bus, subjects, execute = std::move(execute)](const bus::Message& m) {
     auto order = decode_order(m.payload.view());
     if (!order) return;
+    order->by_gateway = subjects.reply_belongs_to(m.reply, "gateway");
     execute(*std::move(order), [&bus, inbox = m.reply](const std::vector<Reply>& replies) {
       answer(bus, inbox, encode(replies));
     });

@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/requests/names.h"
 
 namespace kubus::test_requests {
@@ -80,12 +83,39 @@ std::vector<Target> route_targets(const Object& route, const PathsByHost& served
   return out;
 }
 
+// MySQL and MariaDB block an address after 100 connections without a login (max_connect_errors).
+// Clients outside the cluster may have the same address of the node.
+bool is_mysql(const json::value& port) {
+  constexpr int kPort = 3306;
+  return std::ranges::any_of(std::array{"port", "targetPort", "name", "appProtocol"},
+                             [&](const char* field) {
+                               std::string_view text = text_in(port, field);
+                               return number_in(port, field) == kPort || text.ends_with("mysql") ||
+                                      text.ends_with("mariadb");
+                             });
+}
+
+// Returns a baseline for each request of the next order.
+std::vector<Baseline*> next_round(Plan& plan, std::map<const Baseline*, int>* ordered) {
+  constexpr int kGets = 10, kGetsAtOnce = 2, kConnections = 3;
+  std::vector<Baseline*> out;
+  for (Baseline& baseline : plan.baselines) {
+    int& so_far = (*ordered)[&baseline];
+    if (so_far > 0 && baseline.answered == 0) continue;
+    int goal = baseline.target.is_service() ? kConnections : std::min(so_far + kGetsAtOnce, kGets);
+    for (; so_far < goal && out.size() < kMaxOrderSize; ++so_far) out.push_back(&baseline);
+  }
+  return out;
+}
+
 std::vector<Target> service_targets(const Object& service, const json::value& spec) {
   std::vector<Target> out;
   if (object_in(spec, "selector").empty() || text_in(spec, "type") == "ExternalName") return out;
+  if (service.annotation(agents::kAllPorts) == "true") return out;  // its own ports mean nothing
   for (const json::value& port : array_in(spec, "ports")) {
     std::string_view protocol = text_in(port, "protocol");
     if (!protocol.empty() && protocol != "TCP") continue;
+    if (is_mysql(port) && service.annotation(kAnnotation) != "on") continue;
     out.push_back({.resource = "services",
                    .name = std::string(service.name()),
                    .port = static_cast<int>(number_in(port, "port"))});
@@ -110,6 +140,55 @@ std::vector<Target> targets_of(const Object& route_or_service, const std::vector
   if (resource == "ingresses") return route_targets(object, paths_of_ingress(spec), paths);
   if (resource == "httproutes") return route_targets(object, paths_of_http_route(spec), paths);
   return {};
+}
+
+std::vector<const schema::KindInfo*> tested_kinds() {
+  return {&schema::builtin_kind("networking.k8s.io", "ingresses"),
+          &schema::builtin_kind("gateway.networking.k8s.io", "httproutes"),
+          &schema::builtin_kind("", "services")};
+}
+
+Result<Plan> measure(const Order& order, const Sender& send,
+                     const std::function<bool()>& has_time) {
+  Plan plan{order.paths, {}};
+  for (const Target& target : order.targets) plan.baselines.push_back({target});
+  std::map<const Baseline*, int> ordered;
+  while (has_time()) {
+    std::vector<Baseline*> round = next_round(plan, &ordered);
+    if (round.empty()) break;
+    Order part{order.ns, {}, order.paths};
+    for (const Baseline* baseline : round) part.targets.push_back(baseline->target);
+    auto replies = send(part);
+    if (!replies) return replies.error();
+    KUBUS_CHECK(replies->size() == round.size());
+    for (size_t i = 0; i < round.size(); ++i) round[i]->count((*replies)[i]);
+  }
+  std::erase_if(plan.baselines, [](const Baseline& baseline) { return baseline.sent == 0; });
+  return plan;
+}
+
+std::string Right::refusal() const {
+  if (subresource.empty())
+    return "test requests need the right to list " + kind->resource + " in their namespace";
+  return "named paths and texts of test requests need the right to create pods/portforward in "
+         "their namespace";
+}
+
+std::vector<Right> rights_for(const Order& order) {
+  std::vector<Right> out;
+  for (const schema::KindInfo* kind : tested_kinds()) {
+    if (std::ranges::count(order.targets, kind->resource, &Target::resource) > 0)
+      out.push_back({kind});
+  }
+  // Whether an answer has a text reveals a part of its body.
+  if (!order.paths.empty()) out.push_back({&schema::builtin_kind("", "pods"), "portforward"});
+  return out;
+}
+
+Order order_of(std::string ns, const Plan& plan) {
+  Order out{std::move(ns), {}, plan.paths};
+  for (const Baseline& baseline : plan.baselines) out.targets.push_back(baseline.target);
+  return out;
 }
 
 Status check(const std::vector<Path>& paths) {
@@ -141,6 +220,16 @@ Status check(const Order& order) {
       return Error(Code::kBadRequest, "a target's resource is ingresses, httproutes or services");
   }
   return check(order.paths);
+}
+
+Status check(const Plan& plan) {
+  if (plan.baselines.size() > kMaxBaselines)
+    return Error(Code::kBadRequest, fmt::format("there can be up to {} baselines", kMaxBaselines));
+  for (const Baseline& b : plan.baselines) {
+    if (b.succeeded > b.answered || b.answered > b.sent)
+      return Error(Code::kBadRequest, "a baseline needs succeeded <= answered <= sent");
+  }
+  return check(order_of("any", plan));
 }
 
 }  // namespace kubus::test_requests

@@ -67,6 +67,7 @@ struct Order {
   // Those of the Plan. An agent sends only what targets_of() returns for the present object and
   // these paths. So only the paths need a further right, whatever a Guard lists as its targets.
   std::vector<Path> paths = {};
+  bool by_gateway = false;  // serve_orders() sets it; it is no part of the message
   friend bool operator==(const Order&, const Order&) = default;
 };
 
@@ -93,6 +94,24 @@ using Sender = std::function<Result<std::vector<Reply>>(const Order&)>;
 // shortest path of each host, which is mostly "/", and the named paths that its rules may serve.
 std::vector<Target> targets_of(const Object& route_or_service, const std::vector<Path>& paths);
 
+std::vector<const schema::KindInfo*> tested_kinds();
+
+// Takes the baselines of the order's distinct targets: 10 GETs or 3 connections for each, in rounds
+// that a small server can bear. A target that hasn't answered in its first round gets no second.
+Result<Plan> measure(const Order& order, const Sender& send, const std::function<bool()>& has_time);
+
+// To list a kind in the order's namespace, or else to create its subresource.
+struct Right {
+  const schema::KindInfo* kind = nullptr;
+  std::string_view subresource = {};
+
+  std::string refusal() const;
+};
+// Returns what a user needs to give the order, directly or through a Guard.
+std::vector<Right> rights_for(const Order& order);
+// Returns an order with each target of the plan once.
+Order order_of(std::string ns, const Plan& plan);
+
 // Returns nullopt if the Guard sends no test requests.
 std::optional<Plan> plan_of(const Object& guard);
 
@@ -107,6 +126,7 @@ std::vector<Reply> replies_from(const boost::json::value& value);
 // These fail with kBadRequest for what is too large, or can't be part of a request.
 Status check(const std::vector<Path>& paths);
 Status check(const Order& order);
+Status check(const Plan& plan);
 
 Buffer encode(const Order& order);
 Buffer encode(const std::vector<Reply>& replies);

@@ -1,0 +1,47 @@
+// Decides where a test request may go. Pure.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "agents/ingress/config/files.h"
+#include "services/common/kinds/test_requests/test_requests.h"
+
+namespace kubus::ingress {
+
+// What the agent serves at the moment. Keys are NAMESPACE/NAME.
+struct Served {
+  const Model& model;  // as haproxy runs it
+  const Settings& settings;
+  std::function<Object(std::string_view resource, const std::string& key)> find;
+  std::function<std::vector<Object>(const std::string& service)> slices;
+};
+
+// How a GET enters haproxy.
+struct Entrance {
+  uint16_t port = 0;
+  std::string host;
+  // The values of txn.backend that belong to the route, and lead to Pods of its namespace or to no
+  // server. Only haproxy knows which rule wins a request, so it refuses all others.
+  std::set<std::string> backends;
+};
+
+struct PodEndpoint {
+  Endpoint endpoint;
+  std::string pod;
+};
+
+// These return nullopt if the order's target must get no request.
+std::optional<Entrance> entrance_of(const Served& served, const test_requests::Order& order,
+                                    const test_requests::Target& route);
+std::optional<std::vector<PodEndpoint>> pods_behind(const Served& served,
+                                                    const test_requests::Order& order,
+                                                    const test_requests::Target& service);
+
+// Returns the bytes to write to the entrance's socket.
+std::string test_request_text(const Entrance& entrance, const std::string& path);
+
+}  // namespace kubus::ingress
