@@ -15,8 +15,9 @@ std::vector<Permit> gateway_permits() {
   return {{{"get"}, {"services", "nodes", "pods/proxy"}},
           {{"patch"}, {"apiservices/status"}, "", kRegistration},
           {{"create", "patch"}, {"logins"}, "", kKubus},
-          {{"list"}, {"secrets"}, "kube-system"},  // for the client secrets of logins
-          {{"list"}, {"nodes"}},                   // for their image servers
+          {{"list"}, {"secrets"}, "kube-system"},      // for the client secrets of logins
+          {{"list"}, {"nodes"}},                       // for their image servers
+          {{"get"}, {"clustersettings"}, "", kKubus},  // for the default of test requests
           {{"list"}, {"revocations", "pushedimages"}, "", kKubus}};
 }
 

@@ -25,6 +25,7 @@ struct RouteTables {
 constexpr std::array kRouteTables{
     RouteTables{"_", kit::Report::kQuery, kit::Report::kGatewayName},
     RouteTables{"diagnosis", kit::Report::kDiagnosisQuestion, kit::Report::kDiagnosis},
+    RouteTables{"test-requests", kit::Report::kTestOrder, kit::Report::kTestAnswer},
     RouteTables{"plan", kit::Report::kPlanQuestion, kit::Report::kPlanAnswer}};
 
 // Returns null unless the question is its route's table.
@@ -82,11 +83,12 @@ void BusQuestions::on_message(const bus::Message& message) {
 Status BusQuestions::ask(const std::string& sender, const std::string& route_name,
                          std::string_view body, const HistoryApi::Respond& respond) {
   bool explains = sender == "subscriptions";
-  bool plans = route_name == "plan";
+  bool has_body = route_name == "plan" || route_name == "test-requests";
   if (route_name != "diagnosis" &&
-      (explains || (route_name != "versions" && route_name != "undo" && !plans)))
-    return Error(Code::kNotFound, "the routes on the bus are diagnosis, versions, undo and plan");
-  if (!plans && body.size() > kMaxQuestionBytes)
+      (explains || (route_name != "versions" && route_name != "undo" && !has_body)))
+    return Error(Code::kNotFound,
+                 "the routes on the bus are diagnosis, versions, undo, plan and test-requests");
+  if (!has_body && body.size() > kMaxQuestionBytes)
     return Error(Code::kTooLarge, "a question can have up to 64 KiB");
   const Route& route = *std::ranges::find(routes(), "/history/v1/" + route_name, &Route::path);
   HttpRequest request{.method = "POST",
@@ -96,7 +98,7 @@ Status BusQuestions::ask(const std::string& sender, const std::string& route_nam
   std::vector<Parameter> declared = route.parameters;
   if (explains) declared.push_back({.name = "subscription", .required = true});
   auto arguments =
-      plans ? Arguments::of_body(request) : Arguments::parse(request, declared, ports_.kinds);
+      has_body ? Arguments::of_body(request) : Arguments::parse(request, declared, ports_.kinds);
   if (!arguments) return arguments.error();
   std::string actor =
       explains ? std::string(bus::kExplainerPrefix) + arguments->text("subscription") : sender;

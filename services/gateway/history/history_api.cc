@@ -10,6 +10,7 @@
 #include "services/gateway/api/answers.h"
 #include "services/gateway/history/description.h"
 #include "services/gateway/history/routes.h"
+#include "services/gateway/history/test_orders.h"
 
 namespace kubus::gateway::history {
 namespace {
@@ -63,6 +64,7 @@ Answer read_despite_compaction(const Route& route, const Question& question) {
 HistoryApi::HistoryApi(bus::Ports ports, kit::Client& client, const Post& post, int64_t exported_ns,
                        stream::StreamDialer* nodes, Rehearsals* rehearsals)
     : ports_(ports),
+      client_(client),
       exported_(exported_ns != 0),
       nodes_(exported_ ? nullptr : nodes),
       rehearsals_(rehearsals),
@@ -112,11 +114,14 @@ std::function<void()> HistoryApi::ask(const HttpRequest& client, const std::stri
   auto body = std::make_shared<std::string>();
   auto request = std::make_shared<const HttpRequest>(client);
   auto work = [&route, arguments = std::move(arguments), body, request, actor, nodes = nodes_,
-               rehearsals = rehearsals_, writes](Pool::Source& source) -> Status {
+               rehearsals = rehearsals_, writes, ports = ports_,
+               &own = client_](Pool::Source& source) -> Status {
     inquiry::Notes notes;
     kept::Fetch fetch;
     if (nodes) fetch = [&](const kept::Tickets& tickets) { return source.fetch(*nodes, tickets); };
     Question question{source, arguments, &notes, fetch};
+    if (nodes)
+      question.test = std::bind_front(execute_test_order, ports, std::ref(own), std::ref(source));
     if (rehearsals != nullptr) {
       question.on_replay = rehearsals->on_replay();
       question.rehearse = [&](const plan::Question& asked) {

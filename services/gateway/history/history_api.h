@@ -33,6 +33,7 @@ class HistoryApi {
 
  private:
   bus::Ports ports_;
+  kit::Client& client_;
   bool exported_;
   stream::StreamDialer* nodes_;  // null for an export
   Rehearsals* rehearsals_;

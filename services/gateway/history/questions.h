@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 
 #include "bus/kit/feed.h"
+#include "services/common/kinds/test_requests/test_requests.h"
 #include "services/gateway/history/parameters.h"
 #include "services/history/kept/collector.h"
 #include "services/history/plan/planning.h"
@@ -17,6 +18,8 @@ struct Question {
   kept::Fetch fetch = {};        // null: there are no nodes to ask
   plan::Rehearse rehearse = {};  // null: there are no plans
   bool on_replay = false;
+  // Executes an order that has been checked; null: there are no nodes.
+  std::function<Result<boost::json::object>(const test_requests::Order&)> test = {};
 };
 using Answer = Result<boost::json::object>;
 

@@ -2,6 +2,7 @@
 
 #include "services/gateway/history/kept_routes.h"
 #include "services/gateway/history/summaries.h"
+#include "services/gateway/history/test_orders.h"
 
 namespace kubus::gateway::history {
 namespace {
@@ -119,6 +120,8 @@ std::vector<Route> all_routes() {
         kSinceParameter, kUntilParameter,
         kKindParameter, kNamespaceParameter, kNameParameter,
         {"dryRun", kFlag, "Only check the plan and return it"}}},
+      {"POST", "/history/v1/test-requests", "TestAnswer",
+       "Sends test requests to routes and Services", answer_test_requests, {}, "TestOrder"},
       {"POST", "/history/v1/plan", "Plan", "What a change would cause; it changes nothing",
        answer_plan, {}, "PlanQuestion"}};
 }

@@ -14,6 +14,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/test_requests/test_requests.h"
 #include "services/store/auth/escalation.h"
 #include "services/store/errors/errors.h"
 #include "services/store/kinds/kinds.h"
@@ -118,6 +119,22 @@ std::string obstacle_to_revert(const std::vector<GuardedChange>& changes,
   return "";
 }
 
+// The controller orders test requests with its own rights.
+Status admit_test_requests(const ObjectWrite& write, const Authorizer& authorizer,
+                           const View& view) {
+  auto plan = test_requests::plan_from(value_in(object_in(write.now, "spec"), "testRequests"));
+  for (const auto& right : test_requests::rights_for(test_requests::order_of("", plan))) {
+    Access access{.actor = write.actor,
+                  .identity = write.identity,
+                  .verb = right.subresource.empty() ? wire::Verb::List : wire::Verb::Create,
+                  .kind = right.kind,
+                  .ns = write.ns,
+                  .subresource = right.subresource};
+    if (!authorizer.authorize(access, view)) return guard_refused(write, right.refusal());
+  }
+  return {};
+}
+
 Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, const Roles& roles,
                        const View& view) {
   const ObjectWrite& write = guard.write;
@@ -131,6 +148,7 @@ Status admit_new_guard(const GuardWrite& guard, const Authorizer& authorizer, co
   std::vector<Object> others = stored_objects(*write.kind, write.ns, view);
   if (std::ranges::count_if(others, runs) >= kMaxRunningGuards)
     return guard_refused(write, fmt::format("{} Guards run in this namespace", kMaxRunningGuards));
+  if (Status st = admit_test_requests(write, authorizer, view); !st) return st;
   json::object status{{"writer", recorded_writer(write, view)}, {"state", guards::kPending}};
   Revision last(write.revision.value() - 1);
   if (guard.request_start <= last) {

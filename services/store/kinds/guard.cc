@@ -1,10 +1,19 @@
 // Guard: its spec. The executor records the writer and the changes (services/store/guards).
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/test_requests/test_requests.h"
 #include "services/store/kinds/kinds.h"
 
 namespace kubus::store::kinds {
 namespace {
+
+void validate_test_plan(const json::object& spec, FieldErrors* errors) {
+  if (number_in(spec, "watchSeconds") == 0)
+    errors->required("spec.watchSeconds", "test requests need a time to watch them");
+  test_requests::Plan plan = test_requests::plan_from(value_in(spec, "testRequests"));
+  if (Status s = test_requests::check(plan); !s)
+    errors->forbidden("spec.testRequests", s.error().message);
+}
 
 class GuardRules final : public KindBehaviour {
  public:
@@ -22,6 +31,7 @@ class GuardRules final : public KindBehaviour {
       errors->required("spec", "watchSeconds or confirmSeconds must be set");
     if (flag_in(spec, "canary") && number_in(spec, "watchSeconds") == 0)
       errors->required("spec.watchSeconds", "a canary needs a time to watch it");
+    if (spec.contains("testRequests")) validate_test_plan(spec, errors);
   }
 
   void prepare_status(Context&, const json::object& before, json::object& after) const override {
