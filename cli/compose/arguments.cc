@@ -95,7 +95,9 @@ Status check_options_of(const std::string& subcommand, const OptionValues& optio
     std::vector<std::string> subcommands, options;
   };
   static const std::vector<Scope> kScopes{
-      {{"up"}, {"atomic", "guard", "canary", "confirm", "force-recreate", "require-domain"}},
+      {{"up"},
+       {"atomic", "guard", "canary", "confirm", "test-requests", "test-path", "force-recreate",
+        "require-domain"}},
       {{"up", "run"}, {"no-build"}},
       {{"up", "run", "build"}, {"pull"}},
       {{"up", "run", "restart"}, {"no-deps"}},

@@ -16,6 +16,7 @@
 #include "services/common/host/node/container_options.h"
 #include "services/common/host/node/docker_resolver.h"
 #include "services/common/host/node/pod_options.h"
+#include "services/common/kinds/test_requests/test_requests.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -380,9 +381,11 @@ json::object labels_of(const Project& project, const std::string& service) {
 
 json::object object_of(const Service& s, const char* api_version, const char* kind,
                        const std::string& name) {
-  return {{"apiVersion", api_version},
-          {"kind", kind},
-          {"metadata", {{"name", name}, {"labels", labels_of(s.project, s.name)}}}};
+  json::object metadata{{"name", name}, {"labels", labels_of(s.project, s.name)}};
+  const json::value* tests = s.annotations.if_contains(test_requests::kAnnotation);
+  if (std::string_view word = kind; tests != nullptr && (word == "Service" || word == "Ingress"))
+    Service::part(metadata, "annotations")[test_requests::kAnnotation] = *tests;
+  return {{"apiVersion", api_version}, {"kind", kind}, {"metadata", std::move(metadata)}};
 }
 
 void translate_fields(Service& s) {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "bus/kit/requests.h"
+#include "cli/objects/baselines.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
@@ -331,6 +332,7 @@ void add_guard_options(Options* options) {
       "With --guard, hold each Deployment at its first new Pod until that has answered well");
   options->text("confirm", "TIME",
                 "Revert the command unless `kubus confirm` follows in this time");
+  add_test_options(options);
 }
 
 Result<GuardTimes> guard_times_of(const Invocation& call) {
@@ -338,6 +340,10 @@ Result<GuardTimes> guard_times_of(const Invocation& call) {
   if (!watch || !confirm) return (watch ? confirm : watch).error();
   bool canary = call.options.flag("canary");
   if (canary && *watch == 0) return Error(Code::kBadRequest, "--canary needs --guard TIME");
+  auto tests = test_options_of(call);
+  if (!tests) return tests.error();
+  if (tests->is_demanded() && *watch == 0)
+    return Error(Code::kBadRequest, "test requests need --guard TIME");
   return GuardTimes{*watch, *confirm, canary};
 }
 
@@ -352,6 +358,13 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
   if (times.confirm != 0) make_object(guard, "spec")["confirmSeconds"] = times.confirm;
   if (times.canary) make_object(guard, "spec")["canary"] = true;
   if (Status s = times.canary ? check_canaries(steps, key.ns) : Status(); !s) return s.error();
+  // The Guard of a new namespace lies in another one, whose sites the command doesn't concern.
+  auto is_beside_guard = [&](const ApplyStep& step) { return step.manifest.key.ns == key.ns; };
+  if (times.watch != 0 && !transaction->dry_run && std::ranges::any_of(steps, is_beside_guard)) {
+    auto tests = plan_tests(session, call, key.ns, steps);
+    if (!tests) return tests.error();
+    if (*tests) make_object(guard, "spec")["testRequests"] = test_requests::to_json(**tests);
+  }
   auto request = kit::create_request(*key.kind, key.ns, guard,
                                      {.field_manager = "kubus", .return_object = false});
   if (!request) return request.error();

@@ -23,7 +23,8 @@ void add_guard_options(Options* options);
 Result<GuardTimes> guard_times_of(const Invocation& call);
 
 // Adds the creation of a Guard to the transaction of `steps`, and returns its key. It lies in the
-// first namespace of the steps that the command neither creates nor deletes.
+// first namespace of the steps that the command neither creates nor deletes. Takes the baselines
+// of its test requests.
 Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes times,
                             const std::vector<ApplyStep>& steps, wire::RequestT* transaction);
 

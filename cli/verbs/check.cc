@@ -7,6 +7,7 @@
 #include "cli/check/checking.h"
 #include "cli/command/remote.h"
 #include "cli/history/arguments.h"
+#include "cli/objects/baselines.h"
 #include "cli/output/pretty_json.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
@@ -40,6 +41,7 @@ void declare(Options* options) {
   options->text("release", "NAME",
                 "Judge only the objects of this Helm release or Argo CD application");
   add_namespace_options(options);
+  add_test_options(options);
   options->list("allow", "RESULT", "Exit with 0 also for unchanged, unproven or other-cause");
   options->text("output,o", "FORMAT", "text or json", "text");
 }
@@ -103,6 +105,21 @@ Status check_arguments(const Invocation& call) {
   return {};
 }
 
+// With --since, it is too late for a baseline.
+Status prepare_tests(Session& session, const Invocation& call, check::Task* task) {
+  auto options = test_options_of(call);
+  if (!options) return options.error();
+  if (task->command.empty() || task->scope.ns.empty()) {
+    if (!options->is_demanded()) return {};
+    return Error(Code::kBadRequest, "test requests need a command after --, and one namespace");
+  }
+  auto plan = plan_tests(session, call, task->scope.ns, {});
+  if (!plan) return plan.error();
+  task->tests = *std::move(plan);
+  task->send_tests = test_sender(session, call);
+  return {};
+}
+
 void print_report(const Invocation& call, const check::Task& task, const check::Report& report,
                   std::string_view result) {
   namespace json = boost::json;
@@ -142,6 +159,7 @@ Status run(const Invocation& call) {
   auto pods = read_objects(**session, {&schema::builtin_kind("", "pods"), task.scope.ns, {}},
                            "kubus.io/none", "", Revision());
   if (!pods) return pods.error();
+  if (Status s = prepare_tests(**session, call, &task); !s) return s;
   if (Status s = find_start(**session, call, &task); !s) return s;
   auto report = check::run_check(**session, task);
   if (!report) return report.error();

@@ -62,6 +62,8 @@ Status check_options(const Invocation& call, std::string_view form) {
                                   {"release", "-f"},
                                   {"guard", "-f", kCompose},
                                   {"canary", "-f", kCompose},
+                                  {"test-requests", "-f", kCompose},
+                                  {"test-path", "-f", kCompose},
                                   {"confirm", "-f", kCompose},
                                   {"project-name", kCompose},
                                   {"profile", kCompose},
@@ -87,8 +89,9 @@ Status check_options(const Invocation& call, std::string_view form) {
     return Error(Code::kBadRequest,
                  fmt::format("--{} belongs to `kubus plan {}`", use.option, use.form));
   }
-  for (const char* option : {"selector", "all", "prune", "prune-allowlist", "field-manager",
-                             "server-side", "guard", "canary", "confirm", "file"}) {
+  for (const char* option :
+       {"selector", "all", "prune", "prune-allowlist", "field-manager", "server-side", "guard",
+        "canary", "confirm", "test-requests", "test-path", "file"}) {
     if (call.options.given("release") && call.options.has(option) && call.options.given(option))
       return Error(Code::kBadRequest, fmt::format("--{} can't be combined with --release", option));
   }
