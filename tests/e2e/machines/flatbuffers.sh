@@ -52,6 +52,8 @@ eventually 30 404 on a curl -si -m 2 http://10.77.0.2/missing
 
 say "plans, statistics, metrics and replays"
 expect configmap/new a plan -f - <<<'{apiVersion: v1, kind: ConfigMap, metadata: {name: new}, data: {a: b}}'
+expect unchanged a check --for 1s --test-requests on --allow unchanged -- true
+heard reports.{TestAgent,TestOrder,TestAnswer}
 eventually 30 Mi a top nodes
 a status >/dev/null
 a user create ann --role view --kubeconfig "$work/ann.yaml" >/dev/null
