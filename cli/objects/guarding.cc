@@ -12,6 +12,7 @@
 
 #include "bus/kit/requests.h"
 #include "cli/objects/baselines.h"
+#include "cli/objects/confirming.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
@@ -115,9 +116,9 @@ class GuardFollower {
 
   Status run(const std::function<std::string()>& tally = {}) {
     if (times_.confirm != 0) {
-      say(fmt::format(
-          "{} reverts the changes unless you confirm them within {}:\n  kubus confirm {}", name_,
-          duration_text(std::chrono::seconds(times_.confirm)), name_.substr(name_.find('/') + 1)));
+      auto nearby = nearby_guards();
+      if (!nearby) nearby = std::vector<Object>();  // the command may have locked its writer out
+      say(ask_for_confirmation(session_, key_, times_.confirm, *nearby, steps_));
     }
     if (times_.watch == 0) return {};
     bus::Instant limit =
@@ -246,10 +247,6 @@ class GuardFollower {
     auto versions = inquiry::versions_of(session_, key_, {});
     Revision created =
         versions && !versions->empty() ? versions->back().revision() : own.revision();
-    auto is_applied = [&](const kit::EventView& change) {
-      return std::ranges::count(steps_, verdict::key_of_change(change),
-                                [](const ApplyStep& step) { return step.manifest.key; }) > 0;
-    };
     Object newest;
     json::value found;
     for (const Object& guard : *all) {
@@ -258,10 +255,7 @@ class GuardFollower {
       if (first <= number_in(found, "firstRevision") || std::cmp_greater(first, created.value()) ||
           text_in(status, "watchUntil").empty())
         continue;
-      auto changes = inquiry::changes_with(session_, static_cast<uint64_t>(first),
-                                           inquiry::UndoScope::kRequest);
-      if (changes && std::ranges::any_of(*changes, is_applied))
-        std::tie(newest, found) = std::tie(guard, status);
+      if (guards_any_of(session_, guard, steps_)) std::tie(newest, found) = std::tie(guard, status);
     }
     if (!newest || !guards::has_ended(text_in(found, "state")) || newest.revision() > created)
       return newest;

@@ -1,13 +1,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <boost/json.hpp>
 #include <vector>
 
-#include "bus/kit/requests.h"
 #include "cli/command/session.h"
-#include "schemas/lib/base/json_fields.h"
-#include "schemas/lib/codec/codec.h"
+#include "cli/objects/confirming.h"
 #include "services/common/kinds/guards/guards.h"
 
 namespace kubus::cli::verb_confirm {
@@ -15,17 +12,6 @@ namespace {
 
 void declare(Options* options) {
   options->text("namespace,n", "NAME", "Namespace", "default");
-}
-
-Status send_confirmation(Session& session, const ObjectKey& guard, bool dry_run) {
-  // The store judges only a new value.
-  boost::json::object patch;
-  make_object(make_object(patch, "metadata"), "annotations")[guards::kConfirmedAnnotation] =
-      session.host().ports().random.uuid();
-  wire::RequestT request = kit::merge_patch_request(guard, boost::json::serialize(patch), {});
-  request.dry_run = dry_run;
-  auto answer = session.call(std::move(request));
-  return answer ? Status() : answer.error();
 }
 
 // Only the store knows which Guards are the caller's own.
@@ -39,10 +25,7 @@ Result<ObjectKey> own_waiting_guard(Session& session, const Invocation& call) {
   std::vector<std::string> commands;
   Error none(Code::kNotFound, "no Guard waits for a confirmation; `kubus get guards` lists them");
   for (const Object& guard : page->items) {
-    boost::json::value status = codec::part_to_value(guard.kind(), guard.bytes(), "status");
-    if (guards::has_ended(text_in(status, "state")) || text_in(status, "confirmBy").empty() ||
-        !text_in(status, "confirmTime").empty())
-      continue;
+    if (!awaits_confirmation(guard)) continue;
     if (Status allowed = send_confirmation(session, guard.key(), true); !allowed) {
       none = allowed.error();
       continue;

@@ -60,6 +60,12 @@ refuse "only its writer" kubus confirm
 expect confirmed ann confirm
 eventually 10 Confirmed ann get guards
 
+say "A repeated job confirms the Guard of the first one"
+waiting=$(shop again | ann apply -f - --confirm 1m | grep -o 'apply-[a-z0-9]*' | tail -1)
+expect "kubus confirm $waiting" ann apply -f - --confirm 1m < <(shop again)
+expect "guard/$waiting confirmed" ann confirm
+eventually 10 Confirmed ann get "guard/$waiting"
+
 say "The Guard outlives its command, and rescues a writer who is locked out"
 binding=$(kubus get rolebindings -n shop -o 'jsonpath={.items[0].metadata.name}')
 cat >"$work/lock.yaml" <<<"{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: $binding},
