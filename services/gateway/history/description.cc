@@ -158,7 +158,7 @@ constexpr const char* kAnswerShapes = R"({
   "hidden": "integer"},
 "Plan": {"revision": "integer", "verdict": "string", "refusals": "[PlanRefusal]",
   "changes": "[PlanChange]", "consequences": "[Consequence]", "hidden": "integer",
-  "notRehearsed": "[NotRehearsed]", "cases": "[PlanCase]"}
+  "notRehearsed": "[NotRehearsed]", "cases": "[PlanCase]", "losesVolume": "boolean"}
 })";
 
 constexpr const char* kDocumentHead = R"({

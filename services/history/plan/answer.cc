@@ -1,5 +1,6 @@
 #include "services/history/plan/answer.h"
 
+#include <algorithm>
 #include <array>
 #include <boost/json.hpp>
 
@@ -76,6 +77,15 @@ NotRehearsed read_not_rehearsed(Members& m) {
 
 }  // namespace
 
+bool loses_volume(const Answer& answer) {
+  auto is_loss = [](const Consequence& c) {
+    return (c.type == "VolumeDeleted" || c.type == "DataLost" || c.type == "OnlyCopyLost") &&
+           c.level <= Consequence::Level::kWarning && c.reason != kRetained;
+  };
+  auto has_loss = [&](const auto& one) { return std::ranges::any_of(one.consequences, is_loss); };
+  return has_loss(answer) || std::ranges::any_of(answer.cases, has_loss);
+}
+
 boost::json::object answer_json(const Answer& answer) {
   boost::json::array refusals, changes, not_rehearsed, cases;
   for (const Refusal& r : answer.refusals) {
@@ -105,7 +115,8 @@ boost::json::object answer_json(const Answer& answer) {
           {"consequences", consequences_json(answer.consequences)},
           {"hidden", answer.hidden},
           {"notRehearsed", std::move(not_rehearsed)},
-          {"cases", std::move(cases)}};
+          {"cases", std::move(cases)},
+          {"losesVolume", loses_volume(answer)}};
 }
 
 Result<Answer> parse_answer(std::string_view text) {

@@ -76,6 +76,10 @@ struct Answer {
   std::vector<Case> cases;
 };
 
+// Whether a consequence, also of one of the cases, is that the files of a volume are gone. That is
+// no Problem, so the verdict can be kSafe.
+bool loses_volume(const Answer& answer);
+
 boost::json::object answer_json(const Answer& answer);
 // Ignores members of later releases. Returns kBadRequest with the path of a wrong field.
 Result<Answer> parse_answer(std::string_view text);

@@ -156,6 +156,21 @@ TEST(PlanAnswer, TheTitleHasTheLossOfAVolume) {
   EXPECT_FALSE(has_warnings(answer));
 }
 
+TEST(PlanAnswer, TheJsonHasTheLossOfAVolume) {
+  auto sent = [](const Answer& answer) {
+    constexpr auto kTable = kit::Report::kPlanAnswer;
+    return kit::report_as_text(kTable, kit::encode_report(kTable, answer_json(answer)));
+  };
+  Answer answer{.consequences = {{.type = "VolumeDeleted", .level = Consequence::Level::kWarning}}};
+  EXPECT_THAT(sent(answer), HasSubstr(R"("losesVolume":true)"));
+  EXPECT_THAT(sent(answer), HasSubstr(R"("verdict":"safe")")) << "0.3.0 refuses other words";
+  answer.consequences[0].reason = kRetained;
+  EXPECT_THAT(sent(answer), HasSubstr(R"("losesVolume":false)"));
+  answer.cases.emplace_back().consequences = {
+      {.type = "OnlyCopyLost", .level = Consequence::Level::kWarning}};
+  EXPECT_THAT(sent(answer), HasSubstr(R"("losesVolume":true)"));
+}
+
 TEST(PlanAnswer, AHiddenProblemHasTheMarkOfOne) {
   Answer answer{.verdict = Verdict::kProblems, .hidden = 1};
   EXPECT_THAT(answer_text(answer, false), HasSubstr("✗ 1 consequence concerns"));

@@ -182,15 +182,10 @@ Lines lines_of(const Answer& answer) {
   return lines;
 }
 
-bool loses_volume(const Consequence& c) {
-  return (c.type == "VolumeDeleted" || c.type == "DataLost") &&
-         c.level <= Consequence::Level::kWarning && c.reason != kRetained;
-}
-
 std::string_view title_of(const Answer& answer) {
   if (answer.verdict == Verdict::kRefused) return "the change would be refused";
   bool safe = answer.verdict == Verdict::kSafe;
-  if (std::ranges::any_of(answer.consequences, loses_volume))
+  if (loses_volume(answer))
     return safe ? "a volume would be lost" : "a Problem would open, and a volume would be lost";
   return safe ? "no Problem would open" : "a Problem would open";
 }

@@ -19,19 +19,21 @@ const BADGES = {
 
 interface Answer {
   verdict: 'safe' | 'problems' | 'refused';
+  losesVolume?: boolean;
   refusals: { message: string }[];
   consequences: { level: keyof typeof BADGES; text: string }[];
   hidden: number;
   notRehearsed: { text: string }[];
 }
 
-function Consequences({ verdict, refusals, consequences, hidden, notRehearsed }: Answer) {
+function Consequences({ verdict, losesVolume, refusals, consequences, hidden, notRehearsed }: Answer) {
   if (verdict === 'refused') return <Note icon="warning">{safe(refusals.map((one) => one.message).join(' '))}</Note>;
   const rank = ({ level }: Answer['consequences'][number]) => Object.keys(BADGES).indexOf(level);
   const shown = [...consequences].sort((a, b) => rank(a) - rank(b)).slice(0, MAX_CONSEQUENCES);
   const more = consequences.length - shown.length;
   return (
     <>
+      {losesVolume && <strong>A volume would be lost. </strong>}
       <strong>{verdict === 'safe' ? 'The rehearsal opened no problem.' : 'The rehearsal found problems.'}</strong>
       {shown.length > 0 && (
         <ul className="undo-steps with-badges" aria-label="Consequences">
