@@ -42,9 +42,10 @@ class ProblemsTest : public ::testing::Test, public diagnosis::testing::States {
     if (operations.size() == 1) return "recovered";
     return diagnosis::between(as_text(operations.front()->patch), R"(ending":")", "\"");
   }
-  std::string serve(int seconds, uint64_t errors) {
+  std::string serve(int seconds, uint64_t errors, uint64_t all = 20, uint16_t status = 500) {
     requests::Figures figures{{"d", "ingresses", "shop"}, "n", 0, 2, {}};
-    figures.rows[{"a.b/", "web"}].statuses = {0, 20 - errors, 0, 0, errors};
+    figures.rows[{"a.b/", "web"}].statuses = {0, all - errors, 0, 0, errors};
+    if (errors > 0) figures.rows[{"a.b/", "web"}].last_error = status;
     figures.rows[{"a.b/"}].statuses = {0, 0, 500, 0, 0};  // redirects, which must not hide them
     bus::Subjects subjects(c.client_options("test").cluster);
     for (; seconds > 0; seconds -= 2, pass(2))
@@ -100,6 +101,31 @@ TEST_F(ProblemsTest, OnlyGoodRequestsProveThatARouteHasRecovered) {
   EXPECT_EQ(after(1810), "");
   EXPECT_EQ(ending(), "unconfirmed");
   EXPECT_NE(serve(20, 20), "") << "the next visitors open it again";
+}
+
+TEST_F(ProblemsTest, GoodRequestsCountAlsoIfNoMoreFollow) {
+  put("ingresses", "shop", R"("spec":{})");
+  serve(60, 0);
+  serve(20, 20);
+  ASSERT_NE(serve(4, 0), "");
+  EXPECT_EQ(after(40), "");
+  EXPECT_EQ(ending(), "recovered");
+}
+
+TEST_F(ProblemsTest, OneAnswerEndsOnlyACompleteOutage) {
+  put("ingresses", "shop", R"("spec":{})");
+  serve(60, 0);
+  serve(20, 20, 20, 503);
+  EXPECT_NE(after(300), "") << "nothing has answered";
+  serve(2, 0, 1);
+  EXPECT_EQ(after(40), "");
+  EXPECT_EQ(ending(), "unconfirmed");
+  serve(20, 20, 20, 500);
+  serve(2, 0, 1);
+  EXPECT_NE(after(300), "") << "the application may fail only for some pages";
+  serve(20, 10, 20, 503);
+  serve(2, 0, 1);
+  EXPECT_NE(after(300), "") << "every other request was good before too";
 }
 
 TEST_F(ProblemsTest, SaysWhyTheProblemOfAWorkloadHasEnded) {

@@ -90,6 +90,16 @@ void RequestAlarms::await_requests(const ObjectKey& route, State* state) {
   });
 }
 
+void RequestAlarms::settle_later(const ObjectKey& route, State* state) {
+  if (!state->detector.alarm()) return state->settling.reset();
+  constexpr std::chrono::seconds kWait{requests::kSettleSeconds + 1};
+  state->settling = shared_.ports.clock.after(kWait, [this, route, state] {
+    state->detector.add(shared_.ports.clock.wall_seconds(), {}, false);
+    if (!state->detector.alarm()) state->silence.reset();
+    on_change_(route);
+  });
+}
+
 void RequestAlarms::take_over() {
   for (auto& [route, state] : states_) state.knows_problem = false;
 }
@@ -137,6 +147,7 @@ void RequestAlarms::on_interval() {
     // A scanner's 404s show neither the fault nor its end.
     if (!state.silence || whole.errors() + whole.successes() + whole.missing_pages > 0)
       await_requests(route.key(), &state);
+    settle_later(route.key(), &state);
     if (detector.alarm() != before) on_change_(route.key());
   }
 }

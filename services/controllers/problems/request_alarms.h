@@ -39,9 +39,10 @@ class RequestAlarms {
     requests::Detector detector;
     bool knows_problem = false;
     bus::Instant failing_until;
-    std::unique_ptr<bus::Timer> silence;  // set while there is an alarm
+    std::unique_ptr<bus::Timer> silence, settling;  // set while there is an alarm
   };
   void await_requests(const ObjectKey& route, State* state);
+  void settle_later(const ObjectKey& route, State* state);
   State& state_of(const Object& route);
   Object find(const requests::RouteName& route) const;
   void on_message(const bus::Message& message);

@@ -51,6 +51,7 @@ void Watch::add(int64_t now, const Tally& tally, bool route_answers, bool after_
   Counts counts = counts_of(alarm_.signal, tally);
   double all = sum_from(counts, 0);
   bool first_answer = tally.successes() > 0 && !std::exchange(has_answered_, true);
+  if (alarm_.signal == Signal::kErrors) follow_outage(tally);
   if (open_) return seek_end(now, sum_from(counts, alarm_.bucket + 1), all, route_answers);
   if (all == 0) return;
   if (first_answer) close();
@@ -113,6 +114,17 @@ double Watch::evidence_of(double bad, double all) const {
   return bad * std::log(high / low) + (all - bad) * std::log((1 - high) / (1 - low));
 }
 
+void Watch::follow_outage(const Tally& tally) {
+  constexpr int kBadGateway = 502, kUnavailable = 503;
+  const bool unreachable = tally.last_error == kBadGateway || tally.last_error == kUnavailable;
+  if (tally.errors() > 0 && (outage_.has_ended || !unreachable)) outage_ = {};
+  if (tally.successes() > 0) {
+    outage_.has_ended = true;
+  } else if (unreachable) {
+    outage_.failures += tally.errors();
+  }
+}
+
 // Only requests end an alarm. Without them nothing is known.
 void Watch::seek_end(int64_t now, double bad, double all, bool route_answers) {
   constexpr double kEndScore = 8, kFading = 0.8, kExpectedBad = 12;
@@ -127,13 +139,18 @@ void Watch::seek_end(int64_t now, double bad, double all, bool route_answers) {
   // After an outage a few good requests suffice: many of them would have failed.
   bool stopped =
       now - last_bad_ >= kGoodSeconds && good_in_a_row_ * recent_bad_ > kExpectedBad * recent_all_;
+  // Nothing answered, as during a restart, and now something does. Too few requests prove no
+  // recovery, but the fault no longer shows.
+  constexpr uint64_t kMinOutage = 6;
+  bool is_back =
+      outage_.failures >= kMinOutage && good_in_a_row_ > 0 && now - last_bad_ >= kSettleSeconds;
   // The rule may be gone, or nobody asks for it any more.
   bool unused = route_answers && now - last_bad_ > kRoundSeconds;
   bool accepted =
       alarm_.signal != Signal::kErrors && !limit_.share && now - alarm_.since > kDaySeconds;
   if (accepted) past_ = {};
   recovered_ = score_ >= kEndScore || stopped;
-  if (recovered_ || unused || accepted) close();
+  if (recovered_ || is_back || unused || accepted) close();
 }
 
 void Watch::close() {

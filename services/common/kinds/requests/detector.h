@@ -12,6 +12,10 @@
 
 namespace kubus::requests {
 
+// Good requests can end an alarm up to this long after they were added. So if a route falls silent,
+// add an empty interval after this time.
+inline constexpr int64_t kSettleSeconds = 30;
+
 // Has all that another Detector needs to see its end.
 struct Alarm {
   Signal signal = Signal::kErrors;
@@ -43,6 +47,7 @@ class Watch {
   void start_round(int64_t now);
   void end_round(int64_t now);
   double evidence_of(double bad, double all) const;
+  void follow_outage(const Tally& tally);
   void seek_end(int64_t now, double bad, double all, bool route_answers);
 
   Limit limit_;
@@ -54,6 +59,12 @@ class Watch {
   // For the end of an alarm.
   double recent_bad_ = 0, recent_all_ = 0, good_in_a_row_ = 0;
   int64_t last_bad_ = 0;
+  // The latest series of 502 and 503 without a good request in between.
+  struct Outage {
+    uint64_t failures = 0;
+    bool has_ended = false;
+  };
+  Outage outage_;
 };
 
 class Detector {
