@@ -4,6 +4,7 @@
 
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/guards/v1/guards_generated.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -11,6 +12,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/problems/v1/problems_generated.h"
+#include "services/common/kinds/guards/guards.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/inquiry/people.h"
@@ -140,7 +142,8 @@ void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
   inquiry::Author author = inquiry::author_of(text_of(event.actor()), text_of(event.user()));
   auto view =
       author != inquiry::Author::kSystem ? kit::EventView::from(bytes, kinds_) : std::nullopt;
-  if (!tracked && !problem && !view) return;
+  bool judges = kind.number == guards::kind().number && text_of(event.subresource()) == "status";
+  if (!tracked && !problem && !judges && !view) return;
   ObjectKey key{&kind, string_of(event.namespace_()), string_of(event.name())};
   Moment at{event.revision(), event.time()};
   bool gone = event.type() == wire::EventType::Deleted;
@@ -154,6 +157,7 @@ void Outline::add(const schema::KindInfo& kind, const Payload& bytes) {
       std::exchange(track->second.generation, object.generation()) != object.generation())
     set_uses(track, uses_of(object));
   if (problem) add_trouble(key, at, object, gone);
+  if (judges && object) add_revert(object, at);
   Authors by = author == inquiry::Author::kPerson ? kPeople : kPrograms;
   // An operator replaces its Pods and Jobs all the time, as the cluster's controllers do.
   if (by == kPrograms && object && may_be_part(kind) && is_owned(object)) return;
@@ -223,6 +227,34 @@ void Outline::add_trouble(const ObjectKey& key, Moment at, const Object& object,
                              : step_of<problems::v1::ClusterProblem>(object, at, kinds_);
     append_step(troubles_.try_emplace(key).first, std::move(step), &trouble_steps_);
   }
+}
+
+// A Guard often reverts a release before its fault has lasted long enough to become a Problem.
+void Outline::add_revert(const Object& guard, Moment at) {
+  const auto* status = guard.as<guards::v1::Guard>()->status();
+  if (status == nullptr || status->problem() == nullptr ||
+      text_of(status->state()) != guards::kReverted)
+    return;
+  std::string_view name = text_of(status->problem()->name());
+  const schema::KindInfo* kind = kinds_.by_user_word(take_until(&name, '/'));
+  const int64_t created = guard.meta().creation_timestamp().value_or(0);
+  const Moment released{static_cast<uint64_t>(status->first_revision().value_or(0)),
+                        created * 1'000'000'000};
+  if (kind == nullptr || name.empty() || released.revision == 0 || released.revision >= at.revision)
+    return;
+  ObjectKey subject{kind, std::string(guard.ns()), short_text(name)};
+  // A Problem has the exact time and reason.
+  for (const ObjectKey& key : {diagnosis::problem_key(subject), guard.key()}) {
+    auto known = troubles_.find(key);
+    if (known != troubles_.end() && known->second.steps.back().at.revision > released.revision)
+      return;
+  }
+  auto trouble = troubles_.try_emplace(guard.key()).first;
+  // This step lies in the past, so it has no place among the successors, which are in order.
+  trouble->second.steps.push_back({released, std::move(subject), "ReleaseReverted",
+                                   "It failed during a release, which a guard then reverted",
+                                   created});
+  append_step(trouble, Trouble::Step{at, {}, "", "", 0}, &trouble_steps_);
 }
 
 void Outline::add_change(Change change, const Object& object) {

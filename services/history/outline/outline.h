@@ -51,7 +51,7 @@ struct Track {
   int64_t generation = -1;      // at which `uses` was read
 };
 
-// The history of a Problem or ClusterProblem.
+// The history of a Problem or ClusterProblem, or under a Guard's key the release that it reverted.
 struct Trouble {
   struct Step {
     Moment at;
@@ -145,6 +145,7 @@ class Outline {
   // Returns the track, unless the object is gone or a part.
   Tracks::value_type* add_step(const ObjectKey& key, Moment at, const Object& object, bool gone);
   void add_trouble(const ObjectKey& key, Moment at, const Object& object, bool gone);
+  void add_revert(const Object& guard, Moment at);
   void add_change(Change change, const Object& object);
   void drop_changes(Authors by, uint64_t horizon);
   void note_pruning(const ObjectKey& key, uint64_t revision, bool pruned, bool gone);

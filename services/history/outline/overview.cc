@@ -139,6 +139,7 @@ class Overview {
  private:
   void find_problems() {
     for (const auto& [key, trouble] : r_.outline.troubles()) {
+      if (!Outline::is_problem(*key.kind)) continue;
       const Trouble::Step* step = step_at(trouble.steps, r_.until.revision);
       if (step == nullptr || step->subject.kind == nullptr || !r_.lists.covers(key)) continue;
       by_subject_[step->subject] = step;

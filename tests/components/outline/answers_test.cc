@@ -106,11 +106,11 @@ class Summaries : public ::testing::Test, public inquiry::Source {
         R"({{"status":{{"replicas":2,"readyReplicas":{},"updatedReplicas":{}}}}})", ready, updated);
     return ok(w_.patch("deployments", ns, name, status, "status", "controllers"));
   }
-  uint64_t open_problem(const std::string& ns, const std::string& name) {
+  uint64_t open_problem(const std::string& ns, const std::string& name, const char* prefix = "") {
     json::object subject{{"apiVersion", ns.empty() ? "v1" : "apps/v1"},
                          {"kind", ns.empty() ? "Node" : "Deployment"},
                          {"name", name}};
-    json::value p{{"metadata", {{"name", name}}},
+    json::value p{{"metadata", {{"name", prefix + name}}},
                   {"spec", {{"subject", subject}, {"reason", "Crashing"}, {"impact", "down"}}}};
     return ok(w_.create(ns.empty() ? "clusterproblems" : "problems", ns, json::serialize(p),
                         "controllers"));
@@ -160,6 +160,39 @@ class Summaries : public ::testing::Test, public inquiry::Source {
   uint64_t start_ = 0;
   int calls_ = 0;
 };
+
+TEST_F(Summaries, TheTimelineShowsAReleaseThatWasRevertedBeforeAProblemOpened) {
+  deploy("shop", "web");
+  start_ = report("shop", "web", 2);
+  auto release = [&](const char* name) {
+    const json::object config{{"metadata", {{"name", name}}}};
+    json::object guard = config;
+    guard["spec"] = {{"watchSeconds", 60}};
+    auto both = kit::create_request(schema::builtin_kind("", "configmaps"), "shop", config, {});
+    auto last = kit::create_request(schema::builtin_kind("kubus.io", "guards"), "shop", guard, {});
+    both->operations.push_back(std::move(last->operations[0]));
+    both->atomic = true;
+    return ok(w_.as("ann", *std::move(both)));
+  };
+  auto revert = [&](const char* name) {
+    return ok(w_.patch("guards", "shop", name,
+                       R"({"status":{"state":"Reverted","problem":{"name":"deployment/web"}}})",
+                       "status", "controllers"));
+  };
+  const uint64_t released = release("fast"), reverted = revert("fast");
+  release("slow");
+  const uint64_t opened = open_problem("shop", "web", "deployment.");
+  revert("slow");
+  user_ = "vic";
+  EXPECT_THAT(each(timeline().at_pointer("/rows/0/spans"),
+                   {"/health", "/reason", "/from/revision", "/to/revision"}),
+              ElementsAre(fmt::format("problem ReleaseReverted {} {}", released, reverted),
+                          fmt::format("problem Crashing {} -", opened)));
+  EXPECT_EQ(overview(fmt::format("at={}", released)).at_pointer("/counts/problems"), 0);
+  compact_to(reverted);
+  start_ = reverted;
+  EXPECT_THAT(each(timeline().at_pointer("/rows/0/spans"), {"/reason"}), ElementsAre("Crashing"));
+}
 
 TEST_F(Summaries, TheOverviewShowsEachRevisionAsItWas) {
   uint64_t made = deploy("shop", "web"), ready = report("shop", "web", 2);

@@ -43,6 +43,11 @@ export type Line =
 /** With up to this many rows, nothing is folded. */
 const UNFOLDED_ROWS = 16;
 
+/** Whether the span is a release that a guard reverted before a Problem opened. It starts at that release's change. */
+export function isReverted(span: Span): boolean {
+  return span.reason === 'ReleaseReverted';
+}
+
 export function spanKey(row: Row, span: Span): string {
   return `${keyOf(row)}@${span.from.revision}`;
 }

@@ -14,7 +14,7 @@ import { ObjectLink } from '../parts/link';
 import { Loaded, Note } from '../parts/states';
 import { Time } from '../parts/text';
 import { Chain, EventDetail, Pane } from './event_detail';
-import { keyOf, msOf, type Row, spanKey, type Timeline } from './timeline_model';
+import { isReverted, keyOf, msOf, type Row, spanKey, type Timeline } from './timeline_model';
 import { clearSelection, type Incident, type Selection, selectChange, selectIncident } from './timeline_selection';
 
 const MAX_LISTED = 100;
@@ -95,7 +95,9 @@ function Changes({ range, row }: { range: [number, number]; row?: Row }) {
 
 function Problem({ incident: { row, span }, selection }: { incident: Incident; selection: Selection }) {
   const { diagnosis, diagnosedAt } = selection;
-  const cause = diagnosis.data?.cause;
+  const reverted = isReverted(span);
+  const cause = reverted ? span.from : diagnosis.data?.cause;
+  const [began, ended] = reverted ? ['released', 'reverted'] : ['reported', 'resolved'];
   const zoom = () => {
     const [start, end] = [msOf(span.from), span.to ? msOf(span.to) : currentSpan().end];
     const margin = Math.max((end - start) / 2, 5000);
@@ -115,8 +117,7 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
           <span className="badge problem">{reasonWords(span.reason ?? 'Problem')}</span>{' '}
           {span.to ? (
             <>
-              reported at <Time time={span.from.time} />, resolved after{' '}
-              {formatDuration(msOf(span.to) - msOf(span.from))}
+              {began} at <Time time={span.from.time} />, {ended} after {formatDuration(msOf(span.to) - msOf(span.from))}
             </>
           ) : (
             <>
@@ -130,9 +131,9 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
       </section>
       <section>
         {diagnosedAt && <h3>As it was then</h3>}
-        {isOld(diagnosedAt) ? (
+        {reverted || isOld(diagnosedAt) ? (
           <Note icon="clock">
-            {span.impact && safe(sentence(span.impact))} {OLD}
+            {span.impact && safe(sentence(span.impact))} {!reverted && OLD}
           </Note>
         ) : (
           <Loaded query={diagnosis} what="the explanation">

@@ -9,7 +9,17 @@ import { setParams, useRoute } from '../core/router';
 import { currentSpan } from '../core/span';
 import type { Change, Diagnosis, HistoryEvent } from '../core/types';
 import { type Trace, useTrace } from './event_detail';
-import { effectsByRow, keyOf, type Marker, msOf, type Row, type Span, spanKey, type Timeline } from './timeline_model';
+import {
+  effectsByRow,
+  isReverted,
+  keyOf,
+  type Marker,
+  msOf,
+  type Row,
+  type Span,
+  spanKey,
+  type Timeline,
+} from './timeline_model';
 
 export interface Incident {
   row: Row;
@@ -53,6 +63,7 @@ function incidentsOf(rows: Row[]): Incident[] {
 function useCaused(revision: number | undefined, rows: Row[]) {
   const { live } = useMoment();
   const all = incidentsOf(rows)
+    .filter(({ span }) => !isReverted(span))
     .filter(({ span }) => span.from.revision > extent.get().oldest || !span.to)
     .sort((a, b) => b.span.from.revision - a.span.from.revision);
   const marked = ({ row }: Incident) => Number(row.markers.some((marker) => marker.revision === revision));
@@ -132,7 +143,7 @@ export function useSelected(timeline: Timeline | undefined): Selection {
   const open = live && incident && !incident.span.to && currentSpan().following && incident.row.health === 'problem';
   const diagnosedAt = open ? undefined : Number(start);
   const diagnosis = useQuery<Diagnosis>(
-    incident && !isOld(diagnosedAt) ? '/diagnosis' : null,
+    incident && !isReverted(incident.span) && !isOld(diagnosedAt) ? '/diagnosis' : null,
     incident && { ...paramsOf(refOf(incident.row)), at: diagnosedAt, wayBack: !incident.span.to },
     {
       timeless: true,
