@@ -53,10 +53,12 @@ equal "$work/store/backups/$last" echo "$work"/store/backups/*.kubus
 repositories=("$work"/store/backups/*.volumes/*)
 equal 1 echo "${#repositories[@]}"
 expect "$last" record
+expect kubus.io/backup-saved-at kubus get pvc data -o yaml
 eventually_gone 20 kubus get problem configmap.manual-backup -n kube-system
 
 say "a file that is altered is still damage"
 flip "$(find "${repositories[0]}/index" -type f -print -quit)" 50
 refuse "can't be restored" kubus backup --verify far:backups
 lacks "$last" record
+lacks kubus.io/backup-saved-at kubus get pvc data -o yaml
 say passed

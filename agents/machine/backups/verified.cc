@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <ctime>
 #include <map>
@@ -11,7 +12,9 @@
 #include "agents/machine/backups/report.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/backups/names.h"
 #include "services/history/inquiry/only_copies.h"
 
 namespace kubus::machine {
@@ -28,6 +31,33 @@ Status patch_backup_record(Session& session, const boost::json::object& data) {
   if (answer || answer.error().code == Code::kAlreadyExists)
     answer = session.call(kit::merge_patch_request(key, boost::json::serialize(patch), {}));
   return answer ? Status() : answer.error();
+}
+
+// The users of a namespace may not read the record, so each claim gets the time of its last entry.
+Status show_record_on_claims(Session& session, const std::vector<Object>& claims) {
+  auto record = inquiry::read_backup_record(session);
+  if (!record) return record.error();
+  std::map<std::string_view, int64_t> latest;  // by the claim's uid
+  for (const auto& item : *record) {
+    int64_t& time = latest[item.key().substr(0, item.key().find('.'))];
+    time = std::max(time, number_in(item.value(), "savedAt"));
+  }
+  for (const Object& claim : claims) {
+    const int64_t saved = latest[claim.uid()];
+    const std::string time = saved == 0 ? "" : codec::format_time(saved);
+    if (claim.annotation(backups::kSavedAt).value_or("") == time) continue;
+    boost::json::object patch;
+    boost::json::object& annotations = make_object(make_object(patch, "metadata"), "annotations");
+    annotations[backups::kSavedAt] = nullptr;
+    if (saved != 0) annotations[backups::kSavedAt] = time;
+    auto answer = session.call(kit::merge_patch_request(claim.key(), boost::json::serialize(patch),
+                                                        {.uid = std::string(claim.uid())}));
+    if (!answer && answer.error().code != Code::kNotFound) {
+      fmt::print(stderr, "Warning: pvc/{} in {} doesn't show its last backup: {}\n", claim.name(),
+                 claim.ns(), answer.error().message);
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -76,7 +106,9 @@ Status record_verified(const Layout& layout, const std::string& path, const Chec
     if (is_sound(entry) && (changes.contains(key) || text_in((*record)[key], "path") < path))
       changes[key] = boost::json::serialize(entry);
   }
-  return changes.empty() ? Status() : patch_backup_record(**session, changes);
+  if (changes.empty()) return {};
+  if (Status s = patch_backup_record(**session, changes); !s) return s;
+  return show_record_on_claims(**session, claims->items);
 }
 
 }  // namespace kubus::machine
