@@ -4,6 +4,7 @@
 
 #include "cli/objects/applying.h"
 #include "cli/objects/changes.h"
+#include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
 #include "cli/objects/dependent_steps.h"
 #include "cli/objects/guarding.h"
@@ -234,6 +235,9 @@ Status run(const Invocation& call) {
     return check_manifests(selected_manifests(call, *manifests), *printer ? &**printer : nullptr);
   auto session = open_session(call);
   if (!session) return session.error();
+  std::vector<std::string> paths = call.options.list("filename");
+  paths.push_back(call.options.text("kustomize"));
+  if (Status s = record_commit(paths); !s) return s;
   Report report(call, *std::move(printer));
   if (call.options.flag("atomic") || *times)
     return apply_atomically(**session, call, *manifests, *times, &report);

@@ -29,6 +29,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/codec/yaml.h"
+#include "services/history/releases/origin.h"
 
 namespace kubus::cli::verb_compose {
 namespace {
@@ -207,6 +208,8 @@ Status release(const Invocation& call, const compose::Project& project, bool may
     auto checked = translation_of(active);
     return checked ? session.error() : checked.error();
   }
+  origin_of_command() = releases::kRunMark + (*session)->host().ports().random.suffix(8);
+  if (Status s = record_commit({project.directory}); !s) return s;
   const std::vector<std::string> named = pod_services_of(call, active);
   auto translation = prepare_release(call, **session, Purpose::kUp, named, &active);
   if (!translation) return translation.error();

@@ -9,6 +9,7 @@
 #include <cstdio>
 
 #include "cli/history/arguments.h"
+#include "cli/history/named_release.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
 #include "cli/output/safe_output.h"
@@ -25,6 +26,7 @@ void declare(Options* options) {
                 "default");
   options->flag("all-namespaces,A",
                 "`last` and --by search all namespaces, also if the context has one");
+  options->text("release", "RELEASE", "Undo this release, named by its number or its commit");
   options->text("by", "NAME",
                 "Undo all changes by this person or program, named as Kubus prints it");
   options->text("since", "POINT", "With --by: the changes after this revision, time or age");
@@ -34,7 +36,7 @@ void declare(Options* options) {
   options->text("output,o", "FORMAT", "text or json", "text");
 }
 
-// What the arguments name: a revision, an object, or neither for `last` and --by.
+// What the arguments name: a revision, an object, or neither for `last`, --by and --release.
 struct Target {
   uint64_t revision = 0;
   ObjectKey key;
@@ -52,6 +54,14 @@ Status check_by(const Invocation& call) {
 
 Result<Target> target_named(const Invocation& call) {
   Target out;
+  if (call.options.given("release")) {
+    auto given = [&](const char* option) { return call.options.given(option); };
+    if (call.options.text("release").empty() || !call.words.empty() ||
+        std::ranges::any_of(std::array{"by", "since", "until", "one-request"}, given))
+      return Error(Code::kBadRequest,
+                   "name only the release, as in `kubus undo --release 3f2a9c1`");
+    return out;
+  }
   if (call.options.given("by") || call.options.given("since") || call.options.given("until")) {
     if (Status s = check_by(call); !s) return s.error();
     return out;
@@ -70,12 +80,23 @@ Result<Target> target_named(const Invocation& call) {
   return Target{0, *std::move(key)};
 }
 
-std::string searched_namespace(const Invocation& call) {
-  bool limited = call.options.given("namespace") && !call.options.flag("all-namespaces");
-  return limited ? call.options.text("namespace") : "";
+Result<uint64_t> revision_of_release(Session& session, const Invocation& call) {
+  const std::string& name = call.options.text("release");
+  auto found = find_releases(session, {.ns = searched_namespace(call)}, name);
+  if (!found) return found.error();
+  if (found->items.size() > 1) {
+    return Error(Code::kBadRequest, fmt::format("several releases have the commit {0}; give one of "
+                                                "the numbers that `kubus releases {0}` shows",
+                                                name));
+  }
+  auto revision = releases::revision_to_undo(found->items.front());
+  if (revision) return revision;
+  return Error(Code::kBadRequest,
+               fmt::format("release {} can't be undone: {}", name, revision.error().message));
 }
 
 Result<uint64_t> revision_to_undo(Session& session, const Invocation& call, const Target& target) {
+  if (call.options.given("release")) return revision_of_release(session, call);
   if (target.revision != 0) return target.revision;
   if (target.key.kind != nullptr) return last_change_by_person(session, target.key);
   return last_change_by_person_in(session, searched_namespace(call));
@@ -182,7 +203,7 @@ extern const Verb kVerb{
     .group = VerbGroup::kHistory,
     .summary = "Undo a change",
     .usage = {"undo REVISION [--yes]", "undo KIND/NAME [--yes]", "undo last [--yes]",
-              "undo --by NAME --since POINT [--yes]"},
+              "undo --release RELEASE|COMMIT [--yes]", "undo --by NAME --since POINT [--yes]"},
     .details =
         "Reverts all changes of the command that made this revision, such as one `kubus apply` or "
         "`kubectl delete -f`. An object or `last` selects the latest change by a person, which can "
@@ -201,6 +222,7 @@ extern const Verb kVerb{
     .examples = {{"kubus undo last", "shows the plan"},
                  {"kubus undo deployment/shop --yes"},
                  {"kubus undo 1200 --yes"},
+                 {"kubus undo --release 3f2a9c1 --yes"},
                  {"kubus undo --by serviceaccount:ci:deployer --since -1h"}},
     .declare = declare,
     .run = run,

@@ -43,7 +43,7 @@ MACHINE_INTERFACE = {f"agents/machine/{name}.h" for name in (
 # Folders of a component, the lowest first. Each, with its subfolders, may include only those before it.
 STOREYS = {
     "services/common": ("host", "net", "kinds"),
-    "services/history": ("records", "replay", "inquiry", "references", "diagnosis", "outline", "undo", "plan", "explanation", "graph"),
+    "services/history": ("records", "replay", "inquiry", "references", "diagnosis", "outline", "undo", "releases", "plan", "explanation", "graph"),
     "services/store": ("kinds", "operation", "custom", "admission", "write", "reads", "verbs", "executor"),
 }
 # Components whose folders may still include each other in a circle. Don't add to it.

@@ -32,6 +32,7 @@ Answer answer_diff(const Question& question);
 Answer answer_causes(const Question& question);
 Answer answer_diagnosis(const Question& question);
 Answer answer_graph(const Question& question);
+Answer answer_releases(const Question& question);
 Answer answer_undo(const Question& question);
 Answer answer_plan(const Question& question);
 

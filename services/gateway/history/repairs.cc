@@ -1,4 +1,4 @@
-// The answers about what is wrong and how to get back: diagnosis, graph, undo and plan.
+// The answers about what is wrong and how to get back: diagnosis, graph, releases, undo and plan.
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
@@ -6,8 +6,10 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/gateway/history/questions.h"
 #include "services/history/explanation/explanation.h"
+#include "services/history/explanation/gitops.h"
 #include "services/history/graph/graph.h"
 #include "services/history/kept/gauges.h"
+#include "services/history/releases/listing.h"
 #include "services/history/undo/authorship.h"
 #include "services/history/undo/undo.h"
 
@@ -97,6 +99,21 @@ Answer answer_graph(const Question& q) {
   for (const graph::Change& one : found->changes)
     changes.push_back(shown_event(one.event, one.before, false));
   return std::move(found->json);
+}
+
+Answer answer_releases(const Question& q) {
+  const Arguments& a = q.arguments;
+  if (Status s = a.refuse_with("revision", {"since", "until"}); !s) return s.error();
+  releases::Query query{.ns = a.text("namespace"),
+                        .application = a.text("application"),
+                        .since = a.point("since"),
+                        .until = a.point("until"),
+                        .revision = a.number("revision"),
+                        .limit = a.number("limit", releases::kDefaultListed),
+                        .synced_commit = explanation::synced_commit};
+  auto found = releases::list_releases(q.source, query, q.notes);
+  if (!found) return found.error();
+  return releases::to_json(*found);
 }
 
 // A plan with conflicts is an answer to a dry run, and an error otherwise.

@@ -2,13 +2,11 @@
 
 #include <boost/json.hpp>
 
-#include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/history/inquiry/long_reach.h"
-#include "services/history/outline/question.h"
-#include "services/history/replay/lane_source.h"
+#include "services/history/outline/asking.h"
 
 namespace kubus::gateway::history {
 namespace {
@@ -27,26 +25,6 @@ outline::Question summary_question(const Arguments& a, uint64_t limit) {
   out.offset = a.number("offset");
   out.programs = a.flag("programs");
   return out;
-}
-
-// While the store's outline is behind, each request makes it read a part of the history. The
-// token lets the store put writes first.
-Answer ask_store(inquiry::Source& source, const outline::Question& question) {
-  std::string text = question.text(), token;
-  for (;;) {
-    wire::RequestT request = replay::history_request({"", "", "*", "", ""}, Revision());
-    request.operations[0]->verb = wire::Verb::Heads;
-    request.operations[0]->patch.assign(text.begin(), text.end());
-    request.operations[0]->continue_token = token;
-    auto answer = source.call(std::move(request));
-    if (!answer) return answer.error();
-    const auto* body = answer->outcome().text();
-    if (body != nullptr && body->size() > 0)
-      return std::move(boost::json::parse(as_text({body->data(), body->size()})).as_object());
-    token = text_of(answer->outcome().continue_token());
-    if (token.empty())
-      return Error(Code::kUnavailable, "the store is of an earlier release; finish the upgrade");
-  }
 }
 
 Answer answer_overview(const Question& q) {

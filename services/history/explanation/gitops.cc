@@ -294,6 +294,12 @@ std::string trace_delivery(Reader& reader, Change* change) {
   return fmt::format("{}. {} would overwrite an undo.", way, delivery.tool);
 }
 
+std::string synced_commit(inquiry::Source& source, uint64_t revision) {
+  Reader reader(source, {});
+  auto sync = sync_of(reader, revision, false);
+  return sync ? sync->delivery.commit : "";
+}
+
 bool share_commit(Reader& reader, Change a, Change b) {
   if (trace_delivery(reader, &a).empty() || trace_delivery(reader, &b).empty()) return false;
   return !a.delivery->commit.empty() && a.delivery->commit == b.delivery->commit;

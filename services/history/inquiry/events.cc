@@ -56,6 +56,7 @@ Result<Events> versions_of(Source& source, const ObjectKey& key, const VersionRa
     request.operations[0]->continue_token = token;
     request.operations[0]->revision = before;
     request.operations[0]->force = true;
+    if (range.limit == 1) request.operations[0]->limit = 2;  // with the previous version
     auto answer = source.call(std::move(request));
     if (!answer) return answer.error();
     if (Status s = append_events(*answer, source.kinds(), &out); !s) return s.error();

@@ -61,6 +61,11 @@ bool drop_addresses(UndoStep* step) {
   return spec.erase("clusterIP") > 0;
 }
 
+UndoneRange range_of(const UndoPlan& plan) {
+  if (plan.request.empty()) return {plan.revision, plan.revision};
+  return {plan.request.front().revision().value(), plan.request.back().revision().value()};
+}
+
 class Sender {
  public:
   Sender(Source& source, UndoPlan* plan, bool dry_run, const UndoCompanion* companion = nullptr)
@@ -68,7 +73,7 @@ class Sender {
         plan_(*plan),
         companion_(companion),
         dry_run_(dry_run),
-        group_(fmt::format("undo-{}-{}", plan->revision, source.now_ns())) {}
+        group_(undo_group(range_of(*plan), source.now_ns())) {}
 
   Status run() {
     for (int attempt = 1;; ++attempt) {

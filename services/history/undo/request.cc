@@ -9,6 +9,7 @@
 #include "bus/kit/request_group.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/guards/guards.h"
@@ -25,11 +26,22 @@ namespace kubus::inquiry {
 namespace {
 
 constexpr uint64_t kFirstWindow = 16, kMaxWindow = 1000;  // revisions of one read
-constexpr int64_t kMaxPauseNs = 10'000'000'000;           // between two requests of a command
-constexpr int64_t kMaxSlowPauseNs = 900'000'000'000;      // the same for kit::kSlowGroupPrefix
 // Revisions between two changes that the reader may see.
 constexpr uint64_t kMaxGapInRequest = 512, kMaxGapInCommand = 200'000, kMaxGapNearby = 1000;
 constexpr uint64_t kMaxSearched = 500'000;  // revisions, for the last change by a person
+
+int64_t max_pause_in(std::string_view group) {
+  return group.find(kit::kSlowGroupPrefix) != group.npos ? kMaxSlowPauseNs : kMaxPauseNs;
+}
+
+// Returns whether `e` has the sender of `own`, and is in the group or, with "", in the same
+// request.
+bool is_sibling(const kit::EventView& e, const kit::EventView& own, std::string_view group) {
+  if (text_of(e->actor()) != text_of(own->actor()) || text_of(e->user()) != text_of(own->user()))
+    return false;
+  std::string_view id = text_of(e->request_id());
+  return group.empty() ? id == text_of(own->request_id()) : kit::group_of(id) == group;
+}
 
 // Returns the readable events from `first` to `last`, without objects.
 Result<Events> events_between(Source& source, uint64_t first, uint64_t last) {
@@ -88,7 +100,7 @@ class Siblings {
       if (!events) return events.error();
       size_t known = out->size();
       for (const kit::EventView& e : *events) {
-        if (belongs(e)) {
+        if (is_sibling(e, own_, group_)) {
           out->push_back(e);
         } else if (group_.empty()) {
           return {};  // the revisions of a request are consecutive
@@ -100,14 +112,6 @@ class Siblings {
   }
 
  private:
-  bool belongs(const kit::EventView& e) const {
-    if (text_of(e->actor()) != text_of(own_->actor()) ||
-        text_of(e->user()) != text_of(own_->user()))
-      return false;
-    std::string_view id = text_of(e->request_id());
-    return group_.empty() ? id == text_of(own_->request_id()) : kit::group_of(id) == group_;
-  }
-
   // Returns the farthest revision at which the change next to `e` can be.
   uint64_t reach_of(const kit::EventView& e, bool forward) {
     uint64_t at = e.revision().value();
@@ -116,8 +120,7 @@ class Siblings {
     uint64_t end = forward ? std::min(at + gap, range_.newest.value())
                            : std::max(at - std::min(at, gap), range_.oldest.value() + 1);
     if (group_.empty()) return end;
-    bool slow = group_.find(kit::kSlowGroupPrefix) != std::string::npos;
-    int64_t pause = slow ? kMaxSlowPauseNs : kMaxPauseNs;
+    int64_t pause = max_pause_in(group_);
     // Fails if the time is outside of the history, which then is the limit.
     auto paused = revision_of(source_, {.time_ns = e->time() + (forward ? pause : -pause)});
     // A clock that was set back shows a time again, at a later revision.
@@ -215,6 +218,27 @@ Result<std::optional<kit::EventView>> last_old_change(LongReach& all, const Defa
 
 bool made_by_helm(const kit::EventView& e) {
   return text_of(e->manager()) == "helm" || text_of(e->source()).find("Helm/") != std::string::npos;
+}
+
+bool continues_command(const kit::EventView& last, const kit::EventView& next) {
+  std::string_view id = text_of(last->request_id()), group = kit::group_of(id);
+  return !id.empty() && is_sibling(next, last, group) &&
+         next->time() - last->time() <= max_pause_in(group);
+}
+
+std::string undo_group(UndoneRange range, int64_t now_ns) {
+  return fmt::format("undo-{}-{}-{}", range.last, now_ns, range.first);
+}
+
+std::optional<UndoneRange> undone_by(const kit::EventView& e) {
+  std::string_view group = kit::group_of(text_of(e->request_id()));
+  size_t start = group.find("undo-");
+  if (start == group.npos) return std::nullopt;
+  std::vector<std::string> words = split(std::string(group.substr(start)), '-');
+  words.resize(4);  // 0.3.0 doesn't write the last one
+  auto last = parse_integer<uint64_t>(words[1]);
+  if (!last) return std::nullopt;
+  return UndoneRange{parse_integer<uint64_t>(words[3]).value_or(*last), *last};
 }
 
 bool is_within(const kit::EventView& e, std::string_view ns) {

@@ -18,6 +18,21 @@ enum class UndoScope : uint8_t {
   kAuthor,  // the result of changes_by()
 };
 
+inline constexpr int64_t kMaxPauseNs = 10'000'000'000;       // between two requests of a command
+inline constexpr int64_t kMaxSlowPauseNs = 900'000'000'000;  // the same for kit::kSlowGroupPrefix
+
+// Returns whether `next` is part of the command whose latest change is `last`.
+bool continues_command(const kit::EventView& last, const kit::EventView& next);
+
+// The first and the last change that an undo reverts.
+struct UndoneRange {
+  uint64_t first = 0, last = 0;
+};
+// Returns the group for the requests of an undo.
+std::string undo_group(UndoneRange range, int64_t now_ns);
+// Returns nullopt if neither an undo nor the revert of a Guard made the change.
+std::optional<UndoneRange> undone_by(const kit::EventView& e);
+
 // Returns whether the change began or finished a deletion.
 bool deletes(const kit::EventView& e);
 // Returns whether the change is of the Namespace `ns` or of an object in it; "" matches all.

@@ -1,0 +1,66 @@
+#include "services/history/releases/origin.h"
+
+#include <array>
+
+#include "bus/kit/request_group.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/strings.h"
+#include "services/history/inquiry/people.h"
+#include "services/history/undo/request.h"
+
+namespace kubus::releases {
+namespace {
+
+constexpr char kCommitMark = '@';
+constexpr std::string_view kDirtyMark = "-dirty";
+constexpr size_t kShortHash = 7, kLongestHash = 64;
+
+}  // namespace
+
+std::string Commit::short_text() const {
+  return hash.substr(0, kShortHash).append(dirty ? kDirtyMark : "");
+}
+
+std::string Commit::mark() const {
+  if (hash.empty()) return "";
+  return (kCommitMark + hash).append(dirty ? kDirtyMark : "");
+}
+
+bool is_commit_hash(std::string_view text) {
+  return text.size() >= kShortHash && text.size() <= kLongestHash &&
+         text.find_first_not_of("0123456789abcdef") == text.npos;
+}
+
+Commit commit_in(std::string_view request_id) {
+  std::string_view group = kit::group_of(request_id);
+  size_t mark = group.rfind(kCommitMark);
+  if (mark == group.npos) return {};
+  std::string_view hash = group.substr(mark + 1);
+  bool dirty = hash.ends_with(kDirtyMark);
+  if (dirty) hash.remove_suffix(kDirtyMark.size());
+  if (!is_commit_hash(hash)) return {};
+  return {std::string(hash), dirty};
+}
+
+Tool tool_of(const kit::EventView& change) {
+  inquiry::GitOpsTool gitops = inquiry::gitops_tool_of(change);
+  if (gitops == inquiry::GitOpsTool::kArgoCd) return Tool::kArgoCd;
+  if (gitops != inquiry::GitOpsTool::kNone) return Tool::kFlux;
+  if (inquiry::made_by_helm(change)) return Tool::kHelm;
+  if (inquiry::undone_by(change)) return Tool::kUndo;
+  std::string_view group = kit::group_of(text_of(change->request_id()));
+  if (group.find(kit::kSlowGroupPrefix) != group.npos) return Tool::kCompose;
+  std::string_view client = text_of(change->source());
+  if (client.find(" kubectl") != client.npos) return Tool::kKubectl;
+  bool on_machine = client.empty() && inquiry::by_person(change);
+  if (on_machine || client.find(" kubus") != client.npos) return Tool::kKubus;
+  return Tool::kApi;
+}
+
+std::string_view name_of(Tool tool) {
+  constexpr std::array kNames{"api",  "kubus", "compose", "kubectl",
+                              "undo", "helm",  "flux",    "argocd"};
+  return kNames.at(static_cast<size_t>(tool));
+}
+
+}  // namespace kubus::releases
