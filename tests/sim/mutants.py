@@ -107,4 +107,10 @@ MUTANTS = [
      "  if (same(before, after) || same(now, before)) return copy(now);\n    if (same(now, after)) return copy(before);",
      "  if (same(before, after) || same(now, before)) return copy(now);\n"
      "    if (same(now, after) || path == \"metadata.annotations\") return copy(before);"),
+    ("approves a release while its Job runs", "services/history/verdict/object_rules.cc", "releases", 400,
+     'Row{"JobRuns", kWaiting,', 'Row{"JobRuns", kGood,'),
+    ("blames a release for a quota that its old Pods held", "services/history/releases/rollout.cc", "releases", 200,
+     "    busy = std::max(busy, pod.ending_until);\n", ""),
+    ("leaves a bad release in a workload with OnDelete", "services/controllers/guards/decide.cc", "releases", 200,
+     "    out.failing = verdict.workloads;\n", ""),
 ]
