@@ -123,7 +123,10 @@ class Check {
     // A hook may call a changed Service. It stays failed after the tool's own rollback.
     for (const ObjectKey& job : changes_.hook_jobs) watched->erase(job);
     std::optional<verdict::Tester> tester;
-    if (task_.tests) tester.emplace(task_.scope.ns, *task_.tests);
+    if (task_.tests) {
+      tester.emplace(task_.scope.ns, *task_.tests);
+      if (Status s = tester->find_targets(session_, *watched); !s) return s;
+    }
     observer_.emplace(changes_.own, *watched, tester);
     tried_ = count_changes();
     changed_ = calm_ = now();

@@ -78,7 +78,7 @@ void warn_of_useless_paths(const test_requests::Plan& plan) {
     };
     if (std::ranges::any_of(plan.baselines, has_succeeded)) continue;
     warn_of_tests(fmt::format(
-        "--test-path {}{} doesn't succeed before the change, so it needn't succeed after it",
+        "--test-path {}{} doesn't succeed before the change, so its failure will cause no revert",
         path.host, path.path));
   }
 }

@@ -99,8 +99,10 @@ class Round {
       found_.namespaces.insert(key.ns);
     }
     std::optional<verdict::Tester> tester;
-    if (auto plan = test_requests::plan_of(stored_.guard.object))
+    if (auto plan = test_requests::plan_of(stored_.guard.object)) {
       tester.emplace(stored_.guard.key.ns, *plan);
+      if (Status s = tester->find_targets(stored_.writer, *watched); !s) return s;
+    }
     found_.observer = std::make_unique<verdict::Observer>(*changes, *watched, tester);
     found_.command = {*changes, *watched, unlisted};
     return {};

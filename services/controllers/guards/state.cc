@@ -47,18 +47,21 @@ std::vector<Entry> entries_from(const auto* list) {
 
 // Release 0.3.0 stores these facts only in sentences, so they must not change here.
 void read_former_message(GuardStatus* status) {
+  static constexpr std::string_view kLogin = "it can't revert until its writer logs in",
+                                    kTakeover = " has taken over, and it waits for the result",
+                                    kData = "it holds data",
+                                    kPartial = "it reverted the changes in part";
   const std::string_view message = status->message, prefix = "guard/";
-  if (message.starts_with("it can't revert until its writer logs in"))
-    status->waits_for = Wait::kLogin;
-  if (message.ends_with(" has taken over, and it waits for the result")) {
+  if (message.starts_with(kLogin)) status->waits_for = Wait::kLogin;
+  if (message.ends_with(kTakeover)) {
     status->waits_for = Wait::kSuccessor;
     if (message.starts_with(prefix))
       status->successor = message.substr(prefix.size(), message.find(' ') - prefix.size());
   }
   auto is_claim = [](const Entry& one) {
-    return one.note == "it holds data" && one.name.starts_with("persistentvolumeclaim/");
+    return one.note == kData && one.name.starts_with("persistentvolumeclaim/");
   };
-  status->partial = message.starts_with("it reverted the changes in part");
+  status->partial = message.starts_with(kPartial);
   status->only_claims_left = status->partial && std::ranges::all_of(status->left, is_claim);
 }
 

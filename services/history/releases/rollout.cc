@@ -54,7 +54,8 @@ const PodLife* Rollout::working_pod() const {
 
 void RolloutLog::add_version(const Object& object, int64_t time) {
   if (!steps_.empty() && object.revision() <= steps_.back().at.revision) return;
-  steps_.push_back({{object.revision(), time}, object.generation(), has_finished(object)});
+  steps_.push_back(
+      {{object.revision(), time}, Spec(object.uid(), object.generation()), has_finished(object)});
   if (!can_restart(object.kind())) return;
   const boost::json::value whole = codec::to_value(object.kind(), object.bytes());
   const rollouts::Progress progress = rollouts::progress_of(whole.as_object());
@@ -83,8 +84,14 @@ void RolloutLog::identify_pods(diagnosis::View& view, const Object& workload) {
   for (const auto& [uid, pod] : pods_) {
     const std::string& hash = pod.last.version;
     if (hash.empty() || template_of_hash_.contains(hash)) continue;
-    for (const Object& record :
-         view.list(kind, workload.ns()).value_or(diagnosis::View::Objects())) {
+    const auto records = view.list(kind, workload.ns());
+    // For a reader without that right, a hash that no earlier Pod had is that of the template.
+    auto had_it_earlier = [&](const auto& one) {
+      return one.second.last.version == hash && one.second.last.created < steps_.front().at.time;
+    };
+    if (!records && std::ranges::none_of(pods_, had_it_earlier))
+      template_of_hash_[hash] = pod_template_of(workload);
+    for (const Object& record : records.value_or(diagnosis::View::Objects())) {
       const auto* owner = controller_reference(record);
       if (owner != nullptr && text_of(owner->uid()) == workload.uid() &&
           record.name().ends_with(hash))
@@ -100,26 +107,32 @@ bool RolloutLog::has_template(const PodFacts& pod, const boost::json::object& wa
 
 // A release has the template that its command left, and the restarts of that template while no
 // later release was in force.
-std::vector<boost::json::object> RolloutLog::own_templates(
-    const Tenure& tenure, const boost::json::object& former) const {
+RolloutLog::Templates RolloutLog::own_templates(const Tenure& tenure,
+                                                const Standing& before) const {
+  const boost::json::object former = pod_template_of(before.object);
+  // The end of a pause or a lower partition releases a template that was there already.
+  const bool lifts_hold = !tenure.sets_template && before.progress.old_pods() > 0 &&
+                          before.progress.hold != rollouts::Hold::kNone;
   auto in_force_at = [&](Revision revision) {
     auto next = templates_.upper_bound(revision);
     return next == templates_.begin() ? next : std::prev(next);
   };
   const boost::json::object released =
       without_restart(tenure.sets_template ? in_force_at(tenure.last_write)->second : former);
-  std::vector<boost::json::object> out;
+  Templates out;
   for (const auto& [revision, one] : templates_) {
     const bool is_taken = tenure.taken && revision > tenure.taken->revision;
     const bool has_returned = tenure.returned && tenure.resumed &&
                               revision >= in_force_at(tenure.resumed->revision)->first;
-    if ((!is_taken || has_returned) && one != former && without_restart(one) == released)
-      out.push_back(one);
+    if ((!is_taken || has_returned) && (one != former || lifts_hold) &&
+        without_restart(one) == released)
+      out[revision] = one;
   }
   return out;
 }
 
-void RolloutLog::attribute_pods(const Tenure& tenure, const Standing& before, Rollout* out) const {
+Revision RolloutLog::attribute_pods(const Tenure& tenure, const Standing& before,
+                                    Rollout* out) const {
   auto worked_before = [&](const boost::json::object& wanted) {
     return std::ranges::any_of(before.pods, [&](const PodFacts& pod) {
       return pod.phase == PodPhase::kWorking && has_template(pod, wanted);
@@ -128,23 +141,24 @@ void RolloutLog::attribute_pods(const Tenure& tenure, const Standing& before, Ro
   const boost::json::object former = pod_template_of(before.object);
   out->former_template_worked =
       worked_before(former) || before.serving > before.progress.old_pods();
-  for (const boost::json::object& own : own_templates(tenure, former)) {
+  Revision first;
+  for (const auto& [revision, own] : own_templates(tenure, before)) {
     // A return to Pods that have served all along brings nothing new.
     if (worked_before(own)) continue;
+    if (!first) first = revision;
     out->effect = Rollout::Effect::kNewPods;
     if (tenure.sets_template && templates_.rbegin()->second == former)
       out->effect = Rollout::Effect::kUndone;
     for (PodLife& pod : out->pods) pod.is_new |= has_template(pod.last, own);
   }
+  return first;
 }
 
 // A rollout finishes once. What its Pods do afterwards is no part of it.
-void RolloutLog::time_workload(const Tenure& tenure, int64_t former_generation,
-                               Rollout* out) const {
-  const Revision first = tenure.resumed ? tenure.resumed->revision : tenure.last_write;
+void RolloutLog::time_workload(Revision first, const Spec& former, Rollout* out) const {
   bool waited = false;
   for (const Step& step : steps_) {
-    if (step.generation == former_generation) continue;
+    if (step.spec == former) continue;
     const bool is_released = std::exchange(waited, step.waits_for_person) && !waited;
     if (is_released) out->started_at = std::max(out->started_at, step.at.time);
     if (is_released || step.at.revision <= first) out->finished_at = 0;
@@ -172,8 +186,9 @@ Rollout RolloutLog::derive(const Tenure& tenure, const Standing& before, const S
   Rollout out{.started_at = tenure.resumed ? tenure.resumed->time : tenure.began};
   for (const auto& [uid, pod] : pods_) out.pods.push_back(pod);
   std::ranges::stable_sort(out.pods, {}, [](const PodLife& pod) { return pod.last.created; });
-  const int64_t former_generation = before.object ? before.object.generation() : -1;
-  if (steps_.empty() || steps_.back().generation == former_generation) return out;
+  const Spec former =
+      before.object ? Spec(before.object.uid(), before.object.generation()) : Spec();
+  if (steps_.empty() || steps_.back().spec == former) return out;
   // Requests are judged while a Job runs, so it doesn't count as a rollout.
   if (now.object && now.object.kind().builtin_resource() != "jobs")
     out.effect = Rollout::Effect::kUpdate;
@@ -181,8 +196,9 @@ Rollout RolloutLog::derive(const Tenure& tenure, const Standing& before, const S
     time_task(now, time, &out);
     return out;
   }
-  attribute_pods(tenure, before, &out);
-  time_workload(tenure, former_generation, &out);
+  Revision first = std::max(tenure.last_write, attribute_pods(tenure, before, &out));
+  if (tenure.resumed) first = std::max(first, tenure.resumed->revision);
+  time_workload(first, former, &out);
   time_pods(before, now, &out);
   if (out.finished_at == 0 && as_before && now.progress.replaced() && now.serving > 0)
     out.finished_at = out.advanced_at;

@@ -71,21 +71,23 @@ class RolloutLog {
                  int64_t time) const;
 
  private:
+  using Spec = std::pair<std::string, int64_t>;               // the uid and the generation
+  using Templates = std::map<Revision, boost::json::object>;  // by the revision that set them
   struct Step {
     PastState at;
-    int64_t generation = 0;
+    Spec spec;
     bool finished = false, waits_for_person = false;
   };
 
-  std::vector<boost::json::object> own_templates(const Tenure& tenure,
-                                                 const boost::json::object& former) const;
+  Templates own_templates(const Tenure& tenure, const Standing& before) const;
   bool has_template(const PodFacts& pod, const boost::json::object& wanted) const;
-  void attribute_pods(const Tenure& tenure, const Standing& before, Rollout* out) const;
-  void time_workload(const Tenure& tenure, int64_t former_generation, Rollout* out) const;
+  // Returns the revision from which on the release has had Pods to start; 0: it has none.
+  Revision attribute_pods(const Tenure& tenure, const Standing& before, Rollout* out) const;
+  void time_workload(Revision first, const Spec& former, Rollout* out) const;
   void time_task(const Standing& now, int64_t time, Rollout* out) const;
 
   std::vector<Step> steps_;
-  std::map<Revision, boost::json::object> templates_;  // by the revision that set them
+  Templates templates_;
   std::map<std::string, boost::json::object> template_of_hash_;
   std::map<std::string, PodLife> pods_;  // by uid
 };

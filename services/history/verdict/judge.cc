@@ -19,7 +19,7 @@ using requests::Tally;
 // The sums over all watched rules.
 struct Traffic {
   Tally before, after;  // of visitors
-  Tally pages, ports;   // test requests after the change
+  Tally tests;          // after the change
   std::optional<ObjectKey> failing_route;
 };
 
@@ -28,12 +28,12 @@ Traffic traffic_of(const Facts& facts, const Samples& samples) {
   for (const auto& [name, rule] : samples) {
     if (!rule.watched) continue;
     const Tally after = sum_of(rule.after);
-    if (name.route.resource == "services") {
-      out.ports += after;
+    if (name.tested) {
+      out.tests += after;
       continue;
     }
-    (name.tested ? out.pages : out.after) += after;
-    if (!name.tested && !rule.is_new) out.before += sum_of(rule.baseline);
+    out.after += after;
+    if (!rule.is_new) out.before += sum_of(rule.baseline);
     if (after.errors() >= kMinBadRequests &&
         !facts.limits_of(name.route).of(requests::Signal::kErrors).off)
       out.failing_route = name.key();
@@ -71,12 +71,12 @@ std::vector<Verdict> judge_routes(const Facts& facts, const Samples& samples,
                      "was deleted while it had requests"});
     }
   }
-  const Tally& decisive = traffic.after.errors() >= kMinBadRequests || traffic.after.successes() > 0
-                              ? traffic.after
-                              : traffic.pages;
-  if (traffic.failing_route && decisive.successes() == 0 && out.empty())
+  if (traffic.failing_route && traffic.after.successes() == 0 && out.empty())
     out.push_back({Outcome::kUnproven, "NoGoodAnswer", traffic.failing_route, "RequestsFailing",
                    "has answered no request well"});
+  if (facts.untested_route)
+    out.push_back({Outcome::kUnproven, "PathNotTested", facts.untested_route, "NotServed",
+                   "has passed no test request for a named path to its application"});
   // No object shows who depends on a Job's work, or on a backend that only the code names. So the
   // other routes of the namespace can withhold the approval.
   if (!facts.time_is_over ||
@@ -116,9 +116,9 @@ Verdict approval(const Facts& facts, const Traffic& traffic) {
     out.rule = rule;
     out.predicate += text;
   };
-  const uint64_t tests = traffic.pages.total() + traffic.ports.total();
+  const uint64_t tests = traffic.tests.total();
   const uint64_t all = traffic.after.total() + tests;
-  const uint64_t failed = traffic.after.errors() + traffic.pages.errors();
+  const uint64_t failed = traffic.after.errors() + traffic.tests.errors();
   if (all == 0) {
     remark("PodsOnly", ", and nothing is worse. No request was counted, so the Pods have decided");
   } else if (failed >= kMinBadRequests) {
@@ -137,6 +137,8 @@ Verdict approval(const Facts& facts, const Traffic& traffic) {
            fmt::format(". Answers with 4xx have risen from {} to {}, which may be meant",
                        requests::percent_text(usual.share()),
                        requests::percent_text(refused.share())));
+  if (facts.has_lost_page)
+    remark("HostGone", ". A host or path that answered before is gone, which may be meant");
   if (facts.tests_unsent) remark("NotTested", ". No node could send the test requests");
   return out;
 }

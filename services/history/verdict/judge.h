@@ -40,7 +40,9 @@ struct Facts {
   std::map<ObjectKey, Subject> subjects;
   // Of visitors and of test requests, with a row for each rule and Pod.
   std::vector<requests::Figures> figures, tests;
-  bool tests_unsent = false;  // no node has taken the last order
+  bool tests_unsent = false;   // no node has taken the last order
+  bool has_lost_page = false;  // a changed route no longer has one that answered test requests
+  std::optional<ObjectKey> untested_route;  // a path that the user has named has got no answer
   std::map<requests::RouteName, requests::Limits> limits;
   std::set<ObjectKey> excused;  // objects and routes whose fault is proven to have another cause
 

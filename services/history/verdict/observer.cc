@@ -96,7 +96,9 @@ Observer::Observer(inquiry::Events change, const WatchList& watched, std::option
 
 Result<Verdict> Observer::poll(inquiry::Source& source, const Poll& poll) {
   constexpr int64_t kExplainSeconds = 10;
-  facts_.now = source.now_ns() / std::nano::den;
+  // The clock of a pipeline's machine can be behind the store's, which has dated the change.
+  lag_ns_ = std::max(lag_ns_, change_.back()->time() - source.now_ns());
+  facts_.now = (source.now_ns() + lag_ns_) / std::nano::den;
   facts_.time_is_over = poll.time_is_over;
   facts_.leading_since = poll.leading_since;
   facts_.running_since = poll.running_since;
@@ -107,7 +109,7 @@ Result<Verdict> Observer::poll(inquiry::Source& source, const Poll& poll) {
   if (Status s = read_subjects(source, poll); !s) return s.error();
   if (tester_) {
     for (const test_requests::Plan& plan : poll.earlier.tests) tester_->inherit(plan);
-    if (Status s = tester_->test(source, poll.send, &facts_); !s) return s.error();
+    tester_->test(poll.send, &facts_);
   }
   read_figures(source, poll.gauges);
   std::erase_if(explained_at_,
@@ -186,9 +188,12 @@ Status Observer::read_before(inquiry::Source& source, const ObjectKey& key,
 
 // Where the history is compacted or may not be read, the logs get only what the polls see.
 Status Observer::read_history(inquiry::Source& source) {
+  constexpr size_t kNameStart = 40;  // which the name of a Pod has of its workload's
   std::set<bus::LaneId> lanes;
+  std::set<std::string> names;
   for (const auto& [key, subject] : facts_.subjects) {
     if (!is_followed(key, subject)) continue;
+    names.insert(key.name.substr(0, kNameStart));
     lanes.insert({key.kind->group, key.kind->resource, key.ns, "", ""});
     if (can_restart(*key.kind)) lanes.insert({"", "pods", key.ns, "", ""});
   }
@@ -198,7 +203,10 @@ Status Observer::read_history(inquiry::Source& source) {
   std::vector<uint64_t> revisions;
   for (const bus::LaneId& lane : lanes) {
     Status read = inquiry::each_event(source, lane, {read_to_, range->newest}, [&](const auto& e) {
-      revisions.push_back(e.revision().value());
+      auto begins_name = [&](const std::string& start) {
+        return text_of(e->name()).starts_with(start);
+      };
+      if (std::ranges::any_of(names, begins_name)) revisions.push_back(e.revision().value());
       return Status();
     });
     if (!read && read.error().code != Code::kExpired && read.error().code != Code::kForbidden &&
@@ -252,8 +260,9 @@ void Observer::derive_rollout(diagnosis::View& view, const ObjectKey& key, const
 void Observer::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
   constexpr int64_t kPastSeconds = 300;
   facts_.figures.clear();
-  kept::Query query{
-      .until_ns = source.now_ns(), .step_seconds = requests::kIntervalSeconds, .detailed = true};
+  kept::Query query{.until_ns = source.now_ns() + lag_ns_,
+                    .step_seconds = requests::kIntervalSeconds,
+                    .detailed = true};
   std::set<std::string> namespaces;
   for (const auto& [key, subject] : facts_.subjects) {
     if (subject.watched.has_requests()) namespaces.insert(key.ns);

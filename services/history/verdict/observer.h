@@ -71,6 +71,7 @@ class Observer {
   inquiry::Events change_;
   std::optional<Tester> tester_;
   Facts facts_;
+  int64_t lag_ns_ = 0;                              // of this process's clock
   std::map<ObjectKey, releases::RolloutLog> logs_;  // of the subjects that have been read
   Revision read_to_;                                // of the history
   std::set<ObjectKey> with_events_;                 // in the last poll

@@ -57,35 +57,51 @@ Baseline Tester::baseline_of(const Target& target) const {
   return out;
 }
 
+// A path without a host is meant for the hosts that had it, if any had.
 bool Tester::is_named(const Target& target) const {
+  auto had_it = [&](const Baseline& one) {
+    return one.succeeded > 0 && one.target.path == target.path && one.target.text == target.text;
+  };
+  const bool is_meant =
+      baseline_of(target).succeeded > 0 || std::ranges::none_of(plan_.baselines, had_it);
   return std::ranges::any_of(plan_.paths, [&](const test_requests::Path& path) {
-    return path.path == target.path && (path.host.empty() || path.host == target.host);
+    return path.path == target.path && path.text == target.text &&
+           (path.host.empty() ? is_meant : path.host == target.host);
   });
 }
 
-Status Tester::find_targets(inquiry::Source& source, Facts* facts) {
-  WatchList watched;
-  for (const auto& [key, subject] : facts->subjects) watched[key] = subject.watched;
+bool Tester::has_target(const Target& target) const {
+  return std::ranges::any_of(results_,
+                             [&](const auto& one) { return is_same_target(one.first, target); });
+}
+
+Status Tester::find_targets(inquiry::Source& source, const WatchList& watched) {
   auto entrances = find_entrances(source, ns_, watched);
   if (!entrances) return entrances.error();
   for (const ObjectKey& key : *entrances) {
     auto object = inquiry::read_object(source, key);
-    if (!object && object.error().code == Code::kNotFound) continue;
+    if (!object &&
+        (object.error().code == Code::kNotFound || object.error().code == Code::kForbidden))
+      continue;
     if (!object) return object.error();
-    facts->limits[{ns_, key.kind->resource, key.name}] =
+    limits_[{ns_, key.kind->resource, key.name}] =
         requests::limits_in(object->annotation(requests::kLimitsAnnotation).value_or(""));
     for (const Target& target : test_requests::targets_of(*object, plan_.paths)) {
       if (results_.size() < test_requests::kMaxBaselines) results_.try_emplace(target);
     }
   }
-  has_targets_ = true;
+  for (const Baseline& one : plan_.baselines) {
+    if (is_named(one.target) && !has_target(one.target) &&
+        results_.size() < test_requests::kMaxOrderSize)
+      results_.try_emplace(one.target);
+  }
   return {};
 }
 
 size_t Tester::count_due(const Target& target, const Facts& facts) const {
-  constexpr size_t kGetsPerPoll = 4;
+  constexpr size_t kGetsAtOnce = 2;  // as for the baseline: more could overload a slow program
   if (!target.is_service())
-    return std::min(kGetsPerPoll, test_requests::kMaxOrderSize / results_.size());
+    return std::min(kGetsAtOnce, test_requests::kMaxOrderSize / results_.size());
   // Databases log connections without a login, and some block their source. So a port that accepts
   // them gets one after the rollouts, and one at the end.
   const int64_t settled = settled_at(facts);
@@ -110,8 +126,18 @@ void Tester::record(const Target& target, const Reply& reply, int64_t time) {
 }
 
 void Tester::report(Facts* facts) const {
+  auto key_of = [&](const Target& target) {
+    return RuleName{.route = {ns_, target.resource, target.name}}.key();
+  };
+  facts->limits.insert(limits_.begin(), limits_.end());
+  facts->has_lost_page = std::ranges::any_of(plan_.baselines, [&](const Baseline& one) {
+    return one.succeeded > 0 && !one.target.is_service() && !has_target(one.target) &&
+           facts->written.contains(key_of(one.target));
+  });
+  facts->untested_route.reset();
   facts->tests.clear();
   for (const auto& [target, results] : results_) {
+    if (results.steps.empty() && is_named(target)) facts->untested_route = key_of(target);
     facts->tests.insert(facts->tests.end(), results.steps.begin(), results.steps.end());
     const Baseline baseline = baseline_of(target);
     // A page that a user has named must work afterwards, even if it didn't before.
@@ -130,24 +156,27 @@ void Tester::report(Facts* facts) const {
   }
 }
 
-Status Tester::test(inquiry::Source& source, const test_requests::Sender& send, Facts* facts) {
-  if (!has_targets_) {
-    if (Status s = find_targets(source, facts); !s) return s;
-  }
-  // The Ingress needs a moment to apply the change, and events cause additional polls.
-  if (std::abs(facts->now - std::max(sent_at_, facts->changed_at)) < requests::kIntervalSeconds)
-    return {};
-  sent_at_ = facts->now;
+void Tester::send_round(const test_requests::Sender& send, bool with_ports, Facts* facts) {
   test_requests::Order order{ns_, {}, plan_.paths};
-  for (const auto& [target, results] : results_)
-    order.targets.insert(order.targets.end(), count_due(target, *facts), target);
-  if (order.targets.empty()) return {};
+  for (const auto& [target, results] : results_) {
+    if (with_ports || !target.is_service())
+      order.targets.insert(order.targets.end(), count_due(target, *facts), target);
+  }
+  if (order.targets.empty()) return;
   const auto replies = send(order);
   facts->tests_unsent = !replies;
   for (size_t i = 0; replies && i < order.targets.size(); ++i)
     record(order.targets[i], replies->at(i), facts->now);
+}
+
+void Tester::test(const test_requests::Sender& send, Facts* facts) {
+  // The Ingress needs a moment to apply the change, and events cause additional polls.
+  const int64_t pause = std::abs(facts->now - std::max(sent_at_, facts->changed_at));
+  if (pause < requests::kIntervalSeconds && sent_at_ >= facts->over_at) return;
+  sent_at_ = facts->now;
+  send_round(send, true, facts);
+  if (!facts->tests_unsent) send_round(send, false, facts);
   report(facts);
-  return {};
 }
 
 }  // namespace kubus::verdict

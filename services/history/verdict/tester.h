@@ -18,11 +18,13 @@ class Tester {
  public:
   Tester(std::string ns, test_requests::Plan plan) : ns_(std::move(ns)), plan_(std::move(plan)) {}
 
+  // Call it first, with the rights of the change's author.
+  Status find_targets(inquiry::Source& source, const WatchList& watched);
   // Uses the baselines of an earlier release that is still undecided, where they are better. That
   // release may be the reason why a target failed before this one.
   void inherit(const test_requests::Plan& earlier);
   // Sends the requests that are due, and replaces `facts->tests`.
-  Status test(inquiry::Source& source, const test_requests::Sender& send, Facts* facts);
+  void test(const test_requests::Sender& send, Facts* facts);
 
  private:
   struct Results {
@@ -30,16 +32,17 @@ class Tester {
     int64_t connected_at = 0;  // if the last connection to a Service succeeded
   };
 
-  Status find_targets(inquiry::Source& source, Facts* facts);
   test_requests::Baseline baseline_of(const test_requests::Target& target) const;
   bool is_named(const test_requests::Target& target) const;
+  bool has_target(const test_requests::Target& target) const;
   size_t count_due(const test_requests::Target& target, const Facts& facts) const;
   void record(const test_requests::Target& target, const test_requests::Reply& reply, int64_t time);
+  void send_round(const test_requests::Sender& send, bool with_ports, Facts* facts);
   void report(Facts* facts) const;
 
   std::string ns_;
   test_requests::Plan plan_;
-  bool has_targets_ = false;
+  std::map<requests::RouteName, requests::Limits> limits_;
   std::map<test_requests::Target, Results> results_;
   int64_t sent_at_ = 0;
 };

@@ -37,6 +37,65 @@ TEST_F(GuardedReleases, AnApprovalNamesFailuresThatHaveStopped) {
   EXPECT_THAT(status("message"), HasSubstr(fmt::format("requests, {} failed", failed_requests)));
 }
 
+TEST_F(GuardedReleases, ARestartIsAwaitedAlthoughTheChangedSpecWasRolledOut) {
+  kill_controllers();
+  start_controllers({"deployment", "replicaset"});
+  run(100);
+  behaviour["web:1"] = "90";
+  put(guarded({config("web", "two"), app("web", "web:1", R"("revisionHistoryLimit":5,)")},
+              R"({"watchSeconds":10})"));
+  run(2);
+  kill_controllers();
+  start_controllers();
+  run(50);
+  EXPECT_EQ(status("rule"), "RollingOut");
+}
+
+TEST_F(GuardedReleases, TheEndOfAPauseIsJudgedByItsNewPods) {
+  behaviour["web:2"] = "crash";
+  put({app("web", "web:2", R"("paused":true,)")});
+  run(5);
+  put(guarded({app("web", "web:2")}, R"({"watchSeconds":40})"));
+  run(42);
+  EXPECT_EQ(status("rule"), "CrashLoop");
+}
+
+// The page `/` of ingress/front gets test requests.
+struct TestedReleases : GuardedReleases {
+  // `before`: the counts of the baseline. Returns the Guard's state and rule.
+  std::string result(const char* before, const test_requests::Reply& after,
+                     const char* paths = "") {
+    auto agent = test_requests::serve_orders(host("controllers").ports().bus,
+                                             bus::Subjects(client_options("controllers").cluster),
+                                             "n1", [&](const auto& order, const auto& respond) {
+                                               respond(std::vector(order.targets.size(), after));
+                                             });
+    put({service("web", "web"), front("web")});
+    const std::string spec = fmt::format(
+        R"({{"watchSeconds":30,"testRequests":{{"paths":[{}],"baselines":[{{"sent":10,{},
+        "target":{{"resource":"ingresses","name":"front","path":"/"}}}}]}}}})",
+        paths, before);
+    put(guarded({app("web", (image() + "1").c_str())}, spec.c_str()));
+    run(35);
+    std::string out = status("state") + " " + status("rule");
+    put({{"guards", "g", ""}});
+    return out;
+  }
+};
+
+TEST_F(TestedReleases, AreComparedWithTheirBaseline) {
+  using enum test_requests::Reply::Kind;
+  const char *worked = R"("answered":10,"succeeded":10)", *named = R"({"path":"/"})";
+  EXPECT_EQ(result(worked, {kAnswered, 302}), "Kept Answered");
+  EXPECT_EQ(result(worked, {kAnswered, 404}), "Reverted RequestsWorse");
+  EXPECT_EQ(result(worked, {kAnswered, 401}), "Kept PodsOnly");
+  EXPECT_EQ(result(R"("answered":10)", {kAnswered, 404}), "Kept Answered");
+  EXPECT_EQ(result(R"("answered":10)", {kAnswered, 500}), "Reverted RequestsWorse");
+  EXPECT_EQ(result(R"("answered":0)", {kAnswered, 500}), "Kept SomeFailed");
+  EXPECT_EQ(result(R"("answered":10)", {kAnswered, 404}, named), "Failed NoBaseline");
+  EXPECT_EQ(result(worked, {kUnknown}, named), "Failed PathNotTested");
+}
+
 TEST_F(GuardedReleases, ARestoreReleasesNoCanary) {
   const char* three = R"("replicas":3,)";
   put({app("web", "web:1", three)});
