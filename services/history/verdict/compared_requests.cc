@@ -128,7 +128,7 @@ class RequestCase {
   }
 
  private:
-  static constexpr int64_t kRecentSeconds = 60, kConnectSeconds = 16;
+  static constexpr int64_t kRecentSeconds = 60, kCalmSeconds = 20, kConnectSeconds = 16;
   // As requests::evidence_of_difference() returns it.
   static constexpr double kWeakEvidence = 4, kStrongEvidence = 9;
 
@@ -151,7 +151,6 @@ class RequestCase {
 
   bool is_no_worse() const {
     constexpr double kOutageShare = 0.8;
-    constexpr int64_t kCalmSeconds = 20;
     // A test that is repeated every two seconds needs more evidence than the one at the end. And a
     // few requests are baseline enough for an outage.
     double evidence = kStrongEvidence;
@@ -177,7 +176,7 @@ class RequestCase {
     if (boots ||
         (facts_.now < awaits_backend_until(facts_, renewed_) && (!answers || !facts_.time_is_over)))
       return true;
-    if (facts_.time_is_over && facts_.now - last_bad_ > kConnectSeconds) return false;
+    if (facts_.time_is_over && facts_.now - last_bad_ > kCalmSeconds) return false;
     const int64_t lasted = last_bad_ - first_bad_;
     if (!name_.tested) return lasted < (answers ? kAnswerSeconds : kConnectSeconds);
     // A failed test request harms no visitor, so a program gets more time to start.

@@ -89,7 +89,11 @@ class Sorter {
     auto first = std::ranges::find_if(steps, [](const auto& step) {
       return !is_unreachable(step.second) || step.second.errors() < step.second.total();
     });
-    if (first == steps.end()) first = steps.begin();
+    if (first == steps.end()) {
+      first = steps.begin();
+    } else if (is_unreachable(first->second)) {
+      ++first;  // it began to listen within this step
+    }
     for (RuleSamples& rule = out_.at(name); first != steps.end(); ++first) {
       rule.after[first->first] += first->second;
       rule.of_new_pods[*pod.workload] += first->second;
