@@ -65,7 +65,8 @@ int serve(const bus::HostProgram& program) {
                     .shared_address = last.shared_address},
        .on_targets = on_targets});
   const bus::Subjects subjects{ClusterName(credentials.cluster)};
-  ingress::Tester tester(host.ports(), host.loop(), state, controller, counter);
+  ingress::Tester tester(
+      host.ports(), host.loop(), state, [&] { return controller.served(); }, counter);
   test_requests::Handle orders = test_requests::serve_orders(
       host.ports().bus, subjects, given.text("node"),
       std::bind_front(&ingress::Tester::execute, &tester), [&] { return controller.is_ready(); });

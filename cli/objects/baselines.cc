@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/command/gateway_question.h"
+#include "cli/ui/gateway_question.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"

@@ -3,7 +3,7 @@
 #include <boost/json.hpp>
 
 #include "agents/machine/interface/private_replay.h"
-#include "cli/command/gateway_question.h"
+#include "cli/ui/gateway_question.h"
 
 namespace kubus::cli {
 

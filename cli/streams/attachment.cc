@@ -1,7 +1,7 @@
 #include "cli/streams/attachment.h"
 
+#include "cli/output/standard_stream.h"
 #include "cli/output/terminal.h"
-#include "cli/streams/standard_stream.h"
 
 namespace kubus::cli {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "cli/streams/standard_stream.h"
+#include "cli/output/standard_stream.h"
 
 namespace kubus::cli {
 namespace {

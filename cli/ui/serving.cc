@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <optional>
 
-#include "cli/streams/standard_stream.h"
+#include "cli/output/standard_stream.h"
 #include "cli/ui/browser.h"
 #include "cli/ui/gateway_link.h"
 #include "cli/ui/guard.h"

@@ -4,11 +4,11 @@
 
 #include "cli/history/arguments.h"
 #include "cli/objects/resources.h"
+#include "cli/output/standard_stream.h"
 #include "cli/requests/access_log.h"
 #include "cli/streams/pod_logs.h"
 #include "cli/streams/pod_streams.h"
 #include "cli/streams/recorded_log.h"
-#include "cli/streams/standard_stream.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/printable.h"

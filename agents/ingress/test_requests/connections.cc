@@ -28,9 +28,10 @@ static_assert(kTestTimeout < test_requests::kRequestTimeout);
 
 class TestGet : public std::enable_shared_from_this<TestGet> {
  public:
-  TestGet(asio::io_context& loop, std::string request, std::string text,
+  TestGet(asio::io_context& loop, bus::Clock& clock, std::string request, std::string text,
           std::function<void(TestResponse)> done)
-      : socket_(loop),
+      : clock_(clock),
+        socket_(loop),
         deadline_(loop, test_requests::kRequestTimeout),
         request_(std::move(request)),
         text_(std::move(text)),
@@ -54,8 +55,7 @@ class TestGet : public std::enable_shared_from_this<TestGet> {
 
   void on_read(error_code failed, size_t size) {
     if (!parser_.has_head())
-      out_.latency =
-          std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began_);
+      out_.latency = std::chrono::ceil<std::chrono::milliseconds>(clock_.now() - began_);
     if (failed || !parser_.feed({buffer_.data(), size})) return finish();
     search(std::exchange(parser_.answer().body, {}));
     if (parser_.is_done() || out_.bytes >= kMaxSearchedBytes) return finish();
@@ -80,11 +80,12 @@ class TestGet : public std::enable_shared_from_this<TestGet> {
     done_(std::move(out_));
   }
 
+  bus::Clock& clock_;
   asio::local::stream_protocol::socket socket_;
   asio::steady_timer deadline_;
   std::string request_, text_;
   std::function<void(TestResponse)> done_;
-  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+  bus::Instant began_ = clock_.now();
   std::array<char, 8 << 10> buffer_{};
   http::AnswerParser parser_{false};
   std::string tail_;  // of the body so far, because the text may span two pieces
@@ -109,9 +110,9 @@ void try_connection(asio::io_context& loop, const Endpoint& to,
   });
 }
 
-void try_request(asio::io_context& loop, int socket, std::string request, std::string text,
-                 std::function<void(TestResponse)> done) {
-  std::make_shared<TestGet>(loop, std::move(request), std::move(text), std::move(done))
+void try_request(asio::io_context& loop, bus::Clock& clock, int socket, std::string request,
+                 std::string text, std::function<void(TestResponse)> done) {
+  std::make_shared<TestGet>(loop, clock, std::move(request), std::move(text), std::move(done))
       ->start(socket);
 }
 

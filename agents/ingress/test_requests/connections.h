@@ -6,6 +6,7 @@
 #include <string>
 
 #include "agents/ingress/routing/model.h"
+#include "bus/ports/clock.h"
 #include "services/common/kinds/test_requests/test_requests.h"
 
 namespace boost::asio {
@@ -28,7 +29,7 @@ struct TestResponse {
 
 // Writes the request to a connected Unix socket, which it closes. Searches the first MiB of the
 // body for the text.
-void try_request(boost::asio::io_context& loop, int socket, std::string request, std::string text,
-                 std::function<void(TestResponse)> done);
+void try_request(boost::asio::io_context& loop, bus::Clock& clock, int socket, std::string request,
+                 std::string text, std::function<void(TestResponse)> done);
 
 }  // namespace kubus::ingress

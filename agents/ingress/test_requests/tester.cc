@@ -14,7 +14,7 @@ void Tester::execute(test_requests::Order order, test_requests::Respond respond)
 
 void Tester::start(Job job) {
   constexpr std::chrono::milliseconds kMaxWait{1500}, kPollTime{20};
-  std::optional<Served> served = controller_.served();
+  std::optional<Served> served = served_();
   if (!served) {
     if (ports_.clock.now() - job->arrived > kMaxWait) return respond_if_done(job);
     job->timer = ports_.clock.after(kPollTime, [this, job] { start(job); });
@@ -62,7 +62,8 @@ void Tester::request(Job job, const Served& served, const Entries& entries) {
     auto socket = connect_at(directory_, test_socket(entrance->port));
     if (!socket) return;
     ++job->open;
-    try_request(loop_, *socket, test_request_text(*entrance, target.path), target.text,
+    try_request(loop_, ports_.clock, *socket, test_request_text(*entrance, target.path),
+                target.text,
                 lifetime_.bind(std::bind_front(&Tester::on_response, this, job, entry)));
   }
 }

@@ -4,23 +4,23 @@
 #include <list>
 #include <string>
 
-#include "agents/ingress/controller.h"
 #include "agents/ingress/requests/counter.h"
 #include "agents/ingress/test_requests/allowance.h"
 #include "agents/ingress/test_requests/connections.h"
+#include "agents/ingress/test_requests/ways.h"
 #include "services/common/kinds/test_requests/exchange.h"
 
 namespace kubus::ingress {
 
 class Tester {
  public:
-  // `directory` has haproxy's sockets.
+  // `directory` has haproxy's sockets. An order waits a moment while `served` returns nullopt.
   Tester(bus::Ports ports, boost::asio::io_context& loop, std::string directory,
-         Controller& controller, RequestCounter& counter)
+         std::function<std::optional<Served>()> served, RequestCounter& counter)
       : ports_(ports),
         loop_(loop),
         directory_(std::move(directory)),
-        controller_(controller),
+        served_(std::move(served)),
         counter_(counter) {}
   Tester(const Tester&) = delete;
 
@@ -49,7 +49,7 @@ class Tester {
   bus::Ports ports_;
   boost::asio::io_context& loop_;
   std::string directory_;
-  Controller& controller_;
+  std::function<std::optional<Served>()> served_;
   RequestCounter& counter_;
   Allowance for_guards_, for_commands_;  // so that no reader can use up a Guard's requests
   std::list<Execution> jobs_;

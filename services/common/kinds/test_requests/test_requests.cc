@@ -135,7 +135,7 @@ std::vector<Target> targets_of(const Object& route_or_service, const std::vector
   const Object& object = route_or_service;
   if (!object || object.annotation(kAnnotation) == "off") return {};
   json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
-  const std::string& resource = object.kind().resource;
+  std::string_view resource = object.kind().builtin_resource();
   if (resource == "services") return service_targets(object, spec);
   if (resource == "ingresses") return route_targets(object, paths_of_ingress(spec), paths);
   if (resource == "httproutes") return route_targets(object, paths_of_http_route(spec), paths);

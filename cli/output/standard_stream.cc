@@ -1,4 +1,4 @@
-#include "cli/streams/standard_stream.h"
+#include "cli/output/standard_stream.h"
 
 #include <fcntl.h>
 #include <unistd.h>

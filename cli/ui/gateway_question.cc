@@ -1,4 +1,4 @@
-#include "cli/command/gateway_question.h"
+#include "cli/ui/gateway_question.h"
 
 #include <fmt/format.h>
 
