@@ -159,6 +159,27 @@ echo 'services: {a: {image: a, expose: [80], x-kubus-domain: a.example.com, labe
 kubus compose -f "$work/compose.yaml" -p a config | kubus apply --dry-run=client -o json -f - >"$work/objects"
 equal off jq -sr '[.. | objects | select(.kind == "Service" or .kind == "Ingress").metadata.annotations["kubus.io/test-requests"]] | unique[]' "$work/objects"
 
+say "Without a visitor, harmful changes are stopped and a harmless one stays"
+# is_bad COMMAND…
+is_bad() {
+  local code=0
+  "$@" >"$work/out" 2>&1 || code=$?
+  ((code == 3)) || { say "FAILED: $* ended with $code: $(<"$work/out")"; exit 1; }
+}
+serves_again() {
+  ann rollout status deployment/web --timeout 60s >/dev/null
+  eventually 20 "Answered 202" get web
+}
+expect "the changes stay" ann apply --guard 5s --test-path '/ by http' -f - < <(web 202)
+web 500 >"$work/broken.yaml"
+is_bad ann apply --guard 20s -f "$work/broken.yaml"
+serves_again
+service inner 8080 | ann apply -f - >/dev/null
+eventually 10 Answered connect inner
+is_bad ann apply --guard 20s -f - < <(service inner 8008)
+eventually 10 Answered connect inner
+is_bad ann check --for 20s -- "$bin/kubus" apply --kubeconfig "$work/ann" -n shop -f "$work/broken.yaml"
+
 say "Their rate is limited"
 expect "up to 100 targets" connect closed 101
 eventually 30 Unknown connect closed 100
