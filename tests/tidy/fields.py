@@ -59,7 +59,7 @@ def product_files(root: pathlib.Path) -> dict[str, str]:
 
 def check(files: dict[str, str], formats_text: str) -> Iterator[str]:
     # Messages of the bus are read by accessors. Only the reports have a JSON form.
-    schemas = Schemas(text for name, text in files.items() if re.fullmatch(r"schemas/(\w+/v\w+/\w+|bus/reports|bus/test_requests)\.fbs", name))
+    schemas = Schemas(text for name, text in files.items() if re.fullmatch(r"schemas/(\w+/v\w+/\w+|bus/reports)\.fbs", name))
     reads = reads_in({name: text for name, text in files.items() if not name.endswith(".fbs")})
     places = {(read.file, read.at) for read in reads}
     formats = configparser.ConfigParser(defaults={"writers": "", "fields": ""}, interpolation=None)
