@@ -1,4 +1,5 @@
 #include "services/history/explanation/dependencies.h"
+#include "services/history/undo/step.h"
 
 #include <fmt/format.h>
 
@@ -271,6 +272,10 @@ class Trail {
     auto last = last_backend_of(reader_, key);
     Object backend = last ? reader_.get(whole_of(reader_, last->pod)) : Object();
     if (!last && clues_.has_output && !clues_.of_peer()) return;  // it has never been needed
+    // Compose gives a migration a Service too, but a Job that has ended is no backend.
+    if (backend && !peer.addressed && backend.kind().builtin_resource() == "jobs" &&
+        inquiry::has_finished(backend.kind(), json_of(backend)))
+      return;
     auto finding = reader_.diagnose(backend ? backend.key() : key, true);
     bool in_time =
         finding && (peer.addressed || finding->start <= onset_ns_ / kSecond + kNoticeSeconds);

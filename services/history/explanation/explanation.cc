@@ -25,6 +25,7 @@
 #include "services/history/explanation/moves.h"
 #include "services/history/explanation/operators.h"
 #include "services/history/explanation/outages.h"
+#include "services/history/explanation/release_cause.h"
 #include "services/history/explanation/request_cause.h"
 #include "services/history/explanation/request_findings.h"
 #include "services/history/explanation/stuck.h"
@@ -273,6 +274,7 @@ void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
   Case problem = case_of(reader, finding, out);
   if (!problem.workload) return;  // deleted meanwhile
   Repair repair = seek_cause(reader, problem, out);
+  blame_release(reader, problem, out, &repair);
   blame_custom_owner(reader, out, &repair);
   blame_webhook(reader, finding, out, &repair);
   // The cluster taints a node because of that node's problem. A lost node takes no Pods, whatever

@@ -10,6 +10,7 @@
 
 #include "services/history/inquiry/fields.h"
 #include "services/history/inquiry/source.h"
+#include "services/history/releases/origin.h"
 
 namespace kubus::kept {
 class Gauges;
@@ -44,7 +45,8 @@ struct Change {
   // Of such a change without an alibi, if no cause is known: as in WayBack.
   uint64_t undo = 0;
   std::string advice = {};
-  bool act = false;  // a Job or an exec, whose effects no undo reverts
+  bool act = false;              // a Job or an exec, whose effects no undo reverts
+  releases::Commit commit = {};  // that the CLI has recorded
 };
 
 enum class Certainty : uint8_t {

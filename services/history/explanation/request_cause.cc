@@ -14,6 +14,7 @@
 #include "services/history/explanation/clues.h"
 #include "services/history/explanation/dependencies.h"
 #include "services/history/explanation/new_output.h"
+#include "services/history/explanation/release_cause.h"
 #include "services/history/explanation/request_suspects.h"
 #include "services/history/explanation/scene.h"
 #include "services/history/explanation/stuck.h"
@@ -352,7 +353,21 @@ class RequestInquiry {
     return true;
   }
 
+  bool blame_gap() {
+    out_.cause = release_behind_gap(reader_, path_, traffic_);
+    if (!out_.cause) return false;
+    std::erase_if(suspects_,
+                  [&](const Weighed& one) { return one.change.revision == out_.cause->revision; });
+    suspects_.insert(suspects_.begin(), {{*out_.cause}});
+    out_.certainty = Certainty::kInferred;
+    out_.evidence =
+        "This release stopped the old Pods first, so requests fail until a new Pod is ready.";
+    repair_.by_hand = "none is needed if the new Pods answer well";
+    return true;
+  }
+
   void conclude() {
+    if (blame_gap()) return;
     Fit best = suspects_.empty() ? Fit::kCleared : suspects_[0].fit;
     if (best != Fit::kSeparates && blame_volume()) return;
     const Tier* tier = deepest_.first        ? &*deepest_.first

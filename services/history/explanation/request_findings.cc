@@ -10,6 +10,7 @@
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
 #include "services/history/explanation/new_output.h"
+#include "services/history/explanation/release_cause.h"
 #include "services/history/explanation/witness.h"
 #include "services/history/kept/gauges.h"
 
@@ -241,6 +242,7 @@ void describe_checks(Reader& reader, const Object& object, Explanation* out) {
   if (traffic.known) {
     std::string& text = out->measured.emplace_back(lately_text(reader, traffic) + ".");
     text[0] = static_cast<char>(std::toupper(text[0]));
+    note_past_gap(reader, object, traffic, reader.now_ns() / kSecond - kLatelySeconds, out);
     check_logs(reader, object, out);
   }
   requests::Tally last = sum_since(traffic, reader.now_ns() / kSecond - 60);

@@ -218,6 +218,11 @@ std::string delivery_text(const std::optional<Change>& change) {
                      sync.application, sync.commit.empty() ? "" : ", commit ", sync.commit);
 }
 
+std::string release_text(const std::optional<Change>& change) {
+  if (!change || change->commit.hash.empty()) return "";
+  return "commit " + change->commit.short_text();
+}
+
 // Commands get a line of their own, to be copied.
 std::string way_back_text(const WayBack& way) {
   if (way.undo == 0) return way.advice;
@@ -232,6 +237,7 @@ bool add_candidates(const Explanation& e, std::vector<Row>* rows) {
     if (one.cleared) continue;
     rows->push_back(
         {kGrounds, "candidate", change_text(one, e.subject.ns, e.now_ns, true), SIZE_MAX});
+    rows->push_back({kGrounds, " ", release_text(one)});
     rows->push_back({kGrounds, " ", one.evidence, SIZE_MAX});
     if (one.undo != 0) rows->push_back({kGrounds, " ", fmt::format("kubus undo {}", one.undo)});
     rows->push_back({kGrounds, " ", one.advice, SIZE_MAX});
@@ -291,6 +297,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   rows.push_back({uncut ? 6 : 8, " ", fmt::format("{}", fmt::join(notes, " ")), 2, true});
   rows.push_back({kGrounds, "evidence", e.evidence});
   rows.push_back({2, "synced by", delivery_text(e.cause ? e.cause : e.last_change)});
+  rows.push_back({kGrounds, "release", release_text(e.cause ? e.cause : e.last_change)});
   if (e.reversal) {
     rows.push_back({2, "reverted",
                     fmt::format("by {} at {}", bus::shown_name(e.reversal->author),
@@ -374,6 +381,7 @@ json::object change_json(const Change& change) {
                    {"author", change.author},
                    {"byPerson", change.by_person},
                    {"changes", inquiry::json_of(change.fields)}};
+  if (!change.commit.hash.empty()) out["commit"] = change.commit.hash;
   if (change.delivery) out["gitOps"] = delivery_json(*change.delivery);
   return out;
 }
