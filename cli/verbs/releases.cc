@@ -76,7 +76,9 @@ void print_details(const Release& release, const std::string& ns) {
   if (shown.contains("undoes"))
     rows.push_back({"undoes", fmt::format("revision {}", number_in(shown, "undoes"))});
   auto undo = revision_to_undo(release);
-  rows.push_back({"way back", undo ? fmt::format("kubus undo {}", *undo) : undo.error().message});
+  rows.push_back(
+      {"way back", undo ? fmt::format("kubus undo --release {}", release.command.revision())
+                        : undo.error().message});
   fmt::print("{}", align(rows));
 }
 

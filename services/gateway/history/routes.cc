@@ -57,6 +57,16 @@ std::vector<Parameter> event_parameters() {
 }
 
 // clang-format off
+Route releases_route() {
+  return
+      {"GET", "/history/v1/releases", "Releases",
+       "What each command changed, with its commit and outcome, newest first", answer_releases,
+       {{"namespace", kNamespace, "Only this namespace (default: all that you may read)"},
+        {"application", kText, "Only the releases of this application", false, kMaxNameBytes},
+        {"revision", kNumber, "Only the release that made this change"},
+        kSinceParameter, kUntilParameter, limit_of(100, "Releases in the answer (default: 20)")}};
+}
+
 std::vector<Route> all_routes() {
   return {
       {"GET", "/history/v1", "Range", "The range of the history, and a point's revision and time",
@@ -107,12 +117,7 @@ std::vector<Route> all_routes() {
         kAtParameter, limit_of(500, "Pods in the list (default: 20)"),
         {"sort", kText, "A member of the listed Pods; a minus before it reverses", false, 32},
         {"offset", kNumber, "Pods to skip in the list"}}},
-      {"GET", "/history/v1/releases", "Releases",
-       "What each command changed, with its commit and outcome, newest first", answer_releases,
-       {{"namespace", kNamespace, "Only this namespace (default: all that you may read)"},
-        {"application", kText, "Only the releases of this application", false, kMaxNameBytes},
-        {"revision", kNumber, "Only the release that made this change"},
-        kSinceParameter, kUntilParameter, limit_of(100, "Releases in the answer (default: 20)")}},
+      releases_route(),
       logs_route(),
       usage_route(),
       requests_route(),

@@ -122,7 +122,9 @@ Result<uint64_t> revision_to_undo(const Release& release) {
     if (outcome == Outcome::kKept && inquiry::deletes(write) && object_of(write) != command.guard)
       return write->revision();
   }
-  return command.revision();
+  // Any revision selects the entire command, but the plan's headline names its object.
+  auto workload = std::ranges::find(release.parts, Part::Role::kWorkload, &Part::role);
+  return workload != release.parts.end() ? workload->revision : command.revision();
 }
 
 json::object to_json(const Release& release) {

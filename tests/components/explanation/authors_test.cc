@@ -9,6 +9,8 @@
 #include "services/gateway/history/routes.h"
 #include "services/gateway/testing/exchange.h"
 #include "services/history/explanation/explanation.h"
+#include "services/history/explanation/gitops.h"
+#include "services/history/releases/listing.h"
 #include "tests/components/explanation/user_source.h"
 
 namespace kubus::explanation {
@@ -83,6 +85,13 @@ class Authors : public ::testing::Test {
   }
   std::string undo_by(const char* author, const char* user = "ann") {
     return undo({{"by", author}, {"since", start_}}, user);
+  }
+
+  releases::Listing listed(releases::Query query = {}, const char* user = "ann") {
+    UserSource source(w_, user);
+    inquiry::Notes notes;
+    query.synced_commit = synced_commit;
+    return releases::list_releases(source, query, &notes).value();
   }
 
   store::testing::ApiWorld w_{1, [] {
@@ -336,6 +345,53 @@ TEST_F(GitOps, AHelmReleaseLeadsToThePersonWhoEditedIt) {
   change("ann", "helmrelease", R"({"spec":{"values":{"config":false}}})");
   remove(kHelm, "cm");
   expect_sync("Flux: helmrelease/a -n default", "revert ann's change of helmrelease/a");
+}
+
+TEST_F(GitOps, ASyncIsOneReleaseWithItsCommit) {
+  install_flux();
+  change(kKustomize, "cm", R"({"data":{"x":"2"}})");
+  change(kKustomize, "helmrelease", R"({"spec":{"x":"2"}})");
+  releases::Release sync = listed().items.at(0);
+  EXPECT_EQ(sync.commit.short_text(), "2222222");
+  EXPECT_EQ(sync.parts.size(), 2U);
+  EXPECT_FALSE(revision_to_undo(sync));
+  EXPECT_EQ(listed({}, "vic").items.at(0).commit.hash, "");
+}
+
+TEST_F(GitOps, AReleaseByArgoHasItsCommit) {
+  install_argo();
+  change(kArgo, "cm", R"({"data":{"x":"2"}})");
+  EXPECT_EQ(listed().items.at(0).commit.short_text(), "2222222");
+}
+
+TEST_F(Authors, AnUndoByAuthorUndoesEachReleaseAlsoAfterCompaction) {
+  change("ann", "cm", R"({"data":{"x":"2"}})");
+  change("ann", "cm", R"({"data":{"y":"2"}})");
+  undo_by("ann");
+  compact_to(create(kCi, "lease", R"({"metadata":{"name":"a"}})"));
+  std::vector<releases::Outcome> outcomes;
+  for (const releases::Release& one : listed().items) outcomes.push_back(outcome_of(one));
+  using enum releases::Outcome;
+  EXPECT_THAT(outcomes, ::testing::ElementsAre(kApplied, kUndone, kUndone, kApplied));
+}
+
+TEST_F(Authors, PagesHaveEachReleaseOnceAmongTheWritesOfAnOperator) {
+  std::vector<uint64_t> made{start_}, found;
+  for (int i = 1; i <= 2500; ++i) {
+    bool by_ann = i % 100 == 0;
+    auto patch =
+        kit::merge_patch_request(key("cm"), fmt::format(R"({{"data":{{"n":"{}"}}}})", i), {});
+    Got got = w_.as(by_ann ? "ann" : kCi, std::move(patch));
+    ASSERT_TRUE(got) << got.message();
+    if (by_ann) made.insert(made.begin(), got.revision());
+    w_.world.run_for(std::chrono::milliseconds(200));
+  }
+  for (releases::Query query{.limit = 11}; query.until.text != "0";) {
+    releases::Listing page = listed(query);
+    for (const releases::Release& one : page.items) found.push_back(one.command.revision());
+    query.until.text = std::to_string(page.next);
+  }
+  EXPECT_EQ(found, made);
 }
 
 }  // namespace
