@@ -90,9 +90,9 @@ e2e_test(e2e_plan_helm_client_side "${CMAKE_CURRENT_SOURCE_DIR}/e2e/plan_helm.sh
 e2e_test(e2e_ui_file ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_file.sh)
 e2e_test(e2e_ui_guards ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_guards.sh)
 e2e_test(e2e_dashboard ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run SKIP DOWNLOADS)
-e2e_test(e2e_dashboard_basics "${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run;hostile names|tutorial|one namespace" SKIP DOWNLOADS)
+e2e_test(e2e_dashboard_basics "${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run;hostile names|tutorial|one namespace|an application has" SKIP DOWNLOADS)
 set_tests_properties(e2e_dashboard e2e_dashboard_basics PROPERTIES TIMEOUT 600) # a browser is slow beside other tests
-set_tests_properties(e2e_dashboard_basics PROPERTIES FAIL_REGULAR_EXPRESSION " pass [0-2][^0-9]") # a renamed case would be skipped
+set_tests_properties(e2e_dashboard_basics PROPERTIES FAIL_REGULAR_EXPRESSION " pass [0-3][^0-9]") # a renamed case would be skipped
 e2e_test(e2e_login ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/login SKIP DOWNLOADS)
 e2e_test(e2e_client_replays ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_replays.sh SKIP DOWNLOADS)
 e2e_test(e2e_client_requests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_requests.sh SKIP DOWNLOADS)

@@ -54,6 +54,8 @@ uiTest('hostile names, values and logs stay text', async (ui) => {
   await assertText(tab, tab.find('region', 'Problems'), ESCAPED);
   await tab.visit('/ui/workload/deployments.apps/hostile/crasher');
   await assertText(tab, tab.find('region', 'Explanation'), ESCAPED);
+  await tab.visit('/ui/application/workload/hostile/crasher');
+  await assertText(tab, tab.find('region', 'Problem'), ESCAPED);
   await tab.visit('/ui/workload/deployments.apps/hostile/talker');
   await assertText(tab, tab.find('log', 'Log'), ESCAPED);
 

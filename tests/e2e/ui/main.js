@@ -10,6 +10,7 @@ import './sessions.test.js';
 import './apply.test.js';
 import './operator.test.js';
 import './requests.test.js';
+import './application.test.js';
 import './live.test.js';
 
 const scenario = fileURLToPath(new URL('scenario', import.meta.url));

@@ -38,6 +38,7 @@ uiTest('a user with one namespace sees nothing else', async (ui) => {
     ['/ui/objects/pods?ns=shop', 'postgres-0'],
     ['/ui/objects/nodes', "You don't have permission"],
     ['/ui/objects/secrets?ns=shop', "You don't have permission"],
+    ['/ui/application/workload/shop/storefront', 'Workloads storefront'],
     ['/ui/workload/deployments.apps/shop/storefront', 'storefront'],
     ['/ui/object/deployments.apps/shop/search', 'shop/search:0.9.3'],
   ]) {

@@ -40,7 +40,7 @@ function followDefinitions(): () => void {
 function spellOutKinds(): void {
   const { path, params } = route.get();
   const [view = '', name, ...rest] = path;
-  if (name && resolveResource(name) !== name) setPath([view, resolveResource(name), ...rest]);
+  if (name && view !== 'application' && resolveResource(name) !== name) setPath([view, resolveResource(name), ...rest]);
   else if (params.kind) setParams({ kind: resolveResource(params.kind) });
 }
 

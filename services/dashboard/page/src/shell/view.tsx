@@ -2,6 +2,7 @@ import { Component, type ReactNode } from 'react';
 import { safe } from '../core/format';
 import { route } from '../core/router';
 import { Empty } from '../parts/states';
+import { ApplicationView } from '../views/application';
 import { ApplyView } from '../views/apply';
 import { DiffView } from '../views/diff';
 import { EventsView } from '../views/events';
@@ -22,6 +23,7 @@ export function View({ path }: { path: string[] }) {
   if (view === 'apply') return <ApplyView />;
   if (view === 'objects') return <ObjectsView resource={resource} />;
   if (resource && namespace && name) {
+    if (view === 'application') return <ApplicationView name={{ type: resource, namespace, name }} />;
     const object = { resource, namespace: namespace === '_' ? '' : namespace, name };
     if (view === 'object') return <ObjectView object={object} />;
     if (view === 'node' && resource === 'nodes') return <NodeView object={object} />;

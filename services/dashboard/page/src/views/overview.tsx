@@ -22,7 +22,9 @@ import { Empty, Loaded, Note } from '../parts/states';
 import { Age } from '../parts/text';
 import { UndoButton } from '../parts/undo';
 import { useHasSiblings } from '../parts/undo_scope';
+import { Applications } from './application/list';
 import { Nodes, useNames, Workloads } from './overview_health';
+import { Avatar, ReleaseRow, useRecentRows } from './overview_releases';
 import type { Timeline } from './timeline_model';
 
 /** Each explanation is a request at each move of the slider. Further problems open on a click. */
@@ -182,7 +184,8 @@ function ProblemCard({
     return () => report(key);
   }, [report, key, data]);
   const resolved = useResolution(problem, open);
-  if (data) {
+  // A Guard's Problem has no diagnosis.
+  if (data && problem.subject.kind !== 'Guard') {
     return (
       <article className="card card-body overview-problem" aria-busy={at !== moment.at}>
         <ExplanationOf diagnosis={data} resolved={resolved} />
@@ -251,6 +254,7 @@ function Standing({ overview }: { overview: Overview }) {
   return (
     <>
       <Problems overview={overview} report={report} />
+      <Applications overview={overview} />
       {!seesNoWorkloads(overview) && <Workloads overview={overview} causes={new Map([...causes, ...explained])} />}
     </>
   );
@@ -265,9 +269,7 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
   const fields = event?.sentence?.startsWith(`${shownName(author)} ${PHRASE.changed} `) ? event.changes : undefined;
   return (
     <li className="overview-change">
-      <span className="overview-avatar" aria-hidden="true">
-        {safe([...shownName(author)][0] ?? '')}
-      </span>
+      <Avatar author={author} />
       <div className="grow">
         <Link to={['timeline']} params={{ marker: revision }} className="overview-sentence" title="Show what followed">
           {event ? <Sentence event={event} brief={secret || Boolean(fields?.length)} /> : safe(describe(change))}
@@ -297,7 +299,8 @@ function ChangeRow({ change, withNamespace }: { change: Marker; withNamespace: b
 function RecentChanges({ overview, namespace }: { overview: Overview; namespace: string }) {
   const { changes, partial } = overview;
   const none = seesNoWorkloads(overview) ? 'No changes that you may see' : 'No changes by people or programs';
-  const revisions = changes.map((change) => change.revision);
+  const rows = useRecentRows(overview, namespace);
+  const revisions = rows.filter((row) => 'object' in row).map((change) => change.revision);
   useLayoutEffect(() => forgetEvents, []);
   useRead(revisions.join(), () => Promise.all(revisions.map(readEvent)), {
     timeless: true,
@@ -323,9 +326,13 @@ function RecentChanges({ overview, namespace }: { overview: Overview; namespace:
         </Empty>
       )}
       <ol>
-        {changes.map((change) => (
-          <ChangeRow key={change.revision} change={change} withNamespace={!namespace} />
-        ))}
+        {rows.map((row) =>
+          'object' in row ? (
+            <ChangeRow key={row.revision} change={row} withNamespace={!namespace} />
+          ) : (
+            <ReleaseRow key={row.revision} release={row} withNamespace={!namespace} />
+          ),
+        )}
       </ol>
     </section>
   );

@@ -131,9 +131,9 @@ function Problem({ incident: { row, span }, selection }: { incident: Incident; s
       </section>
       <section>
         {diagnosedAt && <h3>As it was then</h3>}
-        {reverted || isOld(diagnosedAt) ? (
+        {reverted || row.kind === 'Guard' || isOld(diagnosedAt) ? (
           <Note icon="clock">
-            {span.impact && safe(sentence(span.impact))} {!reverted && OLD}
+            {span.impact && safe(sentence(span.impact))} {isOld(diagnosedAt) && OLD}
           </Note>
         ) : (
           <Loaded query={diagnosis} what="the explanation">

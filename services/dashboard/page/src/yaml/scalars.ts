@@ -55,3 +55,8 @@ export function toJson(value: Value): string {
   const members = Object.entries(value).map(([key, member]) => `${JSON.stringify(key)}:${toJson(member)}`);
   return `{${members.join(',')}}`;
 }
+
+export function listAt(value: unknown, ...keys: string[]): unknown[] {
+  const found = memberAt(value, ...keys);
+  return Array.isArray(found) ? found : [];
+}

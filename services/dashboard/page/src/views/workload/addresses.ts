@@ -1,11 +1,6 @@
 // The URLs at which an Ingress or HTTPRoute serves its application. Users write every part of them.
 import type { Ref } from '../../core/types';
-import { memberAt, textAt } from '../../yaml/scalars';
-
-function listAt(value: unknown, ...keys: string[]): unknown[] {
-  const found = memberAt(value, ...keys);
-  return Array.isArray(found) ? found : [];
-}
+import { listAt, memberAt, textAt } from '../../yaml/scalars';
 
 /** Returns one http or https URL, or none unless `host` is a plain name or address. A pattern is cut to its literal start. */
 function urlsOf(secure: boolean, host: string, path: string, port = 0): string[] {

@@ -1,12 +1,13 @@
 // The changes and problems that a workload's, route's or node's graph, charts and logs mark.
 import { getHistory } from '../../core/api';
 import { causeLabel, describeChange } from '../../core/causes';
-import { safe } from '../../core/format';
+import { safe, shownName } from '../../core/format';
 import { findKind, isRoute, refOf } from '../../core/kinds';
 import { isAuthored } from '../../core/markers';
 import { keyOf, type Subject } from '../../core/overview';
 import { reasonWords } from '../../core/problem';
 import { isProblem, useRead } from '../../core/query';
+import type { Release } from '../../core/releases';
 import { useParam } from '../../core/router';
 import { spanParams } from '../../core/span';
 import type { Diagnosis, HistoryEvent } from '../../core/types';
@@ -63,6 +64,19 @@ export function useMarks(subject: Omit<Subject, 'kind'>, { cause }: Partial<Diag
   if (!cause || marks.some(({ revision }) => revision === cause.revision)) return marks;
   const foreign: Mark = { type: 'change', revision: cause.revision, time: msOf(cause), text: describeChange(cause) };
   return [...marks, foreign].sort((a, b) => a.revision - b.revision);
+}
+
+/** Keeps one mark of each release: that of its last own change, which precedes a guard's revert. */
+export function foldMarks(marks: Mark[], releases: Release[]): Mark[] {
+  return releases.reduce((all, { revision, revisions, changes, author, outcomeText }) => {
+    const own = all.filter((mark) => mark.type === 'change' && revisions.includes(mark.revision));
+    const last = Math.max(...changes.map((change) => change.revision));
+    const kept = own.find((mark) => mark.revision >= last) ?? own.at(-1);
+    const text = safe(`Release ${revision} by ${shownName(author)}: ${outcomeText}`);
+    return all
+      .filter((mark) => mark === kept || !own.includes(mark))
+      .map((mark) => (mark === kept ? { ...mark, text } : mark));
+  }, marks);
 }
 
 /** Returns the graph with a mark on the object whose change is the cause. It gets a box if it has none. */

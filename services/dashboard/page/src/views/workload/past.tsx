@@ -28,14 +28,14 @@ function MomentButton({ revision, time }: { revision: number; time: string }) {
 }
 
 /** Returns the first few items, and a button for the others. */
-function useFew<T>(items: T[], noun: string): [T[], JSX.Element | false] {
+export function useFew<T>(items: T[], noun: string, few = FEW): [T[], JSX.Element | false] {
   const [all, setAll] = useState(false);
-  const button = !all && items.length > FEW && (
+  const button = !all && items.length > few && (
     <button type="button" className="link workload-more" onClick={() => setAll(true)}>
-      Show {count(items.length - FEW, noun)}
+      Show {count(items.length - few, noun)}
     </button>
   );
-  return [all ? items : items.slice(0, FEW), button];
+  return [all ? items : items.slice(0, few), button];
 }
 
 function Progress({ rollout, failing }: { rollout: Rollout; failing: string[] }) {

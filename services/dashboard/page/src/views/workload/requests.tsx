@@ -2,10 +2,11 @@
 import { useState } from 'react';
 import { asSentence, formatNumber, toMs } from '../../core/format';
 import { isProblem } from '../../core/query';
+import type { Release } from '../../core/releases';
 import { useSpan } from '../../core/span';
 import type { HistoryEvent, Ref } from '../../core/types';
 import { Chart, LEGEND, type Measure, MINUTE, useSeries, Warnings } from './charts';
-import { type Mark, useMarks } from './marks';
+import { foldMarks, type Mark, useMarks } from './marks';
 import { Panel } from './panel';
 import { type RequestField, ratesOf, responsesOf } from './series';
 
@@ -32,7 +33,17 @@ const LATENCY: Measure<RequestField> = {
 };
 
 /** Draws no charts for a range without requests. `routed`: requests are expected, so a failure to read them is shown. */
-export function RequestCharts({ object, marks, routed }: { object: Ref; marks: Mark[]; routed: boolean }) {
+export function RequestCharts({
+  object,
+  marks,
+  routed,
+  title = 'Requests',
+}: {
+  object: Ref;
+  marks: Mark[];
+  routed: boolean;
+  title?: string;
+}) {
   const range = useSpan();
   const stepMs = routed && range.end - range.start <= RECENT_MS ? FINE_STEP_MS : MINUTE;
   // The errors that open a Problem must not wait for the next step.
@@ -45,7 +56,7 @@ export function RequestCharts({ object, marks, routed }: { object: Ref; marks: M
   const end = toMs(series?.until ?? span.end);
   const shared = { span, marks, pointed, onPoint, gap: notes?.length ? 'not measured' : 'no requests' };
   return (
-    <Panel title="Requests" aside={series && LEGEND}>
+    <Panel title={title} aside={series && LEGEND}>
       <div className="card-body charts of-requests">
         {series && (
           <>
@@ -60,7 +71,9 @@ export function RequestCharts({ object, marks, routed }: { object: Ref; marks: M
   );
 }
 
-export function RouteCharts({ route }: { route: Ref }) {
+export function RouteCharts({ route, title, releases = [] }: { route: Ref; title?: string; releases?: Release[] }) {
   // A Ref's resource includes its group.
-  return <RequestCharts object={route} marks={useMarks({ ...route, group: '' })} routed />;
+  return (
+    <RequestCharts object={route} marks={foldMarks(useMarks({ ...route, group: '' }), releases)} title={title} routed />
+  );
 }
