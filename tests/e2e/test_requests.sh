@@ -36,6 +36,7 @@ spec:
               #!/bin/sh
               echo "asked for \$HTTP_HOST" >&2
               [ "\$QUERY_STRING" != hang ] || sleep 9
+              [ "\$QUERY_STRING" != tls ] || exec busybox printf 'Status: 301 X\r\nLocation: https://%s/?tls\r\n\r\n' "\$HTTP_HOST"
               printf 'Status: $1 X\r\n\r\n%s' "by \$HTTP_X_FORWARDED_PROTO from \$HTTP_X_FORWARDED_FOR\$HTTP_X_KUBUS_TEST."
               END
               chmod +x /site/cgi-bin/index.cgi
@@ -149,6 +150,8 @@ expect "by http" visit local
 equal "Answered 403 true" get local
 equal "Answered 503 true" get lost
 equal "Answered 200 true web-" get safe / "by https"
+equal "Answered 301 true web-" get web "/?tls"
+equal "Answered 301 false web-" get safe "/?tls"
 equal "Failed 0 true web-" get web "/?hang"
 expect "asked for" kubus logs deployment/web -n shop
 lacks "asked for" kubus logs deployment/web -n other

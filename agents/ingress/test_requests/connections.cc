@@ -74,6 +74,8 @@ class TestGet : public std::enable_shared_from_this<TestGet> {
     if (parser_.has_head()) out_.target = parser_.answer().header(kTestHeader);
     if (!out_.target.empty())
       out_.reply = {ReplyKind::kAnswered, static_cast<uint16_t>(parser_.answer().status), found_};
+    if (out_.reply.status / 100 == 3 && parser_.answer().header("set-cookie").empty())
+      out_.location = parser_.answer().header("location");
     // haproxy's clock is coarser than this one.
     bool is_late = out_.latency >= kTestTimeout - std::chrono::milliseconds(50);
     if (is_late && !out_.reply.answered()) out_.reply = {ReplyKind::kFailed};

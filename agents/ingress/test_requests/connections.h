@@ -23,6 +23,7 @@ void try_connection(boost::asio::io_context& loop, const Endpoint& to,
 struct TestResponse {
   test_requests::Reply reply;  // without the Pod
   std::string target;          // as in a Report; empty if haproxy hasn't named one
+  std::string location;        // of a redirect, unless that sets a cookie
   size_t bytes = 0;
   std::chrono::milliseconds latency{};
 };

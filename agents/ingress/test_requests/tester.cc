@@ -57,6 +57,7 @@ void Tester::request(Job job, const Served& served, const Entries& entries) {
   const test_requests::Target& target = job->order.targets[entries.front()];
   auto entrance = entrance_of(served, job->order, target);
   if (!entrance) return;
+  const std::string origin = (entrance->tls ? "https://" : "http://") + entrance->host;
   for (size_t entry : entries) {
     if (!admit(job->order)) return;
     auto socket = connect_at(directory_, test_socket(entrance->port));
@@ -64,7 +65,7 @@ void Tester::request(Job job, const Served& served, const Entries& entries) {
     ++job->open;
     try_request(loop_, ports_.clock, *socket, test_request_text(*entrance, target.path),
                 target.text,
-                lifetime_.bind(std::bind_front(&Tester::on_response, this, job, entry)));
+                lifetime_.bind(std::bind_front(&Tester::on_response, this, job, entry, origin)));
   }
 }
 
@@ -81,9 +82,12 @@ bool Tester::admit(const test_requests::Order& order) {
   return allowance.take(order.ns, ports_.clock.now());
 }
 
-void Tester::on_response(Job job, size_t entry, TestResponse response) {
+void Tester::on_response(Job job, size_t entry, const std::string& origin, TestResponse response) {
   if (!response.target.empty()) {
     const std::string& path = job->order.targets[entry].path;
+    // A redirect to the page itself is a loop, so no visitor gets a page.
+    if (response.location == path || response.location == origin + path)
+      response.reply.has_text = false;
     const std::string line = "GET " + path.substr(0, path.find('?')),
                       bytes = std::to_string(response.bytes);
     response.reply.pod = counter_.log_test(

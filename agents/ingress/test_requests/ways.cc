@@ -104,7 +104,7 @@ std::optional<Entrance> entrance_of(const Served& served, const test_requests::O
   const Candidate& best = *std::ranges::max_element(candidates, {}, [&](const Candidate& c) {
     return std::pair(c.host == route.host, port_has_tls(served, c.port));
   });
-  Entrance out{best.port, best.host, {}};
+  Entrance out{best.port, best.host, {}, port_has_tls(served, best.port)};
   if (out.host.empty()) out.host = served.settings.address;
   if (out.host.starts_with('*')) out.host = kTestClient + out.host.substr(1);
   for (const auto& [port, host, option] : candidates) {

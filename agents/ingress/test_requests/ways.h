@@ -27,6 +27,7 @@ struct Entrance {
   // The values of txn.backend that belong to the route, and lead to Pods of its namespace or to no
   // server. Only haproxy knows which rule wins a request, so it refuses all others.
   std::set<std::string> backends;
+  bool tls = false;
 };
 
 struct PodEndpoint {

@@ -46,7 +46,7 @@ struct Reply {
   };
   Kind kind = Kind::kUnknown;
   uint16_t status = 0;   // 0 for a TCP connection
-  bool has_text = true;  // also if none was asked for
+  bool has_text = true;  // also if none was asked for; never for a redirect to the page itself
   std::string pod = {};  // empty if the Ingress itself has answered
 
   bool answered() const { return kind == Kind::kAnswered && status < 500; }
