@@ -275,17 +275,24 @@ class Starter {
     std::set<std::string> early;
     auto phases = phases_of(all, &early);
     if (!phases) return phases.error();
-    if (Status s = send_each(phases->before); !s) return s;
     std::vector<ApplyStep> steps;
+    for (const ReleaseStep& step : phases->transaction) steps.push_back(step.apply);
+    // The baselines of test requests must be older than the harm that a migration may do.
+    wire::RequestT guarding;
+    if (options_.guard) {
+      auto guard = add_guard(session_, call_, options_.guard, steps, &guarding);
+      if (!guard) return guard.error();
+      guard_ = *guard;
+    }
+    if (Status s = send_each(phases->before); !s) return s;
     for (const ReleaseStep& step : phases->transaction) {
       if (Status s = await_dependencies(step, &early); !s) return s;
-      steps.push_back(step.apply);
     }
     for (const ReleaseStep& step : phases->transaction) {
       if (Status s = prepare_renewal(step); !s) return s;
     }
     int64_t began_ns = session_.now_ns();
-    if (Status s = commit(steps); !s) return s;
+    if (Status s = commit(steps, std::move(guarding)); !s) return s;
     Status rest;
     for (const ReleaseStep& step : phases->transaction) {
       if (rest) rest = complete(step);
@@ -308,20 +315,17 @@ class Starter {
     return followed && call_.exit_code == 0 ? rest : followed;
   }
 
-  Status commit(std::vector<ApplyStep>& steps) {
+  Status commit(std::vector<ApplyStep>& steps, wire::RequestT guarding) {
     for (ApplyStep& step : steps) {
       // A deletion names its revision, and a migration may have taken minutes.
       auto now = step.before ? session_.get(step.manifest.key) : step.before;
       if (now && *now && now->uid() == step.before.uid()) step.before = *now;
     }
     wire::RequestT request = transaction_of(session_, steps);
-    auto guard =
-        options_.guard ? add_guard(session_, call_, options_.guard, steps, &request) : ObjectKey();
-    if (!guard) return guard.error();
+    std::ranges::move(guarding.operations, std::back_inserter(request.operations));
     if (request.operations.empty()) return {};
     auto answer = send_steps(session_, steps, std::move(request));
     if (!answer) return answer.error();
-    guard_ = *guard;
     for (size_t i = 0; i < steps.size(); ++i)
       print(steps[i], outcome_of(steps[i], answer->answer(), answer->outcome(i)).verdict);
     return {};
@@ -336,7 +340,7 @@ class Starter {
   std::map<ObjectKey, Object> results_;  // of the dry run
   std::set<std::string> renewed_;        // services
   std::set<std::pair<std::string, Dependency::Condition>> awaited_;
-  ObjectKey guard_ = {};  // without a kind until it is created
+  ObjectKey guard_ = {};  // without a kind if there will be none
 };
 
 }  // namespace
