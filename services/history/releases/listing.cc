@@ -6,8 +6,10 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/rollouts/progress.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/inquiry/long_reach.h"
@@ -89,11 +91,10 @@ bool is_finished(const kit::EventView& version) {
   if (!object) return false;
   outline::Phase phase = outline::condition_of(*object).phase;
   if (version.builtin_resource() == "jobs") return phase == outline::Phase::kFinished;
-  json::object status = object_in(inquiry::value_of(version, true), "status");
+  const rollouts::Progress pods =
+      rollouts::progress_of(codec::to_value(object->kind(), object->bytes()).as_object());
   return (phase == outline::Phase::kReady || phase == outline::Phase::kScaledToZero) &&
-         number_in(status, "observedGeneration") >= object->generation() &&
-         number_in(status, "updatedReplicas") >= number_in(status, "replicas") &&
-         number_in(status, "updatedNumberScheduled") >= number_in(status, "currentNumberScheduled");
+         pods.observed && pods.old_pods() == 0;
 }
 
 class Lister {
