@@ -125,7 +125,7 @@ class Check {
     std::optional<verdict::Tester> tester;
     if (task_.tests) {
       tester.emplace(task_.scope.ns, *task_.tests);
-      if (Status s = tester->find_targets(session_, *watched); !s) return s;
+      if (Status s = tester->find_targets(session_, changes_.own, *watched); !s) return s;
     }
     observer_.emplace(changes_.own, *watched, tester);
     tried_ = count_changes();

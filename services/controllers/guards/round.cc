@@ -101,7 +101,7 @@ class Round {
     std::optional<verdict::Tester> tester;
     if (auto plan = test_requests::plan_of(stored_.guard.object)) {
       tester.emplace(stored_.guard.key.ns, *plan);
-      if (Status s = tester->find_targets(stored_.writer, *watched); !s) return s;
+      if (Status s = tester->find_targets(stored_.writer, *changes, *watched); !s) return s;
     }
     found_.observer = std::make_unique<verdict::Observer>(*changes, *watched, tester);
     found_.command = {*changes, *watched, unlisted};

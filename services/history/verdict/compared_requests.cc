@@ -117,6 +117,8 @@ class RequestCase {
             "but a client came that asks for what doesn't exist"},
         Row{"GoodAtFirst", kUnproven, &RequestCase::was_good_at_first,
             "but answered well at first"},
+        Row{"OtherChange", kUnproven, &RequestCase::follows_other_change,
+            "but another change in the namespace came before that"},
         Row{"PageRemoved", kUnproven, &RequestCase::may_be_meant, "which used to be answered"},
         Row{"RequestsWorse", kBad, nullptr, "against {} without the change"}};
     const Row& rule = *std::find_if(kRules.begin(), std::prev(kRules.end()),
@@ -234,6 +236,11 @@ class RequestCase {
 
   bool was_good_at_first() const {
     return !old_pods_answer() && !is_bad_at_edge(samples_.after, whole_.share());
+  }
+
+  // An explanation separates the causes of visitors' failures, but has no test requests.
+  bool follows_other_change() const {
+    return name_.tested && !old_pods_answer() && facts_.other_change_at <= first_bad_;
   }
 
   bool may_be_meant() const { return symptom_.may_be_meant; }

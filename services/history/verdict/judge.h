@@ -43,6 +43,7 @@ struct Facts {
   bool tests_unsent = false;   // no node has taken the last order
   bool has_lost_page = false;  // a changed route no longer has one that answered test requests
   std::optional<ObjectKey> untested_route;  // a path that the user has named has got no answer
+  int64_t other_change_at = INT64_MAX;      // the first one beside this that could make tests fail
   std::map<requests::RouteName, requests::Limits> limits;
   std::set<ObjectKey> excused;  // objects and routes whose fault is proven to have another cause
 

@@ -15,6 +15,7 @@
 #include "services/history/explanation/explanation.h"
 #include "services/history/explanation/request_findings.h"
 #include "services/history/inquiry/lane_pages.h"
+#include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
 #include "services/history/kept/gauges.h"
 
@@ -53,6 +54,11 @@ Result<releases::Standing> standing_at(inquiry::Source& source, const ObjectKey&
   Status read = object ? view.status() : Status(object.error());
   if (!read && read.error().code != Code::kExpired) return read.error();
   return out;
+}
+
+bool is_unreadable(const Error& error) {
+  return error.code == Code::kExpired || error.code == Code::kForbidden ||
+         error.code == Code::kNotFound;
 }
 
 // Whether the change itself can make the object's controller work.
@@ -118,6 +124,9 @@ Result<Verdict> Observer::poll(inquiry::Source& source, const Poll& poll) {
   for (;;) {
     Verdict out = judge(facts_);
     if (out.outcome <= Outcome::kWaiting || explained_at_.contains(*out.subject)) return out;
+    if (tester_) {
+      if (Status s = find_other_change(source, tester_->ns()); !s) return s.error();
+    }
     auto other = has_other_cause(source, out, poll);
     if (!other) return other.error();
     explained_at_[*out.subject] = facts_.now;
@@ -209,9 +218,7 @@ Status Observer::read_history(inquiry::Source& source) {
       if (std::ranges::any_of(names, begins_name)) revisions.push_back(e.revision().value());
       return Status();
     });
-    if (!read && read.error().code != Code::kExpired && read.error().code != Code::kForbidden &&
-        read.error().code != Code::kNotFound)
-      return read;
+    if (!read && !is_unreadable(read.error())) return read;
   }
   std::ranges::sort(revisions);
   auto events = inquiry::events_with_objects(source, revisions);
@@ -284,6 +291,35 @@ void Observer::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
     facts_.limits[one.route] = requests::limits_in(
         route && *route ? route->annotation(requests::kLimitsAnnotation).value_or("") : "");
   }
+}
+
+// Another author's rollout can begin before this change, and do its harm after the baseline.
+Status Observer::find_other_change(inquiry::Source& source, const std::string& ns) {
+  constexpr int64_t kEarlierNs = 30 * std::nano::den;
+  const kit::EventView& own = change_.front();
+  auto range = inquiry::history_range(source);
+  if (!range) return range.error();
+  auto from = inquiry::revision_of(source, {.time_ns = own->time() - kEarlierNs});
+  auto note = [&](const kit::EventView& e) {
+    if (e.kind() == nullptr || !inquiry::is_authored(e)) return Status();
+    const ObjectKey key = key_of_change(e);
+    const bool is_own = facts_.written.contains(key) ||
+                        (logs_.contains(key) && is_followed(key, facts_.subjects.at(key))) ||
+                        (e.revision() <= change_.back().revision() &&
+                         inquiry::author_name(e) == inquiry::author_name(own));
+    if (!is_own)
+      facts_.other_change_at =
+          std::min<int64_t>(facts_.other_change_at, e->time() / std::nano::den);
+    return Status();
+  };
+  for (const char* word : {"deployments", "statefulsets", "daemonsets", "jobs", "services",
+                           "networkpolicies", "ingresses", "httproutes"}) {
+    const schema::KindInfo& kind = *schema::builtin_registry().by_user_word(word);
+    Status read = inquiry::each_event(source, {kind.group, kind.resource, ns, "", ""},
+                                      {from ? *from : own.revision(), range->newest}, note);
+    if (!read && !is_unreadable(read.error())) return read;
+  }
+  return {};
 }
 
 Result<bool> Observer::has_other_cause(inquiry::Source& source, const Verdict& verdict,

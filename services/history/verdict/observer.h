@@ -65,6 +65,7 @@ class Observer {
   void record(const kit::EventView& event);
   void derive_rollout(diagnosis::View& view, const ObjectKey& key, const Poll& poll);
   void read_figures(inquiry::Source& source, kept::Gauges* gauges);
+  Status find_other_change(inquiry::Source& source, const std::string& ns);
   Result<bool> has_other_cause(inquiry::Source& source, const Verdict& verdict,
                                const Poll& poll) const;
 

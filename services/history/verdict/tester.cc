@@ -75,8 +75,9 @@ bool Tester::has_target(const Target& target) const {
                              [&](const auto& one) { return is_same_target(one.first, target); });
 }
 
-Status Tester::find_targets(inquiry::Source& source, const WatchList& watched) {
-  auto entrances = find_entrances(source, ns_, watched);
+Status Tester::find_targets(inquiry::Source& source, const inquiry::Events& change,
+                            const WatchList& watched) {
+  auto entrances = find_entrances(source, ns_, change, watched);
   if (!entrances) return entrances.error();
   for (const ObjectKey& key : *entrances) {
     auto object = inquiry::read_object(source, key);

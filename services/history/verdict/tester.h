@@ -18,8 +18,10 @@ class Tester {
  public:
   Tester(std::string ns, test_requests::Plan plan) : ns_(std::move(ns)), plan_(std::move(plan)) {}
 
+  const std::string& ns() const { return ns_; }
   // Call it first, with the rights of the change's author.
-  Status find_targets(inquiry::Source& source, const WatchList& watched);
+  Status find_targets(inquiry::Source& source, const inquiry::Events& change,
+                      const WatchList& watched);
   // Uses the baselines of an earlier release that is still undecided, where they are better. That
   // release may be the reason why a target failed before this one.
   void inherit(const test_requests::Plan& earlier);

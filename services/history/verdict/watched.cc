@@ -406,6 +406,7 @@ Result<std::map<ObjectKey, json::object>> dependent_objects(inquiry::Source& sou
 }
 
 Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::string& ns,
+                                           const inquiry::Events& command,
                                            const WatchList& watched) {
   auto objects = dependent_objects(source, ns, Revision());
   if (!objects) return objects.error();
@@ -422,12 +423,22 @@ Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::s
         out.insert(key);
     }
   }
+  std::set<ObjectKey> routes, backends;  // the affected Services without a route
+  for (const auto& [key, service] : *objects) {
+    if (is_kind(key, {"services"}) && is_affected(key)) backends.insert(key);
+  }
   for (const auto& [key, route] : *objects) {
     if (!is_kind(key, {"ingresses", "httproutes"})) continue;
-    if (is_affected(key) || std::ranges::any_of(references::references_of(*key.kind, route),
-                                                is_affected, &references::Reference::target))
-      out.insert(key);
+    routes.insert(key);
+    for (const references::Reference& reference : references::references_of(*key.kind, route)) {
+      backends.erase(reference.target);
+      if (is_affected(key) || is_affected(reference.target)) out.insert(key);
+    }
   }
+  auto may_harm_callers = [](const kit::EventView& change) {
+    return is_kind(key_of_change(change), {"jobs", "networkpolicies"}) || inquiry::deletes(change);
+  };
+  if (!backends.empty() || std::ranges::any_of(command, may_harm_callers)) out.merge(routes);
   return out;
 }
 

@@ -41,8 +41,10 @@ Result<std::map<ObjectKey, boost::json::object>> dependent_objects(
     std::set<std::string>* unlisted = nullptr);
 
 // Returns the Services and routes of a namespace that are watched or lead to watched objects.
-// Leaves out a Service whose workloads are scaled to zero or gone.
+// Leaves out a Service whose workloads are scaled to zero or gone. Often only a program's code
+// names its backends, so all routes count if the command may affect one.
 Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::string& ns,
+                                           const inquiry::Events& command,
                                            const WatchList& watched);
 
 ObjectKey key_of_change(const kit::EventView& event);

@@ -75,13 +75,28 @@ struct TestedReleases : GuardedReleases {
         R"({{"watchSeconds":30,"testRequests":{{"paths":[{}],"baselines":[{{"sent":10,{},
         "target":{{"resource":"ingresses","name":"front","path":"/"}}}}]}}}})",
         paths, before);
-    put(guarded({app("web", (image() + "1").c_str())}, spec.c_str()));
+    put(guarded({app(changed, (image(changed) + "1").c_str())}, spec.c_str()));
+    if (!by_neighbour.empty()) put(by_neighbour, "bob");
     run(35);
     std::string out = status("state") + " " + status("rule");
     put({{"guards", "g", ""}});
     return out;
   }
+
+  const char* changed = "web";
+  std::vector<GuardedWrite> by_neighbour;
 };
+
+TEST_F(TestedReleases, ABackendIsJudgedByAllSitesUnlessAnotherChangeCame) {
+  const char* worked = R"("answered":10,"succeeded":10)";
+  const test_requests::Reply error{test_requests::Reply::Kind::kAnswered, 500};
+  changed = "other";
+  EXPECT_EQ(result(worked, error), "Kept PodsOnly");
+  put({service("other", "other")});
+  EXPECT_EQ(result(worked, error), "Reverted RequestsWorse");
+  by_neighbour = {app("web", "web:2")};
+  EXPECT_EQ(result(worked, error), "Failed OtherChange");
+}
 
 TEST_F(TestedReleases, AreComparedWithTheirBaseline) {
   using enum test_requests::Reply::Kind;
