@@ -56,6 +56,13 @@ Result<releases::Standing> standing_at(inquiry::Source& source, const ObjectKey&
   return out;
 }
 
+// Helm writes the chart's version into the labels of all objects.
+bool changes_only_labels(const kit::EventView& event) {
+  auto is_label = [](const std::string& path) { return path.starts_with("metadata.labels"); };
+  return event->type() == wire::EventType::Modified &&
+         std::ranges::all_of(strings_of(event->changed()), is_label);
+}
+
 bool is_unreadable(const Error& error) {
   return error.code == Code::kExpired || error.code == Code::kForbidden ||
          error.code == Code::kNotFound;
@@ -89,11 +96,7 @@ Observer::Observer(inquiry::Events change, const WatchList& watched, std::option
       read_to_(change_.front().revision().value() - 1) {
   facts_.changed_at = change_.front()->time() / std::nano::den;
   for (const kit::EventView& event : change_) {
-    // Helm writes the chart's version into the labels of all objects.
-    auto is_label = [](const std::string& path) { return path.starts_with("metadata.labels"); };
-    if (event->type() != wire::EventType::Modified ||
-        !std::ranges::all_of(strings_of(event->changed()), is_label))
-      facts_.written.insert(key_of_change(event));
+    if (!changes_only_labels(event)) facts_.written.insert(key_of_change(event));
     facts_.deleted.erase(key_of_change(event));
     if (event->type() == wire::EventType::Deleted) facts_.deleted.insert(key_of_change(event));
   }
@@ -296,14 +299,15 @@ void Observer::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
 // Another author's rollout can begin before this change, and do its harm after the baseline.
 Status Observer::find_other_change(inquiry::Source& source, const std::string& ns) {
   constexpr int64_t kEarlierNs = 30 * std::nano::den;
-  const kit::EventView& own = change_.front();
+  const inquiry::Events command = entire_command(source, change_);
+  const kit::EventView& own = command.front();
   auto range = inquiry::history_range(source);
   if (!range) return range.error();
   auto from = inquiry::revision_of(source, {.time_ns = own->time() - kEarlierNs});
   auto note = [&](const kit::EventView& e) {
-    if (e.kind() == nullptr || !inquiry::is_authored(e)) return Status();
+    if (e.kind() == nullptr || !inquiry::is_authored(e) || changes_only_labels(e)) return Status();
     const ObjectKey key = key_of_change(e);
-    const bool is_own = facts_.written.contains(key) ||
+    const bool is_own = std::ranges::count(command, key, key_of_change) > 0 ||
                         (logs_.contains(key) && is_followed(key, facts_.subjects.at(key))) ||
                         (e.revision() <= change_.back().revision() &&
                          inquiry::author_name(e) == inquiry::author_name(own));

@@ -438,7 +438,18 @@ Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::s
   auto may_harm_callers = [](const kit::EventView& change) {
     return is_kind(key_of_change(change), {"jobs", "networkpolicies"}) || inquiry::deletes(change);
   };
-  if (!backends.empty() || std::ranges::any_of(command, may_harm_callers)) out.merge(routes);
+  if (!backends.empty() || std::ranges::any_of(entire_command(source, command), may_harm_callers))
+    out.merge(routes);
+  return out;
+}
+
+inquiry::Events entire_command(inquiry::Source& source, const inquiry::Events& change) {
+  inquiry::Events out = change;
+  auto rest =
+      inquiry::changes_with(source, change.front()->revision(), inquiry::UndoScope::kNearby);
+  if (rest) out.insert(out.end(), rest->begin(), rest->end());
+  std::erase_if(out, [](const kit::EventView& e) { return e.kind() == nullptr; });
+  std::ranges::sort(out, {}, &kit::EventView::revision);
   return out;
 }
 

@@ -47,6 +47,10 @@ Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::s
                                            const inquiry::Events& command,
                                            const WatchList& watched);
 
+// Returns the change with the rest of its command, such as the Jobs that Compose runs before and
+// after its transaction, as far as the reader may see that.
+inquiry::Events entire_command(inquiry::Source& source, const inquiry::Events& change);
+
 ObjectKey key_of_change(const kit::EventView& event);
 // Whether the kind configures admission: webhooks, policies and admission subscribers.
 bool is_admission_kind(const schema::KindInfo& kind);
