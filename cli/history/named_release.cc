@@ -19,8 +19,10 @@ Result<releases::Listing> find_releases(Session& session, releases::Query query,
   if (releases::is_commit_hash(hash)) {
     query.commit = hash;
     auto found = releases::list_releases(session, query, &notes.lines);
+    if (found && hash != name)
+      std::erase_if(found->items, [](const releases::Release& one) { return !one.commit.dirty; });
     if (!found || !found->items.empty()) return found;
-    if (revision == 0) return Error(Code::kNotFound, "no recent release has the commit " + hash);
+    if (revision == 0) return Error(Code::kNotFound, "no recent release has the commit " + name);
     query.commit.clear();
   }
   if (revision == 0) {

@@ -21,15 +21,17 @@ releases::Commit checked_out_commit(const std::vector<std::string>& paths) {
   std::filesystem::path folder = files.front();
   if (!std::filesystem::is_directory(folder, error)) folder = folder.parent_path();
   auto git = [&](std::vector<std::string> words) {
-    words.insert(words.begin(), {"git", "--no-optional-locks", "--literal-pathspecs", "-c",
-                                 "core.fsmonitor=", "-C", folder.string()});
+    // Git's warnings are no part of its answer.
+    words.insert(words.begin(),
+                 {"sh", "-c", "exec \"$@\" 2>/dev/null", "sh", "git", "--no-optional-locks",
+                  "--literal-pathspecs", "-c", "core.fsmonitor=", "-C", folder.string()});
     return run_program(words, Capture::kBoth, "");
   };
   auto head = git({"rev-parse", "HEAD"});
   if (!head || !releases::is_commit_hash(head->output)) return {};
   files.insert(files.begin(), {"status", "--porcelain", "--"});
   auto changes = git(files);
-  return {head->output, !changes || !changes->output.empty()};
+  return {head->output, !changes || !changes->succeeded() || !changes->output.empty()};
 }
 
 }  // namespace

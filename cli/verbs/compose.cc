@@ -208,8 +208,11 @@ Status release(const Invocation& call, const compose::Project& project, bool may
     auto checked = translation_of(active);
     return checked ? session.error() : checked.error();
   }
-  origin_of_command() = releases::kRunMark + (*session)->host().ports().random.suffix(8);
-  if (Status s = record_commit({project.directory}); !s) return s;
+  const std::string first_group = group_of_command(**session);  // which a repetition continues
+  if (may_repeat) {
+    origin_of_command() = releases::kRunMark + (*session)->host().ports().random.suffix(8);
+    if (Status s = record_commit({project.directory}); !s) return s;
+  }
   const std::vector<std::string> named = pod_services_of(call, active);
   auto translation = prepare_release(call, **session, Purpose::kUp, named, &active);
   if (!translation) return translation.error();
@@ -220,6 +223,7 @@ Status release(const Invocation& call, const compose::Project& project, bool may
   compose::Place place = place_of(project, o);
   // Only now, so that an undo leaves the images and the namespace that they are in.
   begin_slow_command(**session);
+  if (!may_repeat) group_of_command(**session) = first_group;
   compose::StartOptions options{
       {.remove_orphans = o.flag("remove-orphans"), .partial = call.words.size() > 1},
       o.flag("atomic") || *guard,

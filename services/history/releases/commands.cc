@@ -127,8 +127,14 @@ class Grouping {
                 parse_integer<uint64_t>(text_in(labels, "version")).value_or(0),
                 inquiry::deletes(change) ? "uninstalled" : string_in(labels, "status")};
     }
+    // Flux can keep its records in another namespace than the release's.
+    std::string home =
+        string_in(value_in(metadata, "annotations"), "meta.helm.sh/release-namespace");
+    if (tool != Tool::kHelm) home.clear();
+    if (record) home = record->ns;
     // Hooks often lack the name of their release.
     Command* command = latest([&](const Command& one) {
+      if (one.helm && !home.empty() && one.helm->ns != home) return false;
       return one.tool == tool && text_of(one.changes.front()->user()) == text_of(change->user()) &&
              (name.empty() || one.application.empty() || one.application == name);
     });

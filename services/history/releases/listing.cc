@@ -26,7 +26,7 @@ namespace json = boost::json;
 
 constexpr int64_t kSecondNs = 1'000'000'000;
 // The work of one page.
-constexpr size_t kWindowReach = 1000, kMaxWindows = 5, kMaxInspected = 300;
+constexpr size_t kWindowReach = 1000, kMaxWindows = 5, kMaxInspected = 300, kMaxDescribed = 500;
 
 Part::Role role_of(const kit::EventView& change) {
   std::string_view resource = change.builtin_resource();
@@ -78,10 +78,12 @@ void add_part(const kit::EventView& change, Release* out) {
   part->revision = change->revision();
 }
 
-// Returns whether the writes include each workload and all configuration of the release.
+// Returns whether the writes include the workloads and the configuration of the release, and the
+// other objects that it has edited.
 bool covers(const inquiry::Events& writes, const Release& release) {
   return std::ranges::all_of(release.parts, [&](const Part& part) {
-    return part.role == Part::Role::kJob || part.role == Part::Role::kOther ||
+    return part.role == Part::Role::kJob ||
+           (part.role == Part::Role::kOther && part.action != Part::Action::kChanged) ||
            std::ranges::count(writes, part.key, object_of) > 0;
   });
 }
@@ -94,7 +96,7 @@ bool is_finished(const kit::EventView& version) {
   const rollouts::Progress pods =
       rollouts::progress_of(codec::to_value(object->kind(), object->bytes()).as_object());
   return (phase == outline::Phase::kReady || phase == outline::Phase::kScaledToZero) &&
-         pods.observed && pods.old_pods() == 0;
+         pods.replaced() && !pods.waits_for_person();
 }
 
 class Lister {
@@ -128,7 +130,7 @@ class Lister {
 
   bool is_full(const Listing& page) const {
     return page.items.size() >= (query_.revision != 0 ? 1 : query_.limit) ||
-           inspected_ >= kMaxInspected;
+           inspected_ >= kMaxInspected || described_ >= kMaxDescribed;
   }
 
   // Returns no events if they are gone or hidden. Any other error fails the listing.
@@ -147,9 +149,9 @@ class Lister {
                                : command->revision() > out->next)
         continue;
       std::optional<Release> release = describe(*command);
-      if (!release) continue;
       out->next = command->revision();
-      if (is_full(*out)) return;
+      if (described_ >= kMaxDescribed || (release && is_full(*out))) return;
+      if (!release) continue;
       for (Part& part : release->parts) inspect(&part);
       add_guard(&*release);
       add_undo(&*release);
@@ -163,6 +165,10 @@ class Lister {
     auto counts = [&](const kit::EventView& change) { return makes_release(command, change); };
     if (std::ranges::none_of(command.changes, counts)) return std::nullopt;
     Release out;
+    out.commit = commit_in(text_of(command.changes.front()->request_id()));
+    bool is_sync = command.tool == Tool::kFlux || command.tool == Tool::kArgoCd;
+    if (!is_sync && !out.commit.hash.starts_with(query_.commit)) return std::nullopt;
+    ++described_;
     out.command = command;
     std::vector<uint64_t> revisions;
     for (const kit::EventView& change : command.changes) {
@@ -186,8 +192,6 @@ class Lister {
     if (!query_.application.empty() &&
         std::ranges::count(out.applications, query_.application, &Application::name) == 0)
       return std::nullopt;
-    out.commit = commit_in(text_of(command.changes.front()->request_id()));
-    bool is_sync = command.tool == Tool::kFlux || command.tool == Tool::kArgoCd;
     if (is_sync && query_.synced_commit && !revisions.empty())
       out.commit.hash = query_.synced_commit(source_, revisions.back());
     if (!out.commit.hash.starts_with(query_.commit)) return std::nullopt;
@@ -285,6 +289,11 @@ class Lister {
     if (auto last = version_at(*command.guard, 0)) {
       json::object status = object_in(inquiry::value_of(*last, true), "status");
       out = {string_in(status, "state"), string_in(status, "reason"), flag_in(status, "partial")};
+      // Compose changes what a migration needs before the Guard's transaction.
+      out.partial |= std::ranges::any_of(release->parts, [&](const Part& part) {
+        return part.role == Part::Role::kWorkload &&
+               std::cmp_less(part.revision, number_in(status, "firstRevision"));
+      });
       if (guards::has_ended(out.state)) return;
       bool is_deleted = (*last)->type() == wire::EventType::Deleted;
       if (!is_deleted && (*last)->revision() > oldest_) return;
@@ -306,6 +315,11 @@ class Lister {
       return true;
     // The range is a command, or the changes of one author.
     if (command.revision() < range->first || command.revision() > range->last) return false;
+    auto is_range = [&](const Command& other) {
+      return other.revision() != command.revision() && other.revision() == range->first &&
+             other.includes(range->last);
+    };
+    if (std::ranges::any_of(window_.commands, is_range)) return false;
     auto last =
         std::ranges::find(window_.changes, Revision(range->last), &kit::EventView::revision);
     if (last != window_.changes.end() && !command.includes(range->last) &&
@@ -335,6 +349,7 @@ class Lister {
   diagnosis::SourceView present_;
   Window window_;
   size_t inspected_ = 0;  // workloads and Jobs
+  size_t described_ = 0;  // commands
   Status status_;
 };
 

@@ -98,7 +98,9 @@ Outcome outcome_of(const Release& release) {
   if (judged && judged != Outcome::kKept) return *judged;
   // A Guard doesn't cover the Jobs that Compose starts outside of its transaction.
   if (has(State::kFailed, Part::Role::kJob)) return Outcome::kJobFailed;
-  if (judged) return *judged;
+  // A confirmation alone has judged nothing.
+  const bool is_only_confirmed = release.guard && release.guard->reason == "Confirmed";
+  if (judged && (!is_only_confirmed || !has(State::kFailed))) return *judged;
   const std::optional<HelmRecord>& helm = release.command.helm;
   if (has(State::kFailed) || (helm && helm->status == "failed")) return Outcome::kFailed;
   if (has(State::kRunning) || (helm && helm->is_pending())) return Outcome::kRollingOut;
@@ -118,8 +120,9 @@ Result<uint64_t> revision_to_undo(const Release& release) {
   if (keeps_own_record(command.tool))
     return Error(Code::kBadRequest, "revert it in Git, because a sync would overwrite an undo");
   // The undo of a deletion that the command has left to its Guard includes the command.
+  const bool was_kept = release.guard && release.guard->state == guards::kKept;
   for (const kit::EventView& write : command.guard_writes) {
-    if (outcome == Outcome::kKept && inquiry::deletes(write) && object_of(write) != command.guard)
+    if (was_kept && inquiry::deletes(write) && object_of(write) != command.guard)
       return write->revision();
   }
   // Any revision selects the entire command, but the plan's headline names its object.
