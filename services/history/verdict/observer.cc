@@ -311,9 +311,13 @@ Status Observer::find_other_change(inquiry::Source& source, const std::string& n
                         (logs_.contains(key) && is_followed(key, facts_.subjects.at(key))) ||
                         (e.revision() <= change_.back().revision() &&
                          inquiry::author_name(e) == inquiry::author_name(own));
-    if (!is_own)
-      facts_.other_change_at =
-          std::min<int64_t>(facts_.other_change_at, e->time() / std::nano::den);
+    if (is_own) return Status();
+    // The baseline has seen the effect of what was complete by then.
+    if (e.revision() < own.revision()) {
+      auto then = object_at(source, key, own.revision());
+      if (!then || !*then || releases::has_finished(*then)) return Status();
+    }
+    facts_.other_change_at = std::min<int64_t>(facts_.other_change_at, e->time() / std::nano::den);
     return Status();
   };
   for (const char* word : {"deployments", "statefulsets", "daemonsets", "jobs", "services",
