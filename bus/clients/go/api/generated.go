@@ -3395,22 +3395,27 @@ type GuardSpec struct {
 }
 
 type GuardStatus struct {
-	Writer        *SubscriptionWriter `json:"writer,omitempty" fb:"0"`
-	FirstRevision int64               `json:"firstRevision,omitempty" fb:"1"`
-	LastRevision  int64               `json:"lastRevision,omitempty" fb:"2"`
-	State         string              `json:"state,omitempty" fb:"3"`
-	Reason        string              `json:"reason,omitempty" fb:"4"`
-	Message       string              `json:"message,omitempty" fb:"5"`
-	WatchUntil    *time.Time          `json:"watchUntil,omitempty" fb:"6"`
-	ConfirmBy     *time.Time          `json:"confirmBy,omitempty" fb:"7"`
-	ConfirmTime   *time.Time          `json:"confirmTime,omitempty" fb:"8"`
-	EndTime       *time.Time          `json:"endTime,omitempty" fb:"9"`
-	Watched       []GuardedObject     `json:"watched,omitempty" fb:"10"`
-	Restarted     []GuardedObject     `json:"restarted,omitempty" fb:"11"`
-	Problem       *GuardedObject      `json:"problem,omitempty" fb:"12"`
-	Left          []GuardedObject     `json:"left,omitempty" fb:"13"`
-	Held          []GuardedObject     `json:"held,omitempty" fb:"14"`
-	SoundRules    []string            `json:"soundRules,omitempty" fb:"15"`
+	Writer         *SubscriptionWriter `json:"writer,omitempty" fb:"0"`
+	FirstRevision  int64               `json:"firstRevision,omitempty" fb:"1"`
+	LastRevision   int64               `json:"lastRevision,omitempty" fb:"2"`
+	State          string              `json:"state,omitempty" fb:"3"`
+	Reason         string              `json:"reason,omitempty" fb:"4"`
+	Message        string              `json:"message,omitempty" fb:"5"`
+	WatchUntil     *time.Time          `json:"watchUntil,omitempty" fb:"6"`
+	ConfirmBy      *time.Time          `json:"confirmBy,omitempty" fb:"7"`
+	ConfirmTime    *time.Time          `json:"confirmTime,omitempty" fb:"8"`
+	EndTime        *time.Time          `json:"endTime,omitempty" fb:"9"`
+	Watched        []GuardedObject     `json:"watched,omitempty" fb:"10"`
+	Restarted      []GuardedObject     `json:"restarted,omitempty" fb:"11"`
+	Problem        *GuardedObject      `json:"problem,omitempty" fb:"12"`
+	Left           []GuardedObject     `json:"left,omitempty" fb:"13"`
+	Held           []GuardedObject     `json:"held,omitempty" fb:"14"`
+	SoundRules     []string            `json:"soundRules,omitempty" fb:"15"`
+	WaitsFor       string              `json:"waitsFor,omitempty" fb:"16"`
+	Successor      string              `json:"successor,omitempty" fb:"17"`
+	Rule           string              `json:"rule,omitempty" fb:"18"`
+	Partial        bool                `json:"partial,omitempty" fb:"19"`
+	OnlyClaimsLeft bool                `json:"onlyClaimsLeft,omitempty" fb:"20"`
 }
 
 type GuardedObject struct {

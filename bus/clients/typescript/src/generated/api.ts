@@ -446,7 +446,7 @@ export interface TLSConfig { validation?: FrontendTLSValidation }
 export interface TLSPortConfig { port: number; tls?: TLSConfig }
 export interface Guard { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GuardSpec; status: GuardStatus }
 export interface GuardSpec { watchSeconds?: number; confirmSeconds?: number; canary?: boolean; testRequests?: TestPlan }
-export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string> }
+export interface GuardStatus { writer?: SubscriptionWriter; firstRevision?: number; lastRevision?: number; state?: string; reason?: string; message?: string; watchUntil?: string; confirmBy?: string; confirmTime?: string; endTime?: string; watched?: Array<GuardedObject>; restarted?: Array<GuardedObject>; problem?: GuardedObject; left?: Array<GuardedObject>; held?: Array<GuardedObject>; soundRules?: Array<string>; waitsFor?: string; successor?: string; rule?: string; partial?: boolean; onlyClaimsLeft?: boolean }
 export interface GuardedObject { name?: string; revision?: number; note?: string }
 export interface TestBaseline { target?: TestTarget; sent?: number; answered?: number; succeeded?: number }
 export interface TestPath { host?: string; path?: string; text?: string }
@@ -1041,7 +1041,7 @@ export const layouts = {
   TLSPortConfig: '0:port:i32:0 1:tls:TLSConfig',
   Guard: '0:metadata:ObjectMeta:0 1:spec:GuardSpec:0 2:status:GuardStatus:0',
   GuardSpec: '0:watchSeconds:i32 1:confirmSeconds:i32 2:canary:bool 3:testRequests:TestPlan',
-  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string',
+  GuardStatus: '0:writer:SubscriptionWriter 1:firstRevision:i64 2:lastRevision:i64 3:state:string 4:reason:string 5:message:string 6:watchUntil:time 7:confirmBy:time 8:confirmTime:time 9:endTime:time 10:watched:*GuardedObject 11:restarted:*GuardedObject 12:problem:GuardedObject 13:left:*GuardedObject 14:held:*GuardedObject 15:soundRules:*string 16:waitsFor:string 17:successor:string 18:rule:string 19:partial:bool 20:onlyClaimsLeft:bool',
   GuardedObject: '0:name:string 1:revision:i64 2:note:string',
   TestBaseline: '0:target:TestTarget 1:sent:i32 2:answered:i32 3:succeeded:i32',
   TestPath: '0:host:string 1:path:string 2:text:string',
