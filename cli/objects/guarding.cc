@@ -129,6 +129,9 @@ class GuardFollower {
         return Error(Code::kNotFound, name_ + " was deleted, so nothing guards the changes");
       if (guard && guards::has_ended(guard->field("status.state").value_or("")))
         return end(*guard, tally);
+      if (guard && guard->field("status.waitsFor") == "Decision")
+        return Error(Code::kConflict,
+                     name_ + ": " + printable(guard->field("status.message").value_or("")));
       if (guard) limit = std::max(limit, now() + kGuardOvertime);
       if (guard) report(codec::part_to_value(guard->kind(), guard->bytes(), "status"));
       if (!guard && !session_.interrupted())
@@ -293,6 +296,9 @@ class GuardFollower {
     std::string_view state = text_in(status, "state");
     if (std::string left = left_by_guard(session_, guard); !left.empty() && state != guards::kKept)
       result += "\nIt left:\n" + left.substr(0, left.size() - 1);
+    if (text_in(status, "reason") == "Unproven")
+      result += fmt::format("\n  To revert them anyway: kubus undo {}",
+                            number_in(status, "firstRevision"));
     if (state == guards::kFailed) return Error(Code::kConflict, result);
     bool plainly_good = text_in(status, "rule") == verdict::kAnswered &&
                         array_in(status, "left").empty() &&

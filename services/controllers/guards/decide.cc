@@ -32,6 +32,9 @@ Decision failing(const GuardStatus& status, Reason reason, std::string_view why,
 
 // The end of a Guard lifts its holds, and would roll out a release that nobody has judged.
 Decision giving_up(const Guard& guard, std::string_view why, int64_t now) {
+  if (guard.status.held.empty() && guard.status.waits_for == Wait::kDecision)
+    return entering(guard.status, State::kFailed, Reason::kSuperseded,
+                    "somebody has replaced its canary, so nothing is proven", now);
   if (guard.status.held.empty()) return failing(guard.status, Reason::kError, why, now);
   return waiting(guard.status, Wait::kDecision, text::awaits_decision(guard, why),
                  now + kSlowPollSeconds);

@@ -73,6 +73,7 @@ void RolloutLog::add_pod(const PodFacts& pod, int64_t time) {
     if (phase == PodPhase::kEnding) life.ending_until = time;
   }
   if (life.first_ready == 0 && pod.phase == PodPhase::kWorking) life.first_ready = pod.ready_at;
+  if (life.ending_since == 0 && pod.phase >= PodPhase::kEnding) life.ending_since = time;
   life.has_crashed |= pod.ended_at != 0 && pod.phase < PodPhase::kEnding;
   life.last = pod;
 }

@@ -20,7 +20,7 @@ struct PastState {
 
 struct PodLife {
   PodFacts last;
-  int64_t first_ready = 0;
+  int64_t first_ready = 0, ending_since = 0;
   int64_t starting_until = 0, ending_until = 0;  // when it last had these phases
   bool has_crashed = false;                      // before its deletion began
   bool is_new = false;                           // the release has brought it

@@ -109,7 +109,7 @@ class RequestCase {
         Row{"MayPass", kWaiting, &RequestCase::needs_more_tests},
         Row{"", kGood, &RequestCase::is_no_worse},
         Row{"MayPass", kWaiting, &RequestCase::may_pass},
-        Row{"NoBaseline", kUnproven, &RequestCase::lacks_baseline, "and had none before"},
+        Row{"NoBaseline", kUnproven, &RequestCase::lacks_baseline, "and had no good answer before"},
         Row{"FailedBefore", kUnproven, &RequestCase::failed_before,
             "but that began before the change"},
         Row{"OldPodsFail", kUnproven, &RequestCase::is_fault_shared, "but the old Pods failed too"},

@@ -105,6 +105,24 @@ TEST(ComparedRequests, AnOutageThatGoesOnIsNotApproved) {
   EXPECT_EQ(follow(10, share, 1).first, Outcome::kUnproven);
 }
 
+TEST(ComparedRequests, TheRefusalsOfAStoppingPodDoNotExcuseItsSuccessor) {
+  Facts facts{.changed_at = kChange, .now = kChange + 60, .time_is_over = true};
+  releases::Rollout& rollout =
+      facts.subjects[{&schema::builtin_kind("apps", "deployments"), "shop", "web"}].rollout;
+  rollout.pods = {{.last = {.name = "old"}, .ending_since = kChange},
+                  {.last = {.name = "new"}, .is_new = true}};
+  auto add = [&](int64_t at, const char* pod, int status) {
+    facts.tests.push_back({{"shop", "ingresses", "front"}, "", kChange + at, 1, {}});
+    for (int i = 0; i < 4; ++i) facts.tests.back().rows[{"/", "", pod}].count(status, 5);
+  };
+  add(-1, "old", 200);
+  add(0, "old", 503);
+  for (int64_t at = 10; at < 60; at += 2) add(at, "new", 500);
+  EXPECT_EQ(judge(facts).rule, "RequestsWorse");
+  rollout.pods.front().ending_since = 0;
+  EXPECT_EQ(judge(facts).rule, "OldPodsFail");
+}
+
 TEST(ComparedRequests, ABurstThatEndsIsGood) {
   EXPECT_EQ(follow(
                 10, [](int64_t time) { return time >= 0 && time < 10 ? 1 : 0; }, 1)

@@ -20,7 +20,8 @@ using requests::Tally;
 struct Traffic {
   Tally before, after;  // of visitors
   Tally tests;          // after the change
-  std::optional<ObjectKey> failing_route;
+  std::optional<ObjectKey> failing_route, failing_test;
+  uint64_t good_pages = 0;  // among the test requests
 };
 
 Traffic traffic_of(const Facts& facts, const Samples& samples) {
@@ -28,15 +29,18 @@ Traffic traffic_of(const Facts& facts, const Samples& samples) {
   for (const auto& [name, rule] : samples) {
     if (!rule.watched) continue;
     const Tally after = sum_of(rule.after);
+    const bool fails = after.errors() >= kMinBadRequests &&
+                       !facts.limits_of(name.route).of(requests::Signal::kErrors).off;
     if (name.tested) {
       out.tests += after;
+      if (name.route.resource == "services") continue;
+      out.good_pages += after.successes();
+      if (fails) out.failing_test = name.key();
       continue;
     }
     out.after += after;
     if (!rule.is_new) out.before += sum_of(rule.baseline);
-    if (after.errors() >= kMinBadRequests &&
-        !facts.limits_of(name.route).of(requests::Signal::kErrors).off)
-      out.failing_route = name.key();
+    if (fails) out.failing_route = name.key();
   }
   return out;
 }
@@ -74,9 +78,13 @@ std::vector<Verdict> judge_routes(const Facts& facts, const Samples& samples,
   if (traffic.failing_route && traffic.after.successes() == 0 && out.empty())
     out.push_back({Outcome::kUnproven, "NoGoodAnswer", traffic.failing_route, "RequestsFailing",
                    "has answered no request well"});
+  if (traffic.failing_test && traffic.good_pages + traffic.after.successes() == 0 && out.empty())
+    out.push_back({Outcome::kUnproven, "NoGoodAnswer", traffic.failing_test, "RequestsFailing",
+                   "fails all test requests, as it did before. If that is normal, name a working "
+                   "page with --test-path"});
   if (facts.untested_route)
     out.push_back({Outcome::kUnproven, "PathNotTested", facts.untested_route, "NotServed",
-                   "has passed no test request for a named path to its application"});
+                   "leads to no application for a host and path of --test-path"});
   // No object shows who depends on a Job's work, or on a backend that only the code names. So the
   // other routes of the namespace can withhold the approval.
   if (!facts.time_is_over ||

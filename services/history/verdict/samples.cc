@@ -55,6 +55,14 @@ class Sorter {
     return out;
   }
 
+  // An old Pod closes its port when it stops. Test requests have the time at which their poll
+  // began.
+  static bool is_stopping(const Pod& pod, const requests::Figures& interval) {
+    constexpr int64_t kPollSeconds = 5;
+    return pod.life != nullptr && !pod.life->is_new && pod.life->ending_since != 0 &&
+           interval.start + interval.seconds + kPollSeconds >= pod.life->ending_since;
+  }
+
   void add(const RuleName& name, const requests::Figures& interval, const requests::Place& place,
            const requests::Tally& tally) {
     // The Ingress's own redirects show nothing of the application.
@@ -72,7 +80,7 @@ class Sorter {
       return;
     }
     const std::optional<Pod> pod = pod_at(ns, place.pod, interval);
-    if (!pod) return;
+    if (!pod || (is_unreachable(tally) && is_stopping(*pod, interval))) return;
     const bool is_survivor = pod->life != nullptr && pod->life->last.created < facts_.changed_at;
     if (pod->life != nullptr && pod->life->is_new) {
       of_new_pod_[{name, *pod}][start] += tally;

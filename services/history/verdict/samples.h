@@ -22,7 +22,8 @@ struct RuleName {
 };
 
 // Requests that reach no Pod during a rollout are in none of these, because a strategy may permit
-// that. Neither are those of a later release, or those that a new Pod refused before it listened.
+// that. Neither are those of a later release, or those that a Pod refused while it started or
+// stopped.
 struct RuleSamples {
   Steps baseline;  // from before the change; a new rule has that of its route
   bool is_new = true;

@@ -136,6 +136,14 @@ void Tester::report(Facts* facts) const {
            facts->written.contains(key_of(one.target));
   });
   facts->untested_route.reset();
+  for (const test_requests::Path& path : plan_.paths) {
+    auto has_path = [&](const auto& one) {
+      return one.first.path == path.path && (path.host.empty() || path.host == one.first.host);
+    };
+    if (std::ranges::any_of(results_, has_path)) continue;
+    facts->untested_route = {&schema::builtin_kind("", "namespaces"), "", ns_};
+    if (!results_.empty()) facts->untested_route = key_of(results_.begin()->first);
+  }
   facts->tests.clear();
   for (const auto& [target, results] : results_) {
     if (results.steps.empty() && is_named(target)) facts->untested_route = key_of(target);

@@ -106,9 +106,11 @@ TEST_F(TestedReleases, AreComparedWithTheirBaseline) {
   EXPECT_EQ(result(worked, {kAnswered, 401}), "Kept PodsOnly");
   EXPECT_EQ(result(R"("answered":10)", {kAnswered, 404}), "Kept Answered");
   EXPECT_EQ(result(R"("answered":10)", {kAnswered, 500}), "Reverted RequestsWorse");
-  EXPECT_EQ(result(R"("answered":0)", {kAnswered, 500}), "Kept SomeFailed");
+  EXPECT_EQ(result(R"("answered":0)", {kAnswered, 500}), "Failed NoGoodAnswer");
   EXPECT_EQ(result(R"("answered":10)", {kAnswered, 404}, named), "Failed NoBaseline");
   EXPECT_EQ(result(worked, {kUnknown}, named), "Failed PathNotTested");
+  EXPECT_EQ(result(worked, {kAnswered, 200}, R"({"host":"typo","path":"/"})"),
+            "Failed PathNotTested");
 }
 
 TEST_F(GuardedReleases, ARestoreReleasesNoCanary) {
@@ -125,7 +127,7 @@ TEST_F(GuardedReleases, ARestoreReleasesNoCanary) {
   EXPECT_EQ(count_pods("web:2"), 1);
   put({app("web", "web:3", three)});
   run(15);
-  EXPECT_EQ(state(), "Failed Error");
+  EXPECT_EQ(state(), "Failed Superseded");
   EXPECT_EQ(count_pods("web:3"), 3);
 }
 
