@@ -298,7 +298,7 @@ void Observer::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
 
 // Another author's rollout can begin before this change, and do its harm after the baseline.
 Status Observer::find_other_change(inquiry::Source& source, const std::string& ns) {
-  constexpr int64_t kEarlierNs = 30 * std::nano::den;
+  constexpr int64_t kEarlierNs = 30 * std::nano::den, kSettlingNs = 3 * std::nano::den;
   const inquiry::Events command = entire_command(source, change_);
   const kit::EventView& own = command.front();
   auto range = inquiry::history_range(source);
@@ -312,8 +312,10 @@ Status Observer::find_other_change(inquiry::Source& source, const std::string& n
                         (e.revision() <= change_.back().revision() &&
                          inquiry::author_name(e) == inquiry::author_name(own));
     if (is_own) return Status();
-    // The baseline has seen the effect of what was complete by then.
-    if (e.revision() < own.revision()) {
+    // The baseline has seen the effect of what was complete by then. But Pods answer while they
+    // stop, and the nodes need a moment for other changes.
+    const bool stops_pods = can_restart(*key.kind) && e->type() != wire::EventType::Added;
+    if (own->time() - e->time() > (stops_pods ? kEarlierNs : kSettlingNs)) {
       auto then = object_at(source, key, own.revision());
       if (!then || !*then || releases::has_finished(*then)) return Status();
     }

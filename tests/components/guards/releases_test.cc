@@ -96,6 +96,10 @@ TEST_F(TestedReleases, ABackendIsJudgedByAllSitesUnlessAnotherChangeCame) {
   EXPECT_EQ(result(worked, error), "Reverted RequestsWorse");
   by_neighbour = {app("web", "web:2")};
   EXPECT_EQ(result(worked, error), "Failed OtherChange");
+  by_neighbour.clear();
+  put({app("web", "web:3")}, "bob");
+  run(5);
+  EXPECT_EQ(result(worked, error), "Failed OtherChange") << "its old Pods may have answered";
 }
 
 TEST_F(TestedReleases, AreComparedWithTheirBaseline) {
