@@ -14,6 +14,7 @@
 #include "cli/compose/snapshots.h"
 #include "cli/compose/stopping.h"
 #include "cli/compose/summary.h"
+#include "cli/objects/baselines.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/dependent_steps.h"
 #include "cli/objects/resources.h"
@@ -312,7 +313,14 @@ class Starter {
     Status followed =
         follow_guard(session_, call_, options_.guard, guard_, steps, fetch_for(session_),
                      [&] { return requests_since(session_, place_, began_ns); });
-    return followed && call_.exit_code == 0 ? rest : followed;
+    const bool has_jobs = !early.empty() || !phases->after.empty();
+    if (has_jobs && call_.exit_code != 0)
+      fmt::print(stderr, "what the Jobs have done to data stays\n");
+    if (!followed || call_.exit_code != 0) return followed;
+    if (!has_jobs || !rest) return rest;
+    auto guard = session_.get(guard_);
+    if (!guard || guard->field("status.reason") != "NoChange") return {};
+    return repeat_tests(session_, call_, *guard, std::chrono::seconds(options_.guard.watch));
   }
 
   Status commit(std::vector<ApplyStep>& steps, wire::RequestT guarding) {

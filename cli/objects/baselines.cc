@@ -172,4 +172,27 @@ Result<std::optional<test_requests::Plan>> plan_tests(Session& session, const In
   return kNoTests;
 }
 
+Status repeat_tests(Session& session, const Invocation& call, const Object& guard,
+                    bus::Duration time) {
+  auto plan = test_requests::plan_of(guard);
+  if (!plan) return {};
+  std::erase_if(plan->baselines, [](const auto& one) { return one.succeeded == 0; });
+  test_requests::Order order = test_requests::order_of(std::string(guard.ns()), *plan);
+  bus::Clock& clock = session.host().ports().clock;
+  const bus::Instant end = clock.now() + time;
+  do {
+    auto now = test_requests::measure(order, test_sender(session, call), [] { return true; });
+    if (!now) return now.error();
+    std::erase_if(now->baselines, [](const auto& one) { return one.succeeded > 0; });
+    if (now->baselines.empty()) return {};
+    order = test_requests::order_of(order.ns, *now);
+  } while (clock.now() < end && session.run_for(std::chrono::seconds(2)));
+  const test_requests::Target& target = order.targets.front();
+  return Error(Code::kConflict,
+               fmt::format("{} answered test requests before the command, and fails them now. The "
+                           "guard can't revert what ran outside of its transaction",
+                           printable(target.is_service() ? "service/" + target.name
+                                                         : target.host + target.path)));
+}
+
 }  // namespace kubus::cli

@@ -31,4 +31,9 @@ Result<std::optional<test_requests::Plan>> plan_tests(Session& session, const In
                                                       const std::string& ns,
                                                       const std::vector<ApplyStep>& steps);
 
+// Repeats the baselines of a Guard that has had nothing to watch. Returns kConflict if a target has
+// stopped working, and doesn't recover within that time.
+Status repeat_tests(Session& session, const Invocation& call, const Object& guard,
+                    bus::Duration time);
+
 }  // namespace kubus::cli

@@ -85,3 +85,12 @@ refuse reverted up 1111111 true --guard 30s --confirm 1s
 up 2222222 true
 ann undo --release 2222222 --yes
 eventually 30 "RolledOut Undone Reverted RolledOut Failed" shown .outcome
+
+say "a release that changes only its migration"
+export KUBUS_COMMIT=3333333
+ann compose up
+eventually 30 hello page
+sed -i 's|sh, /migration|ls, /data/index.html|' compose.yaml
+expect "changed nothing" ann compose up --guard 3s
+sed -i 's|ls, /data|rm, /data|' compose.yaml
+refuse "fails them now" ann compose up --guard 3s
