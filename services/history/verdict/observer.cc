@@ -307,10 +307,12 @@ Status Observer::find_other_change(inquiry::Source& source, const std::string& n
   auto note = [&](const kit::EventView& e) {
     if (e.kind() == nullptr || !inquiry::is_authored(e) || changes_only_labels(e)) return Status();
     const ObjectKey key = key_of_change(e);
+    // The revert of the author's last release has the author as its user.
+    const bool is_by_author = inquiry::author_name(e) == inquiry::author_name(own) ||
+                              inquiry::has_author(own, text_of(e->user()));
     const bool is_own = std::ranges::count(command, key, key_of_change) > 0 ||
                         (logs_.contains(key) && is_followed(key, facts_.subjects.at(key))) ||
-                        (e.revision() <= change_.back().revision() &&
-                         inquiry::author_name(e) == inquiry::author_name(own));
+                        (e.revision() <= change_.back().revision() && is_by_author);
     if (is_own) return Status();
     // The baseline has seen the effect of what was complete by then. But Pods answer while they
     // stop, and the nodes need a moment for other changes.
