@@ -62,6 +62,14 @@ Result<Measured> Gauges::requests(const std::string& ns, const Query& query, int
   return out;
 }
 
+Result<MeasuredCalls> Gauges::calls(const std::string&, const Query&, int64_t) {
+  return Error(Code::kUnavailable, "no node measures calls");
+}
+
+std::vector<Pressure> Gauges::pressure(const Object&, int64_t, int64_t) {
+  return {};
+}
+
 Result<std::string> Gauges::log(const ObjectKey& pod, const std::string& container,
                                 int64_t since_ns, int64_t until_ns) {
   constexpr int64_t kLines = 1000, kBytes = 1 << 20;

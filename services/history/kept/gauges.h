@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "services/common/kinds/calls/figures.h"
 #include "services/common/kinds/requests/figures.h"
 #include "services/history/kept/reads.h"
 
@@ -18,6 +19,21 @@ struct Measured {
   bool unserved = false;                   // no node serves routes now, so none was asked
 };
 
+struct MeasuredCalls {
+  std::vector<calls::Figures> figures;  // the sums of all nodes for each namespace, oldest first
+  inquiry::Notes missing;               // a line for each node that doesn't measure or answer
+};
+
+// How near a Pod was to its limits in one minute.
+struct Pressure {
+  struct Volume {
+    uint64_t free_bytes = 0, total_bytes = 0;
+  };
+  int64_t end = 0;                          // of the minute, in Unix seconds
+  std::map<std::string, double> throttled;  // by container: the share of throttled CPU periods
+  std::map<std::string, Volume> volumes;    // by their names in the Pod
+};
+
 class Gauges {
  public:
   Gauges(inquiry::Source& source, Fetch fetch) : source_(source), fetch_(std::move(fetch)) {}
@@ -25,6 +41,11 @@ class Gauges {
 
   // Steps start at `since`, in Unix seconds. `ns` "": all. kUnavailable: no node has answered.
   virtual Result<Measured> requests(const std::string& ns, const Query& query, int64_t since);
+  // Returns the calls that a namespace's Pods made, in the same steps. Rows name their Pods only
+  // with Query::detailed. kUnavailable: no node measures or answers; the message says why.
+  virtual Result<MeasuredCalls> calls(const std::string& ns, const Query& query, int64_t since);
+  // Returns the measured minutes in that range, oldest first. What can't be read is left out.
+  virtual std::vector<Pressure> pressure(const Object& pod, int64_t since_ns, int64_t until_ns);
   // Returns the last lines of a container's log in that range.
   virtual Result<std::string> log(const ObjectKey& pod, const std::string& container,
                                   int64_t since_ns, int64_t until_ns);

@@ -21,6 +21,8 @@ inline constexpr const char *kLog = "kept-log", *kUsage = "kept-usage";
 // kAccessLog is on nodes for the requests that matched no rule. services/common/kinds/request_files
 // has the answers.
 inline constexpr const char *kRequests = "kept-requests", *kAccessLog = "access-log";
+// As kRequests, for the calls that Pods make.
+inline constexpr const char* kCalls = "kept-calls";
 inline bool is_about_requests(std::string_view subresource) {
   return subresource == kRequests || subresource == kAccessLog;
 }

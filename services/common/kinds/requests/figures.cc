@@ -9,6 +9,7 @@
 #include "schemas/bus/requests_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/requests/records.h"
 
 namespace kubus::requests {
 namespace {
@@ -130,21 +131,11 @@ std::optional<Figures> decode(std::string_view bytes) {
 }
 
 std::string record_of(const Figures& figures) {
-  std::string message = encode(figures), out(sizeof(uint32_t), '\0');
-  uint32_t size = flatbuffers::EndianScalar(static_cast<uint32_t>(message.size()));
-  std::memcpy(out.data(), &size, sizeof size);
-  return out + message;
+  return with_size(encode(figures));
 }
 
 void each_record(std::string_view records, const std::function<void(Figures)>& take) {
-  for (uint32_t size = 0; records.size() > sizeof size; records.remove_prefix(size)) {
-    std::memcpy(&size, records.data(), sizeof size);
-    size = flatbuffers::EndianScalar(size);
-    records.remove_prefix(sizeof size);
-    auto figures = size <= records.size() ? decode(records.substr(0, size)) : std::nullopt;
-    if (!figures) return;
-    take(*std::move(figures));
-  }
+  while (auto figures = decode(take_record(&records))) take(*std::move(figures));
 }
 
 bool counts_for(const Place& place, std::string_view owner) {
