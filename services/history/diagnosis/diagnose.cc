@@ -71,8 +71,8 @@ std::string_view name_of(Reason reason) {
       "CertificateExpired", "StoreFull",         "DrainBlocked",     "ScalingLimited",
       "ScalingFailed",      "NotReady",          "BackupFailed",     "BackupOverdue",
       "RequestsFailing",    "PagesMissing",      "RequestsSlow",     "NotServed",
-      "SettingRefused",     "CertificateFailed", "NotDelivering",    "Reverted",
-      "GuardFailed"};
+      "SettingRefused",     "CertificateFailed", "NotDelivering",    "CallsFailing",
+      "Reverted",           "GuardFailed"};
   static_assert(std::size(kNames) == static_cast<size_t>(Reason::kGuardFailed) + 1);
   return kNames[static_cast<size_t>(reason)];
 }

@@ -48,6 +48,7 @@ enum class Reason : uint8_t {
   kSettingRefused,
   kCertificateFailed,  // of an Ingress or Gateway that requests one by ACME
   kNotDelivering,      // of a Subscription
+  kCallsFailing,       // of the workload that makes the calls
   kReverted,           // this and the next: of a Guard, only for the controller of Problems
   kGuardFailed,
 };
