@@ -4,7 +4,7 @@
 
 #include "cli/history/arguments.h"
 #include "schemas/lib/base/numbers.h"
-#include "services/history/explanation/gitops.h"
+#include "services/history/explanation/record/gitops.h"
 
 namespace kubus::cli {
 

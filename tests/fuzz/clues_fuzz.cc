@@ -1,7 +1,7 @@
 // The output of a container, as `kubus why` reads it. What it takes for errors and addresses
 // must stand in the output.
 #include "schemas/lib/base/strings.h"
-#include "services/history/explanation/clues.h"
+#include "services/history/explanation/record/clues.h"
 #include "tests/fuzz/input.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

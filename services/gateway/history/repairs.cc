@@ -6,7 +6,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/gateway/history/questions.h"
 #include "services/history/explanation/explanation.h"
-#include "services/history/explanation/gitops.h"
+#include "services/history/explanation/record/gitops.h"
 #include "services/history/graph/graph.h"
 #include "services/history/kept/gauges.h"
 #include "services/history/releases/listing.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "services/history/diagnosis/source_view.h"
-#include "services/history/explanation/reader.h"
+#include "services/history/explanation/record/reader.h"
 #include "services/history/graph/graph.h"
 
 namespace kubus::graph {

@@ -13,7 +13,7 @@
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/explanation/explanation.h"
-#include "services/history/explanation/request_findings.h"
+#include "services/history/explanation/place/traffic.h"
 #include "services/history/inquiry/lane_pages.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "services/common/kinds/kept/query.h"
-#include "services/history/explanation/request_findings.h"
+#include "services/history/explanation/place/traffic.h"
 
 namespace kubus::verdict {
 namespace {

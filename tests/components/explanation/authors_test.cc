@@ -9,7 +9,7 @@
 #include "services/gateway/history/routes.h"
 #include "services/gateway/testing/exchange.h"
 #include "services/history/explanation/explanation.h"
-#include "services/history/explanation/gitops.h"
+#include "services/history/explanation/record/gitops.h"
 #include "services/history/releases/listing.h"
 #include "tests/components/explanation/user_source.h"
 

@@ -8,7 +8,7 @@
 #include "services/common/kinds/placement/view.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/storage.h"
-#include "services/history/explanation/scene.h"
+#include "services/history/explanation/record/scene.h"
 
 namespace kubus::machine::commands {
 namespace {

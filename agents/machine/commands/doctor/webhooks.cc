@@ -9,7 +9,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/schema/registry.h"
-#include "services/history/explanation/webhooks.h"
+#include "services/history/explanation/obstacles/webhooks.h"
 
 namespace kubus::machine::commands {
 namespace {

@@ -1,0 +1,44 @@
+#include "services/history/explanation/answer/outages.h"
+
+#include <fmt/format.h>
+
+#include "schemas/bus/event_generated.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/inquiry/people.h"
+
+namespace kubus::explanation {
+
+void add_outages(Reader& reader, Explanation* out) {
+  constexpr uint32_t kMaxProblemVersions = 200;
+  constexpr int64_t kRecent = 3600 * kSecond;
+  std::vector<Outage> outages;
+  int64_t end_ns = 0;
+  for (const kit::EventView& event :
+       reader.versions(diagnosis::problem_key(out->subject), kMaxProblemVersions, false)) {
+    if (event->time() < reader.now_ns() - kRecent) break;
+    if (event->type() == wire::EventType::Deleted) end_ns = event->time();
+    if (event->type() == wire::EventType::Added) outages.push_back({event->time(), end_ns});
+  }
+  reader.take_missing_rights();  // nothing is claimed without them
+  if (outages.size() > 1) out->outages = std::move(outages);
+}
+
+std::string outages_text(const Explanation& explanation) {
+  constexpr size_t kMaxShownOutages = 4;
+  if (explanation.outages.empty()) return "";
+  std::string out = fmt::format("{} Problems in the last hour", explanation.outages.size());
+  size_t shown = 0;
+  for (const Outage& outage : explanation.outages) {
+    if (shown == kMaxShownOutages) return out + ", …";
+    out += shown++ == 0 ? ": " : ", ";
+    const std::string start = inquiry::short_time(outage.start_ns, explanation.now_ns);
+    if (outage.end_ns == 0) {
+      out += "since " + start;
+    } else {
+      out += fmt::format("{} to {}", start, inquiry::short_time(outage.end_ns, explanation.now_ns));
+    }
+  }
+  return out;
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,14 @@
+// The recent Problems of a subject, so that an answer shows a fault that comes and goes.
+#pragma once
+
+#include "services/history/explanation/record/reader.h"
+
+namespace kubus::explanation {
+
+// Sets out->outages if the subject has had several Problems in the last hour.
+void add_outages(Reader& reader, Explanation* out);
+
+// Returns "3 Problems in the last hour: 10:02:11 to 10:02:46, …"; "" if there are none.
+std::string outages_text(const Explanation& explanation);
+
+}  // namespace kubus::explanation

@@ -1,0 +1,382 @@
+// The undo that would heal a problem, or else advice.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "bus/actors.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/meta/v1/meta_generated.h"
+#include "services/common/host/node/added_ranges.h"
+#include "services/common/kinds/nodes/conditions.h"
+#include "services/common/kinds/placement/plugins/room_phrases.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/diagnosis/pod_template.h"
+#include "services/history/explanation/cause/cause.h"
+#include "services/history/explanation/record/changes.h"
+#include "services/history/explanation/record/gitops.h"
+#include "services/history/undo/undo.h"
+
+namespace kubus::explanation {
+namespace {
+
+using diagnosis::Reason;
+using inquiry::UndoStep;
+
+std::string placement_advice(const diagnosis::Finding& finding) {
+  constexpr std::string_view kLostTaint = "node.kubernetes.io/unreachable";
+  constexpr std::string_view kEndOfPressureTaints = "-pressure";
+  if (mentions(finding.message, kLostTaint))
+    return "a node is lost: ask an administrator to check it";
+  if (mentions(finding.message, kEndOfPressureTaints))
+    return "a node is or was short of memory, disk space or processes: see `kubus why -A`";
+  // A node's room is checked after its labels, so a full node has them.
+  if (has_phrase(finding.message, phrase::kTooManyPods))
+    return "raise `--max-pods` on a full node, or add a node with `kubus token create`";
+  bool lacks_room = has_phrase(finding.message, phrase::kInsufficient);
+  std::vector<std::string> labels;
+  boost::json::object pod = json_of(finding.pod);
+  const boost::json::object& selector = object_in(object_in(pod, "spec"), "nodeSelector");
+  for (const auto& label : selector)
+    labels.push_back(
+        fmt::format("{}={}", std::string_view(label.key()), text_in(selector, label.key())));
+  if (!labels.empty() && !lacks_room && mentions(finding.message, phrase::kSelector))
+    return fmt::format("give a node the labels {}, or change the nodeSelector",
+                       fmt::join(labels, ","));
+  if (mentions(finding.message, phrase::kVolumeElsewhere))
+    return "its volume ties it to a node: make that node available, or move or restore the claim";
+  constexpr std::string_view kControlPlane = "node-role.kubernetes.io/control-plane";
+  if (mentions(finding.message, kControlPlane) &&
+      !has_phrase(finding.message, phrase::kReasonSeparator))
+    return fmt::format("add a node, or allow Pods on these: `kubus taint nodes --all {}-`",
+                       kControlPlane);
+  return "change what the Pods request, or add a node with `kubus token create`";
+}
+
+constexpr std::string_view kNoWayKnown = "none is known; ";
+
+std::string advice_for(const Case& problem) {
+  const diagnosis::Finding& finding = problem.finding;
+  std::string subject = name_in(finding.subject, "");
+  if (finding.missing && !finding.missing_key.empty()) {
+    return fmt::format("add the key {} to {}", finding.missing_key,
+                       name_in(*finding.missing, finding.subject.ns));
+  }
+  if (finding.missing)
+    return fmt::format("create {}, or name one that exists",
+                       name_in(*finding.missing, finding.subject.ns));
+  if (has_phrase(finding.message, nodes::kDiskNotMounted))
+    return "mount the disk on the Pod's node; the Pod then starts by itself";
+  if (mentions(finding.message, phrase::kCsiDriver))
+    return "check that the CSI driver's Pods run, and read their logs";
+  switch (finding.reason) {
+    case Reason::kOutOfMemory:
+      return "raise the container's memory limit";
+    case Reason::kImageUnavailable:
+      return "check the image's name and pull secrets, or load it with `kubus image import`";
+    case Reason::kUnschedulable:
+      return placement_advice(finding);
+    case Reason::kQuotaExceeded:
+      return "raise the quota, or request less";
+    case Reason::kNodeLost:
+    case Reason::kNodeNotReady:
+      if (finding.subject.kind->namespaced) return "ask an administrator to check the node";
+      if (finding.message == agents::kNoPodRange) return "add a range with `kubus range add CIDR`";
+      return fmt::format(
+          "run `kubus doctor` on its machine; if that is gone, `kubus node remove {} --lost`",
+          finding.subject.name);
+    case Reason::kNodeFull:
+      if (finding.message.starts_with(nodes::kRoomAgain)) return "none is needed: wait";
+      if (has_phrase(finding.message, nodes::kClaimNamed))
+        return "delete files in the claim, move it with `kubus volume move`, or enlarge the disk";
+      return "free some on its machine, or add a node";
+    case Reason::kNotDelivering:
+      return fmt::format(
+          "correct what it reports, then run `kubus subscribe --test --name {} -n {}`",
+          finding.subject.name, finding.subject.ns);
+    case Reason::kSettingRefused:
+      return "correct the setting with `kubus edit clustersettings cluster`";
+    case Reason::kStoreFull:
+      return "free disk space on the machines of the control plane, or delete large objects";
+    case Reason::kBackupFailed:
+      return "remove the cause, then run the same `kubus backup` again or wait for the schedule";
+    case Reason::kBackupOverdue:
+      return fmt::format(
+          "read logs/backups.log on its machine; if that has no schedule any more, set one or run "
+          "`kubus delete {}`",
+          subject);
+    case Reason::kDeletionStuck:
+      if (finding.pod && strings_of(finding.pod.meta().finalizers()).empty())
+        return "ask an administrator to check the Pod's node";
+      return "finish what the deletion waits for, or remove the finalizer";
+    case Reason::kCertificateExpiring:
+    case Reason::kCertificateExpired:
+      return "renew the certificate";
+    case Reason::kNoBackends:
+      return "correct the selector and the ports, or start the Pods";
+    default:
+      if (problem.aspect == kCrash && finding.pod)
+        return fmt::format("{}read `kubus logs {}`", kNoWayKnown, name_in(finding.pod.key(), ""));
+      return fmt::format("{}see `kubus describe {}`", kNoWayKnown, subject);
+  }
+}
+
+// Returns the command that replaces the failing Pods; "" if nothing would create new ones.
+std::string restart_of(const Case& problem) {
+  std::string_view resource = problem.workload.kind().builtin_resource();
+  if ((resource == "deployments" || resource == "daemonsets") &&
+      !diagnosis::keeps_failing_pods(problem.workload))
+    return fmt::format("kubus rollout restart {}", name_in(problem.workload.key(), ""));
+  if (resource == "pods" || !problem.finding.pod) return "";
+  return fmt::format("kubus delete {}", name_in(problem.finding.pod.key(), ""));
+}
+
+// Returns the command without which the failing Pods would stay as they are after the undo.
+std::string follow_up(const Case& problem, const Repair& repair, const Change& cause) {
+  const Object& pod = problem.finding.pod;
+  if (!pod) return "";
+  if (diagnosis::keeps_failing_pods(problem.workload) && cause.object == problem.workload.key() &&
+      !cause.fields.empty() && !path_in_pod(cause.fields.front().path).empty())
+    return fmt::format("kubus delete {}", name_in(pod.key(), ""));
+  // A container that crashes reads its inputs again at each start. Limits are part of the Pod.
+  bool in_pod = cause.object.kind->builtin_resource() == "limitranges";
+  if (!in_pod && !(repair.read_once && problem.aspect == kProbe)) return "";
+  return restart_of(problem);
+}
+
+// Returns whether the Job or Pod stays as it is when the cause is gone.
+bool needs_recreation(const Case& problem, const Repair& repair) {
+  std::string_view resource = problem.workload.kind().builtin_resource();
+  if (resource == "jobs") return problem.finding.reason == Reason::kJobFailed;
+  return resource == "pods" && (problem.finding.reason == Reason::kPodFailed ||
+                                (repair.read_once && problem.aspect == kProbe));
+}
+
+// Returns what remains to be said about the Pods after the undo.
+std::string after_undo(const Case& problem, const Repair& repair) {
+  if (needs_recreation(problem, repair))
+    return fmt::format("Then create the {} again.", problem.workload.kind().kind);
+  // The kubelet waits for up to five minutes between the starts of a crashing container.
+  bool backs_off = problem.finding.reason == Reason::kCrashing && repair.read_once;
+  if (std::string restart = restart_of(problem); backs_off && !restart.empty())
+    return fmt::format("To heal the Pods sooner: {}", restart);
+  return "";
+}
+
+// Returns what remains to be done about a cause that has been taken back.
+std::string after_reversal(Reader& reader, const Case& problem, const Repair& repair,
+                           const Explanation& e) {
+  std::string_view resource = problem.workload.kind().builtin_resource();
+  Attempt last = last_attempt_of(problem.finding, reader.now_ns() / kSecond);
+  bool in_pod = problem.finding.pod && becomes_part_of_pods(*e.cause);
+  if (!in_pod && last.retried >= e.reversal->time_ns / kSecond)
+    return "none is needed: the Pod runs again, and the problem ends if it keeps running";
+  if (resource == "cronjobs") return "none is needed: the next run starts without the change";
+  if (std::string command = follow_up(problem, repair, *e.cause); !command.empty())
+    return fmt::format("the Pods still have the change: {}", command);
+  std::string rest = after_undo(problem, repair);
+  if (needs_recreation(problem, repair) || (in_pod && resource == "pods"))
+    return fmt::format("create the {} again", problem.workload.kind().kind);
+  if (in_pod) return "none is needed: the Pods that have the change are being replaced";
+  if (!repair.read_once || !problem.finding.pod)
+    return "none is needed: the cluster tries again, after a pause";
+  return fmt::format("none is needed: the Pod reads {} again at its next start{}{}",
+                     name_in(e.cause->object, e.subject.ns), rest.empty() ? "" : ". ", rest);
+}
+
+// Returns the command that reverts the upgrade that a change was part of; "" if it was none. An
+// undo would revert one of its requests, and Helm's next upgrade would bring that back.
+std::string helm_rollback(Reader& reader, const Change& change) {
+  if (!change.by_helm) return "";
+  boost::json::object whole = json_of(last_version_of(reader, change.object));
+  const boost::json::object& marks = object_in(object_in(whole, "metadata"), "annotations");
+  std::string release = string_in(marks, "meta.helm.sh/release-name");
+  std::string ns = string_in(marks, "meta.helm.sh/release-namespace");
+  // Anybody can write annotations, and the command will be pasted into a shell.
+  constexpr std::string_view kInNames = "abcdefghijklmnopqrstuvwxyz0123456789-.";
+  if (release.empty() || ns.empty() ||
+      (release + ns).find_first_not_of(kInNames) != std::string::npos)
+    return "";
+  auto records = inquiry::read_objects(reader, {&schema::builtin_kind("", "secrets"), ns, {}},
+                                       fmt::format("owner=helm,name={}", release), "",
+                                       Revision(change.revision));
+  if (!records || records->empty())
+    return fmt::format("helm rollback {0} REVISION -n {1}; `helm history {0} -n {1}` lists them",
+                       release, ns);
+  for (const Object& record : *records) {
+    std::string_view version = record.label("version").value_or("");
+    if (record.label("status") == "deployed" &&
+        version.find_first_not_of("0123456789") == std::string_view::npos)
+      return fmt::format("helm rollback {} {} -n {}", release, version, ns);
+  }
+  return "";
+}
+
+std::string joined(const std::string& first, std::string_view between, const std::string& second) {
+  return fmt::format("{}{}{}", first, first.empty() || second.empty() ? "" : between, second);
+}
+
+struct Trial {
+  bool passed = false;
+  std::string remark;        // why not, or what else the undo does
+  bool alternative = false;  // the remark names another way back
+};
+
+// Returns a sentence about the objects that the undo deletes; "" if there are none.
+std::string deletions_by(const inquiry::UndoPlan& plan, const ObjectKey& target) {
+  std::vector<std::string> names;
+  for (const UndoStep& step : plan.steps) {
+    if (step.action == UndoStep::Action::kDelete)
+      names.insert(step.key == target ? names.begin() : names.end(), name_in(step.key, target.ns));
+  }
+  if (names.size() > 2) names = {names[0], fmt::format("{} more objects", names.size() - 1)};
+  return names.empty() ? "" : fmt::format("It deletes {}.", fmt::join(names, " and "));
+}
+
+std::string side_effects(const inquiry::UndoPlan& plan, const Change& change,
+                         const ObjectKey& target) {
+  auto widens = std::ranges::find_if(plan.steps, [&](const UndoStep& step) {
+    return step.key != target && !inquiry::access_warning(step).empty();
+  });
+  if (widens != plan.steps.end()) {
+    return fmt::format("It can also widen access, by {}: see its plan.",
+                       name_in(widens->key, change.object.ns));
+  }
+  size_t lost = 0, others = 0;
+  const UndoStep* other = nullptr;
+  for (const UndoStep& step : plan.steps) {
+    lost += step.lost ? 1 : 0;
+    if (step.action != UndoStep::Action::kPatch || step.key == target) continue;
+    ++others;
+    other = &step;
+  }
+  auto objects = [](size_t n) { return n == 1 ? "one object" : fmt::format("{} objects", n); };
+  if (lost == 1) {
+    const UndoStep& step = *std::ranges::find(plan.steps, true, &UndoStep::lost);
+    return fmt::format("It doesn't restore all of {}: see its plan.",
+                       name_in(step.key, change.object.ns));
+  }
+  if (lost > 0) return fmt::format("It names {} that won't return entirely.", objects(lost));
+  if (others == 0 || change.type == Change::Type::kDeleted) return "";
+  if (others == 1) return fmt::format("It also reverts {}.", name_in(other->key, change.object.ns));
+  return fmt::format("It also reverts {} of the same command.", objects(others));
+}
+
+// `target`: the object that the undo must change or delete.
+Trial try_undo(Reader& reader, const Change& change, const ObjectKey& target) {
+  if (change.by_cluster || change.delivery || !reader.status()) return {};
+  auto plan = inquiry::plan_undo(reader.source(), change.revision, inquiry::UndoScope::kNearby);
+  Status checked = plan ? inquiry::dry_run_undo(reader.source(), &*plan) : Status(plan.error());
+  bool on_file = plan && !checked && checked.error().code == Code::kMethodNotAllowed;
+  if (!checked && !on_file) {
+    Code code = checked.error().code;
+    if (code == Code::kTimeout || code == Code::kUnavailable) reader.fail(checked.error());
+    if (code == Code::kConflict) return {false, "later changes prevent an undo"};
+    return {false, fmt::format("no undo: {}", checked.error().message)};
+  }
+  auto step = std::ranges::find(plan->steps, target, &UndoStep::key);
+  if (step == plan->steps.end()) return {};
+  if (step->action != UndoStep::Action::kNothing) {
+    std::string remark =
+        change.by_helm ? std::string(inquiry::kHelmWarning) : side_effects(*plan, change, target);
+    remark = joined(on_file ? "A file allows no dry run of it." : "", " ", remark);
+    return {true, joined(deletions_by(*plan, target), " ", remark)};
+  }
+  if (!step->lost) return {};
+  if (!has_phrase(step->note, phrase::kCannot))
+    return {false, fmt::format("no undo: {}", step->note)};
+  static constexpr const char* kVerbs[] = {"delete", "patch", "create"};  // by Change::Type
+  reader.deny(kVerbs[static_cast<size_t>(change.type)], *target.kind, target.ns);
+  return {false, fmt::format("ask an administrator to undo revision {}", change.revision), true};
+}
+
+constexpr char kActAdvice[] = "repair the data by hand: no undo reverts what a command did";
+
+void find_ways_of_candidates(Reader& reader, Explanation* out) {
+  constexpr size_t kMaxDryRuns = 16;
+  size_t tried = 0;
+  for (Change& one : out->others) {
+    if (one.cleared || one.undo != 0 || !one.advice.empty()) continue;
+    one.advice = one.act ? kActAdvice : trace_delivery(reader, &one);
+    if (one.advice.empty()) one.advice = helm_rollback(reader, one);
+    // The nodes no longer have the earlier content of an Image.
+    if (!one.advice.empty() || one.object.kind->builtin_resource() == "images") continue;
+    Trial trial = tried++ < kMaxDryRuns
+                      ? try_undo(reader, one, one.object)
+                      : Trial{false, fmt::format("revision {} wasn't tried", one.revision)};
+    one.undo = trial.passed ? one.revision : 0;
+    one.advice = trial.remark;
+  }
+  std::string& advice = out->way_back.advice;
+  if (advice.starts_with(kNoWayKnown) && std::ranges::any_of(out->others, &Change::undo))
+    advice = advice.substr(kNoWayKnown.size()) + " before you undo a candidate";
+}
+
+}  // namespace
+
+void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out) {
+  WayBack& way = out->way_back;
+  way.advice = repair.by_hand.empty() && problem ? advice_for(*problem) : repair.by_hand;
+  // A slow start looks like a failing probe, and the last change may be a repair.
+  if (!out->cause && problem && problem->aspect == kProbe &&
+      !reader.diagnose(problem->finding.subject, true)) {
+    way.advice = "none yet: the Pod may still be starting, so ask again in a moment";
+    return;
+  }
+  if (!out->cause && reader.options().way_back) find_ways_of_candidates(reader, out);
+  if (out->cause && out->cause->act) {
+    way.advice = kActAdvice;
+    return;
+  }
+  std::string in_git = out->cause ? trace_delivery(reader, &*out->cause) : "";
+  if (out->trigger) trace_delivery(reader, &*out->trigger);
+  if (out->reversal && problem != nullptr) {
+    if (!diagnosis::is_custom(*out->cause->object.kind))
+      way.advice = after_reversal(reader, *problem, repair, *out);
+    return;
+  }
+  // The tool would also overwrite a repair by hand.
+  if (!in_git.empty() && repair.undo != Repair::Undo::kNoHelp) {
+    std::string then = problem != nullptr ? follow_up(*problem, repair, *out->cause) : "";
+    way.advice = joined(in_git, " After the sync: ", then);
+    return;
+  }
+  if (!out->cause || repair.undo == Repair::Undo::kNoHelp || !reader.options().way_back) return;
+  if (std::string rollback = helm_rollback(reader, *out->cause); !rollback.empty()) {
+    way.advice = rollback;
+    return;
+  }
+  bool removes = repair.undo == Repair::Undo::kRemoves;
+  const Change* undone = &*out->cause;
+  // Deleting only a claim would leave its Pod waiting.
+  ObjectKey whole = out->root || problem == nullptr ? out->subject : problem->workload.key();
+  Trial trial = try_undo(reader, *undone, removes ? whole : undone->object);
+  if (!trial.passed && repair.trigger_heals) {
+    Trial second = try_undo(reader, *out->trigger, out->trigger->object);
+    if (second.passed) {
+      undone = &*out->trigger;
+      std::string remark =
+          joined(fmt::format("It reverts {}'s change.", bus::shown_name(undone->author)), " ",
+                 second.remark);
+      if (trial.alternative) remark += fmt::format(" Or {}.", trial.remark);
+      trial = {true, remark};
+    }
+  }
+  if (!trial.passed) {
+    if (!removes) way.advice = joined(way.advice, trial.alternative ? "; or " : "; ", trial.remark);
+    return;
+  }
+  way.undo = undone->revision;
+  if (removes) {
+    if (way.advice.starts_with(kNoWayKnown)) way.advice.erase(0, kNoWayKnown.size());
+    way.advice = joined(trial.remark, " ", fmt::format("Or {}.", way.advice));
+    return;
+  }
+  if (problem != nullptr) way.then = follow_up(*problem, repair, *undone);
+  way.advice =
+      joined(trial.remark, " ", problem && way.then.empty() ? after_undo(*problem, repair) : "");
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,742 @@
+#include "services/history/explanation/cause/cause.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+
+#include "bus/actors.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/phrases.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/meta/v1/meta_generated.h"
+#include "services/common/host/node/added_ranges.h"
+#include "services/common/kinds/settings/cluster_settings.h"
+#include "services/history/diagnosis/diagnose.h"
+#include "services/history/explanation/cause/changed_settings.h"
+#include "services/history/explanation/cause/dependencies.h"
+#include "services/history/explanation/cause/images.h"
+#include "services/history/explanation/onset/alibis.h"
+#include "services/history/explanation/record/acts.h"
+#include "services/history/explanation/record/changes.h"
+#include "services/history/inquiry/people.h"
+#include "services/history/inquiry/points.h"
+
+namespace kubus::explanation {
+namespace {
+
+constexpr size_t kMaxProbes = 6, kMaxOthers = 8;
+
+// Returns the nearest recorded cause of a revision that came from outside the cluster.
+std::optional<Change> outside_cause_of(Reader& reader, uint64_t revision) {
+  for (const kit::EventView& event : reader.causes(revision)) {
+    if (Change change = change_of(event); !change.by_cluster) return change;
+  }
+  return std::nullopt;
+}
+
+// Whether the change makes the workload create Pods.
+bool starts_pods(const Change& change) {
+  return std::ranges::any_of(change.fields, [&](const inquiry::FieldChange& field) {
+    return !path_in_pod(field.path).empty() ||
+           weight_of(*change.object.kind, field, kAdmission) > 0;
+  });
+}
+
+bool only_scales(const Change& change) {
+  return change.type == Change::Type::kChanged &&
+         std::ranges::all_of(change.fields, [](const inquiry::FieldChange& field) {
+           return field.path == "spec.replicas" || field.path == "spec.parallelism";
+         });
+}
+
+// Returns the deletion of the last object of that name, if it is deleted or terminating.
+std::optional<Change> deletion_of(Reader& reader, const ObjectKey& key) {
+  std::vector<Change> changes = changes_of(reader, key);
+  if (changes.empty() || changes.front().type != Change::Type::kDeleted) return std::nullopt;
+  return changes.front();
+}
+
+class Investigation {
+ public:
+  Investigation(Reader& reader, const Case& problem, Explanation* out)
+      : reader_(reader),
+        problem_(problem),
+        out_(*out),
+        clues_(clues_of(problem)),
+        own_changes_(changes_of(reader, problem.workload.key())),
+        lacks_room_((problem.aspect & (kAdmission | kPlacement)) != 0) {
+    auto created = std::ranges::find(own_changes_, Change::Type::kCreated, &Change::type);
+    if (created != own_changes_.end()) creation_ = *created;
+    if (problem.finding.pod) failing_since_ = creation_of(reader, problem.finding.pod);
+  }
+
+  Repair run() {
+    out_.certainty = Certainty::kUnknown;
+    find_witness();
+    const Witness* witness = witness_ ? &*witness_ : nullptr;
+    if (problem_.aspect == kImage && clues_.unresolved && witness != nullptr)
+      clues_.unresolved = has_imported_image(reader_, witness->pod);
+    size_t refusals = reader_.refusals();
+    std::vector<Input> inputs = inputs_of(reader_, problem_, witness);
+    suspects_ = suspects_among(reader_, problem_, inputs, baseline(),
+                               problem_.aspect == kRouting ? nullptr : witness);
+    for (Suspect& one : reverted_among(reader_, problem_, inputs, baseline()))
+      add_reverted(std::move(one));
+    for (const Input& input : inputs) {
+      if (input.named && input.key.name != "kube-root-ca.crt" &&
+          !changes_of(reader_, input.key).empty())
+        out_.checked.push_back(name(input.key));
+    }
+    hidden_inputs_ = reader_.refusals() > refusals;
+    if ((problem_.aspect & kRunning) != 0) program_ = program_of(reader_, problem_, witness);
+    // An error with the address of a peer is about that peer, in any wording.
+    if (clues_.symptom == Symptom::kOther && !clues_.of_bug &&
+        mentions(program_.earlier, clues_.address))
+      clues_.symptom = Symptom::kNamesPeer;
+    if (witness != nullptr && (problem_.aspect & kRunning) != 0 &&
+        clues_.symptom == Symptom::kOther)
+      new_content_ = new_content_of(reader_, problem_.finding, *witness);
+    Testimony pods{reader_, problem_, clues_, witness, failing_since_};
+    Dependencies around = follow_dependencies(reader_, problem_, clues_, witness,
+                                              creation_ ? creation_->revision : 0);
+    program_.peer_is_inside = !around.backends.empty() && around.only_inside;
+    for (Suspect& one : suspects_) {
+      weigh(problem_, clues_, program_, &one);
+      pods.compare_pods(&one);
+    }
+    for (Suspect& one : around.suspects) add(std::move(one));
+    out_.checked.insert(out_.checked.end(), around.checked.begin(), around.checked.end());
+    if ((problem_.aspect & (kCrash | kProbe)) != 0) add_dns_setting(around);
+    clear_later_changes(pods);
+    repeat_decision();
+    for (Suspect& one : around.acts) suspects_.push_back(std::move(one));
+    if (!report_pushed_image()) conclude(around);
+    list_others();
+    if (out_.cause)
+      out_.since_ns = std::max(out_.since_ns, (out_.trigger ? out_.trigger : out_.cause)->time_ns);
+    if (later_) note_later_change();
+    if (!out_.reversal && !still_refused_ && problem_.aspect == kAdmission) note_new_quota();
+    return repair_;
+  }
+
+ private:
+  template <class... Parts>
+  void note(fmt::format_string<Parts...> format, Parts&&... parts) {
+    out_.notes.push_back(fmt::format(format, std::forward<Parts>(parts)...));
+  }
+  std::string name(const ObjectKey& key) const { return name_in(key, out_.subject.ns); }
+
+  void note_later_change() {
+    Attempt last = last_attempt_of(problem_.finding, reader_.now_ns() / kSecond);
+    bool unread = later_->read_once && last.started != 0 &&
+                  later_->change.time_ns / kSecond > std::max(last.started, last.retried);
+    note("It failed already before {}'s later change{}.", bus::shown_name(later_->change.author),
+         unread ? ", which it reads at its next start" : "");
+  }
+
+  // A refusal stays on record until the next try, also if the quota has been raised.
+  void note_new_quota() {
+    if (!problem_.finding.related) return;
+    std::vector<Change> changes = changes_of(reader_, *problem_.finding.related);
+    int64_t refused = last_attempt_of(problem_.finding, reader_.now_ns() / kSecond).failed;
+    if (changes.empty() || changes[0].time_ns / kSecond <= refused) return;
+    note("Then {}; the next try may succeed.",
+         short_text(changes[0], out_.subject.ns, reader_.now_ns()));
+  }
+
+  // Whether the subject is a Service that has Pods, and may only send to the wrong port.
+  bool has_backends() const { return problem_.aspect == kRouting && problem_.finding.pod; }
+
+  uint64_t baseline() const {
+    uint64_t created = creation_ ? creation_->revision : 0;
+    if (!witness_ || has_backends()) return created;
+    bool by_creation = lacks_room_ && witness_->created != 0;
+    return std::max(created, by_creation ? witness_->created : witness_->started);
+  }
+
+  // Room can run out halfway, so a new Pod that got some proves nothing: the oldest one counts.
+  void try_pods(std::vector<Object> pods) {
+    if (!lacks_room_) {
+      witness_ = witness_among(reader_, std::move(pods), failure_seconds_of(problem_.finding));
+      return;
+    }
+    std::erase_if(pods, [](const Object& pod) { return !pod; });
+    std::ranges::sort(pods, {},
+                      [](const Object& p) { return p.meta().creation_timestamp().value_or(0); });
+    for (size_t i = 0; i < std::min(pods.size(), kMaxProbes); ++i) {
+      auto one = witness_among(reader_, {pods[i]}, std::nullopt);
+      if (one && (!witness_ || one->created < witness_->created)) witness_ = std::move(one);
+    }
+  }
+
+  // Looks at the present Pods, then at those before the problem and before each suspect.
+  void find_witness() {
+    const Object& workload = problem_.workload;
+    if (workload.kind().builtin_resource() == "services")
+      witness_ = last_backend_of(reader_, workload.key());
+    if (references::pod_spec_of(workload.kind(), json_of(workload)).empty()) return;
+    if (lacks_room_ || workload.kind().builtin_resource() == "cronjobs")
+      try_pods(some_pods_of(reader_, workload, {}));
+    if (!witness_) try_pods({problem_.finding.working_pod, problem_.finding.pod});
+    if (!witness_ && failing_since_ > 1)
+      try_pods(some_pods_of(reader_, workload, Revision(failing_since_ - 1)));
+    // The last Pod that worked may have ended before its successor was created.
+    for (int64_t seconds : {3, 40, 600}) {
+      if (witness_) return;
+      auto then = inquiry::revision_of(reader_, {0, out_.since_ns - seconds * kSecond});
+      if (!then || then->value() <= baseline()) break;
+      try_pods(some_pods_of(reader_, workload, *then));
+    }
+    if (witness_) return;
+    std::vector<Suspect> all = suspects_among(
+        reader_, problem_, inputs_of(reader_, problem_, nullptr), baseline(), nullptr);
+    for (size_t i = 0; !witness_ && i < std::min(all.size(), kMaxProbes); ++i)
+      try_pods(some_pods_of(reader_, workload, Revision(all[i].change.revision - 1)));
+  }
+
+  // A mistake that is made again after its undo counts once, as the later change.
+  void add_reverted(Suspect one) {
+    auto again = std::ranges::find_if(suspects_, [&](const Suspect& later) {
+      const auto &was = one.change.fields, &is = later.change.fields;
+      return later.change.object == one.change.object &&
+             later.change.revision > one.reversal->revision && !was.empty() && !is.empty() &&
+             was[0].path == is[0].path && was[0].after == is[0].after;
+    });
+    bool repeated = again != suspects_.end();
+    if (repeated && one.reversal->time_ns >= out_.since_ns)
+      first_tries_.emplace(again->change.revision, one);
+    (one.over || repeated ? repaired_ : suspects_).push_back(std::move(one));
+  }
+
+  bool came_during_repaired(const Change& change) const {
+    return std::ranges::any_of(repaired_, [&](const Suspect& fault) {
+      return fault.change.revision < change.revision && change.revision < fault.reversal->revision;
+    });
+  }
+
+  // A change can be suspected in several ways. The strongest counts.
+  void add(Suspect one) {
+    auto known = std::ranges::find(suspects_, one.change.revision,
+                                   [](const Suspect& s) { return s.change.revision; });
+    if (known == suspects_.end()) return suspects_.push_back(std::move(one));
+    if (one.strength > known->strength) *known = std::move(one);
+  }
+
+  void add_dns_setting(const Dependencies& around) {
+    // This read records a missing right, because here the settings are a likely cause.
+    if (clues_.unresolved && !around.outside.empty()) reader_.get(settings::key());
+    auto one = suspect_dns_setting(reader_, problem_, clues_);
+    if (one && one->change.revision > baseline()) add(*std::move(one));
+  }
+
+  void sort_suspects() {
+    std::ranges::stable_sort(suspects_, std::greater<>(), [](const Suspect& s) {
+      return std::tuple(s.strength, !s.change.cleared, s.change.revision);
+    });
+  }
+
+  void clear_later_changes(const Testimony& pods) {
+    sort_suspects();
+    size_t probes = 0;
+    for (Suspect& one : suspects_) {
+      if (problem_.aspect == kCertificate) {
+        auto then = reader_.diagnose(problem_.finding.subject, false, Revision(one.change.revision),
+                                     one.change.time_ns);
+        if (!then || then->reason != problem_.finding.reason)
+          one.clear("The certificate was good then, and has only aged.");
+      }
+      // An earlier fault that has been repaired can have hidden a second one.
+      if (one.change.cleared || came_during_repaired(one.change)) continue;
+      std::optional<int64_t> start;
+      if (probes++ < kMaxProbes) {
+        auto first = first_tries_.find(one.change.revision);
+        start = pods.failed_before(first == first_tries_.end() ? one : first->second);
+      } else if (one.change.time_ns > out_.since_ns + kSecond) {
+        start = out_.since_ns / kSecond;
+      }
+      if (!start) continue;
+      out_.since_ns = std::min(out_.since_ns, *start * kSecond);
+      if (one.strength >= Strength::kDiffers) later_ = one;
+      one.clear("The failures began before it.");
+    }
+  }
+
+  std::optional<Check> decision() {
+    auto began =
+        lacks_room_ ? inquiry::revision_of(reader_, {0, out_.since_ns - 3 * kSecond}) : Revision();
+    Period period{baseline(), began && began->value() > baseline() ? began->value() : 0};
+    if (problem_.aspect == kAdmission) return admission_check(reader_, problem_, period);
+    if (problem_.aspect == kPlacement && problem_.finding.pod)
+      return placement_check(reader_, problem_, period);
+    if (problem_.workload.kind().builtin_resource() != "services") return std::nullopt;
+    return service_check(reader_, problem_.workload.key(), std::nullopt, period);
+  }
+
+  void repeat_decision() {
+    std::optional<Check> check = decision();
+    if (!check) return;
+    uint64_t after = lacks_room_ ? baseline() : 0;
+    std::vector<Change> changes = changes_after(reader_, check->inputs, after);
+    for (const Suspect& one : suspects_) {
+      if (one.change.revision <= after && !one.reversal) changes.push_back(one.change);
+    }
+    Repetition result = repeat(reader_, *check, changes);
+    if (result.known) out_.checked.push_back(check->name);
+    still_refused_ = result.fails;
+    // A check that never passes has another obstacle, and gives no alibi.
+    if (result.complete && !result.breach) result.cleared.clear();
+    for (Suspect& one : suspects_) {
+      if (std::ranges::count(result.cleared, one.change.revision, &Change::revision) > 0) {
+        one.clear(fmt::format("Without it, the check of {} fails too.", check->name));
+      } else if (result.breach && one.change.revision < result.breach->revision) {
+        one.clear(fmt::format("With it, the check of {} still passed.", check->name));
+      } else if (result.complete ||
+                 (result.known && !result.fails && lacks_room_ && !one.reversal &&
+                  one.change.object != problem_.workload.key())) {
+        one.strength = std::min(one.strength, Strength::kOpen);
+      }
+    }
+    never_passed_ = result.fails && result.complete && !result.breach;
+    if (!result.breach) return;
+    add(suspect_of(problem_, *check, result));
+    auto scales = [&](const Change& change) {
+      return change.object == problem_.workload.key() && only_scales(change);
+    };
+    if (!lacks_room_ || !scales(*result.breach)) return;
+    std::erase_if(changes, scales);
+    look_behind_scaling(*check, result, repeat(reader_, *check, changes));
+  }
+
+  // A scaling is only the trigger if an earlier change has taken the room that it needs.
+  void look_behind_scaling(const Check& check, const Repetition& scaling, const Repetition& older) {
+    if (!older.breach || !older.heals) return;
+    const Change& change = *older.breach;
+    // Any scaling fits without a new quota. One that left room may be as it was meant to be.
+    bool left_room = change.type == Change::Type::kCreated && problem_.finding.working_pod &&
+                     creation_of(reader_, problem_.finding.working_pod) > change.revision;
+    if (left_room && creation_ && creation_->author == change.author) return;
+    add(suspect_of(problem_, check, older));
+    if (left_room) return;
+    out_.trigger = scaling.breach;
+    repair_.trigger_heals = scaling.heals;
+    std::erase_if(suspects_,
+                  [&](const Suspect& s) { return s.change.revision == out_.trigger->revision; });
+  }
+
+  // Returns how many suspects the evidence doesn't separate from the first.
+  size_t count_rivals() {
+    const Suspect& first = suspects_.front();
+    return static_cast<size_t>(
+        std::count_if(suspects_.begin() + 1, suspects_.end(), [&](const Suspect& other) {
+          // A mere difference convicts only if it is the only one that can have done harm.
+          bool as_strong =
+              other.strength >=
+              (first.strength == Strength::kDiffers ? Strength::kOpen : first.strength);
+          return as_strong && !belong_together(reader_, first.change, other.change);
+        }));
+  }
+
+  void conclude(const Dependencies& around) {
+    sort_suspects();
+    Strength best = suspects_.empty() ? Strength::kNone : suspects_.front().strength;
+    if (around.failing && around.failing->subject != out_.subject &&
+        best < (clues_.of_peer() ? Strength::kValueNamed : Strength::kFits)) {
+      repair_.root = around.failing;
+    } else if (new_content_ && best < Strength::kFits) {
+      report_new_content(best);
+    } else if (best == Strength::kDiffers && hidden_inputs_) {
+      out_.evidence = "An input that you may not read can have changed too, so none is blamed.";
+    } else if (best >= Strength::kDiffers) {
+      size_t rivals = count_rivals();
+      if (rivals == 0) return blame(suspects_.front());
+      out_.evidence =
+          fmt::format("The evidence doesn't separate {} changes, so none is blamed.", rivals + 1);
+    } else if (mentions(problem_.finding.message, phrase::kCsiDriver)) {
+      note("Changes of the driver's own workloads weren't checked.");
+    } else if (clues_.symptom == Symptom::kWaiting) {
+      out_.evidence = "The start is slow, but nothing has reported a failure.";
+    } else if (problem_.aspect == kImage && clues_.unresolved && blame_creation()) {
+      out_.certainty = Certainty::kInferred;
+    } else if (!report_fault(around) && !blame_deletion(problem_.finding.missing) &&
+               !blame_creation() && !blame_rollout() &&
+               !(lacks_room_ && creation_ && was_obstructed())) {
+      blame_nobody();
+      point_beyond_record(around);
+    }
+  }
+
+  // Returns false if the usual verdict is still needed: a change may have set a wrong name.
+  bool report_pushed_image() {
+    auto fault = problem_.aspect == kImage ? pushed_fault_of(reader_, problem_.finding, baseline())
+                                           : std::nullopt;
+    if (!fault) return false;
+    repair_.by_hand = fault->advice;
+    if (fault->of_nodes) {
+      out_.fault = Fault::kMachine;
+      out_.evidence = fault->evidence;
+      if (all_cleared()) out_.certainty = Certainty::kNoChange;
+      return true;
+    }
+    if (blame_deletion(fault->removed)) return true;
+    note("{}", fault->evidence);
+    return false;
+  }
+
+  // It is weighed as a change of the image would be.
+  void report_new_content(Strength rival) {
+    out_.evidence = fmt::format("The image {} has other content than in the last Pod that worked.",
+                                new_content_->image);
+    if (!clues_.of_loading && (rival != Strength::kNone || hidden_inputs_ ||
+                               (program_.has_unrecorded_inputs && !clues_.of_bug))) {
+      if (new_content_->import) suspects_.push_back({*new_content_->import});
+      out_.evidence += " Something else can be the cause too.";
+      return;
+    }
+    out_.cause = new_content_->import;
+    if (out_.cause) out_.certainty = Certainty::kInferred;
+    if (!out_.cause) out_.fault = Fault::kOutside;
+    repair_.by_hand =
+        fmt::format("give the name its earlier content again, {}", new_content_->id_before);
+  }
+
+  void blame(const Suspect& first) {
+    out_.cause = first.change;
+    out_.evidence = first.change.evidence;
+    out_.reversal = first.reversal;
+    bool on_record =
+        (problem_.aspect & (kRunning | kProgress)) == 0 && !has_backends() && !lacks_room_;
+    out_.certainty = first.strength >= (on_record ? Strength::kValueNamed : Strength::kProven)
+                         ? Certainty::kRecorded
+                         : Certainty::kInferred;
+    bool broke_running = witness_ && witness_->failed != 0 && (problem_.aspect & kRunning) != 0;
+    if (!out_.trigger && !broke_running && !first.of_backend) find_trigger();
+    repair_.read_once = first.read_once;
+    repair_.then = first.restart;
+    repair_.undo = first.replaces || !first.heals ? Repair::Undo::kNoHelp : Repair::Undo::kHeals;
+    if (first.replaces) note("It replaces a deleted {}.", first.change.object.kind->kind);
+    describe_repair(first.change);
+    if (!first.heals)
+      repair_.by_hand = "no single undo is enough: a later change is in the way too";
+  }
+
+  void list_others() {
+    for (Suspect& one : suspects_) {
+      bool blamed = out_.cause && out_.cause->revision == one.change.revision &&
+                    out_.cause->time_ns == one.change.time_ns;
+      if (blamed || (one.reversal && one.strength < Strength::kDiffers) ||
+          (out_.others.size() >= kMaxOthers && (out_.cause || one.change.cleared)))
+        continue;
+      if (one.strength < Strength::kPlausible && !one.change.cleared)
+        one.change.evidence = "Nothing links it to the failure.";
+      out_.others.push_back(one.change);
+    }
+  }
+
+  bool all_cleared() const {
+    return !reader_.lacks_rights() && !problem_.output_lost &&
+           std::ranges::all_of(suspects_, [](const Suspect& s) { return s.change.cleared; });
+  }
+
+  bool waits_for_range(const std::string& name) {
+    boost::json::object node = json_of(reader_.get({&schema::builtin_kind("", "nodes"), "", name}));
+    return std::ranges::any_of(
+        array_in(object_in(node, "status"), "conditions"),
+        [](const auto& c) { return text_in(c.as_object(), "message") == agents::kNoPodRange; });
+  }
+
+  bool report_fault(const Dependencies& around) {
+    const Object& pod = problem_.finding.pod;
+    bool doubts = !suspects_.empty() && suspects_.front().strength == Strength::kPlausible;
+    if (around.full_claim) {
+      out_.fault = Fault::kMachine;
+      out_.full_volume = name(*around.full_claim);
+      out_.evidence = "The error reports that no space is left, and the data is on this volume.";
+      repair_.by_hand = fmt::format("free space in {}, or enlarge its volume", out_.full_volume);
+    } else if (clues_.symptom == Symptom::kMachine && pod) {
+      std::string node = pod.field("spec.nodeName").value_or("");
+      if (waits_for_range(node)) {
+        out_.evidence = fmt::format("node/{} has no Pod range, because all are in use.", node);
+        repair_.by_hand = "add a range with `kubus range add CIDR`";
+        if (all_cleared()) out_.certainty = Certainty::kNoChange;
+        return true;
+      }
+      out_.fault = Fault::kMachine;
+      out_.evidence =
+          fmt::format("The error is about the system of node/{}, and names no change.", node);
+      repair_.by_hand =
+          fmt::format("repair the machine of node/{}; `kubus doctor` there checks it", node);
+    } else if (problem_.aspect == kImage && clues_.of_peer() &&
+               clues_.symptom != Symptom::kRejected) {
+      out_.fault = Fault::kOutside;
+      out_.evidence = "The registry can't be reached, or answers with an error of its own.";
+      repair_.by_hand =
+          "check the registry's name and state, or load the image with `kubus image import`";
+    } else if (!around.outside.empty() && !doubts) {
+      out_.fault = Fault::kOutside;
+      out_.evidence = around.outside;
+      repair_.by_hand = "check that peer, and the network that leads to it";
+    }
+    if (out_.fault != Fault::kNone && all_cleared()) out_.certainty = Certainty::kNoChange;
+    return out_.fault != Fault::kNone;
+  }
+
+  // For the case that the undo is refused, as when the field has changed again.
+  void describe_repair(const Change& cause) {
+    if (cause.fields.empty()) return;
+    const inquiry::FieldChange& field = cause.fields.front();
+    if (cause.type == Change::Type::kCreated && repair_.undo == Repair::Undo::kHeals) return;
+    std::string what = fmt::format(
+        "{} of {}", field.before || field.after ? field_name(field.path) : field_text(field),
+        name(cause.object));
+    if (field.before) {
+      constexpr size_t kMaxValueBytes = 48;
+      std::string value = boost::json::serialize(*field.before);
+      // Others may have edited further lines of a file since.
+      repair_.by_hand =
+          value.size() > kMaxValueBytes
+              ? fmt::format("take back what revision {} changed in {}", cause.revision, what)
+              : fmt::format("set {} back to {}", what, value);
+    } else {
+      repair_.by_hand = fmt::format("{} {}", field.after ? "remove" : "restore", what);
+    }
+  }
+
+  // A change of another object reaches the workload with its next new Pod.
+  void find_trigger() {
+    const Change& cause = *out_.cause;
+    bool pods_are_older = problem_.finding.pod && failing_since_ < cause.revision;
+    if (cause.object == problem_.workload.key() || pods_are_older) return;
+    for (const Change& change : own_changes_) {
+      bool in_time = failing_since_ == 0 || change.revision < failing_since_;
+      if (change.revision > cause.revision && in_time && starts_pods(change)) out_.trigger = change;
+    }
+    if (out_.trigger || failing_since_ == 0) return;
+    auto outside = outside_cause_of(reader_, failing_since_);
+    if (outside && outside->revision > cause.revision) out_.trigger = outside;
+  }
+
+  // The missing object may have been deleted before the workload needed it.
+  bool blame_deletion(const std::optional<ObjectKey>& missing) {
+    if (missing) out_.cause = deletion_of(reader_, *missing);
+    if (!out_.cause) return false;
+    out_.evidence = "It removed what is missing.";
+    out_.certainty = Certainty::kRecorded;
+    repair_.undo = Repair::Undo::kHeals;
+    return true;
+  }
+
+  // Everything about a program that never ran is a possible reason. Only a limit stands out, or a
+  // variable that the error objects to.
+  bool stands_out(Change* creation) {
+    bool memory = problem_.aspect == kMemory;
+    Suspect one{*creation};
+    std::erase_if(one.change.fields, [&](const inquiry::FieldChange& field) {
+      return !field.path.ends_with(memory ? "limits.memory" : "].value");
+    });
+    weigh(problem_, clues_, program_, &one);
+    *creation = one.change;
+    return clues_.symptom == Symptom::kOther && one.strength >= Strength::kFits;
+  }
+
+  // Whether the Pods would have had room before an older change. Either change may be the mistake.
+  bool was_obstructed() {
+    constexpr int64_t kShortly = 3600 * kSecond;
+    if (!still_refused_) return false;
+    Check check = problem_.aspect == kAdmission ? admission_check(reader_, problem_, {})
+                                                : placement_check(reader_, problem_, {});
+    std::vector<Change> changes = changes_after(reader_, check.inputs, 0);
+    std::erase_if(changes, [&](const Change& change) {
+      return change.type == Change::Type::kCreated || change.author == creation_->author ||
+             change.time_ns < creation_->time_ns - kShortly;
+    });
+    Repetition result = repeat(reader_, check, changes);
+    if (!result.breach) return false;
+    add(suspect_of(problem_, check, result));
+    sort_suspects();
+    out_.evidence = "The Pods would have had room before an earlier change, which may be intended.";
+    if (result.breach->by_cluster) blame(suspects_.front());
+    return true;
+  }
+
+  bool blame_creation() {
+    if (witness_ || !creation_ || problem_.aspect == kCertificate) return false;
+    constexpr int64_t kFirstStart = 60 * kSecond;
+    if (out_.since_ns > creation_->time_ns + kFirstStart) return false;  // it may have worked
+    Change creation = *creation_;
+    for (inquiry::FieldChange& field : creation.fields) field.before.reset();
+    int score = rank_fields(problem_, {creation.object, true, false, {}}, &creation);
+    bool runs = (problem_.aspect & kRunning) != 0;
+    if (runs && !stands_out(&creation)) return false;
+    if (lacks_room_ && was_obstructed()) return true;
+    creation.fields.resize(score >= kTypical && (score > kTypical || !lacks_room_) ? 1 : 0);
+    auto outside =
+        creation.by_cluster ? outside_cause_of(reader_, creation.revision) : std::nullopt;
+    out_.cause = outside.value_or(creation);
+    bool certain = !runs && (problem_.finding.missing || !reader_.lacks_rights());
+    out_.certainty = certain ? Certainty::kRecorded : Certainty::kInferred;
+    out_.evidence = "It has never worked." + (runs ? " " + creation.evidence : "");
+    if (out_.cause->type == Change::Type::kCreated) repair_.undo = Repair::Undo::kRemoves;
+    return true;
+  }
+
+  // If there has been no room for one more Pod since the old ones started, then any rollout stops.
+  bool blame_rollout() {
+    if (!never_passed_ || !suspects_.empty() || !problem_.finding.working_pod ||
+        problem_.workload.kind().builtin_resource() != "deployments")
+      return false;
+    auto rollout = std::ranges::find_if(own_changes_, [&](const Change& change) {
+      return change.revision < failing_since_ && starts_pods(change);
+    });
+    if (rollout == own_changes_.end() || rollout->revision <= baseline()) return false;
+    out_.cause = *rollout;
+    out_.certainty = Certainty::kInferred;
+    out_.evidence = "It started a rollout, and a new Pod has no room beside the old ones.";
+    repair_.undo = Repair::Undo::kHeals;
+    return true;
+  }
+
+  // Names the places whose state the history doesn't have.
+  void point_beyond_record(const Dependencies& around) {
+    if (program_.has_unrecorded_inputs && !sees_execs(reader_))
+      out_.unchecked.emplace_back("exec, which needs `--audit-access on` and the right to audit");
+    if (around.backends.empty() || !witness_ || witness_->failed == 0) return;
+    for (const ObjectKey& key : around.backends) note("The Pods depend on {}.", name(key));
+    repair_.by_hand = fmt::format("check the backend's state and data: `kubus logs {}`",
+                                  name_in(around.backends[0], ""));
+  }
+
+  // Tools put a checksum into the template for content that the reader may not see.
+  void suspect_annotations() {
+    for (Change change : own_changes_) {
+      std::erase_if(change.fields, [](const inquiry::FieldChange& field) {
+        return !path_in_pod(field.path).starts_with("metadata.annotations") ||
+               field.path.ends_with("/restartedAt]");
+      });
+      if (!change.fields.empty() && (witness_ ? witness_->created : baseline()) < change.revision &&
+          change.revision < failing_since_)
+        add({std::move(change)});
+    }
+    sort_suspects();
+  }
+
+  void blame_nobody() {
+    if ((!witness_ || witness_->failed == 0) && (problem_.aspect & kRunning) != 0)
+      suspect_annotations();
+    if (all_cleared()) out_.certainty = Certainty::kNoChange;
+    if (problem_.output_lost) {
+      out_.evidence =
+          "Without the last output, which `kubus export --with-output` includes, nothing links a "
+          "change to the failure.";
+    } else if (!suspects_.empty()) {
+      out_.evidence = all_cleared() ? "Each recent change of its inputs has an alibi."
+                                    : "The evidence is too weak to blame a change.";
+    } else if (witness_ &&
+               witness_->pod.uid() != (problem_.finding.pod ? problem_.finding.pod.uid() : "")) {
+      if (out_.certainty == Certainty::kNoChange && problem_.finding.pod)
+        note("The Pods have the same inputs as the last one that worked.");
+    } else if (witness_) {
+      note("The Pod worked before with the same inputs.");
+    } else if (creation_) {
+      note("It is as {} created it at {}.", bus::shown_name(creation_->author),
+           inquiry::short_time(creation_->time_ns, reader_.now_ns()));
+    } else {
+      note("The history doesn't reach back to a time when it worked.");
+      out_.certainty = Certainty::kUnknown;
+    }
+  }
+
+  Reader& reader_;
+  const Case& problem_;
+  Explanation& out_;
+  Clues clues_;
+  std::vector<Change> own_changes_;  // of the workload, newest first
+  bool lacks_room_;
+  std::optional<Change> creation_;
+  uint64_t failing_since_ = 0;  // the creation of the failing Pod
+  std::optional<Witness> witness_;
+  std::vector<Suspect> suspects_;
+  std::vector<Suspect> repaired_;            // the problem has outlasted their reversal
+  std::optional<Suspect> later_;             // the first suspect that came after the problem
+  std::map<uint64_t, Suspect> first_tries_;  // by the revision that repeats them
+  Program program_;
+  std::optional<NewContent> new_content_;
+  bool hidden_inputs_ = false;  // the reader may not read some
+  bool still_refused_ = false;  // the repeated decision fails
+  bool never_passed_ = false;   // it also fails without all changes since the witness
+  Repair repair_;
+};
+
+// Returns the deletion of the object's namespace or of an owner that was under way at `revision`.
+std::optional<Change> enclosing_deletion(Reader& reader, const ObjectKey& key, uint64_t revision) {
+  constexpr size_t kMaxOuterOwners = 3;
+  std::vector<ObjectKey> around;
+  Object part = last_version_of(reader, key);
+  while (part && around.size() < kMaxOuterOwners) {
+    auto owner = controller_of(part, reader.kinds());
+    if (!owner) break;
+    around.push_back(*owner);
+    part = last_version_of(reader, *owner);
+  }
+  // An object goes with its definition, and with that of an owner.
+  std::vector<ObjectKey> chain = around;
+  chain.push_back(key);
+  for (const ObjectKey& one : chain) {
+    if (!one.kind->custom) continue;
+    around.push_back({&schema::builtin_kind("apiextensions.k8s.io", "customresourcedefinitions"),
+                      "", one.kind->qualified_resource()});
+  }
+  if (!key.ns.empty()) around.push_back({&schema::builtin_kind("", "namespaces"), "", key.ns});
+  for (auto outer = around.rbegin(); outer != around.rend(); ++outer) {
+    for (const Change& change : changes_of(reader, *outer)) {
+      if (change.revision > revision) continue;
+      if (change.type == Change::Type::kDeleted && !change.by_cluster) return change;
+      break;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Repair find_cause(Reader& reader, const Case& problem, Explanation* out) {
+  if (problem.aspect != 0) return Investigation(reader, problem, out).run();
+  out->certainty = Certainty::kNoChange;
+  if (problem.finding.message == agents::kNoPodRange) return {};
+  using enum diagnosis::Reason;
+  if (std::ranges::count(std::array{kNodeLost, kNodeNotReady, kNodeFull, kStoreFull},
+                         problem.finding.reason) > 0)
+    out->fault = Fault::kMachine;
+  return {};
+}
+
+Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out) {
+  Repair repair;
+  auto own = deletion_of(reader, key);
+  if (!own) return repair;
+  out->cause = own;
+  out->since_ns = own->time_ns;
+  out->evidence = "The history records the deletion.";
+  out->certainty = Certainty::kRecorded;
+  auto outer = own->by_cluster ? enclosing_deletion(reader, key, own->revision) : std::nullopt;
+  Object last = last_version_of(reader, key);
+  auto owner = last ? controller_of(last, reader.kinds()) : std::nullopt;
+  if (outer) {
+    out->cause = outer;
+  } else if (own->by_cluster) {
+    if (auto outside = outside_cause_of(reader, own->revision)) {
+      out->cause = outside;
+      out->notes.push_back(fmt::format("Then {} deleted it.", bus::shown_name(own->author)));
+    }
+  }
+  if (!outer && owner) {
+    repair.by_hand =
+        fmt::format("none is needed: {} replaces what it needs", name_in(*owner, key.ns));
+  } else if (out->cause->type == Change::Type::kDeleted) {
+    repair.undo = Repair::Undo::kHeals;
+  }
+  return repair;
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,244 @@
+// States that may be intended. They are no problems, but whoever asks about the object gets them.
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/balancing/node_addresses.h"
+#include "services/common/kinds/policy/policy.h"
+#include "services/common/kinds/rollouts/progress.h"
+#include "services/history/diagnosis/checks.h"
+#include "services/history/explanation/cause/changed_settings.h"
+#include "services/history/explanation/cause/proofs.h"
+#include "services/history/explanation/obstacles/moves.h"
+#include "services/history/explanation/obstacles/operators.h"
+#include "services/history/explanation/obstacles/stuck.h"
+
+namespace kubus::explanation {
+namespace {
+
+namespace json = boost::json;
+
+// A field of the spec that stops an object.
+struct Switch {
+  std::string_view resources, field;
+  json::value value;
+  const char *summary, *without, *advice;
+};
+
+std::optional<Repair> describe_switch(Reader& reader, const Object& object, Explanation* out) {
+  static const Switch kSwitches[] = {
+      {"deployments statefulsets replicasets replicationcontrollers", "replicas", 0,
+       "It is scaled to zero", "it asks for Pods", "scale it up with `kubus scale`"},
+      {"deployments", "paused", true, "It is paused, so changes of its template aren't rolled out",
+       "it isn't paused", "resume it with `kubus rollout resume`"},
+      {"cronjobs jobs", "suspend", true, "It is suspended, so it starts nothing",
+       "it isn't suspended", "set spec.suspend to false"},
+      {"jobs", "parallelism", 0, "Its parallelism is zero", "it asks for Pods",
+       "raise spec.parallelism"},
+      {"nodes", "unschedulable", true, "It is cordoned, so it gets no new Pods",
+       "it isn't cordoned", "open it with `kubus uncordon`"}};
+  for (const Switch& one : kSwitches) {
+    auto is_on = [&](const Object& version) {
+      return value_in(section_of(version, "spec"), one.field) == one.value;
+    };
+    if (!mentions(one.resources, object.kind().builtin_resource()) || !is_on(object)) continue;
+    out->summary = one.summary;
+    Check check{fmt::format("spec.{}", one.field), one.without, {}, [&](const Scene& scene) {
+                  return !is_on(scene.get(object.key()));
+                }};
+    Repair repair =
+        prove(reader, check, touching(changes_of(reader, object.key()), {check.name}), out);
+    repair.by_hand = one.advice;
+    return repair;
+  }
+  return {};
+}
+
+std::optional<Repair> describe_strategy(Reader& reader, const Object& workload, Explanation* out) {
+  auto progress_of = [](const Object& version) {
+    if (!version) return rollouts::Progress();
+    return rollouts::progress_of(codec::to_value(version.kind(), version.bytes()).as_object());
+  };
+  Check check{"spec.updateStrategy", "all Pods are replaced", {}, [&](const Scene& scene) {
+                const rollouts::Hold hold = progress_of(scene.get(workload.key())).hold;
+                return hold != rollouts::Hold::kOnDelete && hold != rollouts::Hold::kPartition;
+              }};
+  if (check.passes(Scene(reader)) == true || progress_of(workload).old_pods() == 0) return {};
+  out->summary = "Its update strategy keeps Pods with an older template";
+  Repair repair =
+      prove(reader, check, touching(changes_of(reader, workload.key()), {check.name}), out);
+  repair.by_hand = "use the strategy RollingUpdate without a partition";
+  return repair;
+}
+
+// Checks only labels. A term that needs more counts as a match.
+bool has_labels_for(const json::object& pod, const Object& node) {
+  auto matches = [&](const char* form, const json::value& terms) {
+    auto selector = selectors::LabelSelector::from_value(json::object{{form, terms}});
+    return !selector || policy::matches(*selector, node);
+  };
+  const json::array& terms =
+      array_in(object_in(object_in(object_in(pod, "affinity"), "nodeAffinity"),
+                         "requiredDuringSchedulingIgnoredDuringExecution"),
+               "nodeSelectorTerms");
+  return matches("matchLabels", object_in(pod, "nodeSelector")) &&
+         (terms.empty() || std::ranges::any_of(terms, [&](const json::value& term) {
+            return matches("matchExpressions", array_in(term, "matchExpressions"));
+          }));
+}
+
+std::optional<Repair> describe_daemons(Reader& reader, const Object& set, Explanation* out) {
+  json::object status = section_of(set, "status");
+  if (number_in(status, "desiredNumberScheduled") > 0 ||
+      number_in(status, "observedGeneration") == 0)
+    return {};
+  out->summary = "It matches no node, so it has no Pods";
+  const auto& nodes = schema::builtin_kind("", "nodes");
+  Check check{"the labels of the nodes",
+              "a node has the labels that it selects",
+              {set.key()},
+              [&](const Scene& scene) {
+                json::object pod = pod_spec_in(scene.get(set.key()));
+                return std::ranges::any_of(scene.list(nodes, ""), [&](const Object& node) {
+                  return has_labels_for(pod, node);
+                });
+              }};
+  uint64_t worked = 0;
+  constexpr uint32_t kMaxStatuses = 100;
+  for (const kit::EventView& event : reader.versions(set.key(), kMaxStatuses, true)) {
+    if (number_in(section_of(event.object().value_or(Object()), "status"),
+                  "desiredNumberScheduled") > 0)
+      worked = event.revision().value();
+  }
+  if (worked != 0) add_changed(reader, nodes, "", worked, 0, &check.inputs);
+  Repair repair = prove(
+      reader, check,
+      touching(changes_after(reader, check.inputs, worked), {"nodeSelector", "metadata.labels"}),
+      out);
+  repair.by_hand = "compare its selector, affinity and tolerations with the nodes";
+  return repair;
+}
+
+std::optional<Repair> describe_skipped_runs(Reader& reader, const Object& cron_job,
+                                            Explanation* out) {
+  json::object status = section_of(cron_job, "status");
+  const json::array& active = array_in(status, "active");
+  if (active.empty() || text_in(section_of(cron_job, "spec"), "concurrencyPolicy") != "Forbid")
+    return {};
+  auto skips =
+      events_matching(reader, out->subject.ns,
+                      fmt::format("reason=JobAlreadyActive,involvedObject.uid={}", cron_job.uid()));
+  Object job = reader.get(
+      {&schema::builtin_kind("batch", "jobs"), out->subject.ns, string_in(active[0], "name")});
+  if (!job || skips.empty() ||
+      codec::parse_time(text_in(json_of(skips.back()), "lastTimestamp")) <=
+          diagnosis::creation_of(job))
+    return {};
+  out->summary = "It skips runs, because an earlier one hasn't ended";
+  out->message = fmt::format("job/{} still runs, and concurrencyPolicy is Forbid", job.name());
+  out->evidence = "The record doesn't show why the Job takes so long.";
+  auto success = codec::parse_time(text_in(status, "lastSuccessfulTime"));
+  std::vector<Change> changes =
+      touching(changes_of(reader, cron_job.key()), {"].command", "].args"});
+  std::erase_if(changes, [&](const Change& change) {
+    return !success || change.time_ns / kSecond < *success ||
+           change.time_ns / kSecond > diagnosis::creation_of(job);
+  });
+  Repair repair;
+  if (changes.size() == 1)
+    repair = convict(changes[0], Certainty::kInferred,
+                     "A run with the earlier command ended, and none with this command has.", out);
+  repair.then = fmt::format("kubus delete {}", name_in(job.key(), ""));
+  repair.by_hand = fmt::format("read the Job's logs, or end it: {}", repair.then);
+  return repair;
+}
+
+std::optional<Repair> describe_balancer(Reader& reader, const Object& service, Explanation* out) {
+  json::object spec = section_of(service, "spec");
+  if (text_in(spec, "type") != "LoadBalancer" ||
+      !array_in(object_in(section_of(service, "status"), "loadBalancer"), "ingress").empty())
+    return {};
+  out->summary = "Its load balancer has no address";
+  out->evidence = "No provider has given it an address.";
+  auto failures = events_matching(reader, out->subject.ns,
+                                  fmt::format("type=Warning,involvedObject.uid={}", service.uid()));
+  json::object status = section_of(service, "status");
+  const json::array& conditions = array_in(status, "conditions");
+  const auto* on_nodes = std::ranges::find(conditions, balancing::kCondition,
+                                           [](const json::value& c) { return text_in(c, "type"); });
+  if (on_nodes != conditions.end()) {
+    out->evidence = "No node serves it on its own address.";
+    out->message = string_in(*on_nodes, "message");
+  } else if (!failures.empty()) {
+    out->message = string_in(json_of(failures.back()), "message");
+  } else if (spec.contains("loadBalancerClass")) {
+    out->message = fmt::format("it waits for the provider of the class {}",
+                               text_in(spec, "loadBalancerClass"));
+  }
+  Repair repair;
+  for (const Change& change : touching(changes_of(reader, service.key()),
+                                       {"spec.loadBalancerIP", "spec.loadBalancerClass"})) {
+    for (const inquiry::FieldChange& field : change.fields) {
+      if (!out->cause && field.after && field.after->is_string() &&
+          mentions(out->message, field.after->get_string()))
+        repair = convict(change, Certainty::kInferred, "This change set what it waits for.", out);
+    }
+  }
+  blame_balancer_range(reader, service, out, &repair);
+  repair.by_hand = on_nodes != conditions.end()
+                       ? "remove that obstacle, or give the cluster a --load-balancer-range"
+                       : "check that a provider serves its class, and has a free address";
+  return repair;
+}
+
+}  // namespace
+
+std::optional<Repair> describe_class(Reader& reader, const Object& ingress, Explanation* out) {
+  auto class_of = [](const Object& version) {
+    return ObjectKey{&schema::builtin_kind("networking.k8s.io", "ingressclasses"), "",
+                     string_in(section_of(version, "spec"), "ingressClassName")};
+  };
+  Check check{
+      "its class", "its class exists", {ingress.key(), class_of(ingress)}, [&](const Scene& scene) {
+        ObjectKey key = class_of(scene.get(ingress.key()));
+        return key.name.empty() || scene.get(key);
+      }};
+  if (!repeat(reader, check, {}).fails) return {};
+  out->summary = "Its IngressClass doesn't exist, so the cluster's ingress doesn't serve it";
+  Repair repair = prove(
+      reader, check, touching(changes_after(reader, check.inputs, 0), {"ingressClassName"}), out);
+  repair.by_hand =
+      fmt::format("create {}, or name one that exists", name_in(class_of(ingress), ""));
+  return repair;
+}
+
+void describe_hold(Reader& reader, const Object& object, Explanation* out) {
+  using Describe = std::optional<Repair> (*)(Reader&, const Object&, Explanation*);
+  static constexpr std::pair<std::string_view, Describe> kHolds[] = {
+      {"", describe_switch},
+      {"", describe_gates},
+      {"daemonsets", describe_daemons},
+      {"daemonsets", describe_strategy},
+      {"statefulsets", describe_strategy},
+      {"cronjobs", describe_skipped_runs},
+      {"services", describe_balancer},
+      {"subscriptions", describe_subscription},
+      {"ingresses", describe_class},
+      {"volumemoves", describe_move},
+      {"persistentvolumeclaims", describe_move},
+      {"poddisruptionbudgets", describe_budget}};
+  std::string_view own = object.kind().builtin_resource();
+  // A Deployment keeps its old ReplicaSets at zero.
+  if (diagnosis::is_custom(object.kind()) ||
+      (own == "replicasets" && !diagnosis::controller_uid(object).empty()))
+    return;
+  for (auto [resource, describe] : kHolds) {
+    auto repair =
+        resource.empty() || resource == own ? describe(reader, object, out) : std::nullopt;
+    if (!repair) continue;
+    blame_custom_owner(reader, out, &*repair);
+    find_way_back(reader, nullptr, *repair, out);
+    if (out->way_back.undo != 0) out->way_back.then = repair->then;
+    return;
+  }
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,56 @@
+#include "services/history/explanation/obstacles/moves.h"
+
+#include "services/common/kinds/storage/moves.h"
+#include "services/history/diagnosis/checks.h"
+#include "services/history/explanation/cause/proofs.h"
+#include "services/history/explanation/record/changes.h"
+#include "services/history/inquiry/object_reads.h"
+
+namespace kubus::explanation {
+namespace {
+
+Repair blame_move(Reader& reader, const Object& object, Explanation* out) {
+  moves::Move move(object);
+  out->message = fmt::format("volumemove/{}: {}", object.name(), move.message);
+  out->evidence = "The status of the move records it.";
+  if (move.phase == moves::kSucceeded) return {.by_hand = "move the claim back to " + move.source};
+  if (move.has_ended())
+    return {.by_hand = "remove the obstacle, and run `kubus volume move` again"};
+  for (const Change& change : changes_of(reader, object.key())) {
+    if (!out->cause && change.type == Change::Type::kCreated)
+      convict(change, Certainty::kRecorded,
+              "This started the move, and its Pods stop for the last differences.", out);
+  }
+  return {.by_hand =
+              fmt::format("wait, or cancel the move: kubus delete {}", name_in(object.key(), ""))};
+}
+
+}  // namespace
+
+std::optional<Repair> describe_move(Reader& reader, const Object& object, Explanation* out) {
+  if (object.kind() == moves::kind()) {
+    moves::Move move(object);
+    out->summary = move.phase == moves::kSucceeded ? "The files have moved"
+                   : move.has_ended()    ? "The move has failed, and the files stay where they were"
+                   : move.reason.empty() ? "The files are being moved"
+                                         : "The move of the files is stuck";
+    return blame_move(reader, object, out);
+  }
+  // Most claims have no move, so a missing right isn't worth a line.
+  auto all = inquiry::read_objects(reader.source(), {&moves::kind(), std::string(object.ns()), {}},
+                                   "", "", reader.options().at);
+  for (const Object& one : all ? *all : std::vector<Object>()) {
+    if (moves::Move move(one); move.is_active() && move.has_claim(object.name()))
+      return describe_move(reader, one, out);
+  }
+  return {};
+}
+
+std::optional<Repair> find_move_cause(Reader& reader, const Case& problem, Explanation* out) {
+  std::string name = diagnosis::between(problem.finding.message, moves::kWaitsForMove, "\"");
+  Object move =
+      name.empty() ? Object() : reader.get({&moves::kind(), problem.finding.subject.ns, name});
+  return move ? std::optional(blame_move(reader, move, out)) : std::nullopt;
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,309 @@
+#include "services/history/explanation/place/traffic.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/quantity.h"
+#include "services/common/kinds/requests/names.h"
+#include "services/history/diagnosis/checks.h"
+#include "services/history/diagnosis/indexes.h"
+#include "services/history/explanation/record/new_output.h"
+#include "services/history/explanation/record/witness.h"
+#include "services/history/kept/gauges.h"
+
+namespace kubus::explanation {
+namespace {
+
+using requests::percent_text;
+using requests::share_of;
+using requests::Signal;
+
+constexpr int64_t kLookBackSeconds = 600, kKeptSeconds = 86'400;
+constexpr const char* kOtherRequests =
+    "requests that don't pass an Ingress or a Gateway of Kubus, or haven't ended";
+
+Traffic measure(Reader& reader, const std::string& ns, const std::string& owner, int64_t since) {
+  Traffic out;
+  if (reader.options().gauges == nullptr) {
+    out.unchecked = {"figures of requests and logs, which only the nodes have"};
+    return out;
+  }
+  kept::Query query{.until_ns = reader.now_ns(),
+                    .owner = owner,
+                    .step_seconds = requests::kIntervalSeconds,
+                    .detailed = !owner.empty()};
+  auto measured = reader.options().gauges->requests(ns, query, since / 60 * 60);
+  if (!measured) {
+    Code code = measured.error().code;
+    out.unchecked = {code == Code::kForbidden
+                         ? "requests, because you may not list pods.metrics.k8s.io"
+                     : code == Code::kMethodNotAllowed
+                         ? "figures of requests and logs, which only the nodes have"
+                         : "requests: " + measured.error().message};
+    return out;
+  }
+  out.known = true;
+  out.figures = std::move(measured->figures);
+  for (const std::string& line : measured->missing)
+    out.unchecked.push_back("the requests of " + line);
+  out.unchecked.emplace_back(kOtherRequests);
+  return out;
+}
+
+requests::Tally sum_since(const Traffic& traffic, int64_t since, int64_t until = INT64_MAX) {
+  requests::Tally out;
+  for (const requests::Figures& one : traffic.figures) {
+    if (one.start >= since && one.start < until) out += one.sum();
+  }
+  return out;
+}
+
+std::string lately_text(Reader& reader, const Traffic& traffic) {
+  requests::Tally sum = sum_since(traffic, reader.now_ns() / kSecond - kLatelySeconds);
+  if (sum.total() == 0) return "no request has passed an Ingress in the last 5 minutes";
+  return fmt::format(
+      "of {} request{} in the last 5 minutes, {} got 5xx and {} 4xx; 95 % took up to {}",
+      sum.total(), sum.total() == 1 ? "" : "s", sum.errors(), sum.client_errors(),
+      requests::latency_text(sum.quantile_ms(0.95)));
+}
+
+// Refusals open no Problem, because scanners and clients that guess passwords cause them too. But a
+// broken login looks the same, so an all-clear must mention them. Returns "" if they haven't risen.
+std::string refusals_text(Reader& reader, const Traffic& traffic) {
+  constexpr uint64_t kMinRefused = 10;
+  constexpr double kMinRise = 0.2;
+  int64_t minute_ago = reader.now_ns() / kSecond - 60;
+  requests::Tally last = sum_since(traffic, minute_ago), before = sum_since(traffic, 0, minute_ago);
+  double is = share_of(last.client_errors(), last.total()),
+         was = share_of(before.client_errors(), before.total());
+  if (last.client_errors() < kMinRefused || is < was + kMinRise) return "";
+  return fmt::format("{} of the last minute's requests got 4xx, and {} before", percent_text(is),
+                     percent_text(was));
+}
+
+// Reads without recording a missing right: the object only refines what is measured.
+Object read_if_permitted(Reader& reader, const ObjectKey& key) {
+  auto found =
+      inquiry::read_objects(reader, {key.kind, key.ns, {key.name}}, "", "", reader.options().at);
+  return found ? found->front() : Object();
+}
+
+void check_logs(Reader& reader, const Object& object, Explanation* out) {
+  constexpr size_t kMinRepeats = 3;
+  constexpr int64_t kStillSeconds = 30;
+  if (reader.options().gauges == nullptr || !diagnosis::is_workload(object.kind())) return;
+  std::vector<Object> pods = object.kind().builtin_name() == "Pod"
+                                 ? std::vector{object}
+                                 : some_pods_of(reader, object, {});
+  std::erase_if(pods, [](const Object& pod) { return pod.field("status.phase") != "Running"; });
+  if (pods.empty()) return;
+  const Object& pod = *std::ranges::max_element(pods, {}, diagnosis::creation_of);
+  int64_t now = reader.now_ns() / kSecond;
+  auto output = new_output_of(reader, pod, pod, now - kLookBackSeconds);
+  (output ? out->checked : out->unchecked)
+      .push_back(fmt::format("the log of {}", name_in(pod.key(), out->subject.ns)));
+  if (!output || output->repeats < kMinRepeats) return;
+  boost::json::object whole = json_of(pod);
+  std::string last;
+  for (const auto& container : array_in(object_in(whole, "spec"), "containers")) {
+    auto text = reader.options().gauges->log(pod.key(), string_in(container, "name"),
+                                             (now - kStillSeconds) * kSecond, reader.now_ns());
+    if (text) last += *text;
+  }
+  out->error = compare_output(output->earlier, last).error;
+  if (out->error.empty()) return;
+  out->summary = fmt::format("Its Pods run, but have logged {}errors in the last {} seconds",
+                             output->has_past ? "new " : "", kStillSeconds);
+  out->output = {out->error};
+}
+
+}  // namespace
+
+ObjectKey route_key(const requests::RouteName& route) {
+  return {route.resource == "ingresses"
+              ? &schema::builtin_kind("networking.k8s.io", "ingresses")
+              : &schema::builtin_kind("gateway.networking.k8s.io", "httproutes"),
+          route.ns, route.name};
+}
+
+Traffic traffic_of(Reader& reader, const Object& object) {
+  if (!kept::has_requests(object.kind())) return {};
+  int64_t now = reader.now_ns() / kSecond;
+  auto since = [&](int64_t time) {
+    return measure(reader, std::string(object.ns()),
+                   kept::owner_name(object.kind().kind, object.name()),
+                   std::max(time, now - kKeptSeconds));
+  };
+  Traffic out = since(now - requests::kRecentSeconds);
+  bool is_route = requests::is_route(object.kind().builtin_resource());
+  std::set<ObjectKey> routes;
+  if (is_route) routes.insert(object.key());
+  for (const requests::Figures& one : out.figures) routes.insert(route_key(one.route));
+  requests::Limits limits;
+  std::optional<diagnosis::BadRequests> recorded;
+  for (const ObjectKey& key : routes) {
+    Object route = read_if_permitted(reader, key);
+    if (!route || recorded) continue;
+    recorded =
+        diagnosis::bad_requests_in(read_if_permitted(reader, diagnosis::problem_key(key)), route);
+    if (recorded || routes.size() == 1)
+      limits = requests::limits_in(route.annotation(requests::kLimitsAnnotation).value_or(""));
+  }
+  if (recorded && recorded->start < now - kLatelySeconds)
+    out = since(recorded->start - kLookBackSeconds);
+  out.rise = requests::find_rise(out.figures, limits);
+  // The pages have answered by another route, until this one took them.
+  if (int64_t created = diagnosis::creation_of(object);
+      is_route && out.rise && out.rise->signal == Signal::kMissingPages &&
+      out.rise->earliest == 0 && created > out.rise->start - kLatelySeconds)
+    out.rise->earliest = created;
+  if (out.rise && out.rise->earliest == 0) {
+    Traffic longer = since(0);
+    longer.rise = requests::find_rise(longer.figures, limits);
+    if (longer.rise) out = std::move(longer);
+  }
+  out.limits = limits;
+  if (out.rise || !recorded) return out;
+  requests::Rise rise =
+      requests::rise_at(out.figures, requests::kSignals[recorded->signal], recorded->start, limits);
+  // The route's Problem may be about another of its backends.
+  if (is_route ||
+      (rise.lasts &&
+       rise.share_in(rise.after) >
+           limits.of(rise.signal).share.value_or(2 * rise.share_in(rise.before) + 0.02)))
+    out.rise = rise;
+  return out;
+}
+
+std::string impact_of(const requests::Rise& rise, bool past) {
+  std::string which = fmt::format("{} of {}", percent_text(rise.share_in(rise.after)),
+                                  rise.rule.empty() ? "its requests" : "the requests of one rule");
+  if (rise.signal == Signal::kErrors)
+    return fmt::format("{} {} with {}", which, past ? "failed" : "fail", rise.after.last_error);
+  if (rise.signal == Signal::kMissingPages)
+    return which + (past ? " got" : " get") + " 4xx for pages that used to answer";
+  return fmt::format("{} {} more than {}", which, past ? "took" : "take",
+                     requests::latency_text(static_cast<double>(requests::kBoundsMs[rise.bucket])));
+}
+
+std::optional<diagnosis::Finding> request_finding_of(Reader& reader, const Object& object) {
+  if (reader.options().gauges == nullptr || object.terminating()) return std::nullopt;
+  auto rise = traffic_of(reader, object).rise;
+  if (!rise) return std::nullopt;
+  return diagnosis::finding_of(object,
+                               diagnosis::kRequestReasons[static_cast<size_t>(rise->signal)],
+                               impact_of(*rise), rise->start);
+}
+
+void add_request_findings(Reader& reader, const std::string& ns,
+                          std::vector<diagnosis::Finding>* findings, Overview* out) {
+  Traffic all = measure(reader, ns, "", reader.now_ns() / kSecond - requests::kRecentSeconds);
+  std::map<requests::RouteName, std::vector<requests::Figures>> by_route;
+  for (const requests::Figures& one : all.figures) by_route[one.route].push_back(one);
+  constexpr size_t kMaxCloserLooks = 8;
+  size_t closer_looks = 0;
+  for (const auto& [name, figures] : by_route) {
+    ObjectKey key = route_key(name);
+    if (std::ranges::count(*findings, key, &diagnosis::Finding::subject) > 0) continue;
+    if (std::string refusals = refusals_text(reader, {figures}); !refusals.empty())
+      all.unchecked.insert(all.unchecked.begin(),
+                           fmt::format("why, at {}, {}", name_in(key, ns), refusals));
+    // The sums can hide a small rule, so some routes with any errors get a closer look too.
+    requests::Tally last = sum_since({figures}, reader.now_ns() / kSecond - 60);
+    if (!requests::find_rise(figures, {})) {
+      if (last.errors() + last.missing_pages == 0) continue;
+      if (closer_looks++ == kMaxCloserLooks)
+        all.unchecked.emplace_back("single rules of further routes that had some errors");
+      if (closer_looks > kMaxCloserLooks) continue;
+    }
+    Object route = read_if_permitted(reader, key);
+    if (!route)
+      all.unchecked.push_back(name_in(key, ns) +
+                              ", which had bad requests, but is gone or hidden from you");
+    if (auto found = route ? request_finding_of(reader, route) : std::nullopt)
+      findings->push_back(*found);
+  }
+  if (!findings->empty()) return;
+  out->checked = {"the state of workloads, Services, routes and volumes"};
+  if (all.known) out->checked.push_back(lately_text(reader, all));
+  out->unchecked = all.unchecked;
+  if (all.known)
+    out->unchecked.emplace_back("logs, which `kubus why KIND/NAME` reads for one workload");
+}
+
+void describe_checks(Reader& reader, const Object& object, Explanation* out) {
+  if (!kept::has_requests(object.kind())) return;
+  Traffic traffic = traffic_of(reader, object);
+  out->checked.emplace_back("its state");
+  out->unchecked = traffic.unchecked;
+  if (traffic.known) {
+    std::string& text = out->measured.emplace_back(lately_text(reader, traffic) + ".");
+    text[0] = static_cast<char>(std::toupper(text[0]));
+    check_logs(reader, object, out);
+  }
+  requests::Tally last = sum_since(traffic, reader.now_ns() / kSecond - 60);
+  if (out->summary == "No problem" && last.errors() + last.missing_pages > last.successes())
+    out->summary = "Its state is sound, but most requests of the last minute got an error";
+  if (std::string refusals = refusals_text(reader, traffic);
+      out->summary == "No problem" && !refusals.empty())
+    out->summary = "Its state is sound, but " + refusals;
+  // Within one bucket, only the mean shows a rise.
+  constexpr double kNoticeableMs = 250;
+  constexpr uint64_t kMinRequests = 10;
+  requests::Tally earlier = sum_since(traffic, 0, reader.now_ns() / kSecond - 120);
+  if (out->summary == "No problem" && std::min(last.total(), earlier.total()) >= kMinRequests &&
+      last.mean_ms() > std::max(2 * earlier.mean_ms(), kNoticeableMs))
+    out->summary = fmt::format("Its state is sound, but the mean latency has risen from {} to {}",
+                               requests::latency_text(earlier.mean_ms()),
+                               requests::latency_text(last.mean_ms()));
+  // Requests that hang are counted only at their timeout.
+  constexpr int64_t kSilentSeconds = 15, kSteadySteps = 15;
+  int64_t silent = reader.now_ns() / kSecond - kSilentSeconds;
+  auto just_before = [&](const requests::Figures& one) { return one.start >= silent - 90; };
+  if (out->summary == "No problem" && sum_since(traffic, silent).total() == 0 &&
+      std::ranges::count_if(traffic.figures, just_before) >= kSteadySteps)
+    out->summary = fmt::format(
+        "Its state is sound, but no request has ended for {} seconds: they hang, or no longer come",
+        kSilentSeconds);
+  if (auto limits = object.annotation(requests::kLimitsAnnotation);
+      limits && limits->find("off") != limits->npos)
+    out->unchecked.push_back(
+        fmt::format("what the annotation {} turns off", requests::kLimitsAnnotation));
+}
+
+bool note_load(const Traffic& traffic, int64_t start, Explanation* out) {
+  constexpr int64_t kSpan = 30;
+  constexpr double kFactor = 3, kMinRate = 0.5;
+  if (traffic.figures.empty()) return false;
+  // The load comes some time before the failures that it causes.
+  int64_t calm = start - kSpan, first = traffic.figures.front().start;
+  if (calm - first < kSpan / 3) return false;
+  auto rate = [&](int64_t from, int64_t to) {
+    return share_of(sum_since(traffic, from, to).total(), static_cast<uint64_t>(to - from));
+  };
+  double before = rate(std::max(first, calm - kLookBackSeconds), calm),
+         peak = std::max(rate(calm, start), rate(start, start + kSpan));
+  if (peak < kFactor * before || peak < kMinRate) return false;
+  out->measured.push_back(
+      fmt::format("The load rose from {:.1f} to {:.1f} requests a second.", before, peak));
+  return true;
+}
+
+void note_throttling(Reader& reader, const Object& pod, Explanation* out) {
+  constexpr int64_t kNearPercent = 85;
+  if (reader.options().gauges == nullptr || !pod) return;
+  boost::json::object whole = json_of(pod);
+  for (const auto& container : array_in(object_in(whole, "spec"), "containers")) {
+    auto limit =
+        Quantity::parse(text_in(object_in(object_in(container, "resources"), "limits"), "cpu"));
+    if (!limit || limit->milli() <= 0) continue;
+    int64_t used = reader.options().gauges->cpu(pod, reader.now_ns())[string_in(container, "name")];
+    if (100 * used / kNearPercent < limit->milli()) continue;
+    out->measured.push_back(fmt::format("{} is held back by its limit of CPU: it used {}m of {}m.",
+                                        name_in(pod.key(), out->subject.ns), used, limit->milli()));
+  }
+}
+
+}  // namespace kubus::explanation

@@ -1,0 +1,38 @@
+// What the nodes' measurements add to an answer. Without Options::gauges only Problems tell.
+#pragma once
+
+#include "services/common/kinds/requests/rise.h"
+#include "services/history/explanation/record/reader.h"
+
+namespace kubus::explanation {
+
+inline constexpr int64_t kLatelySeconds = 300;  // the time that an all-clear covers
+
+// The recent requests of a route, a Service or a workload.
+struct Traffic {
+  std::vector<requests::Figures> figures;  // with a row for each rule and Pod
+  std::vector<std::string> unchecked;      // as in Explanation
+  bool known = false;                      // some node has answered, or none serves routes
+  std::optional<requests::Rise> rise;
+  requests::Limits limits = {};  // of its route
+};
+Traffic traffic_of(Reader& reader, const Object& object);
+ObjectKey route_key(const requests::RouteName& route);
+
+// Returns "41 % of its requests fail with 500"; with `past`, "failed".
+std::string impact_of(const requests::Rise& rise, bool past = false);
+// Returns the finding of an object whose requests have turned bad, with or without a Problem.
+std::optional<diagnosis::Finding> request_finding_of(Reader& reader, const Object& object);
+// Adds those of the routes in a namespace that have no finding yet, and says what was checked.
+void add_request_findings(Reader& reader, const std::string& ns,
+                          std::vector<diagnosis::Finding>* findings, Overview* out);
+
+// For an object without a finding: says what was checked and what wasn't, and reports errors that
+// are new in its Pods' logs.
+void describe_checks(Reader& reader, const Object& object, Explanation* out);
+// Each adds a sentence to `measured` if there is something to tell. The first returns whether the
+// load rose around `start`, in Unix seconds.
+bool note_load(const Traffic& traffic, int64_t start, Explanation* out);
+void note_throttling(Reader& reader, const Object& pod, Explanation* out);
+
+}  // namespace kubus::explanation
