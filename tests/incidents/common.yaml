@@ -70,6 +70,15 @@ macros:
   pair:
     - $who app api $1: $body
     - $who app web caller:1: {config: {BACKEND: "http://api/"}}
+  # web calls api, which has the address and password of db from a Secret.
+  chain:
+    - facts: {word: first}
+    - $who create secret/login: {stringData: {PASSWORD: first, BACKEND: "http://db/"}}
+    - $who app db guarded:1
+    - $who app api relay:1
+    - $who container api: {envFrom: [{configMapRef: {name: api}}, {secretRef: {name: login}}]}
+    - up deployment/api 150
+    - $who app web relay:1: {config: {BACKEND: "http://api/"}}
   # URL: web calls a server outside the cluster.
   client:
     - facts: {db.example.net: up, 192.0.2.9: up}
@@ -164,6 +173,10 @@ images:
   # It stays up, and fails its probe.
   patient:1: &patient [*hello, *listen, {<<: *call, retry: true}]
   patient:2: *patient
+  # It stays ready, and answers with an error if its own call fails.
+  relay:1: [*hello, *listen, {<<: *call, every: 1, relay: true}]
+  guarded:1: [{listen: "${PORT}", password: "${word}", every: 1}]
+  strict:1: [*listen, {read: /etc/app/app.conf, every: 1}, {check: "${STRICT}", is: "off", every: 1, error: "error: not serving", retry: true}]
   terse:1: [{<<: *call, error: "startup check failed"}, *listen]
   # It needs its backend only to start.
   migrate:1: &migrate [*hello, {<<: *call, every: 0}, *listen]

@@ -26,6 +26,7 @@ struct Process {
   size_t reached = 0;   // the number of instructions that have succeeded
   std::string port, password;  // of its server; no port: it doesn't listen
   int status = 200;            // of its server's answers
+  bool relays_error = false;   // it answers requests with an error, but passes its probe
   uint64_t cpu_ns = 0, memory_bytes = 20 << 20;
 };
 

@@ -69,6 +69,11 @@ int judge_variations(const OptionValues& options, const json::object& common,
   fmt::print("{} variations of {} incidents:", ran, table.size());
   for (size_t i = 0; i < counts.size(); ++i) fmt::print(" {} {},", counts[i], kGrades[i]);
   fmt::print(" {} failed\n", failed);
+  const int64_t limit = options.number("max-unknown");
+  if (100 * counts[static_cast<size_t>(Grade::kUnknown)] > limit * ran) {
+    fmt::print("More than {} % of the answers are unknown.\n", limit);
+    return 1;
+  }
   return failed == 0 ? 0 : 1;
 }
 
@@ -122,6 +127,8 @@ int main(int argc, char** argv) {
   options.number("variations", "N", "Run this many variations of each incident instead")
       .range(0, 10'000);
   options.number("seed", "N", "The seed of the first variation", 1).range(1, 1'000'000);
+  options.number("max-unknown", "PERCENT", "Fail if more variations have an unknown cause", 100)
+      .range(0, 100);
   options.flag("guard", "Put the culprit's writes under Guards, and print what they revert");
   options.flag("foresee", "Plan the culprit's writes, and print what the plans foresee");
   options.flag("answers", "Also print the true answers");

@@ -30,6 +30,7 @@ struct Instruction {
   }
 
   void print(const std::string& line) const {
+    stage.lines.push_back({stage.now_seconds(), process.pod, line});
     std::filesystem::create_directories(std::filesystem::path(process.log).parent_path());
     std::ofstream(process.log, std::ios::app)
         << codec::format_time(stage.now_seconds()) << " stderr F " << line << "\n";
@@ -81,6 +82,8 @@ struct Instruction {
     process.variables["error"] = error;
     std::string line = fields.contains("error") ? text("error") : error;
     if (!line.empty()) print(rewritten(line, stage.output));
+    process.relays_error = flag_in(fields, "relay");
+    if (process.relays_error) return true;
     process.status = 503;
     return flag_in(fields, "retry") ? false : exit(1, "Error");
   }
@@ -112,6 +115,7 @@ struct Instruction {
 void run_program(Stage& stage, Machine& machine, const json::array& instructions,
                  Process& process) {
   ++process.age;
+  process.relays_error = false;
   for (size_t i = 0; i < instructions.size(); ++i) {
     Instruction instruction{stage, machine, process, instructions[i].as_object()};
     int64_t period = number_in(instruction.fields, "every");

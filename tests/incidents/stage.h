@@ -2,7 +2,10 @@
 // simulated time.
 #pragma once
 
+#include <random>
+
 #include "bus/kit/kind_follower.h"
+#include "services/common/kinds/calls/figures.h"
 #include "services/history/inquiry/source.h"
 #include "tests/incidents/machine.h"
 
@@ -52,7 +55,15 @@ class Stage {
   int64_t now_seconds() const { return ports_.clock.wall_seconds(); }
 
   Facts facts;
-  Rewrites output;  // of each error that a program prints
+  Rewrites output;                       // of each error that a program prints
+  std::optional<std::mt19937_64> noise;  // chooses the calls that get a background error
+
+  struct Line {
+    int64_t time;
+    std::string pod, text;
+  };
+  std::vector<Line> lines;  // that the programs have printed
+  std::map<std::pair<int64_t, std::string>, calls::Figures> calls;  // by time and namespace
 
  private:
   kit::Informer& informer(const schema::KindInfo& kind);

@@ -5,6 +5,7 @@
 #include "schemas/lib/base/strings.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/undo/undo.h"
+#include "tests/incidents/gauges.h"
 #include "tests/incidents/script.h"
 
 namespace kubus::incidents {
@@ -58,6 +59,9 @@ Verdict grade_blame(const json::object& truth, const std::string& culprit,
   if (undo_in(answer) != 0 && (blamed.empty() || truth.contains("advice")))
     return {Grade::kWrong, "it offers an undo"};
   if (state != text_in(truth, "state")) return {Grade::kIncomplete, "its state is " + state};
+  if (truth.contains("place") &&
+      text_in(object_in(answer, "place"), "name") != text_in(truth, "place"))
+    return {Grade::kIncomplete, "it misses the place"};
   if (!culprit.empty() && text_in(answer, "certainty") == "noChange")
     return {Grade::kWrong, "it clears the culprit"};
   if (!culprit.empty() && blamed.empty()) return grade_candidates(truth, culprit, answer);
@@ -88,6 +92,7 @@ class Trial {
         script_(stage_, common_, {setup.seed, string_in(truth_, "without"), verbose}),
         verbose_(verbose) {
     stage_.output = setup.output;
+    if (setup.noise != 0) stage_.noise.emplace(setup.noise);
     for (const auto& field : object_in(common_, "defaults"))
       truth_.emplace(field.key(), field.value());
   }
@@ -98,11 +103,15 @@ class Trial {
     Facts healthy = stage_.facts;
     for (const char* part : {"when", "after"}) script_.run(value_in(truth_, part));
     Session reader = stage_.as("olga");
-    json::object answer = ask(reader);
+    const bool needs_calls = flag_in(truth_, "measured");
+    const json::object with_calls = ask_with_calls(),
+                       answer = needs_calls ? with_calls : ask(reader);
     if (verbose_) fmt::print("  {}\n", json::serialize(answer));
-    record(grade_blame(truth_, script_.filled(string_in(truth_, "cause")), answer));
-    if (verdict_.grade == Grade::kTrue) record(grade_details(truth_, answer));
-    if (with_export) {
+    record(grade(answer));
+    Verdict second = grade(with_calls);
+    second.complaint += ", with measured calls:\n" + string_in(with_calls, "text");
+    record(second);
+    if (with_export && !needs_calls) {
       compare_export(answer, true);
       compare_export(answer, false);
     }
@@ -116,9 +125,20 @@ class Trial {
     if (verdict.grade > verdict_.grade) verdict_ = std::move(verdict);
   }
 
-  json::object ask(inquiry::Source& source) {
-    return to_json(
-        must(explanation::explain(source, script_.key_of(string_in(truth_, "ask")), {})));
+  Verdict grade(const json::object& answer) {
+    Verdict out = grade_blame(truth_, script_.filled(string_in(truth_, "cause")), answer);
+    return out.grade == Grade::kTrue ? grade_details(truth_, answer) : out;
+  }
+
+  json::object ask_with_calls() {
+    Session reader = stage_.as("olga");
+    StageGauges gauges(reader, stage_);
+    return ask(reader, &gauges);
+  }
+
+  json::object ask(inquiry::Source& source, kept::Gauges* gauges = nullptr) {
+    return to_json(must(explanation::explain(source, script_.key_of(string_in(truth_, "ask")),
+                                             {.gauges = gauges})));
   }
 
   // An export without the output may know less.
@@ -159,6 +179,10 @@ class Trial {
       }
       if (!undoes) script_.run(value_in(truth_, "repair"));
       script_.run(truth_.at(truth_.contains("healed") ? "healed" : "works"));
+      if (!flag_in(truth_, "measured")) return;
+      script_.run("wait 60");
+      if (json::object later = ask_with_calls(); text_in(later, "state") != "healthy")
+        throw StepFailed(string_in(later, "text"));
     } catch (const StepFailed& error) {
       record({undoes ? Grade::kWrong : Grade::kUnstaged,
               fmt::format("the {} doesn't heal: {}", undoes ? "undo" : "repair", error.what())});
@@ -178,7 +202,7 @@ class Trial {
 Verdict try_incident(const Setup& setup, bool with_export, bool verbose) {
   static const RE2 kFields(
       "given|before|works|when|after|ask|without|state|cause|proven|fault|says|advice|live|"
-      "repair|healed|lists|unknown");
+      "repair|healed|lists|unknown|measured|place");
   for (const auto& field : setup.incident) {
     if (std::string key(field.key()); !RE2::FullMatch(key, kFields))
       return {Grade::kUnstaged, "unknown field " + key};

@@ -46,7 +46,8 @@ std::vector<std::string> error_words_of(const Setup& setup, const json::object& 
   return captures_in(errors, R"(\b([a-z]{3,})\b)");
 }
 
-// Inserts a change by dave shortly before, during or after the steps of the fault.
+// Inserts a change by dave among the steps of the fault. Half of them come at the very same time as
+// the next step.
 void add_decoy(const json::object& choices, std::mt19937_64& random, Setup* setup) {
   std::string given = json::serialize(setup->incident.at("given"));
   std::vector<std::string> apps = captures_in(given, R"( app (\w+) )");
@@ -60,7 +61,8 @@ void add_decoy(const json::object& choices, std::mt19937_64& random, Setup* setu
   text = replaced(text, "$app", one_of(apps, random));
   json::array& steps = setup->incident.at("when").as_array();
   json::object step;
-  step[fmt::format("aside {}", random() % 12)] = json::parse(text);
+  const auto pause = static_cast<int>(random() % 24) - 12;
+  step[fmt::format("aside {}", std::max(pause, 0))] = json::parse(text);
   steps.insert(steps.begin() + random() % (steps.size() + 1), step);
 }
 
@@ -81,6 +83,7 @@ Setup varied(Setup setup, const json::object& choices) {
   setup.output = some_rewrites(object_in(choices, "output"), random);
   // These quote the original wording.
   for (const char* field : {"says", "lists"}) setup.incident.erase(field);
+  setup.noise = setup.seed;
   // A change is blamed most easily if it is the only one.
   if (random() % 2 == 0) setup.seed = 0;
   setup.description = json::serialize(setup.incident.at("when"));

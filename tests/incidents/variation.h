@@ -11,6 +11,7 @@ struct Setup {
   uint64_t seed = 0;             // of the harmless changes; 0: there are none
   Rewrites output = {};          // of each error that a program prints
   std::string description = {};  // of the variation, for the report of a failure
+  uint64_t noise = 0;            // the seed of the background errors; 0: there are none
 };
 
 // Returns the variation that `setup.seed` selects. `choices` is the content of variations.yaml.

@@ -99,11 +99,15 @@ struct Explanation {
   WayBack way_back;
   std::vector<std::string> missing_rights;  // "get secrets in shop"
   int64_t now_ns = 0;                       // the time that ages refer to
-  std::string where;                        // the rules and Pods whose requests fail
+  std::string where;                        // the rules, Pods or calls that fail
   std::vector<std::string> measured;        // sentences about load, processor time and requests
   std::vector<std::string> unchecked;       // "requests that don't pass an Ingress"
   std::vector<std::string> only_copies;     // for each claim on the node, its last backup
-  std::vector<Outage> outages;              // of the last hour if there are several, newest first
+  std::vector<std::string> path;            // the callers from the symptom to the place, and that
+  std::optional<ObjectKey> place;           // the workload at which the failures begin
+  std::string local_fault;                  // without a cause: "a fault in postgres"
+  std::vector<std::string> unchanged;  // the ends of the failing call, if they have no candidate
+  std::vector<Outage> outages;         // of the last hour if there are several, newest first
 };
 
 struct Options {

@@ -54,6 +54,7 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Setting refused",
                                                 "Certificate fails",
                                                 "Not delivering",
+                                                "Calls fail",
                                                 "Reverted",
                                                 "Failed"};
   static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kGuardFailed) + 1);

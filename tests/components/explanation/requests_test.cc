@@ -17,6 +17,15 @@ class ScriptedGauges : public kept::Gauges {
     return "error 17: an old complaint\n" +
            (since_ns == 0 ? "" : new_lines + "error 18: an old complaint\n");
   }
+  Result<kept::MeasuredCalls> calls(const std::string&, const kept::Query&, int64_t) override {
+    if (measured_calls.figures.empty()) return Error(Code::kUnavailable, "no node measures calls");
+    return measured_calls;
+  }
+  std::vector<kept::Pressure> pressure(const Object& pod, int64_t, int64_t) override {
+    return {pressures[std::string(pod.name())]};
+  }
+  kept::MeasuredCalls measured_calls;
+  std::map<std::string, kept::Pressure> pressures;  // by Pod
   kept::Measured measured;
   std::string new_lines;
 };
@@ -268,6 +277,96 @@ TEST_F(WhyRequests, AChangeDuringACrowdIsNotBlamed) {
   serve(30, {{"api-old", 504}}, 100);
   EXPECT_FALSE(ask().cause) << text_;
   EXPECT_THAT(text_, HasSubstr("The load rose from 5.0 to 50.0"));
+}
+
+class WhyCalls : public WhyRequests {
+ protected:
+  WhyCalls() {
+    EXPECT_TRUE(w_.create_node("n2"));
+    create(
+        "ann", "services",
+        R"({"metadata":{"name":"db"},"spec":{"selector":{"app":"db"},"ports":[{"port":5432}]}})");
+    create("ann", "pods", R"({"metadata":{"name":"db-0","labels":{"app":"db"}},
+      "spec":{"nodeName":"n2","containers":[{"name":"c","image":"db"}]}})");
+    report("db-0", true,
+           fmt::format(R"("restartCount":0,"state":{{"running":{{"startedAt":"{}"}}}})", now()));
+    call(200, 200, answers_after(4));
+  }
+
+  static calls::Tally answers_after(uint64_t ms, uint64_t errors = 0) {
+    calls::Tally out{.answers = 10,
+                     .errors = errors,
+                     .latency_sum_us = 10'000 * ms,
+                     .protocol = calls::Protocol::kPostgres};
+    out.latencies[requests::bucket_of(ms)] = out.answers;
+    return out;
+  }
+  void add_calls(const std::string& workload, const calls::Tally& tally) {
+    const calls::Place place{workload, "api-old", {calls::PeerType::kService, "db", 5432}};
+    gauges_.measured_calls.figures.push_back(
+        {"default", "", source_.now_ns() / 1'000'000'000, 2, {{place, tally}}});
+  }
+  void call(int seconds, int status, const calls::Tally& tally) {
+    for (; seconds > 0; seconds -= 2) {
+      add_calls("replicaset/api", tally);
+      serve(2, {{"api-old", status}});
+    }
+  }
+};
+
+TEST_F(WhyCalls, ASlowBackendIsThePlaceAndAChangeElsewhereIsNotBlamed) {
+  const uint64_t harmless =
+      change("bob", "services", "api", R"({"spec":{"sessionAffinity":"ClientIP"}})");
+  call(30, 504, answers_after(3100));
+  const Explanation answer = ask();
+  EXPECT_FALSE(answer.cause) << text_;
+  EXPECT_EQ(answer.place, key("pods", "db-0"));
+  EXPECT_THAT(text_, HasSubstr("db answers api after 3.1 s. Before, it took 4 ms."));
+  gauges_.measured_calls = {};
+  EXPECT_EQ(ask().cause.value_or(Change()).revision, harmless) << text_;
+  EXPECT_THAT(text_, HasSubstr("not checked   calls between Pods: no node measures calls"));
+}
+
+TEST_F(WhyCalls, TheLimitsOfThePlaceAreCauses) {
+  call(30, 504, answers_after(3100));
+  gauges_.pressures["db-0"].throttled["c"] = 0.9;
+  EXPECT_EQ(ask().local_fault, "a lack of processor time in db-0") << text_;
+  gauges_.pressures["db-0"] = {.volumes = {{"data", {.free_bytes = 0, .total_bytes = 1 << 30}}}};
+  EXPECT_EQ(ask().full_volume, "a volume of pod/db-0") << text_;
+}
+
+TEST_F(WhyCalls, CallsThatAreOnlyALittleSlowerDoNotMoveThePlace) {
+  call(30, 500, answers_after(40));
+  EXPECT_EQ(ask().place, key("replicasets", "api")) << text_;
+}
+
+TEST_F(WhyCalls, APoolThatIsStuckNeedsNoFurtherCalls) {
+  call(2, 500, {.overdue = 2});
+  serve(30, {{"api-old", 500}});
+  EXPECT_EQ(ask().place, key("pods", "db-0")) << text_;
+}
+
+TEST_F(WhyCalls, AJobWhoseFirstCallsBeginTheFailureIsTheCause) {
+  const uint64_t job =
+      create("bob", "jobs", R"({"metadata":{"name":"migrate"},"spec":{"template":{"spec":{
+      "restartPolicy":"Never","containers":[{"name":"c","image":"tool"}]}}}})");
+  add_calls("job/migrate", answers_after(4));
+  call(30, 500, answers_after(4, 10));
+  const Explanation answer = ask();
+  EXPECT_EQ(answer.cause.value_or(Change()).revision, job) << text_;
+  EXPECT_EQ(answer.way_back.undo, 0U) << text_;
+}
+
+TEST_F(WhyCalls, NoPlaceIsClaimedIfItsNodeIsMissing) {
+  call(30, 500, answers_after(4, 10));
+  gauges_.measured_calls.missing = {"node/n2: it doesn't answer"};
+  EXPECT_FALSE(ask().place) << text_;
+  EXPECT_THAT(text_, HasSubstr("db answers 150 of 150 calls from api with an error"));
+}
+
+TEST_F(WhyCalls, ALongPollThatTurnsIdleIsNoProblem) {
+  call(60, 200, answers_after(4900));
+  EXPECT_EQ(ask(key("replicasets", "api")).state, Explanation::State::kHealthy) << text_;
 }
 
 }  // namespace

@@ -221,3 +221,12 @@ release-behind-an-annotation:
       - ann patch deployment/web: {spec: {template: {metadata: {annotations: {kubus.io/compose-inputs: "sha256:02"}}}}}
   cause: ann deployment/web
   unknown: [0, 1, 2]  # the record doesn't show what the annotation stands for
+
+mounted-flag-fails-readiness:
+  given:
+    - olga create configmap/flags: {data: {app.conf: "STRICT=off"}}
+    - olga app web strict:1:
+        container: {volumeMounts: [{name: flags, mountPath: /etc/app}]}
+        pod: {volumes: [{name: flags, configMap: {name: flags}}]}
+  when: [ann config flags app.conf STRICT=on, wait 20]
+  cause: ann configmap/flags

@@ -131,7 +131,9 @@ std::optional<Finding> problem_in_state(Reader& reader, const ObjectKey& key) {
 
 std::optional<Finding> problem_of(Reader& reader, const Object& object) {
   auto finding = problem_in_state(reader, object.key());
-  return finding || reader.options().patient ? finding : request_finding_of(reader, object);
+  if (finding || reader.options().patient) return finding;
+  finding = request_finding_of(reader, object);
+  return finding ? finding : call_finding_of(reader, object);
 }
 
 // Returns the last lines of the finding's container. Adds a note if a file lacks them.
@@ -204,6 +206,35 @@ std::optional<Finding> root_of(Reader& reader, const Finding& finding, const Obj
   return leads ? reader.diagnose(*finding.related, false) : std::nullopt;
 }
 
+// Pods can crash or turn unready for a peer that neither their settings nor their output name.
+void ask_calls(Reader& reader, const Case& problem, Explanation* out, Repair* repair) {
+  Explanation further = *out;
+  further.certainty = Certainty::kUnknown;
+  further.others.clear();
+  further.notes.clear();
+  further.checked.clear();
+  further.measured.clear();
+  auto found = out->path.empty() ? find_call_cause(reader, problem, &further) : std::nullopt;
+  if (!found) return;
+  auto clears_it = [&](const Change& other) {
+    return other.cleared && other.revision == further.cause->revision;
+  };
+  if (further.cause && std::ranges::none_of(out->others, clears_it)) {
+    *out = std::move(further);
+    *repair = *std::move(found);
+    return;
+  }
+  repair->root = found->root;
+  std::tie(out->path, out->place, out->where, out->local_fault) =
+      std::tie(further.path, further.place, further.where, further.local_fault);
+  for (const Change& other : further.others) {
+    if (other.cleared || std::ranges::count(out->others, other.revision, &Change::revision) > 0)
+      continue;
+    out->others.insert(std::ranges::find(out->others, true, &Change::cleared), other);
+    out->certainty = Certainty::kUnknown;
+  }
+}
+
 Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   using enum diagnosis::Reason;
   const Finding& finding = problem.finding;
@@ -227,6 +258,9 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   }
   if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
     return find_request_cause(reader, problem, out);
+  if (finding.reason == kCallsFailing)
+    return find_call_cause(reader, problem, out)
+        .value_or(Repair{.by_hand = "see whether `kubus top calls` still shows failures"});
   if (finding.reason == kNotServed) return find_refusal_cause(reader, problem, out);
   if (finding.reason == kNotReady) return find_custom_cause(reader, problem, out);
   if (finding.reason == kScalingLimited || finding.reason == kScalingFailed)
@@ -240,9 +274,48 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (!out->cause && out->fault == Fault::kNone && (problem.aspect & kRunning) != 0) {
     note_older_inputs(reader, problem.workload, out);
     note_load(traffic_of(reader, problem.workload), finding.start, out);
-    note_throttling(reader, finding.pod, out);
+    note_throttling(reader, finding.pod, finding.start, out);
+    if (!repair.root && problem.aspect != kMemory) ask_calls(reader, problem, out, &repair);
   }
   return repair;
+}
+
+void follow(Reader& reader, Finding finding, size_t depth, Explanation* out);
+
+// Continues at the problem of a dependency. Returns false if that has no cause, and the one that
+// the answer has so far still holds.
+bool follow_dependency(Reader& reader, const Finding& root, size_t depth, Explanation* out) {
+  out->root = root.subject;
+  out->root_summary = root.impact;
+  if (root.reason == diagnosis::Reason::kNodeLost)
+    out->since_ns = std::min(out->since_ns, root.start * kSecond);
+  Explanation before = *out;
+  out->cause.reset();
+  out->fault = Fault::kNone;
+  out->evidence = out->local_fault = out->full_volume = "";
+  out->notes = out->measured = out->unchanged = {};
+  out->others.clear();
+  if (!out->where.empty()) out->checked.clear();
+  follow(reader, root, depth + 1, out);
+  auto known = [&](const Change& change) {
+    return std::ranges::find(out->others, change.revision, &Change::revision);
+  };
+  if (before.cause && !out->cause && out->fault == Fault::kNone) {
+    if (auto same = known(*before.cause); same != out->others.end() && !same->cleared) {
+      *out = std::move(before);
+      return false;
+    }
+  }
+  // Without a place, the changes of the callers remain candidates.
+  for (Change& other : before.others) {
+    if (!before.place && known(other) == out->others.end() &&
+        (!out->cause || other.revision != out->cause->revision))
+      out->others.push_back(std::move(other));
+  }
+  if (out->output.empty())
+    std::tie(out->output, out->error) = std::tie(before.output, before.error);
+  if (out->certainty == Certainty::kRecorded) out->certainty = Certainty::kInferred;
+  return true;
 }
 
 void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
@@ -289,21 +362,10 @@ void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
     out->notes.clear();
     return descend(*node);
   }
-  if (!repair.root || depth >= kMaxRoots) {
-    find_way_back(reader, &problem, repair, out);
-    if (out->way_back.undo != 0 && !repair.then.empty()) out->way_back.then = repair.then;
+  if (repair.root && depth < kMaxRoots && follow_dependency(reader, *repair.root, depth, out))
     return;
-  }
-  auto output = std::pair(out->output, out->error);
-  std::vector<Change> others = std::exchange(out->others, {});
-  out->notes.clear();
-  descend(*repair.root);
-  for (Change& other : others) {
-    if (!out->cause || other.revision != out->cause->revision)
-      out->others.push_back(std::move(other));
-  }
-  if (out->output.empty()) std::tie(out->output, out->error) = output;
-  if (out->certainty == Certainty::kRecorded) out->certainty = Certainty::kInferred;
+  find_way_back(reader, &problem, repair, out);
+  if (out->way_back.undo != 0 && !repair.then.empty()) out->way_back.then = repair.then;
 }
 
 Explanation headline_of(Reader& reader, const Finding& finding) {
@@ -484,6 +546,7 @@ Explanation of_healthy(Reader& reader, const Object& object) {
   describe_hold(reader, object, &out);
   note_awaited_certificate(view, object, &out);
   describe_checks(reader, object, &out);
+  describe_calls(reader, object, &out);
   note_past_gap(reader, object, &out);
   note_older_inputs(reader, object, &out);
   add_outages(reader, &out);

@@ -201,6 +201,16 @@ Row cause_row(const Explanation& e) {
     return {1, "cause",
             e.fault == Fault::kMachine ? "a fault of the machine"
                                        : "likely a fault outside the cluster"};
+  if (!e.unchanged.empty())
+    return {1, "cause",
+            fmt::format("likely {}; no change of {} explains it", e.local_fault,
+                        fmt::join(e.unchanged, " or "))};
+  if (!e.local_fault.empty()) {
+    const bool has_candidate = !std::ranges::all_of(e.others, &Change::cleared);
+    return {1, "cause",
+            fmt::format("likely {}{}", e.local_fault,
+                        has_candidate ? ", unless a candidate has caused it" : "")};
+  }
   if (e.certainty == Certainty::kNoChange)
     return {1, "cause",
             e.others.empty() ? "nobody changed anything that was checked"
@@ -248,7 +258,7 @@ bool add_candidates(const Explanation& e, std::vector<Row>* rows) {
 // Without a cause, the reader has to judge the changes, and gets more of them.
 void add_others(const Explanation& e, std::vector<Row>* rows) {
   bool unknown = !e.cause && e.fault == Fault::kNone && e.state == Explanation::State::kProblem;
-  if (unknown && add_candidates(e, rows)) return;
+  if (unknown && e.unchanged.empty() && add_candidates(e, rows)) return;
   size_t shown = std::min<size_t>(e.others.size(), e.cause ? 1 : 2);
   for (size_t i = 0; i < shown; ++i) {
     std::string text = e.others[i].evidence;
@@ -271,7 +281,8 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
     notes.pop_back();
   }
   rows.push_back({kGrounds, "outages", outages_text(e)});
-  rows.push_back({kGrounds, "where", e.where});
+  rows.push_back({kGrounds, "path", fmt::format("{}", fmt::join(e.path, " → "))});
+  rows.push_back({kGrounds, "where", e.where, 3});
   if (e.root)
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
   bool uncut = e.fault != Fault::kNone ||
@@ -488,6 +499,9 @@ json::object to_json(const Explanation& e) {
   put(out, "evidence", e.evidence);
   out["checked"] = texts_json(e.checked);
   put(out, "where", printable(e.where));
+  if (!e.path.empty()) out["path"] = texts_json(e.path);
+  if (e.place) out["place"] = key_json(*e.place);
+  if (!e.cause) put(out, "localFault", e.local_fault);
   if (!e.measured.empty()) out["measured"] = texts_json(e.measured);
   if (!e.only_copies.empty()) out["onlyCopies"] = texts_json(e.only_copies);
   json::array outages;

@@ -325,7 +325,8 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
     way.advice = "none yet: the Pod may still be starting, so ask again in a moment";
     return;
   }
-  if (!out->cause && reader.options().way_back) find_ways_of_candidates(reader, out);
+  if (!out->cause && out->unchanged.empty() && reader.options().way_back)
+    find_ways_of_candidates(reader, out);
   if (out->cause && out->cause->act) {
     way.advice = kActAdvice;
     return;

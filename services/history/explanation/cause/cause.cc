@@ -17,6 +17,7 @@
 #include "services/history/explanation/cause/changed_settings.h"
 #include "services/history/explanation/cause/dependencies.h"
 #include "services/history/explanation/cause/images.h"
+#include "services/history/explanation/cause/verdict.h"
 #include "services/history/explanation/onset/alibis.h"
 #include "services/history/explanation/record/acts.h"
 #include "services/history/explanation/record/changes.h"
@@ -216,13 +217,7 @@ class Investigation {
     });
   }
 
-  // A change can be suspected in several ways. The strongest counts.
-  void add(Suspect one) {
-    auto known = std::ranges::find(suspects_, one.change.revision,
-                                   [](const Suspect& s) { return s.change.revision; });
-    if (known == suspects_.end()) return suspects_.push_back(std::move(one));
-    if (one.strength > known->strength) *known = std::move(one);
-  }
+  void add(Suspect one) { add_suspect(std::move(one), &suspects_); }
 
   void add_dns_setting(const Dependencies& around) {
     // This read records a missing right, because here the settings are a likely cause.
@@ -231,14 +226,8 @@ class Investigation {
     if (one && one->change.revision > baseline()) add(*std::move(one));
   }
 
-  void sort_suspects() {
-    std::ranges::stable_sort(suspects_, std::greater<>(), [](const Suspect& s) {
-      return std::tuple(s.strength, !s.change.cleared, s.change.revision);
-    });
-  }
-
   void clear_later_changes(const Testimony& pods) {
-    sort_suspects();
+    rank_suspects(&suspects_);
     size_t probes = 0;
     for (Suspect& one : suspects_) {
       if (problem_.aspect == kCertificate) {
@@ -325,34 +314,19 @@ class Investigation {
                   [&](const Suspect& s) { return s.change.revision == out_.trigger->revision; });
   }
 
-  // Returns how many suspects the evidence doesn't separate from the first.
-  size_t count_rivals() {
-    const Suspect& first = suspects_.front();
-    return static_cast<size_t>(
-        std::count_if(suspects_.begin() + 1, suspects_.end(), [&](const Suspect& other) {
-          // A mere difference convicts only if it is the only one that can have done harm.
-          bool as_strong =
-              other.strength >=
-              (first.strength == Strength::kDiffers ? Strength::kOpen : first.strength);
-          return as_strong && !belong_together(reader_, first.change, other.change);
-        }));
-  }
-
   void conclude(const Dependencies& around) {
-    sort_suspects();
-    Strength best = suspects_.empty() ? Strength::kNone : suspects_.front().strength;
+    const Strength best = rank_suspects(&suspects_);
     if (around.failing && around.failing->subject != out_.subject &&
         best < (clues_.of_peer() ? Strength::kValueNamed : Strength::kFits)) {
       repair_.root = around.failing;
     } else if (new_content_ && best < Strength::kFits) {
       report_new_content(best);
-    } else if (best == Strength::kDiffers && hidden_inputs_) {
-      out_.evidence = "An input that you may not read can have changed too, so none is blamed.";
     } else if (best >= Strength::kDiffers) {
-      size_t rivals = count_rivals();
-      if (rivals == 0) return blame(suspects_.front());
-      out_.evidence =
-          fmt::format("The evidence doesn't separate {} changes, so none is blamed.", rivals + 1);
+      // A mere difference convicts only if it is the only one that can have done harm.
+      const Strength rival = best == Strength::kDiffers ? Strength::kOpen : best;
+      auto doubt = doubt_about(reader_, suspects_, rival, hidden_inputs_);
+      if (!doubt) return blame(suspects_.front());
+      out_.evidence = *doubt;
     } else if (mentions(problem_.finding.message, phrase::kCsiDriver)) {
       note("Changes of the driver's own workloads weren't checked.");
     } else if (clues_.symptom == Symptom::kWaiting) {
@@ -554,7 +528,7 @@ class Investigation {
     Repetition result = repeat(reader_, check, changes);
     if (!result.breach) return false;
     add(suspect_of(problem_, check, result));
-    sort_suspects();
+    rank_suspects(&suspects_);
     out_.evidence = "The Pods would have had room before an earlier change, which may be intended.";
     if (result.breach->by_cluster) blame(suspects_.front());
     return true;
@@ -618,7 +592,7 @@ class Investigation {
           change.revision < failing_since_)
         add({std::move(change)});
     }
-    sort_suspects();
+    rank_suspects(&suspects_);
   }
 
   void blame_nobody() {

@@ -9,8 +9,9 @@
 #include "bus/actors.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/kinds/requests/names.h"
-#include "services/history/explanation/cause/dependencies.h"
+#include "services/history/explanation/cause/call_evidence.h"
 #include "services/history/explanation/cause/release_cause.h"
+#include "services/history/explanation/cause/verdict.h"
 #include "services/history/explanation/onset/timing.h"
 #include "services/history/explanation/place/named_peers.h"
 #include "services/history/explanation/record/acts.h"
@@ -67,32 +68,29 @@ constexpr const char* kNoRepair = "none is needed if requests stay good";
 
 class RequestInquiry {
  public:
-  RequestInquiry(Reader& reader, const Case& problem, const Traffic& traffic, Explanation* out)
+  // The leads have calls only if the traffic is that of the first one.
+  RequestInquiry(Reader& reader, const Case& problem, const Traffic& traffic, Leads leads,
+                 Explanation* out)
       : reader_(reader),
         problem_(problem),
         traffic_(traffic),
-        rise_(*traffic.rise),
         out_(*out),
-        path_(path_of(reader, problem.workload, traffic)) {}
+        subject_(leads.calls.empty() ? problem.workload : Object()),
+        leads_(std::move(leads)) {}
 
   Repair run() {
+    find_place();
     describe();
-    read_logs();
-    follow_errors();
     std::vector<ObjectKey> inputs;
-    for (TimedChange& one : changes_on_path(reader_, path_, rise_, &inputs)) weigh(std::move(one));
+    suspects_ = changes_on_path(reader_, path_, &inputs);
     for (const ObjectKey& key : inputs) out_.checked.push_back(name(key));
-    std::ranges::stable_sort(suspects_, std::greater<>(), [](const Weighed& one) {
-      return std::pair(one.rank(), one.change.time_ns);
-    });
-    bool separates = !suspects_.empty() && suspects_[0].fit == Fit::kSeparates;
-    if (!separates) repair_.root = failing_backend();
-    if (repair_.root) {
-      out_.checked.clear();
-      out_.measured.clear();
-      return repair_;
-    }
-    conclude();
+    for (Suspect& one : suspects_) weigh(&one);
+    if (path_.measured) weigh_by_calls(reader_, *leads_.graph, path_, clues_at_ends(), &suspects_);
+    const Strength best = rank_suspects(&suspects_);
+    if (best < (path_.measured ? Strength::kFits : Strength::kSeparates))
+      repair_.root = failing_backend();
+    if (repair_.root && !path_.measured) return repair_;
+    conclude(best);
     if (!out_.cause) withhold_undos();
     constexpr size_t kMaxListed = 8;
     for (size_t i = out_.cause ? 1 : 0; i < std::min(suspects_.size(), kMaxListed); ++i)
@@ -101,26 +99,108 @@ class RequestInquiry {
   }
 
  private:
-  using Fit = TimedChange::Fit;
-  struct Weighed : TimedChange {
-    bool named = false;  // by the new lines of a log
-    // A restart only brings in what something else has changed.
-    std::tuple<Fit, bool, Fit, bool> rank() const {
-      return std::tuple(std::min(fit, Fit::kInTime), !only_restarts(change), fit, named);
-    }
-  };
-
   std::string name(const ObjectKey& key) const { return name_in(key, out_.subject.ns); }
 
-  void describe() {
+  // Each new lead can add tiers, whose logs are leads again.
+  void find_place() {
+    auto retrace = [&] {
+      path_ = path_of(reader_, subject_, traffic_, leads_);
+      read_logs();
+    };
+    if (subject_) {
+      path_ = path_of(reader_, subject_, traffic_);
+      std::set<ObjectKey> first;
+      for (const Tier* tier : path_.ends()) first.insert(tier->workload);
+      if (path_.reaches_pods) leads_.calls = follow_calls(*leads_.graph, first, traffic_);
+    }
+    retrace();
+    if (!leads_.errors.empty()) retrace();
+    while (const Hop* next = hidden_failure()) {
+      leads_.calls.push_back(next);
+      retrace();
+    }
+    for (const Tier& tier : path_.tiers) {
+      if (error_of(tier.workload).empty() || (path_.measured && !is_end(tier))) continue;
+      if (deepest_ == nullptr || deepest_->workload != path_.place) deepest_ = &tier;
+    }
+  }
+
+  // Where a protocol hides error replies, new errors in the logs lead on from the place.
+  const Hop* hidden_failure() {
+    using enum calls::Failure;
+    constexpr size_t kMinRepeats = 3;
+    const Hop* last = path_.last_call();
+    if (!path_.place || path_.is_slow() ||
+        (last != nullptr && (last->caller == path_.place ||
+                             last->fails_with({kRefused, kUnanswered, kHandshake, kLoss}))))
+      return nullptr;
+    const Hop* best = nullptr;
+    size_t most = 0;
+    for (const Hop* hop : leads_.graph->hops_from(*path_.place)) {
+      if (!hop->hides_errors() || std::ranges::count(leads_.calls, hop) > 0) continue;
+      for (const ObjectKey& callee : leads_.graph->workloads_behind(hop->service)) {
+        const size_t own = logs_[*path_.place].repeats;
+        size_t errors =
+            logs_.contains(callee) && logs_[callee].has_past ? logs_[callee].repeats : 0;
+        if (5 * errors < own) errors = 0;  // too rare to be the reason
+        if (mentions(error_of(*path_.place), hop->service->name)) errors += own;
+        if (path_.passes(callee) || errors < std::max(kMinRepeats, most + 1)) continue;
+        best = hop;
+        most = errors;
+      }
+    }
+    return best;
+  }
+
+  bool is_end(const Tier& tier) const { return std::ranges::count(path_.ends(), &tier) > 0; }
+  std::string error_of(const ObjectKey& workload) const {
+    auto log = logs_.find(workload);
+    return log == logs_.end() ? "" : log->second.error;
+  }
+  Clues clues_at_ends() const {
+    std::string errors;
+    for (const Tier* tier : path_.ends()) errors += error_of(tier->workload) + "\n";
+    Clues out = clues_in(errors);
+    out.symptom = symptom_in(errors);
+    return out;
+  }
+
+  void describe_place() {
+    constexpr long kMaxShown = 10;
     out_.where = where_text(path_, out_.subject.ns);
+    out_.place = path_.place;
+    out_.path.clear();
+    for (const Hop* hop : path_.calls) out_.path.push_back(hop->caller.name);
+    if (const Hop* last = path_.last_call()) out_.path.push_back(last->peer.text());
+    for (const Tier& tier : path_.tiers) {
+      if (!logs_.contains(tier.workload) || tier.sample() == nullptr ||
+          (path_.measured && !is_end(tier)))
+        continue;
+      if (note_throttling(reader_, tier.sample()->pod, rise_.start, &out_))
+        throttled_ |= tier.workload == path_.place;
+      const NewOutput& log = logs_[tier.workload];
+      if (log.error.empty()) continue;
+      if (out_.error.empty() && is_end(tier)) {
+        out_.error = log.error;
+        auto end = std::ranges::find(log.lines, log.error) + 1;
+        out_.output.assign(end - std::min(kMaxShown, end - log.lines.begin()), end);
+      } else if (&tier == deepest_ && tier.depth > 0) {
+        out_.measured.push_back(
+            printable(fmt::format("Since then, {} logs: {:.200}", name(tier.workload), log.error)));
+      }
+    }
+  }
+
+  void describe() {
+    describe_place();
     out_.unchecked = traffic_.unchecked;
     if (traffic_.known) out_.unchecked.pop_back();  // other requests only matter for an all-clear
-    if (rise_.bad_of(rise_.after) == 0) return;
+    std::ranges::copy(leads_.graph->unchecked(), std::back_inserter(out_.unchecked));
+    if (!subject_ || rise_.bad_of(rise_.after) == 0) return;
     crowded_ = note_load(traffic_, rise_.start, &out_);
     if (out_.subject != problem_.finding.subject) return;
     out_.summary = impact_of(rise_);
-    out_.since_ns = rise_.start * kSecond;
+    out_.since_ns = traffic_.rise->start * kSecond;
     if (rise_.before.total() > 0)
       out_.remaining = "Before, it was " + requests::percent_text(rise_.share_in(rise_.before));
     if (auto limit = traffic_.limits.of(rise_.signal).share)
@@ -157,15 +237,16 @@ class RequestInquiry {
 
   // A program that answers 500 by itself isn't too busy to answer.
   bool is_overloaded() const {
-    return crowded_ && (rise_.signal == requests::Signal::kLatency || rise_.after.last_error > 500);
+    return crowded_ && (rise_.signal == requests::Signal::kLatency ||
+                        rise_.after.last_error > 500 || path_.is_slow());
   }
 
   // These undos can pass their dry run, but would revert a repair or a later release.
   void withhold_undos() {
-    for (Weighed& one : suspects_) {
+    for (Suspect& one : suspects_) {
       if (one.change.cleared) continue;
       bool repairs = one.change.by_undo;
-      for (const Weighed& other : suspects_) {
+      for (const Suspect& other : suspects_) {
         repairs |= takes_back(one.change, other.change);
         if (takes_back(other.change, one.change))
           one.change.advice = bus::shown_name(other.change.author) + " has reverted it";
@@ -175,40 +256,21 @@ class RequestInquiry {
     }
   }
 
-  // The deepest tier with a new error is where the failure starts.
   void read_logs() {
-    constexpr long kMaxShown = 10;
     for (const Tier& tier : path_.tiers) {
       const SeenPod* sample = tier.sample();
-      if (sample == nullptr || !path_.reaches_pods || !read_.insert(tier.workload).second) continue;
-      note_throttling(reader_, sample->pod, &out_);
+      if (sample == nullptr || !path_.reaches_pods || logs_.contains(tier.workload)) continue;
       auto former = std::ranges::find_if(tier.pods, &SeenPod::was_there);
       const Object& measure =
           sample->was_there || former == tier.pods.end() ? sample->pod : former->pod;
-      auto output = new_output_of(reader_, sample->pod, measure, rise_.start - 1);
-      if (!output) continue;
-      usual_ += output->earlier;
+      const NewOutput& log = logs_[tier.workload] =
+          new_output_of(reader_, sample->pod, measure, rise_.start - 1).value_or(NewOutput());
+      usual_ += log.earlier;
       // Without the earlier log, no word is known to be new.
-      if (output->has_past) news_ += fmt::format("{}\n", fmt::join(output->lines, "\n"));
-      if (output->error.empty()) continue;
-      if (output->has_past) errors_ += output->error + "\n";
-      deepest_ = {tier, output->error};
-      if (!out_.error.empty() || tier.depth > 0) continue;
-      out_.error = output->error;
-      auto end = std::ranges::find(output->lines, output->error) + 1;
-      out_.output.assign(end - std::min(kMaxShown, end - output->lines.begin()), end);
+      if (!log.has_past) continue;
+      news_ += fmt::format("{}\n", fmt::join(log.lines, "\n"));
+      if (!log.error.empty()) leads_.errors += log.error + "\n";
     }
-  }
-
-  // An error can name a backend that no readable setting names.
-  void follow_errors() {
-    if (!errors_.empty()) {
-      path_ = path_of(reader_, problem_.workload, traffic_, errors_);
-      read_logs();
-    }
-    if (deepest_.first && deepest_.first->depth > 0)
-      out_.measured.push_back(printable(fmt::format(
-          "Since then, {} logs: {:.200}", name(deepest_.first->workload), deepest_.second)));
   }
 
   Clues clues_in(const std::string& errors) const {
@@ -244,29 +306,36 @@ class RequestInquiry {
            std::ranges::any_of(path_.tiers, shares);
   }
 
-  void weigh(TimedChange timed) {
-    Weighed& one = suspects_.emplace_back(Weighed{std::move(timed)});
-    if (one.change.act) {
-      if (!reaches_path(one.change)) return;
-      constexpr int64_t kRunSeconds = 30;
-      bool at_once =
-          rise_.earliest != 0 && one.change.time_ns / kSecond + kRunSeconds >= rise_.earliest;
-      Suspect act =
-          weigh_act(one.change, clues_in(errors_), known_text(), at_once && !errors_.empty());
-      if (act.strength >= Strength::kFits) one = {{act.change, Fit::kInTime}, true};
-      return;
+  void weigh(Suspect* one) {
+    if (one->change.act) return weigh_command(one);
+    if (one->strength >= Strength::kDiffers && only_restarts(one->change)) {
+      one->strength = Strength::kPlausible;
+      one->change.evidence = "It began with this restart, which has changed nothing on record.";
     }
-    std::vector<inquiry::FieldChange>& fields = one.change.fields;
-    for (auto field = fields.begin(); field != fields.end() && one.fit != Fit::kCleared; ++field) {
+    std::vector<inquiry::FieldChange>& fields = one->change.fields;
+    for (auto field = fields.begin(); field != fields.end() && !one->change.cleared; ++field) {
       // A new Pod may print its settings, so only errors count against those.
-      bool of_route = path_.routes.contains(one.change.object);
-      std::string word = named_by(of_route ? news_ : errors_, usual_, *field);
+      bool of_route = path_.routes.contains(one->change.object);
+      std::string word = named_by(of_route ? news_ : leads_.errors, usual_, *field);
       if (word.empty()) continue;
-      one.named = true;
-      one.change.evidence += fmt::format(" New lines of the log name \"{}\".", word);
+      one->quoted = true;
+      if (one->strength == Strength::kSeparates) one->strength = Strength::kProven;
+      if (one->strength == Strength::kDiffers) one->strength = Strength::kNamed;
+      one->change.evidence += fmt::format(" New lines of the log name \"{}\".", word);
       std::rotate(fields.begin(), field, field + 1);
       return;
     }
+  }
+
+  void weigh_command(Suspect* one) {
+    constexpr int64_t kRunSeconds = 30;
+    if (!reaches_path(one->change)) return;
+    bool at_once =
+        rise_.earliest != 0 && one->change.time_ns / kSecond + kRunSeconds >= rise_.earliest;
+    Suspect act = weigh_act(one->change, clues_in(leads_.errors), known_text(),
+                            at_once && !leads_.errors.empty());
+    if (act.strength >= Strength::kFits)
+      *one = {.change = act.change, .strength = Strength::kNamed, .quoted = true};
   }
 
   // A backend that had its problem long before, while requests were good, isn't the reason.
@@ -274,14 +343,18 @@ class RequestInquiry {
     constexpr int64_t kNearSeconds = 90;
     auto fits = [&](const std::optional<diagnosis::Finding>& found) {
       return found && found->subject != out_.subject &&
+             found->subject != problem_.finding.subject &&
+             found->reason != diagnosis::Reason::kCallsFailing &&
              found->start > rise_.earliest - kNearSeconds &&
              found->start < rise_.latest + kNearSeconds;
     };
     for (const auto& [service, depth] : path_.services) {
+      if (path_.measured && !path_.calls.empty() && service != path_.last_call()->service) continue;
       auto found = reader_.diagnose(service, false);
       if (fits(found) || (found && depth == 0 && !path_.reaches_pods)) return found;
     }
     for (const Tier& tier : path_.tiers) {
+      if (path_.place && !path_.calls.empty() && tier.workload != path_.place) continue;
       // New Pods that never became ready have got no requests.
       auto found = reader_.diagnose(tier.workload, true);
       auto served = [&](const SeenPod& one) {
@@ -294,13 +367,17 @@ class RequestInquiry {
 
   // Returns an address in the new errors that is none of the path.
   std::string outside_peer() {
+    const Hop* call = path_.last_call();
+    if (deepest_ == nullptr ||
+        (path_.measured && call != nullptr && (call->service || call->caller == path_.place)))
+      return "";
     std::string inside = known_text();
-    for (const std::string& address : addresses_in(deepest_.second)) {
+    for (const std::string& address : addresses_in(error_of(deepest_->workload))) {
       bool of_service = std::ranges::any_of(path_.services, [&](const auto& one) {
         return address.starts_with(one.first.name + "." + one.first.ns);
       });
       // Errors also name clients, which are in the Pods' network.
-      std::string own = deepest_.first->sample()->pod.field("status.podIP").value_or("");
+      std::string own = deepest_->sample()->pod.field("status.podIP").value_or("");
       if (!own.empty() && address.starts_with(own.substr(0, own.find('.', own.find('.') + 1) + 1)))
         continue;
       if (!of_service && !mentions(inside, address)) return address;
@@ -308,26 +385,21 @@ class RequestInquiry {
     return "";
   }
 
-  // Returns why the first suspect can't be blamed; "": it can.
-  std::string doubt() {
+  // Returns why the first suspect can't be blamed.
+  std::optional<std::string> doubt() {
     constexpr int64_t kMaxGapSeconds = 90;
-    const Weighed& first = suspects_[0];
-    auto rivals = std::count_if(suspects_.begin() + 1, suspects_.end(), [&](const Weighed& other) {
-      return other.rank() == first.rank() && !belong_together(reader_, first.change, other.change);
-    });
-    if (rivals > 0)
-      return fmt::format("The figures don't separate {} changes, so none is blamed.", rivals + 1);
-    if (reader_.lacks_rights() && !first.named)
-      return "An input that you may not read can have changed too, so none is blamed.";
-    if (only_restarts(first.change))
-      return "It began with a restart, which has changed nothing on record.";
-    if (first.fit == Fit::kSeparates) return "";
+    const Suspect& first = suspects_[0];
+    if (auto doubt = doubt_about(reader_, suspects_, first.strength, reader_.lacks_rights()))
+      return doubt;
+    if (first.strength >= Strength::kSeparates) return std::nullopt;
     if (rise_.latest - rise_.earliest > kMaxGapSeconds)
       return "There were too few requests to tell when it began.";
     if (is_overloaded()) return "The load rose at the same time.";
-    if (first.named) return "";
-    if (std::ranges::any_of(suspects_, [&](const Weighed& other) {
-          return other.named ||
+    if (first.strength >= Strength::kFits) return std::nullopt;
+    // The lives of crashing Pods date their inputs better than their few calls do.
+    if (problem_.aspect != 0) return "The evidence is too weak to blame a change.";
+    if (std::any_of(suspects_.begin() + 1, suspects_.end(), [&](const Suspect& other) {
+          return other.quoted ||
                  (other.change.act && other.change.time_ns >= rise_.earliest * kSecond);
         }))
       return "Something else that happened then can be the cause too.";
@@ -335,20 +407,24 @@ class RequestInquiry {
                          first.change.object.kind->builtin_resource() == "networkpolicies";
     if (std::string peer = outside_peer(); !peer.empty() && !guards_access)
       return fmt::format("The error is about {}, which no change names.", peer);
-    return "";
+    return std::nullopt;
   }
 
   bool blame_volume() {
-    if (!deepest_.first || !clues_in(deepest_.second).no_space) return false;
+    const Tier* tier = path_.place ? path_.tier_of(*path_.place) : deepest_;
+    if (tier == nullptr || tier->sample() == nullptr) return false;
+    const Object& pod = tier->sample()->pod;
+    const bool reported = deepest_ != nullptr && clues_in(error_of(deepest_->workload)).no_space;
+    const bool has_lead = !suspects_.empty() && suspects_[0].strength >= Strength::kDiffers;
+    if (!reported && (has_lead || !has_full_volume(reader_, pod, rise_.start))) return false;
     std::set<std::string> claims;
-    for (const auto& [mount, claim] : unrecorded_mounts_of(deepest_.first->sample()->pod))
-      claims.insert(claim);
+    for (const auto& [mount, claim] : unrecorded_mounts_of(pod)) claims.insert(claim);
     claims.erase("");
     out_.fault = Fault::kMachine;
-    out_.full_volume = claims.size() == 1
-                           ? name({&schema::builtin_kind("", "persistentvolumeclaims"),
-                                   deepest_.first->workload.ns, *claims.begin()})
-                           : "a volume of " + name(deepest_.first->workload);
+    out_.full_volume = "a volume of " + name(tier->workload);
+    if (claims.size() == 1)
+      out_.full_volume = name({&schema::builtin_kind("", "persistentvolumeclaims"),
+                               tier->workload.ns, *claims.begin()});
     repair_.by_hand = "free space on that volume, or make it larger";
     return true;
   }
@@ -357,8 +433,8 @@ class RequestInquiry {
     out_.cause = release_behind_gap(reader_, path_, traffic_);
     if (!out_.cause) return false;
     std::erase_if(suspects_,
-                  [&](const Weighed& one) { return one.change.revision == out_.cause->revision; });
-    suspects_.insert(suspects_.begin(), {{*out_.cause}});
+                  [&](const Suspect& one) { return one.change.revision == out_.cause->revision; });
+    suspects_.insert(suspects_.begin(), {*out_.cause});
     out_.certainty = Certainty::kInferred;
     out_.evidence =
         "This release stopped the old Pods first, so requests fail until a new Pod is ready.";
@@ -366,48 +442,75 @@ class RequestInquiry {
     return true;
   }
 
-  void conclude() {
-    if (blame_gap()) return;
-    Fit best = suspects_.empty() ? Fit::kCleared : suspects_[0].fit;
-    if (best != Fit::kSeparates && blame_volume()) return;
-    const Tier* tier = deepest_.first        ? &*deepest_.first
-                       : path_.tiers.empty() ? nullptr
-                                             : path_.tiers.data();
-    if (tier != nullptr)
-      repair_.by_hand =
-          fmt::format("none is known; read `kubus logs {}`", name_in(tier->workload, ""));
+  void conclude(Strength best) {
+    if (subject_ && blame_gap()) return;
+    if (best < Strength::kSeparates && blame_volume()) return;
+    std::optional<ObjectKey> to_read = path_.place;
+    if (!to_read && deepest_ != nullptr) to_read = deepest_->workload;
+    if (!to_read && !path_.tiers.empty()) to_read = path_.tiers[0].workload;
+    if (to_read)
+      repair_.by_hand = fmt::format("none is known; read `kubus logs {}`", name_in(*to_read, ""));
     // A change together with a new error is a better lead than the load.
-    if (best == Fit::kCleared ? crowded_ : is_overloaded() && errors_.empty())
+    if (best == Strength::kNone ? crowded_ : is_overloaded() && leads_.errors.empty())
       repair_.by_hand = "add Pods, or reduce the load";
+    if (best < Strength::kDiffers) blame_nobody(best);
     if (seems_over_ || (!rise_.lasts && rise_.after.total() > 0)) repair_.by_hand = kNoRepair;
-    if (best < Fit::kInTime) {
-      out_.evidence =
-          rise_.earliest == 0
-              ? "No figures show a time when it worked."
-              : "No change on the path of these requests took effect when they turned bad.";
-      if (!sees_execs(reader_))
-        out_.unchecked.emplace_back("exec, which needs `--audit-access on` and the right to audit");
-      // What keeps requests from any Pod can lie in objects that aren't on the path.
-      bool saw_all =
-          path_.complete && path_.reaches_pods && !path_.tiers.empty() && !reader_.lacks_rights();
-      if (best == Fit::kCleared && rise_.earliest != 0 && saw_all)
-        out_.certainty = Certainty::kNoChange;
-      std::string peer = outside_peer();
-      if (peer.empty()) return;
-      out_.evidence += fmt::format(" The error is about {}.", peer);
-      if (rise_.earliest == 0 || !saw_all || std::ranges::any_of(suspects_, &Weighed::named))
-        return;
-      out_.fault = Fault::kOutside;
-      repair_.by_hand = "check that peer, and the network that leads to it";
+    if (best < Strength::kDiffers) return;
+    if (auto reason = doubt()) {
+      out_.evidence = *reason;
       return;
     }
-    out_.evidence = doubt();
-    if (!out_.evidence.empty()) return;
-    const Weighed& first = suspects_[0];
+    const Suspect& first = suspects_[0];
     out_.cause = first.change;
     out_.evidence = first.change.evidence;
-    out_.certainty = best == Fit::kSeparates ? Certainty::kRecorded : Certainty::kInferred;
+    out_.certainty = best >= Strength::kSeparates ? Certainty::kRecorded : Certainty::kInferred;
     choose_repair(first);
+  }
+
+  void blame_nobody(Strength best) {
+    out_.evidence = "No change on the path of these requests explains why they turned bad then.";
+    if (rise_.earliest == 0) out_.evidence = "No figures show a time when it worked.";
+    if (!sees_execs(reader_))
+      out_.unchecked.emplace_back("exec, which needs `--audit-access on` and the right to audit");
+    // What keeps requests from any Pod can lie in objects that aren't on the path.
+    const bool saw_all = (path_.complete || path_.measured) && path_.reaches_pods &&
+                         !path_.tiers.empty() && !reader_.lacks_rights() && rise_.earliest != 0;
+    if (saw_all &&
+        std::ranges::all_of(suspects_, [](const Suspect& one) { return one.change.cleared; }))
+      out_.certainty = Certainty::kNoChange;
+    if (path_.measured) blame_place(saw_all && best == Strength::kNone);
+    std::string peer = outside_peer();
+    if (peer.empty()) return;
+    out_.evidence += fmt::format(" The error is about {}.", peer);
+    if (!saw_all || std::ranges::any_of(suspects_, &Suspect::quoted)) return;
+    out_.fault = Fault::kOutside;
+    repair_.by_hand = "check that peer, and the network that leads to it";
+  }
+
+  // Without a change to blame, the place and its measurement are the answer.
+  void blame_place(bool unchanged) {
+    using enum calls::Failure;
+    const Hop* call = path_.last_call();
+    if (call == nullptr && !path_.place) return;
+    const std::string place = path_.place ? path_.place->name : call->peer.text();
+    out_.local_fault = "a fault in " + place;
+    out_.evidence = fmt::format("The calls that got worse end at {}.", place);
+    if (call == nullptr) out_.evidence = fmt::format("No call that {} makes explains it.", place);
+    if (call != nullptr && !call->worse)
+      out_.evidence = fmt::format("The new errors end at {}.", place);
+    if (is_overloaded()) {
+      out_.local_fault = fmt::format("more load than {} can serve", place);
+    } else if (throttled_ && path_.is_slow()) {
+      out_.local_fault = "a lack of processor time in " + place;
+      repair_.by_hand = fmt::format("find what keeps {} busy, or raise its limit of CPU", place);
+    } else if (call != nullptr && call->fails_with({kLoss, kUnanswered})) {
+      out_.local_fault = fmt::format("a fault in the network of {}, which loses packets", place);
+      repair_.by_hand = fmt::format(
+          "check the network and the firewall of {}, and whether it still accepts connections",
+          place);
+    }
+    if (!unchanged) return;
+    for (const Tier* tier : path_.ends()) out_.unchanged.push_back(tier->workload.name);
   }
 
   // Returns the newest change of the cause's fields, if that sets one of its values again.
@@ -426,11 +529,10 @@ class RequestInquiry {
     return std::nullopt;
   }
 
-  void choose_repair(const Weighed& cause) {
-    if (cause.restart && cause.restart->kind->group == "apps")
-      repair_.then = "kubus rollout restart " + name_in(*cause.restart, "");
+  void choose_repair(const Suspect& cause) {
+    repair_.then = cause.restart;
     auto reversal = std::ranges::find_if(
-        suspects_, [&](const Weighed& later) { return takes_back(later.change, cause.change); });
+        suspects_, [&](const Suspect& later) { return takes_back(later.change, cause.change); });
     if (!rise_.lasts) {
       repair_.by_hand = "none is needed; the Problem ends if requests stay good";
     } else if (auto again =
@@ -441,13 +543,13 @@ class RequestInquiry {
           "It brings back a value with which the bad requests began, and which was reverted.";
       repair_.undo = Repair::Undo::kHeals;
       std::erase_if(suspects_,
-                    [&](const Weighed& one) { return one.change.revision == again->revision; });
+                    [&](const Suspect& one) { return one.change.revision == again->revision; });
       return;
     } else if (reversal != suspects_.end()) {
       // A Guard restarts the workloads whose settings it reverts.
-      if (std::ranges::any_of(suspects_, [&](const Weighed& one) {
-            return one.change.object == cause.restart && only_restarts(one.change) &&
-                   one.change.time_ns >= reversal->change.time_ns;
+      if (std::ranges::any_of(suspects_, [&](const Suspect& one) {
+            return cause.restart.ends_with(" " + name_in(one.change.object, "")) &&
+                   only_restarts(one.change) && one.change.time_ns >= reversal->change.time_ns;
           }))
         repair_.then.clear();
       repair_.by_hand =
@@ -455,6 +557,10 @@ class RequestInquiry {
                       seems_over_            ? "nothing more is needed if requests stay good"
                       : repair_.then.empty() ? "wait until that has taken effect everywhere"
                                              : "now run " + repair_.then);
+    } else if (!cause.heals) {
+      repair_.by_hand = cause.restart;
+      if (cause.restart.empty())
+        repair_.by_hand = "no single undo is enough: a later change is in the way too";
     } else {
       repair_.by_hand = "revert by hand what it has changed";
       if (!cause.change.act) repair_.undo = Repair::Undo::kHeals;
@@ -465,23 +571,42 @@ class RequestInquiry {
   Reader& reader_;
   const Case& problem_;
   const Traffic& traffic_;
-  const requests::Rise& rise_;
   Explanation& out_;
+  Object subject_;  // as path_of() takes it
+  Leads leads_;
   RequestPath path_;
+  const requests::Rise& rise_ = path_.rise;
   bool crowded_ = false;
-  bool seems_over_ = false;            // for a while, all requests were good
-  std::string usual_, news_, errors_;  // of all tiers' logs: before the rise, and new since
-  std::set<ObjectKey> read_;           // the tiers whose logs are in these
-  std::pair<std::optional<Tier>, std::string> deepest_;  // with its error
-  std::vector<Weighed> suspects_;
+  bool throttled_ = false;               // the place is at its limit of CPU
+  bool seems_over_ = false;              // for a while, all requests were good
+  std::map<ObjectKey, NewOutput> logs_;  // by workload
+  std::string usual_, news_;             // of all these logs: before the rise, and new since
+  const Tier* deepest_ = nullptr;        // of those with a new error, the nearest to the fault
+  std::vector<Suspect> suspects_;
   Repair repair_;
 };
 
 }  // namespace
 
 Repair find_request_cause(Reader& reader, const Case& problem, Explanation* out) {
-  Traffic traffic = traffic_of(reader, problem.workload);
-  return traffic.rise ? RequestInquiry(reader, problem, traffic, out).run() : Repair();
+  const Traffic traffic = traffic_of(reader, problem.workload);
+  if (!traffic.rise) return {};
+  CallGraph graph(reader, traffic.rise->start, traffic.rise->end);
+  return RequestInquiry(reader, problem, traffic, {.graph = &graph}, out).run();
+}
+
+std::optional<Repair> find_call_cause(Reader& reader, const Case& problem, Explanation* out) {
+  const int64_t start = problem.finding.start;
+  CallGraph graph(reader, start);
+  const Hop* first = failing_call_of(graph, problem.workload, start, problem.aspect == 0);
+  if (first == nullptr) {
+    std::ranges::copy(graph.unchecked(), std::back_inserter(out->unchecked));
+    return std::nullopt;
+  }
+  const Traffic traffic{.figures = first->worse->figures, .rise = first->worse->rise};
+  return RequestInquiry(reader, problem, traffic,
+                        {.graph = &graph, .calls = follow_calls(graph, *first)}, out)
+      .run();
 }
 
 }  // namespace kubus::explanation

@@ -5,7 +5,9 @@
 
 namespace kubus::explanation {
 
-// As find_cause().
+// Both as find_cause(). A cause that comes with Repair::root holds only if that root has none.
 Repair find_request_cause(Reader& reader, const Case& problem, Explanation* out);
+// Begins at the failing calls of the problem's workload; nullopt if none are measured.
+std::optional<Repair> find_call_cause(Reader& reader, const Case& problem, Explanation* out);
 
 }  // namespace kubus::explanation

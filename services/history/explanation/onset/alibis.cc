@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/inquiry/last_output.h"
@@ -52,6 +53,24 @@ bool had_same_error(const Testimony& t, Revision at) {
   return then && !then->empty() && mentions(t.problem.clues, last_error_in(then->front().text));
 }
 
+// Whether a running container got an edited file just as its readiness probe began to fail. The Pod
+// turns unready only after several tries, which dates the first failure to one period.
+bool came_with_failing_probe(const Testimony& t, const Suspect& suspect) {
+  constexpr int64_t kUpdateSeconds = 4;
+  const auto& fields = suspect.change.fields;
+  if (t.problem.aspect != kProbe || !began_in_witness(t) || !suspect.mounted || t.clues.of_peer() ||
+      t.problem.finding.working_pod ||
+      std::ranges::none_of(fields, [](const auto& field) { return field.before.has_value(); }))
+    return false;
+  const int64_t lead = (t.witness->failed_ns - suspect.change.time_ns) / kSecond;
+  return std::ranges::any_of(containers_of(t.witness->pod), [&](const auto& container) {
+    const boost::json::object& probe = object_in(container, "readinessProbe");
+    const int64_t period = number_in(probe, "periodSeconds"),
+                  tries = number_in(probe, "failureThreshold");
+    return tries > 0 && lead >= (tries - 1) * period && lead <= tries * period + kUpdateSeconds;
+  });
+}
+
 }  // namespace
 
 void Testimony::compare_pods(Suspect* suspect) const {
@@ -67,6 +86,11 @@ void Testimony::compare_pods(Suspect* suspect) const {
           "The first container that failed had started before it, and never read it.");
     if (witness->failed_ns - change.time_ns > kFileSeconds * kSecond)
       return suspect->clear("The first container that failed had worked for minutes after it.");
+  }
+  if (suspect->strength == Strength::kOpen && came_with_failing_probe(*this, *suspect)) {
+    suspect->strength = Strength::kDiffers;
+    suspect->change.evidence = "The running Pods passed their probe until they got this file.";
+    return;
   }
   if (suspect->strength < Strength::kPlausible) return;
   std::string contrast = contrast_of(*this);

@@ -10,18 +10,16 @@
 #include "services/history/explanation/record/acts.h"
 #include "services/history/explanation/record/changes.h"
 #include "services/history/explanation/record/scene.h"
-#include "services/history/inquiry/points.h"
 
 namespace kubus::explanation {
 namespace {
 
 class Timing {
  public:
-  Timing(Reader& reader, const RequestPath& path, const requests::Rise& rise,
-         std::vector<ObjectKey>* checked)
-      : reader_(reader), path_(path), rise_(rise), checked_(*checked) {}
+  Timing(Reader& reader, const RequestPath& path, std::vector<ObjectKey>* checked)
+      : reader_(reader), path_(path), rise_(path.rise), checked_(*checked) {}
 
-  std::vector<TimedChange> run() {
+  std::vector<Suspect> run() {
     std::set<std::string> namespaces;
     for (const ObjectKey& route : path_.routes) {
       for (const Change& change : changes_of_input(route)) {
@@ -39,14 +37,13 @@ class Timing {
       for (const Change& act :
            acts_between(reader_, ns, (onset() - kLateSeconds) * kSecond, rise_.latest * kSecond)) {
         // Nothing shows that it has touched the path.
-        add({act}, Fit::kOpen, "It ran shortly before.");
+        add({act}, Strength::kOpen, "It ran shortly before.");
       }
     }
     return std::move(out_);
   }
 
  private:
-  using Fit = TimedChange::Fit;
   // Agents and kubelets apply a change within the first time. Programs may notice it only later.
   static constexpr int64_t kPromptSeconds = 3, kLateSeconds = 120, kRecentSeconds = 3600;
 
@@ -79,12 +76,10 @@ class Timing {
     auto tier = std::ranges::find(path_.tiers, workload, &Tier::workload);
     return tier != path_.tiers.end() && rise_.before.total() > 0 &&
            std::ranges::any_of(tier->pods, &SeenPod::fails) &&
-           std::ranges::none_of(tier->pods, [](const SeenPod& pod) {
-             return pod.answers || pod.before.total() > 0;
-           });
+           std::ranges::none_of(tier->pods, [](const SeenPod& pod) { return pod.good > 0; });
   }
 
-  void add(TimedChange one, Fit fit, std::string evidence) {
+  void add(Suspect one, Strength strength, std::string evidence) {
     Change& change = one.change;
     bool old = change.time_ns / kSecond < onset() - kRecentSeconds;
     bool set_up = change.type == Change::Type::kCreated && !change.act &&
@@ -92,36 +87,32 @@ class Timing {
     // The good requests came after the creation of their own route, however soon.
     bool has_worked = set_up && rise_.before.total() > 0 && !is_newcomer(change.object) &&
                       change.time_ns / kSecond < rise_.earliest + requests::kIntervalSeconds;
-    if (has_worked || (fit < Fit::kInTime && (old || set_up))) return;
-    one.fit = fit;
-    change.cleared = fit == Fit::kCleared;
+    if (has_worked || (strength < Strength::kDiffers && (old || set_up))) return;
+    one.strength = strength;
+    change.cleared = strength == Strength::kNone;
     change.evidence = std::move(evidence);
-    auto known = std::ranges::find_if(out_, [&](const TimedChange& other) {
-      return other.change.object == change.object && other.change.time_ns == change.time_ns;
-    });
-    if (known == out_.end()) return out_.push_back(std::move(one));
-    if (fit > known->fit) *known = std::move(one);
+    add_suspect(std::move(one), &out_);
   }
 
   // It took effect at some time from `from` to `to`.
-  void add_by_time(TimedChange one, int64_t from, int64_t to) {
+  void add_by_time(Suspect one, int64_t from, int64_t to) {
     // What was never fast can still have become slower.
     bool always_slow = rise_.earliest == 0 && rise_.signal == requests::Signal::kLatency;
     if (from >= rise_.latest && !always_slow)
-      return add(one, Fit::kCleared, "The bad requests began before it took effect.");
+      return add(one, Strength::kNone, "The bad requests began before it took effect.");
     if (rise_.earliest == 0)
-      return add(one, Fit::kOpen, "No figures show good requests before it.");
+      return add(one, Strength::kOpen, "No figures show good requests before it.");
     if (to >= rise_.earliest)
-      return add(one, Fit::kInTime, "Requests were answered well until it took effect.");
+      return add(one, Strength::kDiffers, "Requests were answered well until it took effect.");
     add_outlived(one, to);
   }
 
-  void add_outlived(const TimedChange& one, int64_t effect) {
+  void add_outlived(const Suspect& one, int64_t effect) {
     // Only a program can fail late by a change. A route or a Service has no state.
     std::string_view resource = one.change.object.kind->builtin_resource();
     bool soon =
         effect + kLateSeconds >= onset() && !requests::is_route(resource) && resource != "services";
-    add(one, soon ? Fit::kOpen : Fit::kCleared,
+    add(one, soon ? Strength::kPlausible : Strength::kNone,
         soon ? "At first, requests were answered well with it."
              : "Requests were answered well with it.");
   }
@@ -133,7 +124,7 @@ class Timing {
     });
     if (only_some && change.time_ns / kSecond >= onset() - kPromptSeconds &&
         change.time_ns / kSecond < rise_.latest)
-      return add({change}, Fit::kOpen, "Some Pods answer well with it.");
+      return add({change}, Strength::kOpen, "Some Pods answer well with it.");
     add_by_time({change}, change.time_ns / kSecond, change.time_ns / kSecond + kPromptSeconds);
   }
   void add_at_once(const ObjectKey& key) {
@@ -162,7 +153,9 @@ class Timing {
   // For what a Pod gets when it is created, or, with `read_at_start`, when a container starts.
   void add_by_pods(const Change& change, const Tier& tier, bool read_at_start) {
     constexpr int64_t kStartSeconds = 15;
-    TimedChange one{change, {}, read_at_start ? std::optional(tier.workload) : std::nullopt};
+    Suspect one{change};
+    if (read_at_start && tier.workload.kind->group == "apps")
+      one.restart = "kubus rollout restart " + name_in(tier.workload, "");
     int64_t first = INT64_MAX, first_ready = INT64_MAX;
     uint64_t good_with = 0;
     bool fails_with = false, fails_without = false, answers_without = false, was_everywhere = true;
@@ -184,24 +177,23 @@ class Timing {
                                   : pod.started);
       if (pod.ready != 0) first_ready = std::min(first_ready, pod.ready);
       fails_with |= pod.fails;
-      good_with += rise_.judged_of(pod.before) - rise_.bad_of(pod.before) +
-                   (pod.answers ? rise_.judged_of(pod.after) : 0);
+      good_with += pod.good;
     }
-    if (first == INT64_MAX) return add(one, Fit::kCleared, "No running Pod has it.");
+    if (first == INT64_MAX) return add(one, Strength::kNone, "No running Pod has it.");
     if (first >= rise_.latest || rise_.earliest == 0) return add_by_time(one, first, first);
-    if (requests::rules_out(good_with, path_.share)) return add_outlived(one, first);
+    if (requests::rules_out(good_with, tier.share)) return add_outlived(one, first);
     // Its last Pods may still be terminating.
     if (repair && repair->time_ns / kSecond < rise_.earliest && tier.depth == 0 && !fails_with)
-      return add(one, Fit::kOpen, "It was replaced before the bad requests began.");
-    if (fails_without) return add(one, Fit::kOpen, "Pods without it fail too.");
+      return add(one, Strength::kOpen, "It was replaced before the bad requests began.");
+    if (fails_without) return add(one, Strength::kOpen, "Pods without it fail too.");
     if (fails_with && answers_without)
-      return add(one, Fit::kSeparates,
+      return add(one, Strength::kSeparates,
                  "The Pods with it fail, and at the same time those without it answered well.");
     // Earlier Pods, which are gone, have had it too.
     if (was_everywhere && change.time_ns / kSecond < first - kLateSeconds)
       return add_outlived(one, change.time_ns / kSecond);
     if (fails_with && !was_everywhere) return add_by_time(one, first, rise_.latest);
-    if (first_ready == INT64_MAX) return add(one, Fit::kOpen, "No Pod with it is ready.");
+    if (first_ready == INT64_MAX) return add(one, Strength::kOpen, "No Pod with it is ready.");
     add_by_time(one, first, first_ready + (was_everywhere ? kPromptSeconds : kStartSeconds));
   }
 
@@ -248,11 +240,11 @@ class Timing {
 
   // Policies apply without being named, and a deleted Service is on no path any more.
   void add_surroundings(const std::string& ns) {
-    auto earlier = inquiry::revision_of(reader_, {0, (onset() - kLateSeconds) * kSecond});
+    const uint64_t since = reader_.revision_at(onset() - kLateSeconds).value();
     std::vector<ObjectKey> keys;
     for (const auto* kind : {&schema::builtin_kind("networking.k8s.io", "networkpolicies"),
                              &schema::builtin_kind("", "services")})
-      add_changed(reader_, *kind, ns, earlier ? earlier->value() : 0, path_.calm.value(), &keys);
+      add_changed(reader_, *kind, ns, since, path_.calm.value(), &keys);
     for (const ObjectKey& key : keys) {
       auto selector = selectors::LabelSelector::from_value(
           object_in(object_in(json_of(last_version_of(reader_, key)), "spec"), "podSelector"));
@@ -269,7 +261,7 @@ class Timing {
         add_at_once(key);
       } else if (std::vector<Change> all = changes_of(reader_, key);
                  is_service && !all.empty() && all[0].time_ns < rise_.latest * kSecond) {
-        add({all[0]}, Fit::kOpen, "The Pods may have called it.");
+        add({all[0]}, Strength::kOpen, "The Pods may have called it.");
       }
     }
   }
@@ -279,9 +271,8 @@ class Timing {
   void add_hidden_backends(const std::string& ns) {
     constexpr uint32_t kMaxServices = 500;
     const schema::KindInfo& services = schema::builtin_kind("", "services");
-    auto earlier = inquiry::revision_of(reader_, {0, (onset() - kLateSeconds) * kSecond});
-    uint64_t since = earlier ? earlier->value() : 0;
-    if (!path_.reaches_pods) return;
+    const uint64_t since = reader_.revision_at(onset() - kLateSeconds).value();
+    if (!path_.reaches_pods || path_.measured) return;
     std::vector<ObjectKey> keys;
     for (const auto* kind : {&services, &schema::builtin_kind("apps", "deployments"),
                              &schema::builtin_kind("apps", "statefulsets"),
@@ -300,7 +291,8 @@ class Timing {
     for (const ObjectKey& key : keys) {
       for (const Change& change : changes_of_input(key)) {
         if (change.revision > since && change.time_ns / kSecond < rise_.latest)
-          add({change}, Fit::kOpen, "It came shortly before, to something that the Pods may call.");
+          add({change}, Strength::kOpen,
+              "It came shortly before, to something that the Pods may call.");
       }
     }
   }
@@ -309,7 +301,7 @@ class Timing {
   const RequestPath& path_;
   const requests::Rise& rise_;
   std::vector<ObjectKey>& checked_;
-  std::vector<TimedChange> out_;
+  std::vector<Suspect> out_;
 };
 
 }  // namespace
@@ -325,10 +317,9 @@ bool can_touch_requests(const ObjectKey& object, const inquiry::FieldChange& fie
           field.path.find("kubernetes.io/ingress.") != std::string::npos);
 }
 
-std::vector<TimedChange> changes_on_path(Reader& reader, const RequestPath& path,
-                                         const requests::Rise& rise,
-                                         std::vector<ObjectKey>* checked) {
-  return Timing(reader, path, rise, checked).run();
+std::vector<Suspect> changes_on_path(Reader& reader, const RequestPath& path,
+                                     std::vector<ObjectKey>* checked) {
+  return Timing(reader, path, checked).run();
 }
 
 }  // namespace kubus::explanation

@@ -12,29 +12,25 @@
 #include "services/history/explanation/place/named_peers.h"
 #include "services/history/explanation/record/changes.h"
 #include "services/history/explanation/record/scene.h"
-#include "services/history/inquiry/points.h"
 
 namespace kubus::explanation {
 namespace {
 
 class PathFinder {
  public:
-  PathFinder(Reader& reader, const Traffic& traffic)
-      : reader_(reader), traffic_(traffic), rise_(*traffic.rise) {}
+  PathFinder(Reader& reader, const Traffic& traffic, const Leads& leads)
+      : reader_(reader), traffic_(traffic), rise_(*traffic.rise), leads_(leads) {}
 
-  RequestPath run(const Object& subject, const std::string& errors) {
+  RequestPath run(const Object& subject) {
     constexpr size_t kMaxDepth = 3;
-    constexpr int64_t kGuessSeconds = 60;
-    auto calm = inquiry::revision_of(
-        reader_,
-        {0, (rise_.earliest != 0 ? rise_.earliest : rise_.start - kGuessSeconds) * kSecond});
-    if (calm) out_.calm = *calm;
-    if (requests::is_route(subject.kind().builtin_resource())) out_.routes.insert(subject.key());
-    read_rows();
-    if (out_.rules.empty()) {
-      for (const auto& one : references::references_of(subject.kind(), json_of(subject))) {
-        if (one.target.kind->builtin_resource() == "services") add_service(one.target, 0);
-      }
+    find_onset();
+    if (subject) {
+      read_rows(subject);
+    } else {
+      add_pods_of(leads_.calls.at(0)->caller, 0);
+    }
+    for (size_t i = 0; i < leads_.calls.size(); ++i) {
+      if (const auto& service = leads_.calls[i]->service) add_service(*service, i + 1);
     }
     // Both lists grow meanwhile.
     for (size_t service = 0, tier = 0; service < out_.services.size(); ++service) {
@@ -43,8 +39,8 @@ class PathFinder {
         const SeenPod* sample = out_.tiers[tier].sample();
         size_t depth = out_.tiers[tier].depth + 1;
         if (sample == nullptr || !out_.reaches_pods) continue;
-        for (const ObjectKey& called : services_called_by(reader_, sample->pod, errors)) {
-          if (depth <= kMaxDepth) add_service(called, depth);
+        for (const ObjectKey& called : services_of(out_.tiers[tier])) {
+          if (depth <= std::max(kMaxDepth, leads_.calls.size() + 1)) add_service(called, depth);
           out_.complete &= has_service(called);
         }
       }
@@ -52,18 +48,79 @@ class PathFinder {
     out_.complete &= out_.services.size() < kMaxServices &&
                      std::ranges::all_of(
                          out_.tiers, [](const Tier& tier) { return tier.pods.size() < kMaxPods; });
+    if (leads_.graph != nullptr && !out_.tiers.empty() && out_.reaches_pods) find_place();
     return std::move(out_);
   }
 
  private:
-  static constexpr uint32_t kMaxPods = 32, kMaxServices = 8;
+  static constexpr uint32_t kMaxPods = 32, kMaxServices = 12;
 
-  bool is_raised(const requests::Tally& tally) const {
-    double before = rise_.share_in(rise_.before);
-    return rise_.share_in(tally) > before + (rise_.share_in(rise_.after) - before) / 2;
+  static bool is_raised(const requests::Rise& rise, const requests::Tally& tally) {
+    double before = rise.share_in(rise.before);
+    return rise.share_in(tally) > before + (rise.share_in(rise.after) - before) / 2;
   }
 
-  void read_rows() {
+  // The symptom can have begun with an earlier fault of another kind, so the last call dates it.
+  void find_onset() {
+    constexpr int64_t kGuessSeconds = 60;
+    requests::Rise& onset = out_.rise = rise_;
+    for (const Hop* hop : leads_.calls) {
+      if (!hop->worse) continue;
+      onset.start = hop->worse->rise.start;
+      onset.earliest = hop->worse->rise.earliest;
+      onset.latest = hop->worse->rise.latest;
+    }
+    out_.calm =
+        reader_.revision_at(onset.earliest != 0 ? onset.earliest : onset.start - kGuessSeconds);
+  }
+
+  std::vector<ObjectKey> services_of(const Tier& tier) {
+    std::vector<ObjectKey> out = services_called_by(reader_, tier.sample()->pod, leads_.errors);
+    if (leads_.graph == nullptr) return out;
+    for (const Hop* hop : leads_.graph->hops_from(tier.workload)) {
+      if (hop->service) out.insert(out.begin(), *hop->service);
+    }
+    return out;
+  }
+
+  // Whether the ends run on nodes from which some calls are known.
+  bool ends_have_reported() const {
+    std::set<std::optional<std::string>> nodes;
+    for (const Tier& tier : out_.tiers) {
+      for (const Hop* hop : leads_.graph->hops_from(tier.workload)) {
+        for (const SeenPod& one : tier.pods) {
+          if (hop->timeline.steps.rbegin()->second.pods.contains(std::string(one.pod.name())))
+            nodes.insert(one.pod.field("spec.nodeName"));
+        }
+      }
+    }
+    return std::ranges::all_of(out_.ends(), [&](const Tier* tier) {
+      return tier->sample() == nullptr ||
+             nodes.contains(tier->sample()->pod.field("spec.nodeName"));
+    });
+  }
+
+  void find_place() {
+    CallGraph& graph = *leads_.graph;
+    out_.calls = leads_.calls;
+    const Hop* last = out_.last_call();
+    std::set<ObjectKey> places;
+    if (last != nullptr) {
+      places = out_.callees = graph.workloads_behind(last->service);
+      if (is_fault_of_caller(graph, *last)) places = {last->caller};
+    } else {
+      for (const Tier* tier : out_.ends()) places.insert(tier->workload);
+    }
+    // The fault can lie behind a Pod whose calls weren't measured.
+    auto has_calls = [&](const ObjectKey& key) { return !graph.hops_from(key).empty(); };
+    out_.measured = (graph.unchecked().empty() || ends_have_reported()) &&
+                    out_.rise.earliest != 0 &&
+                    (last != nullptr || std::ranges::any_of(places, has_calls));
+    if (out_.measured && places.size() == 1) out_.place = *places.begin();
+  }
+
+  void read_rows(const Object& subject) {
+    if (requests::is_route(subject.kind().builtin_resource())) out_.routes.insert(subject.key());
     std::map<std::pair<requests::RouteName, requests::Place>, requests::Tally> sums;
     std::set<std::string> earlier_rules;
     for (const requests::Figures& one : traffic_.figures) {
@@ -76,7 +133,7 @@ class PathFinder {
     requests::Tally at_pods, without_pod;
     for (const auto& [key, tally] : sums) {
       const auto& [route, place] = key;
-      if (!is_raised(tally)) continue;
+      if (!is_raised(rise_, tally)) continue;
       (place.pod.empty() ? without_pod : at_pods) += tally;
       out_.routes.insert(route_key(route));
       out_.rules.insert(place.rule);
@@ -88,7 +145,11 @@ class PathFinder {
     }
     out_.same_rules = !out_.rules.empty() && std::ranges::includes(earlier_rules, out_.rules);
     out_.reaches_pods = rise_.bad_of(at_pods) >= rise_.bad_of(without_pod);
-    out_.share = rise_.share_in(at_pods);
+    share_ = rise_.share_in(at_pods);
+    if (!out_.rules.empty()) return;
+    for (const auto& one : references::references_of(subject.kind(), json_of(subject))) {
+      if (one.target.kind->builtin_resource() == "services") add_service(one.target, 0);
+    }
   }
 
   bool has_service(const ObjectKey& key) const {
@@ -101,9 +162,7 @@ class PathFinder {
 
   // The Pods of now, of the time before the rise, and of its start.
   void add_pods_of(const ObjectKey& key, size_t depth) {
-    auto began =
-        inquiry::revision_of(reader_, {0, std::min(rise_.latest * kSecond, reader_.now_ns())});
-    for (Revision at : {Revision(), out_.calm, began ? *began : Revision()}) {
+    for (Revision at : {Revision(), out_.calm, reader_.revision_at(out_.rise.latest)}) {
       Object service = reader_.get(key, at);
       std::string labels = service ? diagnosis::selector_of(service) : "";
       if (labels.empty()) continue;
@@ -140,31 +199,46 @@ class PathFinder {
         out.ready =
             codec::parse_time(text_in(condition, "lastTransitionTime")).value_or(out.started);
     }
-    if (depth == 0) count_requests(ended, &out);
+    auto call = std::ranges::find(leads_.calls, workload, &Hop::caller);
+    if (depth == 0 && !out_.rules.empty()) {
+      tier->share = share_;
+      count_requests(traffic_.figures, rise_, *tier, ended, &out);
+    } else if (call != leads_.calls.end() && (*call)->worse) {
+      const calls::Worsening& worse = *(*call)->worse;
+      tier->share = worse.rise.share_in(worse.rise.after);
+      count_requests(worse.figures, worse.rise, *tier, ended, &out);
+    }
     return out;
   }
 
-  void count_requests(int64_t ended, SeenPod* seen) const {
+  void count_requests(const std::vector<requests::Figures>& figures, const requests::Rise& rise,
+                      const Tier& tier, int64_t ended, SeenPod* seen) const {
     constexpr uint64_t kMinBad = 2;
+    requests::Tally before, after;
     requests::Tally beside;  // after the first step, in which it may have answered before the fault
-    for (const requests::Figures& one : traffic_.figures) {
+    for (const requests::Figures& one : figures) {
       for (const auto& [place, tally] : one.rows) {
-        if (place.pod != seen->pod.name() || !out_.rules.contains(place.rule) ||
-            one.start + one.seconds > ended || one.start >= rise_.end)
+        if (place.pod != seen->pod.name() ||
+            (!place.rule.empty() && !out_.rules.contains(place.rule)) ||
+            one.start + one.seconds > ended || one.start >= rise.end)
           continue;
-        if (one.start >= rise_.start) seen->after += tally;
-        if (one.start >= rise_.latest) beside += tally;
-        if (one.start < rise_.start && one.start >= seen->started) seen->before += tally;
+        if (one.start >= rise.start) after += tally;
+        if (one.start >= rise.latest) beside += tally;
+        if (one.start < rise.start && one.start >= seen->started) before += tally;
       }
     }
-    seen->fails = is_raised(seen->after) && rise_.bad_of(seen->after) >= kMinBad;
-    seen->answers = !seen->fails && rise_.share_in(beside) < out_.share / 4 &&
-                    requests::rules_out(rise_.judged_of(beside), out_.share);
+    seen->fails = is_raised(rise, after) && rise.bad_of(after) >= kMinBad;
+    seen->answers = !seen->fails && rise.share_in(beside) < tier.share / 4 &&
+                    requests::rules_out(rise.judged_of(beside), tier.share);
+    seen->good = rise.judged_of(before) - rise.bad_of(before);
+    if (seen->answers) seen->good += rise.judged_of(after);
   }
 
   Reader& reader_;
   const Traffic& traffic_;
   const requests::Rise& rise_;
+  const Leads& leads_;
+  double share_ = 0;  // of bad requests at the Pods that the route leads to
   RequestPath out_;
 };
 
@@ -213,18 +287,55 @@ const SeenPod* Tier::sample() const {
   return best != pods.end() && best->present ? &*best : nullptr;
 }
 
+const Tier* RequestPath::tier_of(const ObjectKey& workload) const {
+  auto tier = std::ranges::find(tiers, workload, &Tier::workload);
+  return tier == tiers.end() ? nullptr : &*tier;
+}
+
+std::vector<const Tier*> RequestPath::ends() const {
+  std::vector<const Tier*> out;
+  for (const Tier& tier : tiers) {
+    if (calls.empty() ? tier.depth == 0
+                      : tier.workload == calls.back()->caller || callees.contains(tier.workload))
+      out.push_back(&tier);
+  }
+  return out;
+}
+
+bool RequestPath::passes(const ObjectKey& workload) const {
+  return std::ranges::count(calls, workload, &Hop::caller) > 0 ||
+         std::ranges::count(ends(), workload, &Tier::workload) > 0;
+}
+
+bool RequestPath::is_slow() const {
+  using enum calls::Failure;
+  if (calls.empty())
+    return rise.signal == requests::Signal::kLatency || rise.after.last_error == 504;
+  return calls.back()->fails_with({kSlow, kAbandoned, kOverdue});
+}
+
 RequestPath path_of(Reader& reader, const Object& subject, const Traffic& traffic,
-                    const std::string& errors) {
-  return PathFinder(reader, traffic).run(subject, errors);
+                    const Leads& leads) {
+  return PathFinder(reader, traffic, leads).run(subject);
 }
 
 std::string where_text(const RequestPath& path, const std::string& ns) {
+  if (const Hop* call = path.last_call()) {
+    if (!call->worse)
+      return fmt::format("the logs lead from {} to {}, whose replies Kubus can't read",
+                         call->caller.name, call->peer.text());
+    const Tier* caller = path.tier_of(call->caller);
+    if (caller == nullptr || std::ranges::none_of(caller->pods, &SeenPod::answers) ||
+        std::ranges::none_of(caller->pods, &SeenPod::fails))
+      return call->text();
+    return fmt::format("{} It affects {}.", call->text(), failing_pods_text(*caller, ns));
+  }
   if (path.rules.empty()) return "";
   std::string rules =
       path.rules.size() == 1 ? *path.rules.begin() : fmt::format("{} rules", path.rules.size());
   if (!path.reaches_pods) return rules + ": they reach no Pod";
   std::vector<std::string> parts;
-  for (const Tier& tier : path.tiers) parts.push_back(failing_pods_text(tier, ns));
+  for (const Tier* tier : path.ends()) parts.push_back(failing_pods_text(*tier, ns));
   std::erase(parts, "");
   return parts.empty() ? rules : fmt::format("{}: {}", rules, fmt::join(parts, "; "));
 }

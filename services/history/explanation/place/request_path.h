@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "services/history/explanation/place/traffic.h"
+#include "services/history/explanation/place/call_trail.h"
 
 namespace kubus::explanation {
 
@@ -14,35 +14,57 @@ struct SeenPod {
   int64_t started = 0;                      // of its newest container, in Unix seconds
   int64_t ready = 0;                        // since when; 0: it isn't
   bool present = false, was_there = false;  // now, and before the rise
-  requests::Tally before, after;            // its requests; `before` only since it started
-  bool fails = false, answers = false;      // since the rise; neither: too few requests
+  uint64_t good = 0;  // requests or calls that went well, unless it fails at the same time
+  bool fails = false, answers = false;  // since the rise; neither: too few requests
 };
 
 struct Tier {
   ObjectKey workload;
   size_t depth = 0;  // 0: the route leads to it
   std::vector<SeenPod> pods;
+  double share = 0;  // of bad requests at the Pods that fail
 
   // Returns the present Pod that tells most; may be null.
   const SeenPod* sample() const;
 };
 
 struct RequestPath {
-  Revision calm;  // a state before the rise; 0: none is known
+  requests::Rise rise;  // with the onset at the place of the fault
+  Revision calm;        // a state before the rise; 0: none is known
   std::set<ObjectKey> routes;
   std::vector<std::pair<ObjectKey, size_t>> services;  // with their depth; nearest first
   std::vector<Tier> tiers;                             // nearest first
   std::set<std::string> rules;                         // with bad requests
-  bool reaches_pods = true;  // false: the Ingress itself has answered most bad requests
-  bool same_rules = false;   // all of these had requests before the rise
-  bool complete = true;      // false: there are more Services or Pods than are followed
-  double share = 0;          // of bad requests at the Pods that fail
+  bool reaches_pods = true;        // false: the Ingress itself has answered most bad requests
+  bool same_rules = false;         // all of these had requests before the rise
+  bool complete = true;            // false: there are more Services or Pods than are followed
+  Hops calls;                      // from the first tier to the place of the fault
+  bool measured = false;           // the calls show that place, even if none of them has got worse
+  std::optional<ObjectKey> place;  // only if `measured`, and if it is a workload
+  std::set<ObjectKey> callees;     // the workloads behind the last call
+
+  // Both may return null.
+  const Hop* last_call() const { return calls.empty() ? nullptr : calls.back(); }
+  const Tier* tier_of(const ObjectKey& workload) const;
+  // Returns the tiers at both ends of the last call; without one, those that the route leads to.
+  std::vector<const Tier*> ends() const;
+  // Whether the failing requests pass the workload.
+  bool passes(const ObjectKey& workload) const;
+  // Whether the place answers late or never, and not with an error.
+  bool is_slow() const;
 };
 
-// `traffic` has a rise. `subject`: what it was measured for. `errors`: of the Pods that fail, which
-// can name a backend whose address is in a Secret.
+// What is known of the backends, beside the Pods' settings.
+struct Leads {
+  std::string
+      errors;  // of the Pods that fail; they can name a backend whose address is in a Secret
+  CallGraph* graph = nullptr;
+  Hops calls;  // as in RequestPath
+};
+
+// `traffic` has a rise. `subject`: what it was measured for; empty if it is that of the first call.
 RequestPath path_of(Reader& reader, const Object& subject, const Traffic& traffic,
-                    const std::string& errors = "");
+                    const Leads& leads = {});
 // Returns "shop.example.com/cart: only the 2 new Pods of deployment/cart; the 3 old Pods answer
 // well".
 std::string where_text(const RequestPath& path, const std::string& ns);

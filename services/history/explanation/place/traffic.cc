@@ -291,9 +291,23 @@ bool note_load(const Traffic& traffic, int64_t start, Explanation* out) {
   return true;
 }
 
-void note_throttling(Reader& reader, const Object& pod, Explanation* out) {
+bool note_throttling(Reader& reader, const Object& pod, int64_t start, Explanation* out) {
   constexpr int64_t kNearPercent = 85;
-  if (reader.options().gauges == nullptr || !pod) return;
+  constexpr double kMinThrottled = 0.25;
+  if (reader.options().gauges == nullptr || !pod) return false;
+  double throttled = 0;
+  for (const kept::Pressure& minute :
+       reader.options().gauges->pressure(pod, start * kSecond, reader.now_ns())) {
+    for (const auto& [container, share] : minute.throttled) throttled = std::max(throttled, share);
+  }
+  const std::string held =
+      name_in(pod.key(), out->subject.ns) + " is held back by its limit of CPU";
+  if (throttled >= kMinThrottled) {
+    out->measured.push_back(
+        fmt::format("{}: it was throttled in {} of its periods.", held, percent_text(throttled)));
+    return true;
+  }
+  // Nodes of 0.3.0 keep only the usage.
   boost::json::object whole = json_of(pod);
   for (const auto& container : array_in(object_in(whole, "spec"), "containers")) {
     auto limit =
@@ -301,9 +315,19 @@ void note_throttling(Reader& reader, const Object& pod, Explanation* out) {
     if (!limit || limit->milli() <= 0) continue;
     int64_t used = reader.options().gauges->cpu(pod, reader.now_ns())[string_in(container, "name")];
     if (100 * used / kNearPercent < limit->milli()) continue;
-    out->measured.push_back(fmt::format("{} is held back by its limit of CPU: it used {}m of {}m.",
-                                        name_in(pod.key(), out->subject.ns), used, limit->milli()));
+    out->measured.push_back(fmt::format("{}: it used {}m of {}m.", held, used, limit->milli()));
+    return true;
   }
+  return false;
+}
+
+bool has_full_volume(Reader& reader, const Object& pod, int64_t start) {
+  constexpr uint64_t kLittleBytes = 16 << 20;
+  if (reader.options().gauges == nullptr) return false;
+  const auto minutes = reader.options().gauges->pressure(pod, start * kSecond, reader.now_ns());
+  return !minutes.empty() && std::ranges::any_of(minutes.back().volumes, [&](const auto& entry) {
+    return entry.second.free_bytes < std::min(kLittleBytes, entry.second.total_bytes / 100);
+  });
 }
 
 }  // namespace kubus::explanation

@@ -30,9 +30,10 @@ void add_request_findings(Reader& reader, const std::string& ns,
 // For an object without a finding: says what was checked and what wasn't, and reports errors that
 // are new in its Pods' logs.
 void describe_checks(Reader& reader, const Object& object, Explanation* out);
-// Each adds a sentence to `measured` if there is something to tell. The first returns whether the
-// load rose around `start`, in Unix seconds.
+// Each adds a sentence to `measured` if there is something to tell, and returns whether it has.
+// `start`: of the problem, in Unix seconds.
 bool note_load(const Traffic& traffic, int64_t start, Explanation* out);
-void note_throttling(Reader& reader, const Object& pod, Explanation* out);
+bool note_throttling(Reader& reader, const Object& pod, int64_t start, Explanation* out);
+bool has_full_volume(Reader& reader, const Object& pod, int64_t start);
 
 }  // namespace kubus::explanation

@@ -13,6 +13,7 @@
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
+#include "services/history/inquiry/points.h"
 #include "services/history/replay/lane_source.h"
 
 namespace kubus::explanation {
@@ -113,6 +114,11 @@ std::vector<Object> Reader::list(const schema::KindInfo& kind, const std::string
     token = string_of(answer->outcome().continue_token());
   } while (!token.empty() && (limit == 0 || out.size() < limit));
   return out;
+}
+
+Revision Reader::revision_at(int64_t seconds) {
+  auto found = inquiry::revision_of(*this, {0, std::min(seconds * kSecond, now_ns_)});
+  return found ? *found : Revision();
 }
 
 inquiry::Events Reader::versions(const ObjectKey& key, uint32_t limit, bool objects, Revision to) {

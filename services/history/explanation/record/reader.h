@@ -30,6 +30,8 @@ class Reader : public inquiry::Source {
   Object get(const ObjectKey& key, Revision at = {});
   std::vector<Object> list(const schema::KindInfo& kind, const std::string& ns,
                            const std::string& labels, uint32_t limit, Revision at = {});
+  // Returns the revision at a time in Unix seconds; 0 if the history doesn't reach back that far.
+  Revision revision_at(int64_t seconds);
   // Returns the newest versions of a name up to `to`, newest first.
   inquiry::Events versions(const ObjectKey& key, uint32_t limit, bool objects, Revision to = {});
   // Returns a page of a lane's events, without their objects.

@@ -218,6 +218,15 @@ bool bears_on(const Case& problem, const Suspect& one, const Attempt& attempt) {
 
 }  // namespace
 
+void add_suspect(Suspect one, std::vector<Suspect>* suspects) {
+  auto known = std::ranges::find_if(*suspects, [&](const Suspect& other) {
+    return other.change.revision == one.change.revision &&
+           other.change.time_ns == one.change.time_ns;
+  });
+  if (known == suspects->end()) return suspects->push_back(std::move(one));
+  if (one.strength > known->strength) *known = std::move(one);
+}
+
 bool becomes_part_of_pods(const Change& change) {
   return change.object.kind->builtin_resource() == "limitranges" ||
          (!change.fields.empty() && !path_in_pod(change.fields.front().path).empty());

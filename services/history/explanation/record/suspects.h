@@ -42,7 +42,8 @@ enum class Strength : uint8_t {
   kFits,        // it is about what fails: a probe, a limit, a Secret, a quoted word
   kNamed,       // the error names its key or object
   kValueNamed,  // the error names what it set
-  kProven,      // the repeated decision passes without it
+  kSeparates,   // Pods with it fail, while Pods without it answer well
+  kProven,      // the error names it too, or the repeated decision passes without it
 };
 
 struct Suspect {
@@ -53,10 +54,11 @@ struct Suspect {
   bool over = false;                    // it was taken back before the last failure
   bool named = false, mounted = false;  // as in Input
   Strength strength = Strength::kNone;
-  bool heals = true;            // false: the decision fails also after its undo
+  bool heals = true;            // false: the failure would outlast its undo
   std::string restart = {};     // the command that makes a backend read the undo
   bool of_backend = false;      // it is an input of a workload that the subject calls
   bool needs_contrast = false;  // its strength holds only if Pods worked without it
+  bool quoted = false;          // new lines of a running Pod's log name it
 
   void clear(std::string alibi) {
     strength = Strength::kNone;
@@ -64,6 +66,9 @@ struct Suspect {
     change.evidence = std::move(alibi);
   }
 };
+
+// A change can be suspected in several ways. The strongest counts.
+void add_suspect(Suspect one, std::vector<Suspect>* suspects);
 
 // Returns the changes of the inputs that can cause the problem and are still in force, newest
 // first. `baseline`: changes up to this revision don't count, except those of a template that the

@@ -1,0 +1,174 @@
+#include "services/history/explanation/place/call_trail.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/requests/names.h"
+#include "services/history/diagnosis/checks.h"
+#include "services/history/references/references.h"
+
+namespace kubus::explanation {
+namespace {
+
+using calls::Failure;
+
+constexpr int64_t kStillFailingSeconds = 45;
+
+class Walk {
+ public:
+  explicit Walk(CallGraph& graph) : graph_(graph) {}
+
+  Hops from(const std::set<ObjectKey>& workloads, const std::vector<requests::Figures>& outer,
+            const requests::Rise& rise) {
+    constexpr size_t kMaxVisited = 32;
+    Hops worse, opaque;
+    for (const ObjectKey& workload : workloads) {
+      if (visited_.size() == kMaxVisited || !visited_.insert(workload).second) continue;
+      for (const Hop* hop : graph_.hops_from(workload)) {
+        if (hop->worse && calls::accounts_for(*hop->worse, outer, rise)) {
+          worse.push_back(hop);
+        } else if (hop->hides_errors()) {
+          opaque.push_back(hop);
+        }
+      }
+    }
+    // Failures say more than slowness, and a call that began to fail with the rise more than
+    // others.
+    auto weight = [&](const Hop* hop) {
+      constexpr int64_t kTogetherSeconds = 15;
+      return std::tuple(hop->worse->rise.latest + kTogetherSeconds >= rise.earliest,
+                        !hop->fails_with({Failure::kSlow}), hop->worse->bad());
+    };
+    if (!worse.empty()) return along(*std::ranges::max(worse, {}, weight));
+    for (const Hop* hop : opaque) {
+      Hops rest = from(graph_.workloads_behind(hop->service), outer, rise);
+      if (rest.empty()) continue;
+      rest.insert(rest.begin(), hop);
+      return rest;
+    }
+    return {};
+  }
+
+  Hops along(const Hop& hop) {
+    const calls::Worsening& worse = *hop.worse;
+    // No program behind the peer causes these.
+    if (hop.fails_with({Failure::kLoss, Failure::kHandshake}) || is_fault_of_caller(graph_, hop))
+      return {&hop};
+    Hops rest = from(graph_.workloads_behind(hop.service), worse.figures, worse.rise);
+    // A peer stops accepting connections only after its own calls have failed. If both begin
+    // together, it is cut off.
+    if (!rest.empty() && hop.fails_with({Failure::kRefused, Failure::kUnanswered})) {
+      const requests::Rise& inner = rest.back()->worse->rise;
+      const bool refuses = worse.failure == Failure::kRefused;
+      if (inner.start > (refuses ? worse.rise.start : worse.rise.earliest) ||
+          inner.after.errors() < requests::kMinBadRequests)
+        rest.clear();
+    }
+    rest.insert(rest.begin(), &hop);
+    return rest;
+  }
+
+ private:
+  CallGraph& graph_;
+  std::set<ObjectKey> visited_;
+};
+
+// Returns the calls that have got worse at a workload, or at those behind a Service or a route.
+Hops worse_calls_at(CallGraph& graph, const Object& object, int64_t since, bool incoming) {
+  const std::string_view resource = object.kind().builtin_resource();
+  std::set<ObjectKey> own{object.key()};
+  if (resource == "services") own.merge(graph.workloads_behind(object.key()));
+  for (const auto& one : references::references_of(object.kind(), json_of(object))) {
+    if (requests::is_route(resource) && one.target.kind->builtin_resource() == "services")
+      own.merge(graph.workloads_behind(one.target));
+  }
+  auto is_own = [&](const ObjectKey& key) { return own.contains(key); };
+  Hops out;
+  for (const Hop& hop : graph.hops_in(std::string(object.ns()))) {
+    if (!hop.worse || hop.worse->bad() < requests::kMinBadRequests || hop.worse->last_bad() < since)
+      continue;
+    if (is_own(hop.caller) ||
+        (incoming && std::ranges::any_of(graph.workloads_behind(hop.service), is_own)))
+      out.push_back(&hop);
+  }
+  std::ranges::stable_sort(out, std::greater<>(), [](const Hop* hop) { return hop->worse->bad(); });
+  return out;
+}
+
+}  // namespace
+
+Hops follow_calls(CallGraph& graph, const std::set<ObjectKey>& workloads, const Traffic& traffic) {
+  return Walk(graph).from(workloads, traffic.figures, *traffic.rise);
+}
+
+Hops follow_calls(CallGraph& graph, const Hop& first) {
+  return Walk(graph).along(first);
+}
+
+bool is_fault_of_caller(CallGraph& graph, const Hop& hop) {
+  if (!hop.worse) return false;
+  const Hops others = graph.hops_beside(hop);
+  if (std::ranges::any_of(
+          others, [&](const Hop* other) { return other->fails_with({hop.worse->failure}); }))
+    return false;
+  if (hop.worse->new_peer || hop.peer.type == calls::PeerType::kDns) return true;
+  // Each caller can ask for other things, but they all share the peer's network.
+  auto loses_packets = [](const Hop* one) {
+    return one->fails_with({Failure::kLoss, Failure::kUnanswered});
+  };
+  auto connects = [&](const Hop* one) {
+    return !one->worse &&
+           one->timeline.sum(hop.worse->rise.latest).accepted >= requests::kMinBadRequests;
+  };
+  return loses_packets(&hop) &&
+         (std::ranges::count_if(graph.hops_from(hop.caller), loses_packets) > 1 ||
+          std::ranges::any_of(others, connects));
+}
+
+const Hop* failing_call_of(CallGraph& graph, const Object& object, int64_t since, bool incoming) {
+  // Visitors' requests are counted only when they end, so overdue calls are the first sign of a
+  // hang.
+  const bool is_route = requests::is_route(object.kind().builtin_resource());
+  for (const Hop* hop : worse_calls_at(graph, object, since, incoming)) {
+    const calls::Tally &before = hop->worse->before, &after = hop->worse->after;
+    const bool fails = after.failures() >= requests::kMinBadRequests &&
+                       requests::has_risen({after.failures(), after.calls()},
+                                           {before.failures(), before.calls()}, 0);
+    if (fails || (is_route && hop->fails_with({Failure::kOverdue}) && !hop->worse->new_peer))
+      return hop;
+  }
+  return nullptr;
+}
+
+std::optional<diagnosis::Finding> call_finding_of(Reader& reader, const Object& object) {
+  if (reader.options().gauges == nullptr || !kept::has_requests(object.kind()) ||
+      object.terminating())
+    return std::nullopt;
+  const int64_t now = reader.now_ns() / kSecond;
+  CallGraph graph(reader, now);
+  const Hop* hop = failing_call_of(graph, object, now - kStillFailingSeconds, true);
+  if (hop == nullptr) return std::nullopt;
+  const std::string impact =
+      fmt::format("Calls from {} to {} fail", hop->caller.name, hop->peer.text());
+  return diagnosis::finding_of(object, diagnosis::Reason::kCallsFailing, impact,
+                               hop->worse->rise.start);
+}
+
+void describe_calls(Reader& reader, const Object& object, Explanation* out) {
+  if (reader.options().gauges == nullptr || !kept::has_requests(object.kind())) return;
+  const int64_t now = reader.now_ns() / kSecond;
+  CallGraph graph(reader, now);
+  const Hops worse = worse_calls_at(graph, object, now - kStillFailingSeconds, true);
+  if (!worse.empty()) {
+    out->measured.insert(out->measured.begin(), follow_calls(graph, *worse[0]).back()->text());
+    if (out->summary == "No problem")
+      out->summary = "Its state is sound, but its calls have changed";
+  }
+  if (!graph.hops_in(std::string(object.ns())).empty())
+    out->checked.emplace_back("the calls between Pods");
+  std::ranges::copy(graph.unchecked(), std::back_inserter(out->unchecked));
+}
+
+}  // namespace kubus::explanation
