@@ -175,7 +175,7 @@ images:
   patient:2: *patient
   # It stays ready, and answers with an error if its own call fails.
   relay:1: [*hello, *listen, {<<: *call, every: 1, relay: true}]
-  guarded:1: [{listen: "${PORT}", password: "${word}", every: 1}]
+  guarded:1: [{listen: "${PORT}", password: "${word}", every: 1}, {check: "${db-answer}", is: "", every: 1, error: "${db-answer}", relay: true}]
   strict:1: [*listen, {read: /etc/app/app.conf, every: 1}, {check: "${STRICT}", is: "off", every: 1, error: "error: not serving", retry: true}]
   terse:1: [{<<: *call, error: "startup check failed"}, *listen]
   # It needs its backend only to start.

@@ -98,8 +98,8 @@ struct Request {
           !policies_allow(stage, false, from, *server, target))
         return dial_error("i/o timeout");
       if (server->password != password) return answer("401 Unauthorized", &calls::Tally::denied);
-      if (server->status != 200 || server->relays_error) return answer("503 Service Unavailable");
-      return answer(stage.facts.get(peer.name + "-answer"));
+      return answer(server->status == 200 && !server->relays_error ? ""
+                                                                   : "503 Service Unavailable");
     }
     return dial_error(kRefused);
   }

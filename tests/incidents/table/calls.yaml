@@ -86,3 +86,10 @@ neighbour-floods-the-database:
       - facts: {db-answer: "FATAL: no free slot"}
       - whenever deployment/reports /spec/replicas 2: [facts: {db-answer: ""}]
   cause: ann deployment/reports
+
+worker-loses-its-service:
+  <<: *chain
+  ask: deployment/api
+  when: [ann delete service/db]
+  cause: ann service/db
+  place: db

@@ -164,9 +164,12 @@ std::optional<Worsening> worsening_of(const Timelines& all, const Peer& peer, in
   auto add = [&](std::optional<Worsening> worse) {
     if (worse) found.push_back(*std::move(worse));
   };
-  // Lost packets cause most other kinds. But if nothing gets through, those say more.
-  if (auto loss = search.find(Failure::kLoss);
-      loss && 4 * loss->after.answers > loss->after.calls())
+  // Lost packets cause most other kinds. But those say more if nothing gets through, or if only the
+  // attempts to connect are repeated.
+  constexpr uint64_t kMaxTries = 6;
+  if (auto loss = search.find(Failure::kLoss); loss &&
+                                               4 * loss->after.answers > loss->after.calls() &&
+                                               loss->bad() > kMaxTries * loss->after.unanswered)
     add(std::move(loss));
   for (const Failure failure : kHardFailures) add(search.find(failure));
   add(search.find(Failure::kRejected));
@@ -180,7 +183,7 @@ std::optional<Worsening> worsening_of(const Timelines& all, const Peer& peer, in
 bool accounts_for(const Worsening& inner, const std::vector<requests::Figures>& outer,
                   const requests::Rise& rise) {
   // Caches and pools can hide a fault for a while. And the outer rise can begin with another fault.
-  constexpr int64_t kHiddenSeconds = 300, kTogetherSeconds = 30;
+  constexpr int64_t kHiddenSeconds = 45, kTogetherSeconds = 30;
   constexpr double kMinPart = 0.2, kNoticeableMs = 100;
   if (inner.rise.latest + kHiddenSeconds < rise.earliest ||
       inner.last_bad() + kTogetherSeconds < rise.earliest)

@@ -221,6 +221,7 @@ void ask_calls(Reader& reader, const Case& problem, Explanation* out, Repair* re
   };
   if (further.cause && std::ranges::none_of(out->others, clears_it)) {
     *out = std::move(further);
+    out->certainty = Certainty::kInferred;  // only time links the calls to this problem
     *repair = *std::move(found);
     return;
   }
@@ -304,6 +305,10 @@ bool follow_dependency(Reader& reader, const Finding& root, size_t depth, Explan
     if (auto same = known(*before.cause); same != out->others.end() && !same->cleared) {
       *out = std::move(before);
       return false;
+    }
+    if (known(*before.cause) == out->others.end()) {
+      out->others.insert(out->others.begin(), *before.cause);
+      out->certainty = Certainty::kUnknown;
     }
   }
   // Without a place, the changes of the callers remain candidates.

@@ -16,38 +16,48 @@ using calls::Failure;
 
 constexpr const char* kOnlyItsTime = "Only its time links it to the place of the fault.";
 
+constexpr int64_t kSpanSeconds = 30;
+
+// Returns the good calls of one span. Failures don't count, because they provoke retries.
+uint64_t load_of(const Hop& hop, int64_t from) {
+  const calls::Tally sum = hop.timeline.sum(from, from + kSpanSeconds);
+  return sum.calls() - sum.failures();
+}
+
+bool touches(const Change& change, std::initializer_list<const char*> parts) {
+  return std::ranges::any_of(
+      change.fields, [&](const inquiry::FieldChange& field) { return has_any(field.path, parts); });
+}
+
 class CallEvidence {
  public:
   CallEvidence(Reader& reader, CallGraph& graph, const RequestPath& path, const Clues& clues,
-               std::vector<Suspect>* suspects)
+               std::vector<Suspect>* suspects, Explanation* out)
       : reader_(reader),
         graph_(graph),
         path_(path),
         clues_(clues),
         call_(path.last_call()),
-        suspects_(*suspects) {}
+        suspects_(*suspects),
+        measured_(out->measured) {}
 
   void run() {
     find_near_inputs();
     for (Suspect& one : suspects_) {
       // Old Pods keep their connections through a fault that only new connections meet.
-      if (one.strength == Strength::kSeparates && (is_unreachable() || is_refused_login()) &&
-          call_ != nullptr)
+      if (one.strength == Strength::kSeparates && call_ != nullptr &&
+          (is_unreachable() || is_refused_login()))
         one.strength = Strength::kDiffers;
       if (!is_near(one)) continue;
-      if (one.strength >= Strength::kPlausible && (one.quoted || fits_failure(one.change))) {
+      if (one.strength >= Strength::kPlausible && (one.quoted || fits_failure(one))) {
         one.strength = std::max(one.strength, one.quoted ? Strength::kNamed : Strength::kFits);
         if (!one.quoted) one.change.evidence += " Such a change causes this kind of failure.";
       }
       suspect_unread_credential(&one);
     }
-    const bool has_lead = std::ranges::any_of(suspects_, [&](const Suspect& one) {
-      return is_near(one) && one.strength >= Strength::kDiffers;
-    });
     for (Suspect& one : suspects_) {
       if (one.change.cleared || one.strength > Strength::kDiffers || one.quoted || is_near(one))
         continue;
-      if (!has_lead && beyond_.contains(one.change.object)) continue;
       one.strength = Strength::kNone;
       one.change.evidence = kOnlyItsTime;
     }
@@ -65,73 +75,102 @@ class CallEvidence {
   bool is_unreachable() const {
     return fails_with({Failure::kRefused, Failure::kUnanswered}) && !call_->worse->new_peer;
   }
+  bool is_cut_off() const {
+    return fails_with({Failure::kAbandoned, Failure::kOverdue, Failure::kDropped, Failure::kLoss});
+  }
   bool is_refused_login() const {
     return fails_with({Failure::kDenied, Failure::kHandshake}) ||
            clues_.symptom == Symptom::kRejected;
   }
 
-  void add_inputs(const Tier& tier, std::set<ObjectKey>* out) const {
-    out->insert(tier.workload);
-    for (const SeenPod& one : tier.pods) {
-      out->insert(one.pod.key());
+  // Returns false if they were near already.
+  bool add_inputs(const ObjectKey& workload) {
+    const Tier* tier = path_.tier_of(workload);
+    if (tier == nullptr || !near_.insert(workload).second) return false;
+    for (const SeenPod& one : tier->pods) {
       for (const auto& reference : references::references_of(one.pod.kind(), json_of(one.pod)))
-        out->insert(reference.target);
+        near_.insert(reference.target);
     }
+    return true;
   }
 
-  void find_near_inputs() {
-    if (fails_with({Failure::kLoss})) return;  // no object makes a network lose some packets
-    if (call_ == nullptr) near_ = path_.routes;
-    for (const auto& [service, depth] : path_.services) {
-      if (call_ == nullptr ? depth == 0 : service == call_->service) near_.insert(service);
-    }
-    for (const Tier* tier : path_.ends()) {
-      // No setting of a caller closes the address that it has always used.
-      if (is_unreachable() && !is_lookup() && tier->workload == call_->caller) continue;
-      add_inputs(*tier, &near_);
-      for (const Hop* hop : graph_.hops_from(tier->workload)) {
-        if (!hop->service) continue;
-        if (is_lookup()) near_.insert(*hop->service);
-        // Good calls don't clear a peer whose errors are hidden, or whose answers may break the
-        // code.
-        if (tier->workload != path_.place || is_unreachable() || path_.is_slow()) continue;
-        if (!hop->hides_errors() && !clues_.of_bug) continue;
-        beyond_.insert(*hop->service);
-        for (const ObjectKey& workload : graph_.workloads_behind(hop->service)) {
-          if (const Tier* next = path_.tier_of(workload)) add_inputs(*next, &beyond_);
-        }
+  // Good calls don't clear a peer whose errors are hidden, or whose answers may break the code.
+  void add_uncleared_peers(const ObjectKey& workload, bool of_bug) {
+    for (const Hop* hop : graph_.hops_from(workload)) {
+      if (!hop->service || (!hop->hides_errors() && !of_bug)) continue;
+      near_.insert(*hop->service);
+      for (const ObjectKey& next : graph_.workloads_behind(hop->service)) {
+        if (add_inputs(next)) add_uncleared_peers(next, false);
       }
     }
   }
 
-  // A policy can only make a connection wait. A Job or an exec can have changed any data.
+  // Whether what the caller of a hop on the path sends can have caused the failure.
+  bool may_provoke(const Hop& hop) {
+    const int64_t start = path_.rise.start;
+    if (load_of(hop, start) > 3 * load_of(hop, start - kSpanSeconds)) return true;
+    // A wrong argument is passed on until a peer rejects it.
+    if (&hop != call_) return fails_with({Failure::kRejected});
+    if (is_lookup()) return true;
+    // A caller neither closes the address that it has always used, nor fails the calls of others.
+    auto fails_alike = [&](const Hop* other) {
+      return hop.worse && other->fails_with({hop.worse->failure});
+    };
+    return !is_unreachable() &&
+           (is_refused_login() || std::ranges::none_of(graph_.hops_beside(hop), fails_alike));
+  }
+
+  void find_near_inputs() {
+    if (call_ == nullptr) near_ = path_.routes;
+    for (const auto& [service, depth] : path_.services) {
+      if (call_ == nullptr ? depth == 0 : is_lookup() || service == call_->service)
+        near_.insert(service);
+    }
+    for (const Tier* tier : path_.ends()) {
+      if (call_ == nullptr || path_.callees.contains(tier->workload)) add_inputs(tier->workload);
+    }
+    for (const Hop* hop : path_.calls) {
+      if (may_provoke(*hop) || (hop->worse && hop->worse->new_peer)) add_inputs(hop->caller);
+    }
+    if (path_.may_fail_further()) add_uncleared_peers(*path_.place, clues_.of_bug);
+  }
+
+  // A policy can only make a connection wait. A Job or an exec can have changed any data. Packets
+  // get lost by a change only if it overloads the peer.
   bool is_near(const Suspect& one) const {
     if (one.change.object.kind->builtin_resource() == "networkpolicies")
-      return call_ == nullptr || is_unreachable() ||
-             fails_with({Failure::kAbandoned, Failure::kOverdue});
+      return call_ == nullptr || is_unreachable() || is_lookup() || is_cut_off();
+    if (fails_with({Failure::kLoss}) && !touches(one.change, {"replicas", "resources."}))
+      return false;
     return one.change.act || near_.contains(one.change.object);
   }
 
-  bool fits_failure(const Change& change) const {
-    auto touches = [&](std::initializer_list<const char*> parts) {
-      return std::ranges::any_of(change.fields, [&](const inquiry::FieldChange& field) {
-        return has_any(field.path, parts);
-      });
-    };
+  bool fits_failure(const Suspect& one) const {
+    const Change& change = one.change;
     if (change.object.kind->builtin_resource() == "services") {
       return (is_unreachable() || is_lookup()) &&
              (change.type == Change::Type::kDeleted ||
-              touches({"].targetport", "].port", "spec.selector", "externalname"}));
+              touches(change, {"].targetport", "].port", "spec.selector", "externalname"}));
     }
-    if (is_lookup()) return touches({"spec.dns"});
+    if (is_lookup()) return touches(change, {"spec.dns"});
     if (is_refused_login() && call_ != nullptr && call_->service)
-      return change.object.kind->confidential || touches({"secretkeyref", "secretname"});
+      return (one.strength >= Strength::kDiffers || is_for_this_login(change.object)) &&
+             (change.object.kind->confidential || touches(change, {"secretkeyref", "secretname"}));
     auto lowers_cpu = [&](const inquiry::FieldChange& field) {
       return field.path.ends_with("limits.cpu") &&
              weight_of(*change.object.kind, field, kProbe) > 0;
     };
     return path_.is_slow() && change.object == path_.place &&
            std::ranges::any_of(change.fields, lowers_cpu);
+  }
+
+  // Whether both ends read the Secret, or neither reads another one.
+  bool is_for_this_login(const ObjectKey& secret) const {
+    std::multiset<ObjectKey> read;
+    for (const Tier* tier : path_.ends()) {
+      if (tier->sample() != nullptr) read.merge(secrets_read_by(tier->sample()->pod));
+    }
+    return read.count(secret) > 1 || read.count(secret) == read.size();
   }
 
   // After a rotation, the fault is that the caller's Pods haven't read the new value.
@@ -145,13 +184,7 @@ class CallEvidence {
     const Tier* caller = path_.tier_of(call_->caller);
     const SeenPod* pod = caller != nullptr ? caller->sample() : nullptr;
     if (pod == nullptr || pod->started > time) return;
-    auto reads_it = [&](const Tier* tier) {
-      return tier->sample() != nullptr && secrets_read_by(tier->sample()->pod).contains(secret);
-    };
-    // Of several Secrets, only one that both ends read is known to be for this login.
-    if (!reads_it(caller) ||
-        (secrets_read_by(pod->pod).size() > 1 && std::ranges::count_if(path_.ends(), reads_it) < 2))
-      return;
+    if (!secrets_read_by(pod->pod).contains(secret) || !is_for_this_login(secret)) return;
     one->strength = Strength::kFits;
     one->heals = false;
     one->restart = fmt::format("kubus rollout restart {}", name_in(caller->workload, ""));
@@ -163,9 +196,7 @@ class CallEvidence {
   }
 
   void repeat_connection() {
-    if (!call_->service || !(is_unreachable() || fails_with({Failure::kAbandoned, Failure::kOverdue,
-                                                             Failure::kDropped})))
-      return;
+    if (!call_->service || !(is_unreachable() || is_cut_off())) return;
     const Period period{reader_.revision_at(path_.rise.earliest - requests::kRecentSeconds).value(),
                         path_.calm.value()};
     const Check check = service_check(reader_, *call_->service, call_->caller, period);
@@ -177,32 +208,30 @@ class CallEvidence {
   // Returns what the calls of a workload beside the path did at the onset, as a suspect without its
   // change. It can overload a peer, hold its locks or connections, or stop emptying its queue.
   Suspect part_of_other_caller(const Hop& hop, const std::set<ObjectKey>& callees) {
-    constexpr int64_t kSpanSeconds = 30;
     const int64_t calm = path_.rise.earliest - kSpanSeconds, start = path_.rise.start;
-    auto load = [&](const Hop& one, int64_t from) {
-      const calls::Tally sum = one.timeline.sum(from, from + kSpanSeconds);
-      return sum.calls() - sum.failures();
-    };
     auto suspect = [](Strength strength, std::string evidence) {
       return Suspect{.change = {.evidence = std::move(evidence)}, .strength = strength};
     };
     uint64_t others = 0;
-    for (const Hop* other : graph_.hops_beside(hop)) others += load(*other, calm);
+    for (const Hop* other : graph_.hops_beside(hop)) others += load_of(*other, calm);
     // The metrics may not reach back two spans.
     const bool has_past = std::ranges::any_of(graph_.hops_in(hop.caller.ns), [&](const Hop& one) {
       return one.timeline.steps.begin()->first <= calm - kSpanSeconds / 2;
     });
-    const uint64_t usual = load(hop, has_past ? calm - kSpanSeconds : calm),
-                   peak = std::max(load(hop, start - kSpanSeconds), load(hop, start));
+    const uint64_t usual = load_of(hop, has_past ? calm - kSpanSeconds : calm),
+                   peak = std::max(load_of(hop, start - kSpanSeconds), load_of(hop, start));
     if (std::ranges::none_of(callees, [&](const ObjectKey& key) { return path_.passes(key); })) {
-      if (3 * load(hop, start) >= usual) return {};
+      if (3 * load_of(hop, start) >= usual) return {};
       return suspect(Strength::kPlausible,
                      fmt::format("Since then, it hardly calls {}.", hop.peer.name));
     }
-    if (peak >= std::max<uint64_t>({3 * usual, 2 * others, 2 * kSpanSeconds}))
+    // The Ingress' requests aren't among the calls, so there the load must also cause slowness.
+    if (peak >= std::max<uint64_t>({3 * usual, 2 * others, 2 * kSpanSeconds}) &&
+        (others > 0 || path_.is_slow()))
       return suspect(Strength::kFits,
-                     fmt::format("Then it made {} calls to {} in {} s. Before, it made {}.", peak,
-                                 hop.peer.name, kSpanSeconds, usual));
+                     fmt::format("{} made {} calls to {} in {} s. Before, it made {}.",
+                                 name_in(hop.caller, hop.caller.ns), peak, hop.peer.name,
+                                 kSpanSeconds, usual));
     const int64_t first = hop.timeline.steps.begin()->first;
     if (!path_.place || !callees.contains(*path_.place) || first >= path_.rise.latest ||
         first < calm)
@@ -211,12 +240,12 @@ class CallEvidence {
       return suspect(Strength::kPlausible,
                      fmt::format("It began to call {} shortly before.", hop.peer.name));
     return suspect(Strength::kDiffers,
-                   fmt::format("The failures began with its first calls to {}.", hop.peer.name));
+                   fmt::format("The failures began with the first calls of {} to {}.",
+                               name_in(hop.caller, hop.caller.ns), hop.peer.name));
   }
 
   void suspect_other_caller(const Hop& hop) {
-    if (!hop.service || fails_with({Failure::kLoss, Failure::kHandshake}) ||
-        path_.passes(hop.caller) ||
+    if (!hop.service || fails_with({Failure::kHandshake}) || path_.passes(hop.caller) ||
         std::ranges::count(path_.services, hop.service, &std::pair<ObjectKey, size_t>::first) == 0)
       return;
     Suspect one = part_of_other_caller(hop, graph_.workloads_behind(hop.service));
@@ -237,6 +266,8 @@ class CallEvidence {
       one.change = std::move(change);
       return add_suspect(std::move(one), &suspects_);
     }
+    // A CronJob or a backlog needs no change.
+    if (one.strength >= Strength::kDiffers) measured_.push_back(one.change.evidence);
   }
 
   Reader& reader_;
@@ -245,16 +276,16 @@ class CallEvidence {
   const Clues& clues_;
   const Hop* call_;  // null: the Pods that the route leads to fail by themselves
   std::vector<Suspect>& suspects_;
-  std::set<ObjectKey> near_;    // the inputs of the call's ends
-  std::set<ObjectKey> beyond_;  // those of peers that the calls can't clear
+  std::set<ObjectKey> near_;  // the inputs that the calls don't clear
+  std::vector<std::string>& measured_;
 };
 
 }  // namespace
 
 void weigh_by_calls(Reader& reader, CallGraph& graph, const RequestPath& path, const Clues& clues,
-                    std::vector<Suspect>* suspects) {
+                    std::vector<Suspect>* suspects, Explanation* out) {
   KUBUS_CHECK(!path.tiers.empty());
-  CallEvidence(reader, graph, path, clues, suspects).run();
+  CallEvidence(reader, graph, path, clues, suspects, out).run();
 }
 
 }  // namespace kubus::explanation

@@ -85,7 +85,8 @@ class RequestInquiry {
     suspects_ = changes_on_path(reader_, path_, &inputs);
     for (const ObjectKey& key : inputs) out_.checked.push_back(name(key));
     for (Suspect& one : suspects_) weigh(&one);
-    if (path_.measured) weigh_by_calls(reader_, *leads_.graph, path_, clues_at_ends(), &suspects_);
+    if (path_.measured)
+      weigh_by_calls(reader_, *leads_.graph, path_, clues_at_ends(), &suspects_, &out_);
     const Strength best = rank_suspects(&suspects_);
     if (best < (path_.measured ? Strength::kFits : Strength::kSeparates))
       repair_.root = failing_backend();
@@ -127,13 +128,8 @@ class RequestInquiry {
 
   // Where a protocol hides error replies, new errors in the logs lead on from the place.
   const Hop* hidden_failure() {
-    using enum calls::Failure;
     constexpr size_t kMinRepeats = 3;
-    const Hop* last = path_.last_call();
-    if (!path_.place || path_.is_slow() ||
-        (last != nullptr && (last->caller == path_.place ||
-                             last->fails_with({kRefused, kUnanswered, kHandshake, kLoss}))))
-      return nullptr;
+    if (!path_.may_fail_further()) return nullptr;
     const Hop* best = nullptr;
     size_t most = 0;
     for (const Hop* hop : leads_.graph->hops_from(*path_.place)) {
@@ -349,8 +345,13 @@ class RequestInquiry {
              found->start < rise_.latest + kNearSeconds;
     };
     for (const auto& [service, depth] : path_.services) {
-      if (path_.measured && !path_.calls.empty() && service != path_.last_call()->service) continue;
+      const Hop* call = path_.last_call();
+      if (path_.measured && call != nullptr && call->service && service != call->service) continue;
       auto found = reader_.diagnose(service, false);
+      // However old the backend's problem is, the calls show that it matters now.
+      if (found && call != nullptr && call->service == service && found->subject != out_.subject &&
+          call->fails_with({calls::Failure::kRefused}))
+        return found;
       if (fits(found) || (found && depth == 0 && !path_.reaches_pods)) return found;
     }
     for (const Tier& tier : path_.tiers) {
@@ -498,16 +499,23 @@ class RequestInquiry {
     if (call == nullptr) out_.evidence = fmt::format("No call that {} makes explains it.", place);
     if (call != nullptr && !call->worse)
       out_.evidence = fmt::format("The new errors end at {}.", place);
+    const bool loses_packets = call != nullptr && call->fails_with({kLoss, kUnanswered});
     if (is_overloaded()) {
       out_.local_fault = fmt::format("more load than {} can serve", place);
-    } else if (throttled_ && path_.is_slow()) {
+    } else if (throttled_ && (path_.is_slow() || loses_packets)) {
       out_.local_fault = "a lack of processor time in " + place;
       repair_.by_hand = fmt::format("find what keeps {} busy, or raise its limit of CPU", place);
-    } else if (call != nullptr && call->fails_with({kLoss, kUnanswered})) {
+    } else if (loses_packets) {
       out_.local_fault = fmt::format("a fault in the network of {}, which loses packets", place);
       repair_.by_hand = fmt::format(
           "check the network and the firewall of {}, and whether it still accepts connections",
           place);
+    }
+    for (const Hop* hop :
+         path_.may_fail_further() ? leads_.graph->hops_from(*path_.place) : Hops()) {
+      if (hop->hides_errors())
+        out_.unchecked.push_back(
+            fmt::format("the replies of {}, which Kubus can't read", hop->peer.text()));
     }
     if (!unchanged) return;
     for (const Tier* tier : path_.ends()) out_.unchanged.push_back(tier->workload.name);
@@ -603,7 +611,13 @@ std::optional<Repair> find_call_cause(Reader& reader, const Case& problem, Expla
     std::ranges::copy(graph.unchecked(), std::back_inserter(out->unchecked));
     return std::nullopt;
   }
-  const Traffic traffic{.figures = first->worse->figures, .rise = first->worse->rise};
+  // Calls explain a crash only if they began to fail shortly before it.
+  constexpr int64_t kNoticeSeconds = 90;
+  const requests::Rise& rise = first->worse->rise;
+  if (problem.aspect != 0 &&
+      (rise.earliest > start + kNoticeSeconds / 3 || rise.latest + kNoticeSeconds < start))
+    return std::nullopt;
+  const Traffic traffic{.figures = first->worse->figures, .rise = rise};
   return RequestInquiry(reader, problem, traffic,
                         {.graph = &graph, .calls = follow_calls(graph, *first)}, out)
       .run();

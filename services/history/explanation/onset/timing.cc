@@ -30,7 +30,10 @@ class Timing {
       add_at_once(service);
       namespaces.insert(service.ns);
     }
-    for (const Tier& tier : path_.tiers) add_inputs_of(tier);
+    for (const Tier& tier : path_.tiers) {
+      add_inputs_of(tier);
+      namespaces.insert(tier.workload.ns);
+    }
     for (const std::string& ns : namespaces) {
       add_surroundings(ns);
       add_hidden_backends(ns);

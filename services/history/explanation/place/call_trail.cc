@@ -89,7 +89,12 @@ Hops worse_calls_at(CallGraph& graph, const Object& object, int64_t since, bool 
   for (const Hop& hop : graph.hops_in(std::string(object.ns()))) {
     if (!hop.worse || hop.worse->bad() < requests::kMinBadRequests || hop.worse->last_bad() < since)
       continue;
-    if (is_own(hop.caller) ||
+    auto fails_in_pod = [&](const requests::Figures& one) {
+      auto row = one.rows.find({.pod = std::string(object.name())});
+      return resource == "pods" && one.start >= since && row != one.rows.end() &&
+             row->second.errors() > 0;
+    };
+    if (is_own(hop.caller) || std::ranges::any_of(hop.worse->figures, fails_in_pod) ||
         (incoming && std::ranges::any_of(graph.workloads_behind(hop.service), is_own)))
       out.push_back(&hop);
   }
@@ -113,18 +118,20 @@ bool is_fault_of_caller(CallGraph& graph, const Hop& hop) {
   if (std::ranges::any_of(
           others, [&](const Hop* other) { return other->fails_with({hop.worse->failure}); }))
     return false;
-  if (hop.worse->new_peer || hop.peer.type == calls::PeerType::kDns) return true;
-  // Each caller can ask for other things, but they all share the peer's network.
-  auto loses_packets = [](const Hop* one) {
-    return one->fails_with({Failure::kLoss, Failure::kUnanswered});
-  };
+  // A name outside the cluster can get a new address by itself.
+  if ((hop.worse->new_peer && hop.service) || hop.peer.type == calls::PeerType::kDns) return true;
+  if (!hop.fails_with({Failure::kLoss, Failure::kUnanswered})) return false;
+  // The network of one end is to blame if other connections of the other end work.
   auto connects = [&](const Hop* one) {
     return !one->worse &&
            one->timeline.sum(hop.worse->rise.latest).accepted >= requests::kMinBadRequests;
   };
-  return loses_packets(&hop) &&
-         (std::ranges::count_if(graph.hops_from(hop.caller), loses_packets) > 1 ||
-          std::ranges::any_of(others, connects));
+  auto loses_elsewhere = [&](const Hop* one) {
+    return one->service != hop.service && one->fails_with({Failure::kLoss, Failure::kUnanswered});
+  };
+  const Hops own = graph.hops_from(hop.caller);
+  return std::ranges::none_of(own, connects) &&
+         (std::ranges::any_of(own, loses_elsewhere) || std::ranges::any_of(others, connects));
 }
 
 const Hop* failing_call_of(CallGraph& graph, const Object& object, int64_t since, bool incoming) {

@@ -33,8 +33,12 @@ class PathFinder {
       if (const auto& service = leads_.calls[i]->service) add_service(*service, i + 1);
     }
     // Both lists grow meanwhile.
-    for (size_t service = 0, tier = 0; service < out_.services.size(); ++service) {
-      add_pods_of(out_.services[service].first, out_.services[service].second);
+    for (size_t service = 0, tier = 0;
+         service < out_.services.size() || tier < out_.tiers.size();) {
+      if (service < out_.services.size()) {
+        const auto [key, depth] = out_.services[service++];
+        add_pods_of(key, depth);
+      }
       for (; tier < out_.tiers.size(); ++tier) {
         const SeenPod* sample = out_.tiers[tier].sample();
         size_t depth = out_.tiers[tier].depth + 1;
@@ -100,22 +104,52 @@ class PathFinder {
     });
   }
 
+  // A Service that is deleted, or headless and without Pods, no longer has a name in the DNS.
+  std::set<ObjectKey> vanished_peers_of(const ObjectKey& caller) const {
+    std::set<ObjectKey> out;
+    auto serves = [](const SeenPod& one) { return one.present && one.ready != 0; };
+    for (const Hop* hop : leads_.graph->hops_from(caller)) {
+      for (const ObjectKey& workload : leads_.graph->workloads_behind(hop->service)) {
+        const Tier* tier = out_.tier_of(workload);
+        if (tier != nullptr && std::ranges::none_of(tier->pods, serves)) out.insert(workload);
+      }
+    }
+    return out;
+  }
+
+  // Whether the calls show that no backend has made the workload fail.
+  bool has_healthy_calls(const ObjectKey& workload) const {
+    bool has_baseline = false;
+    for (const Hop* hop : leads_.graph->hops_from(workload)) {
+      const calls::Tally since = hop->timeline.sum(rise_.start);
+      if (hop->service && 2 * since.failures() > since.calls()) return false;
+      has_baseline |= hop->timeline.steps.begin()->first < rise_.earliest;
+    }
+    return has_baseline;
+  }
+
   void find_place() {
     CallGraph& graph = *leads_.graph;
     out_.calls = leads_.calls;
     const Hop* last = out_.last_call();
     std::set<ObjectKey> places;
-    if (last != nullptr) {
+    bool shown = true;
+    if (last == nullptr) {
+      for (const Tier* tier : out_.ends()) places.insert(tier->workload);
+      shown =
+          std::ranges::any_of(places, [&](const ObjectKey& key) { return has_healthy_calls(key); });
+    } else {
       places = out_.callees = graph.workloads_behind(last->service);
       if (is_fault_of_caller(graph, *last)) places = {last->caller};
-    } else {
-      for (const Tier* tier : out_.ends()) places.insert(tier->workload);
+      if (last->peer.type == calls::PeerType::kDns) out_.callees = vanished_peers_of(last->caller);
+      if (!last->service && !out_.callees.empty()) places = out_.callees;
+      // An address can be that of a backend in another namespace, which only the settings name.
+      auto is_foreign = [&](const auto& one) { return one.first.ns != last->caller.ns; };
+      shown = last->peer.type != calls::PeerType::kAddress ||
+              std::ranges::none_of(out_.services, is_foreign);
     }
-    // The fault can lie behind a Pod whose calls weren't measured.
-    auto has_calls = [&](const ObjectKey& key) { return !graph.hops_from(key).empty(); };
-    out_.measured = (graph.unchecked().empty() || ends_have_reported()) &&
-                    out_.rise.earliest != 0 &&
-                    (last != nullptr || std::ranges::any_of(places, has_calls));
+    out_.measured =
+        shown && out_.rise.earliest != 0 && (graph.unchecked().empty() || ends_have_reported());
     if (out_.measured && places.size() == 1) out_.place = *places.begin();
   }
 
@@ -312,6 +346,14 @@ bool RequestPath::is_slow() const {
   if (calls.empty())
     return rise.signal == requests::Signal::kLatency || rise.after.last_error == 504;
   return calls.back()->fails_with({kSlow, kAbandoned, kOverdue});
+}
+
+bool RequestPath::may_fail_further() const {
+  using enum calls::Failure;
+  if (!place || is_slow()) return false;
+  const Hop* last = last_call();
+  return last == nullptr || (last->service && last->caller != place &&
+                             !last->fails_with({kRefused, kUnanswered, kHandshake, kLoss}));
 }
 
 RequestPath path_of(Reader& reader, const Object& subject, const Traffic& traffic,

@@ -52,6 +52,9 @@ struct RequestPath {
   bool passes(const ObjectKey& workload) const;
   // Whether the place answers late or never, and not with an error.
   bool is_slow() const;
+  // Whether the place answers with errors, which it can have got from a peer whose replies are
+  // hidden.
+  bool may_fail_further() const;
 };
 
 // What is known of the backends, beside the Pods' settings.
