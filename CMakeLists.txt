@@ -25,7 +25,7 @@ add_custom_target(programs DEPENDS ${programs} images)
 list(JOIN programs "\n" lines)
 file(WRITE ${CMAKE_BINARY_DIR}/programs.txt "${lines}\n") # for compose/package
 # Everything that tests with the labels e2e and faults run. tests/run starts them before other targets are built.
-add_custom_target(e2e-programs DEPENDS programs access-probe bus-listener history-load store-load)
+add_custom_target(e2e-programs DEPENDS programs access-probe bus-listener history-load store-load tap-probe)
 get_property(tests GLOBAL PROPERTY KUBUS_TESTS)
 foreach(folder sim fuzz e2e/faults)
   get_property(more DIRECTORY tests/${folder} PROPERTY BUILDSYSTEM_TARGETS)

@@ -1,4 +1,5 @@
 optimize_less()
+add_subdirectory(calls/tap)
 add_subdirectory(cri)
 component(kubelet_fake SRCS fake/fake_network.cc fake/fake_runtime.cc DEPS kubus_bus kubus_bytestream)
 component(kubelet EXCEPT main.cc fake backups/backups_test.cc
