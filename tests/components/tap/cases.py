@@ -84,6 +84,17 @@ def idle_pool():
     connect(443, tls=True)
 
 
+def idle_mysql_statement():
+    """Logs in, and sends COM_STMT_PREPARE and COM_STMT_CLOSE."""
+    def packet(number, body):
+        return bytes([len(body), 0, 0, number]) + body
+
+    connection = connect(3306)
+    connection.recv(200)
+    exchange(connection, packet(1, b"\1\x82".ljust(32, b"\0") + b"root\0\0"), packet(0, b"\x16select 1"))
+    connection.send(packet(0, b"\x19\1\0\0\0"))
+
+
 def resolving(command, server=NODE):
     settings = f"nameserver {server}\\nsearch a.example b.example c.example d.example\\noptions ndots:5 timeout:1 attempts:1\\n"
     return f"printf '{settings}' >resolv.$$; unshare --mount sh -c \"mount --bind resolv.$$ /etc/resolv.conf && {{ {command}; }}\""
@@ -94,17 +105,20 @@ PSQL = f"PGPASSWORD=secret PGSSLMODE=disable PGHOST={NODE} PGUSER=app PGDATABASE
 MYSQL = f"mariadb --no-defaults --skip-ssl -h {NODE} --force"
 REDIS = f"redis-cli -h {NODE}"
 GRPC = f"{sys.executable} -B {__file__}"
+DOCKER = ("ip route add local 127.0.0.11 dev lo src $(hostname -I | cut -d ' ' -f 1);"
+          f"iptables -t nat -A OUTPUT -d 127.0.0.11 -j DNAT --to-destination {NODE}")
 DUPLICATE = "create temporary table t (a int primary key);\ninsert into t values (1), (1);"
 
 CASES = {
     "hang": (lambda: connect(7000).send(GET), dict(overdue=1)),
     "hang under TLS": (lambda: connect(443, tls=True).send(GET.replace(b"/", b"/hang?" + b"x" * 40, 1)), dict(overdue=1, answers=0)),
-    "idle pool": (idle_pool, dict(accepted=3, answers=2)),
+    "idle pool": (idle_pool, dict(accepted=3, answers=2, retransmissions=range(3))),
     "one-way stream": (lambda: connect(7000).sendall(b"a line\n" * 99999), dict(answers=0)),
     "half-closed request": (half_close, dict(answers=1, slow=1)),
     "unknown bytes": (lambda: exchange(connect(7002), b"?-ERR no\r\n", b"?HTTP/1.1 500 ", *(b"?" + os.urandom(50) for _ in range(998))), dict(answers=1000)),
     "statuses": (f"{CURL} {NODE}/{{,403,404,503,large}}", dict(accepted=1, answers=5, denied=1, rejected=1, errors=1)),
     "IPv6": (f"{CURL} [{NODE6}]/{{,503}}", dict(accepted=1, answers=2, errors=1)),
+    "low port": (f"{CURL} --local-port 2000 {NODE}", dict(accepted=1, answers=1)),
     "upload": (f"{CURL} -T large {NODE}/503", dict(answers=1, errors=1)),
     "refused": (f"{CURL} {{{NODE},[{NODE6}]}}:{{1,2}}", dict(refused=4, accepted=0)),
     "dropped SYN": (f"{CURL} --connect-timeout 0.3 {NODE}:3", dict(unanswered=1)),
@@ -119,12 +133,14 @@ CASES = {
     "PostgreSQL, password": (f"{PSQL} PGPASSWORD=wrong psql", dict(answers=1, denied=1)),
     "PostgreSQL, TLS": (f"{PSQL} PGSSLMODE=require psql -c 'select 1/0' -c 'select pg_sleep(0.4)'", dict(slow=SOME)),
     "MySQL": (f"{MYSQL} <<<\"create database d; use d;\n{DUPLICATE}\nselect * from missing;\nsignal sqlstate '28000';\"", dict(rejected=1, errors=1, denied=1)),
+    "MySQL, statement": (idle_mysql_statement, dict(answers=2)),
     "Redis": (f"for c in ping 'evalsha 0 0' 'hello 9' 'client setinfo a b' wrong; do {REDIS} -a secret $c; done; {REDIS} ping", dict(answers=11, rejected=3, errors=1, denied=1)),
     "Redis, TLS": (f"{REDIS} -p 6380 --tls --cacert valid --cert valid --key key -r 20 ping", dict(answers=20)),
     "expired client": (f"openssl s_client -quiet -connect {NODE}:6380 -cert expired -key key", dict(failed_handshakes=1)),
     "search domains": (resolving("getent ahosts db db db"), dict(answers=3)),
     "AAAA first": (resolving("getent hosts db"), dict(answers=1)),
     "busybox": (resolving("busybox nslookup db"), dict(answers=1)),
+    "Docker's resolver": (f"{DOCKER}; " + resolving("getent ahosts db missing", "127.0.0.11"), dict(answers=2, errors=1)),
     "missing name": (resolving("getent ahosts missing db missing"), dict(answers=3, errors=2)),
     "silent DNS": (resolving("getent ahosts db", "10.9.0.253"), dict(unanswered=1)),
     "no DNS": (resolving("getent ahosts db", "10.9.0.254"), dict(refused=1)),
@@ -133,11 +149,12 @@ for version in ("1.2", "1.3"):
     curl = f"{CURL} --tls-max {version}"
     CASES[f"TLS {version}"] = (f"{curl} --http1.1 https://{NODE}/{{slow,503,large}}", dict(answers=3, slow=SOME))
     CASES[f"TLS {version}, HTTP/2"] = (f"{curl} https://{NODE}/{{large,503,slow}}", dict(slow=SOME))
+    CASES[f"TLS {version}, empty answers"] = (f"{curl} --rate 5/s https://{NODE}/empty?[1-4]{'x' * 60}", {})
     CASES[f"TLS {version}, expired"] = (f"{curl} --cacert expired https://{NODE}:444", dict(failed_handshakes=1, answers=0))
 for kind, number in (("plain", 9000), ("TLS", 9001)):
     CASES[f"gRPC, {kind}"] = (f"{GRPC} {number} 9 {'0 ' * 50} 0.4 0.4 0.4", dict(answers=range(53, 56), slow=range(3, 9)))
-    # Both ends have the deadline, and either can be the first to end the call.
-    CASES[f"gRPC, {kind}, hang"] = (f"{GRPC} {number} 0.4 0 0 2 2 2", dict(abandoned=ANY, dropped=ANY, late=range(3, 6)))
+    # Both ends have the deadline, and either can be the first to end the call. TLS hides a reset in the record of the next request.
+    CASES[f"gRPC, {kind}, hang"] = (f"{GRPC} {number} 0.4 0 0 2 2 2", dict(abandoned=ANY, dropped=ANY, late=SOME))
 
 if __name__ == "__main__":
     call_grpc(*sys.argv[1:])

@@ -25,23 +25,30 @@ END
 ip address add 10.9.0.253/24 dev pods
 ip address add 10.9.0.254/24 dev pods
 
-cat >nginx.conf <<END
-pid nginx.pid; user root; events {}
-http {
-  access_log off; ssl_certificate_key key; ssl_protocols TLSv1.2 TLSv1.3; client_max_body_size 0; root $PWD;
-  server {
-    listen 80; listen [::]:80; listen 81; listen 82; listen 83 http2; listen 443 ssl http2; ssl_certificate valid;
-    location = / { return 200 ok; }
-    location /403 { return 403; }
-    location /503 { return 503; }
-    location /drop { return 444; }
-    location /slow { proxy_pass http://127.0.0.1:7001; }
-    location /hang { proxy_pass http://127.0.0.1:7000; }
-  }
-  server { listen 444 ssl; ssl_certificate expired; }
-}
+for name in valid expired; do cat $name key >$name.pem; done
+cat >haproxy.conf <<'END'
+listen web
+  mode http
+  maxconn 100
+  bind :80-83
+  bind :::80 v6only
+  bind :443 ssl crt valid.pem alpn h2,http/1.1
+  bind :444 ssl crt expired.pem
+  http-request return status 200 content-type text/plain string ok if { path / }
+  http-request deny deny_status 403 if { path /403 }
+  http-request deny deny_status 404 if { path /404 }
+  http-request deny deny_status 503 if { path /503 }
+  http-request return status 200 if { path /empty }
+  http-request reject if { path /drop }
+  use-server hang if { path /hang }
+  use-server slow if { path /slow }
+  server hang 127.0.0.1:7000 weight 0
+  server slow 127.0.0.1:7001 weight 0
+  server large 127.0.0.1:7003
+  option http-server-close
 END
-nginx -p "$PWD" -c nginx.conf -e stderr
+haproxy -D -n 100 -f haproxy.conf
+busybox httpd -p 127.0.0.1:7003
 
 cat >unbound.conf <<'END'
 server:

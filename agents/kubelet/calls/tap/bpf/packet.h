@@ -44,62 +44,71 @@ static __noinline bool peek(struct __sk_buff* skb, struct packet* p, __u32 at) {
   return peek_up_to(skb, p, at, PEEK_SIZE);
 }
 
-// Reads the IP header at p->offset, and moves behind it.
-static __noinline bool read_ip(struct __sk_buff* skb, struct packet* p, bool from_pod) {
+// Returns bytes of a header. Most can be read in place, which is much faster than a copy.
+static __always_inline const void* header_at(struct __sk_buff* skb, struct packet* p, __u32 size) {
+  const __u8* start = (const __u8*)(long)skb->data + (p->offset & 0xff);
+  if (start + size <= (const __u8*)(long)skb->data_end) return start;
+  return bpf_skb_load_bytes(skb, p->offset, p->bytes, size) ? NULL : p->bytes;
+}
+
+// Reads the IP header at p->offset, and moves behind it. Returns the next header.
+static __always_inline const __u8* read_ip(struct __sk_buff* skb, struct packet* p, bool from_pod) {
   __be32* source = from_pod ? p->own_address : p->key.address;
   __be32* target = from_pod ? p->key.address : p->own_address;
   __u32 header, total;
   if (p->ipv6) {
-    struct ipv6hdr ip;
-    if (bpf_skb_load_bytes(skb, p->offset, &ip, sizeof ip)) return false;
-    __builtin_memcpy(source, &ip.saddr, sizeof ip.saddr);
-    __builtin_memcpy(target, &ip.daddr, sizeof ip.daddr);
-    p->transport = ip.nexthdr;
-    header = sizeof ip;
-    total = header + bpf_ntohs(ip.payload_len);
+    const struct ipv6hdr* ip = header_at(skb, p, sizeof *ip);
+    if (!ip) return NULL;
+    __builtin_memcpy(source, &ip->saddr, sizeof ip->saddr);
+    __builtin_memcpy(target, &ip->daddr, sizeof ip->daddr);
+    p->transport = ip->nexthdr;
+    header = sizeof *ip;
+    total = header + bpf_ntohs(ip->payload_len);
   } else {
-    struct iphdr ip;
-    if (bpf_skb_load_bytes(skb, p->offset, &ip, sizeof ip)) return false;
-    if (ip.frag_off & bpf_htons(0x1fff)) return false;  // a later fragment
+    const struct iphdr* ip = header_at(skb, p, sizeof *ip);
+    if (!ip) return NULL;
+    if (ip->frag_off & bpf_htons(0x1fff)) return NULL;  // a later fragment
     source[0] = source[1] = target[0] = target[1] = 0;
     source[2] = target[2] = bpf_htonl(0xffff);
-    source[3] = ip.saddr;
-    target[3] = ip.daddr;
-    p->transport = ip.protocol;
-    header = ip.ihl * 4;
-    total = bpf_ntohs(ip.tot_len);
+    source[3] = ip->saddr;
+    target[3] = ip->daddr;
+    p->transport = ip->protocol;
+    header = ip->ihl * 4;
+    total = bpf_ntohs(ip->tot_len);
   }
   p->offset += header;
   p->size = skb->len - p->offset;
   // Ethernet pads short packets, and packets above 64 KiB have no length.
   if (total > header && total - header < p->size) p->size = total - header;
-  return peek_up_to(skb, p, 0, 16);
+  return header_at(skb, p, 16);
 }
 
-static bool is_unreachable(const struct packet* p) {
-  if (p->ipv6) return p->transport == IPPROTO_ICMPV6 && p->bytes[0] == 1;
+static bool is_unreachable(const struct packet* p, const __u8* b) {
+  if (p->ipv6) return p->transport == IPPROTO_ICMPV6 && b[0] == 1;
   // Code 4 only asks for smaller packets.
-  return p->transport == IPPROTO_ICMP && p->bytes[0] == 3 && p->bytes[1] != 4;
+  return p->transport == IPPROTO_ICMP && b[0] == 3 && b[1] != 4;
 }
 
 // Fills in the packet. For ICMP's "unreachable", it describes the quoted packet.
-static __noinline bool read_headers(struct __sk_buff* skb, struct packet* p) {
+static __always_inline bool read_headers(struct __sk_buff* skb, struct packet* p) {
   if (skb->protocol != bpf_htons(ETH_P_IP) && skb->protocol != bpf_htons(ETH_P_IPV6)) return false;
   p->ipv6 = skb->protocol == bpf_htons(ETH_P_IPV6);
   p->key.veth = skb->ifindex;
   p->offset = ETH_HLEN;
-  if (!read_ip(skb, p, p->from_pod)) return false;
-  p->unreachable = !p->from_pod && is_unreachable(p);
+  const __u8* b = read_ip(skb, p, p->from_pod);
+  if (!b) return false;
+  p->unreachable = !p->from_pod && is_unreachable(p, b);
   if (p->unreachable) {
     p->offset += 8;
-    if (!read_ip(skb, p, true)) return false;
+    b = read_ip(skb, p, true);
+    if (!b) return false;
   }
   bool outgoing = p->from_pod || p->unreachable;
-  p->key.own_port = be16(p->bytes + (outgoing ? 0 : 2));
-  p->key.port = be16(p->bytes + (outgoing ? 2 : 0));
-  p->seq = be32(p->bytes + 4);
-  p->flags = p->bytes[13];
-  __u32 header = p->transport == IPPROTO_TCP ? (p->bytes[12] >> 4) * 4 : 8;
+  p->key.own_port = outgoing ? be16(b) : be16(b + 2);
+  p->key.port = outgoing ? be16(b + 2) : be16(b);
+  p->seq = be32(b + 4);
+  p->flags = b[13];
+  __u32 header = p->transport == IPPROTO_TCP ? (b[12] >> 4) * 4 : 8;
   if (header > p->size) return false;
   p->offset += header;
   p->size -= header;

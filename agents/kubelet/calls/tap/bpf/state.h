@@ -45,9 +45,11 @@ struct connection {
   struct request requests[MAX_STREAMS];  // only plain HTTP/2 uses more than the first
   __u32 possible_latency;                // of a TLS record that may have been the answer, or 0
   __u32 silent_since;                    // the first TLS request since the last answer, or 0
+  __u32 large_record_at;                 // the peer's last one, or 0
   __u8 phase, protocol;
   __u8 trust;  // how many messages in a row got an answer
   __u8 tls_content, tls_overhead, possible_tickets;
+  bool was_reset;        // the next TLS record may belong to the abandoned request
   bool probes_features;  // the request is one that old Redis servers don't have
 };
 

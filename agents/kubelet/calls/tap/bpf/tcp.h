@@ -166,8 +166,14 @@ static __noinline bool is_earlier_call(struct __sk_buff* skb, struct packet* p) 
 
 static __always_inline void on_tcp(struct __sk_buff* skb, struct packet* p) {
   if (!p->size && !(p->flags & (SYN | FIN | RST)) && !p->unreachable) return;
-  struct connection* c = bpf_map_lookup_elem(&kubus_flows, &p->key);
   bool opens = p->from_pod && (p->flags & (SYN | ACK)) == SYN;
+  // This spares the packets of most servers a search in the map.
+  static bool has_low_client_ports;
+  if (p->key.own_port < FIRST_EPHEMERAL_PORT && !has_low_client_ports) {
+    if (!opens) return;
+    has_low_client_ports = true;
+  }
+  struct connection* c = bpf_map_lookup_elem(&kubus_flows, &p->key);
   if (!c && !opens && !is_earlier_call(skb, p)) return;
   p->now = bpf_ktime_get_ns() / 1000;
   if (opens) return on_syn(p, c);

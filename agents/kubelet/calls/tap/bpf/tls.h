@@ -7,6 +7,7 @@ enum { TLS_CHANGE_CIPHER = 20, TLS_ALERT, TLS_HANDSHAKE, TLS_DATA };
 enum { TLS_HEADER_SIZE = 5, TLS13_OVERHEAD = 17, TLS_ALPN = 16, MAX_EXTENSIONS = 24 };
 // Sizes before encryption. HTTP/2's WINDOW_UPDATE is as long as its RST_STREAM.
 enum { ALERT_SIZE = 2, FINISHED_SIZE = 16, ACK_SIZE = 9, RESET_SIZE = 13, PING_SIZE = 17 };
+enum { LARGE_SIZE = 2048 };
 
 static bool is_tls_record(const __u8* b) {
   return between(b[0], TLS_CHANGE_CIPHER, TLS_DATA) && b[1] == 3 && b[2] <= 3;
@@ -57,6 +58,27 @@ static bool may_be_control(__u32 size) {
          size == 39 || size == 43 || size == 47;
 }
 
+static void on_pod_control(struct packet* p, struct connection* c, __u32 size) {
+  struct request* r = c->requests;
+  __u32 last = c->peer.last_record_size - c->tls_overhead;
+  if (size == PING_SIZE && (last == PING_SIZE || last == RESET_SIZE + PING_SIZE)) {
+    // The Pod acknowledges a ping. So this is HTTP/2, and the peer's record was no answer.
+    c->tls_content = CONTENT_HTTP;
+    c->trust = ALWAYS_TRUSTED;
+    if (r->state == TENTATIVE && c->silent_since) r->state = WAITING;
+  }
+  if (size != RESET_SIZE && size != RESET_SIZE + PING_SIZE) return;
+  // A client updates its window right after a request or an answer. After silence, it resets.
+  if (!c->silent_since || since(p, c->silent_since) < MIN_PATIENCE) return;
+  if (c->large_record_at && p->now - c->large_record_at < 2 * SECOND) return;  // a slow reader
+  if (c->possible_latency && since(p, r->sent_at + c->possible_latency) < MIN_PATIENCE) return;
+  if (size == RESET_SIZE && since(p, r->sent_at) < 5 * MS) return;
+  c->was_reset = true;
+  r->state = NO_REQUEST;
+  c->possible_latency = 0;
+  count(p, c, TAP_ABANDONED);
+}
+
 static __noinline void on_pod_record(struct packet* p, struct connection* c, __u32 size) {
   struct request* r = c->requests;
   if (size == ALERT_SIZE) {  // close_notify: the last message may have been a goodbye
@@ -64,21 +86,13 @@ static __noinline void on_pod_record(struct packet* p, struct connection* c, __u
     if (r->state && since(p, r->sent_at) < MIN_PATIENCE) r->state = TENTATIVE;
     return;
   }
-  if (c->tls_content == CONTENT_UNSEEN && size == PING_SIZE &&
-      is_control(c->peer.last_record_size - TLS13_OVERHEAD)) {
-    c->tls_content = CONTENT_HTTP;  // the Pod acknowledges a ping
-    c->trust = ALWAYS_TRUSTED;
+  if (c->possible_tickets == 2 && (size == 4 + 32 || size == 4 + 48)) {
+    r->state = NO_REQUEST;  // Finished, after the client's certificate
+    return;
   }
-  if (c->tls_content != CONTENT_OTHER && may_be_control(size)) {
-    // A client updates its window after it has received data. After silence, this is a reset.
-    bool resets = size == RESET_SIZE || size == RESET_SIZE + PING_SIZE;
-    if (resets && c->silent_since && !c->possible_latency &&
-        since(p, c->silent_since) >= MIN_PATIENCE) {
-      r->state = NO_REQUEST;
-      count(p, c, TAP_ABANDONED);
-    }
-    if (size <= RESET_SIZE + PING_SIZE) return;
-  }
+  if (c->tls_content != CONTENT_OTHER && may_be_control(size) && size <= RESET_SIZE + PING_SIZE)
+    return on_pod_control(p, c, size);
+  if (r->state == TENTATIVE) c->silent_since = 0;
   accept_possible_answer(p, c);
   // The goodbyes of databases, COM_STMT_CLOSE and the pongs of WebSockets are this short.
   if (p->ends_handshake || size <= 10 || (c->tls_content != CONTENT_OTHER && may_be_control(size)))
@@ -90,15 +104,18 @@ static __noinline void on_pod_record(struct packet* p, struct connection* c, __u
 static __noinline void on_peer_record(struct packet* p, struct connection* c, __u32 size) {
   __u8 tickets = c->possible_tickets;
   if (tickets) --c->possible_tickets;
+  if (size >= LARGE_SIZE) c->large_record_at = p->now;
+  bool may_be_unrelated = (tickets == 2 || c->was_reset) && size < LARGE_SIZE;
+  if (!is_control(size)) c->was_reset = false;
   if (size == ALERT_SIZE) {
     // A server of TLS 1.3 refuses a client's certificate after the client has finished.
     if (tickets == 2 && !c->pod.closed && since(p, c->began_at) < SECOND) c->phase = HANDSHAKE;
   } else if (tickets == 1 && size + TLS13_OVERHEAD == c->peer.last_record_size) {
     c->possible_latency = 0;  // OpenSSL sends two session tickets of equal size
-  } else if (c->tls_content == CONTENT_HTTP && is_control(size)) {
-    return;
-  } else if ((tickets == 2 && size < 2048) ||
-             (c->tls_content != CONTENT_OTHER && may_be_control(size))) {
+  } else if (c->tls_content == CONTENT_HTTP && is_control(size) &&
+             since(p, c->requests->sent_at) < MIN_PATIENCE) {
+    if (c->requests->state) c->requests->state = TENTATIVE;  // an empty answer can be this short
+  } else if (may_be_unrelated || (c->tls_content != CONTENT_OTHER && may_be_control(size))) {
     if (c->requests->state) c->possible_latency = since(p, c->requests->sent_at) | 1;
   } else {
     c->possible_tickets = 0;
