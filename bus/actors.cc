@@ -106,7 +106,7 @@ const std::vector<ActorInfo>& actors() {
       // Copies the cluster's lane, and writes as "stream-writer" in the stream's account.
       {.name = "stream", .place = kOnDemand, .role = Role::kReader, .lanes = {LaneId()}, .single = true},
       {.name = "kubelet", .place = kNode, .role = Role::kKubelet,
-       .lanes = {{.node = ActorInfo::kOwnNode}},
+       .lanes = {{.node = ActorInfo::kOwnNode}, kServices, kSlices, {kKubus, "clustersettings"}},
        .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
                    {{"get"}, {"namespaces/*", "runtimeclasses"}}, {{"list"}, {"networkpolicies"}, "", kNetworking},
                    {{"apply"}, {"lastoutputs"}, "", kKubus}, {{"list"}, {"pushedimages"}, "", kKubus},

@@ -19,7 +19,7 @@ constexpr std::array kWords = {
     Word{"history", Right::kHistory},   Word{"write", Right::kWrite},
     Word{"stream", Right::kStream},     Word{"admission", Right::kAdmission},
     Word{"provider", Right::kProvider}, Word{"subscription", Right::kSubscription},
-    Word{"requests", Right::kRequests}};
+    Word{"requests", Right::kRequests}, Word{"calls", Right::kCalls}};
 
 constexpr size_t kMaxName = 253;
 
@@ -113,7 +113,7 @@ Result<Grant> parse_right(std::string_view text, const schema::Registry* kinds) 
   if (colon == std::string_view::npos || found == kWords.end())
     return wrong(text,
                  "a right begins with watch:, get:, history:, write:, stream:, admission:, "
-                 "provider:, subscription: or requests:");
+                 "provider:, subscription:, requests: or calls:");
   Grant grant{.right = found->right};
   std::string_view rest = text.substr(colon + 1);
   if (grant.right == Right::kAdmission || grant.right == Right::kProvider) {
@@ -121,7 +121,8 @@ Result<Grant> parse_right(std::string_view text, const schema::Registry* kinds) 
     grant.name = rest;
     return grant;
   }
-  if (grant.right == Right::kSubscription || grant.right == Right::kRequests) {
+  if (grant.right == Right::kSubscription || grant.right == Right::kRequests ||
+      grant.right == Right::kCalls) {
     if (rest == "*") return grant;
     if (rest.empty() ||
         rest.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != rest.npos)
@@ -140,7 +141,7 @@ Result<Grant> parse_right(std::string_view text, const schema::Registry* kinds) 
 
 bool Grant::covers(const schema::KindInfo& of, std::string_view in, std::string_view called) const {
   if (right == Right::kAdmission || right == Right::kProvider || right == Right::kSubscription ||
-      right == Right::kRequests)
+      right == Right::kRequests || right == Right::kCalls)
     return false;
   if (kind == nullptr) return !of.confidential;
   return *kind == of && (ns.empty() || ns == in) && (name.empty() || name == called);

@@ -12,6 +12,7 @@
 //   provider:NAME    receive and answer requests to the cloud provider with this name
 //   subscription:NS  receive what the Subscriptions of this namespace publish; `*` for all
 //   requests:NS      receive the figures of requests for this namespace's routes; `*` for all
+//   calls:NS         receive the figures of the calls that this namespace's Pods make; `*` for all
 //
 // A custom kind is written as PLURAL.GROUP, and one object of a cluster-scoped one as …/_/NAME. So
 // the text alone gives the subjects, whatever is defined.
@@ -45,7 +46,8 @@ enum class Right : uint8_t {
   kAdmission,
   kProvider,
   kSubscription,
-  kRequests
+  kRequests,
+  kCalls
 };
 
 struct Grant {

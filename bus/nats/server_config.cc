@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "bus/call_subjects.h"
 #include "bus/grants.h"
 #include "bus/machine_subjects.h"
 #include "bus/member_subjects.h"
@@ -54,9 +55,7 @@ void add_replays(const Subjects& s, const BusUser& user, Permissions* p) {
     p->subscribe.push_back(all_replay_ends().str());
 }
 
-// Follows lanes, and answers the requests that it subscribes to.
-void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
-  p->publish = {s.prefix() + "api." + escape_actor(user.actor) + ".>"};
+void add_lanes(const Subjects& s, const BusUser& user, Permissions* p) {
   for (const LaneId& lane : user.lanes) {
     p->subscribe.push_back(s.events_of(lane).str());
     p->subscribe.push_back(s.heads_of(lane).str());
@@ -66,6 +65,12 @@ void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
                              escape_token(lane.resource) + ".*");
     }
   }
+}
+
+// Follows lanes, and answers the requests that it subscribes to.
+void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
+  p->publish = {s.prefix() + "api." + escape_actor(user.actor) + ".>"};
+  add_lanes(s, user, p);
   add_replays(s, user, p);
   // It checks that machines with tickets are on the bus.
   if (user.actor == "supervisor") p->subscribe.push_back(s.prefix() + "heartbeat.node.*");
@@ -78,6 +83,7 @@ void add_reader(const Subjects& s, const BusUser& user, Permissions* p) {
     p->subscribe.push_back(subscription_messages(s, ns).str());
   for (const std::string& ns : user.requests)
     p->subscribe.push_back(request_figures_in(s, ns).str());
+  for (const std::string& ns : user.calls) p->subscribe.push_back(call_figures_in(s, ns).str());
   if (user.actor.starts_with("ingress:"))
     p->publish.push_back(request_figures_from(s, node_of_agent(user.actor)).str());
   p->answers = !user.admissions.empty() || !user.providers.empty();
@@ -127,6 +133,13 @@ void add_sender(const Subjects& s, Permissions* p) {
   p->subscribe.push_back(subscription_messages(s, "MARKERS").str());
   p->subscribe.push_back(request_figures_in(s, "").str());
   p->subscribe.push_back(member_statuses(s).str());
+}
+
+// A kubelet follows the setting, and the Services that its Pods call.
+void add_call_meter(const Subjects& s, BusUser user, Permissions* p) {
+  std::erase_if(user.lanes, [](const LaneId& lane) { return !lane.node.empty(); });
+  add_lanes(s, user, p);
+  p->publish.push_back(call_figures_from(s, user.node).str());
 }
 
 // Ingress agents trust an order, so only those who check a user's rights may give one.
@@ -338,8 +351,11 @@ Permissions all_permissions(const ClusterName& cluster, const BusUser& user) {
     p.subscribe.push_back(rehearsal_questions(subjects, "").str());
     p.publish.push_back(rehearsal_answers(subjects, "").str());
   }
-  if (user.role == Role::kAdmin || user.actor.starts_with("controllers"))
+  if (user.role == Role::kAdmin || user.actor.starts_with("controllers")) {
     p.subscribe.push_back(request_figures_in(subjects, "").str());
+    p.subscribe.push_back(call_figures_in(subjects, "").str());
+  }
+  if (user.role == Role::kKubelet) add_call_meter(subjects, user, &p);
   add_test_requests(subjects, user.actor, &p);
   if (user.keeps_member) add_member_keeper(subjects, &p);
   if (user.serves_metrics) {

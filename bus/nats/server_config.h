@@ -31,6 +31,7 @@ struct BusUser {
   std::vector<std::string> subscriptions = {};  // kReader: namespaces; "" for all
   std::string key = {};                    // a public key that it can use instead of the password
   std::vector<std::string> requests = {};  // kReader: namespaces; "" for all
+  std::vector<std::string> calls = {};     // likewise
 };
 
 struct Permissions {

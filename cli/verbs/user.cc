@@ -44,8 +44,8 @@ void declare(Options* options) {
   options
       ->list("may", "RIGHT",
              "watch:RESOURCE[.GROUP][/NAMESPACE[/NAME]], also get:, history:, write: and stream:; "
-             "admission:NAME, provider:NAME, subscription:NAMESPACE, requests:NAMESPACE; * stands "
-             "for all kinds")
+             "admission:NAME, provider:NAME, subscription:NAMESPACE, requests:NAMESPACE, "
+             "calls:NAMESPACE; * stands for all kinds")
       .take_several();
   options->text("out", "FILE", "New file for a program's credentials (default: standard output)");
   options->flag("local", "The program runs on this machine only: open no port for other machines");

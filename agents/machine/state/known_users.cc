@@ -71,6 +71,7 @@ bus::BusUser bus_user(const KnownUser& user) {
     if (grant->right == bus::Right::kProvider) out.providers.push_back(grant->name);
     if (grant->right == bus::Right::kSubscription) out.subscriptions.push_back(grant->ns);
     if (grant->right == bus::Right::kRequests) out.requests.push_back(grant->ns);
+    if (grant->right == bus::Right::kCalls) out.calls.push_back(grant->ns);
   }
   return out;
 }

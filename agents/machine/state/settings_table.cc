@@ -521,6 +521,9 @@ std::vector<Setting> control_plane() { return {
 };}
 
 std::vector<Setting> names_and_ports() { return {
+  {"measure-calls", "measureCalls", field<&C::measure_calls>(), kCluster, kWithRestart, "on|off",
+   "Whether nodes count the calls that Pods make, with an eBPF program (default: on for a new "
+   "cluster)", 0, 0, {"on", "off"}},
   {"dns-host", "dnsHosts", field<&C::dns_hosts>(), kCluster, kWithRestart, "NAME=ADDRESS",
    "Name that all Pods resolve to this address; can be repeated. off: none", 0, 0, {},
    accept_items<&C::dns_hosts, settings::parse_dns_host>},

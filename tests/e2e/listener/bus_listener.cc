@@ -63,6 +63,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"tests.recall", "wire.Recall", "wire.RecalledFigures"},
     {"rehearsal.*.question.*", "wire.RehearsalQuestion"},
     {"rehearsal.*.answer", "wire.RehearsalAnswer"},
+    {"calls.*.*", "wire.CallFigures"},
     {"requests.>", "wire.RequestFigures"},
     {"stats.metrics.*", "wire.Scrape", "wire.Metrics"},
     {"stats.kubelet.*", "reports.Query", "reports.Usage"},

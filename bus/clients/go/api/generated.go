@@ -4315,6 +4315,7 @@ type ClusterSettingsSpec struct {
 	MovePodsAtShutdown         bool              `json:"movePodsAtShutdown,omitempty" fb:"50"`
 	IngressAddress             string            `json:"ingressAddress,omitempty" fb:"51"`
 	TestRequests               bool              `json:"testRequests,omitempty" fb:"52"`
+	MeasureCalls               bool              `json:"measureCalls,omitempty" fb:"53"`
 }
 
 type ClusterSettingsStatus struct {
