@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "agents/kubelet/backups/backup_service.h"
+#include "agents/kubelet/calls/call_meter.h"
 #include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/moves/mover.h"
 #include "agents/kubelet/network/policy_gate.h"
@@ -12,6 +13,7 @@
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/web/access.h"
 #include "agents/kubelet/web/pages.h"
+#include "agents/kubelet/web/pressure_meter.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
@@ -77,11 +79,13 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
       devices_(make_devices()),
       csi_(make_csi()),
       gate_(make_gate()),
+      calls_(make_call_meter()),
       workers_(
           store_link_.ports(),
           {runtime, network, client_, known_, devices_.get(),
            [this](const Object& pod) { return rejection_of(pod); },
-           [this](Revision seen) { return node_.view(seen); }, csi_.get(), &keeper_, gate_.get()},
+           [this](Revision seen) { return node_.view(seen); }, csi_.get(), &keeper_, gate_.get(),
+           calls_.get()},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir, &pods_),
@@ -111,6 +115,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   if (csi_) csi_->start();
   prepare_runtime();
   if (!streams) return;
+  pressure_ = std::make_unique<PressureMeter>(ports_, pods_, workers_, disk_, keeper_);
   web_pages_ = std::make_unique<WebPages>(
       ports_, WebPages::Edges{runtime_, options_.gauges, pods_, workers_}, identity_of(options_),
       options_.node.machine, options_.pause_image);
@@ -165,6 +170,14 @@ std::unique_ptr<PolicyGate> Kubelet::make_gate() {
                         .enforced_file = options_.enforced_file,
                         .retry = [this](const std::string& uid) { workers_.retry_network(uid); }},
       known_.all(schema::builtin_kind("", "pods")));
+}
+
+std::unique_ptr<CallMeter> Kubelet::make_call_meter() {
+  if (!options_.tap) return nullptr;
+  return std::make_unique<CallMeter>(
+      ports_, client_,
+      CallMeter::Options{*options_.tap, options_.node.name, options_.state_dir, options_.keep_bytes,
+                         std::bind_front(&NodeAgent::set_measure_calls, &node_)});
 }
 
 std::vector<Object> Kubelet::all_pods() const {

@@ -31,10 +31,13 @@
 namespace kubus::kubelet {
 
 class BackupService;
+class CallMeter;
 class CsiPlugins;
 class MoveFiles;
+class PressureMeter;
 class RuntimeTrial;
 class VolumeMover;
+struct TapEdge;
 
 struct KubeletOptions {
   kit::ClientOptions client;
@@ -63,6 +66,7 @@ struct KubeletOptions {
   std::shared_ptr<MoveFiles> move_files = {};            // null: the node takes no part in moves
   std::string proxy_state_dir = {}, enforced_file = {};  // see PolicyGate; "" : there is no proxy
   std::vector<int> reserved_ports = {};                  // see Identity
+  std::shared_ptr<TapEdge> tap = {};                     // null: the node measures no calls
 };
 
 class WebAccess;
@@ -100,6 +104,7 @@ class Kubelet {
   std::unique_ptr<DeviceManager> make_devices();
   std::unique_ptr<CsiVolumes> make_csi();
   std::unique_ptr<PolicyGate> make_gate();
+  std::unique_ptr<CallMeter> make_call_meter();
   std::vector<Object> all_pods() const;
   void start_reclaimer();
   void start_backups();
@@ -128,6 +133,7 @@ class Kubelet {
   std::unique_ptr<CsiVolumes> csi_;  // null without plugins
   StoreLink store_link_{ports_, client_, pods_};
   std::unique_ptr<PolicyGate> gate_;  // null without a proxy
+  std::unique_ptr<CallMeter> calls_;  // null without a TapEdge
   PodWorkers workers_;
   std::unique_ptr<Reclaimer> reclaimer_;
   VolumeKeeper volumes_;
@@ -145,6 +151,7 @@ class Kubelet {
   std::map<std::string, PodEntry, std::less<>> entries_;  // by uid
   std::set<std::string> recalled_;                        // uids of Pods known from disk only
   std::unique_ptr<bus::Timer> drop_timer_;
+  std::unique_ptr<PressureMeter> pressure_;
   std::unique_ptr<WebPages> web_pages_;
   std::unique_ptr<WebAccess> web_access_;
   std::unique_ptr<BackupService> backups_;

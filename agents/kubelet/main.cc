@@ -1,5 +1,6 @@
 #include <filesystem>
 
+#include "agents/kubelet/calls/call_meter.h"
 #include "agents/kubelet/cri/cri_runtime.h"
 #include "agents/kubelet/cri/csi_plugins.h"
 #include "agents/kubelet/hollow_nodes.h"
@@ -41,6 +42,15 @@ int run_hollow(const bus::HostProgram& program, const kubelet::ProgramOptions& o
                               .labels = node.labels,
                               .taints = node.taints});
   return host.run();
+}
+
+std::string images_port(const std::string& imported_host_file) {
+  return agents::port_of_imported_host(read_or_empty(imported_host_file));
+}
+
+std::shared_ptr<kubelet::TapEdge> kernel_tap() {
+  return std::make_shared<kubelet::TapEdge>(
+      kubelet::TapEdge{kubelet::open_tap, kubelet::remove_taps});
 }
 
 // Moves and pauses the Pods while `kubus down` requests it.
@@ -111,9 +121,7 @@ int main(int argc, char** argv) {
   settings.client = {.cluster = ClusterName(program.credentials().cluster),
                      .actor = Actor(program.credentials().actor)};
   settings.node.stream_endpoint = (*streams)->endpoint();
-  settings.node.images_port = [file = settings.images.imported_host_file] {
-    return agents::port_of_imported_host(read_or_empty(file));
-  };
+  settings.node.images_port = std::bind_front(images_port, settings.images.imported_host_file);
   settings.node.stream_key = (*streams)->public_key();
   settings.device_plugins =
       kubelet::make_device_plugins(host.loop(), settings.state_dir + "/device-plugins", post);
@@ -126,6 +134,7 @@ int main(int argc, char** argv) {
       kubelet::RsyncFiles::Options{settings.state_dir, options->client_ca_file,
                                    settings.reclaim.thresholds});
   settings.move_files = move_files;
+  settings.tap = kernel_tap();
   auto network = kubelet::make_socket_network(host.loop(), post);
   kubelet::Kubelet kubelet(host.ports(), *runtime, *network, settings, streams->get());
   StopListener stop_listener(host.ports().clock, kubelet, settings.state_dir);

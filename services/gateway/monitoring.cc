@@ -112,18 +112,21 @@ void Monitoring::answer(std::shared_ptr<Exchange> exchange) {
     return exchange->respond(200, kPrometheusText, metrics::text());
   if (actor.size() > kMaxActor)
     return answer_error(*exchange, Error(Code::kBadRequest, "component or node is too long"));
-  if (!actor.starts_with("ingress")) return scrape(actor, std::move(exchange), "");
-  // Every user may read metrics, but the series of requests name the routes of all namespaces.
+  std::string_view guarded;
+  if (actor.starts_with("ingress")) guarded = "kubus_ingress_request";
+  if (actor.starts_with("kubelet")) guarded = "kubus_call_";
+  if (guarded.empty()) return scrape(actor, std::move(exchange), "");
+  // Every user may read metrics, but the series of requests and calls have names from all
+  // namespaces.
   wire::RequestT check =
       kit::request_for(wire::Verb::Connect, {&schema::builtin_kind("", "pods"), "", ""});
   check.operations[0]->subresource = kept::kRequests;
   check.operations[0]->connect = std::make_unique<wire::ConnectT>();
   set_identity(exchange->request(), &check);
-  client_.call(std::move(check),
-               lifetime_.bind([this, actor, exchange](Result<kit::Answer> answer) {
-                 scrape(actor, exchange,
-                        answer && kit::status_of(answer->outcome()) ? "" : "kubus_ingress_request");
-               }));
+  client_.call(std::move(check), lifetime_.bind([this, actor, exchange,
+                                                 guarded](Result<kit::Answer> answer) {
+    scrape(actor, exchange, answer && kit::status_of(answer->outcome()) ? "" : guarded);
+  }));
 }
 
 void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exchange,

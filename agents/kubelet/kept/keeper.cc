@@ -124,6 +124,12 @@ void Keeper::keep_log(const std::string& uid, const RunLog& log) {
   trim(limits_.bytes - requests_.figures);
 }
 
+void Keeper::keep_pressure(const std::string& uid, const PodPressure& pressure) {
+  run([uid, pressure, now = ports_.clock.wall_ns()](KeptFiles& files) {
+    return record_pressure(files, uid, pressure, now);
+  });
+}
+
 // All nodes measure just after the full minute, so that their values can be added. The first
 // measurement after a start is only the base for the second, which follows soon.
 void Keeper::on_timeout() {
@@ -149,6 +155,7 @@ void Keeper::on_timeout() {
 void Keeper::measure() {
   auto on_usage = lifetime_.bind([this](Result<std::vector<Usage>> containers) {
     if (!containers) return;
+    if (on_measured_) on_measured_(*containers);
     UsageSample now = read_node_usage(ports_.clock.wall_ns());
     now.containers = *std::move(containers);
     if (last_) {

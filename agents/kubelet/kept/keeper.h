@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/kubelet/kept/kept_usage.h"
 #include "agents/kubelet/node/usage.h"
 #include "agents/kubelet/pods/identity.h"
 #include "bus/kit/informer.h"
@@ -16,8 +17,6 @@
 #include "services/common/kinds/request_files/answers.h"
 
 namespace kubus::kubelet {
-
-class KeptFiles;
 
 struct KeepLimits {
   int64_t hours = 0;  // 0: nothing is kept, and earlier files are removed
@@ -45,6 +44,10 @@ class Keeper {
   void add(const Object& pod);
   // Keeps the log of a run that has ended. Its files may be removed as soon as this returns.
   void keep_log(const std::string& uid, const RunLog& log);
+  // Sets the handler that gets the containers of each minute's measurement.
+  using OnMeasured = std::function<void(const std::vector<Usage>&)>;
+  void on_measured(OnMeasured handler) { on_measured_ = std::move(handler); }
+  void keep_pressure(const std::string& uid, const PodPressure& pressure);
   // Starts to remove half of the files. Returns whether space will become free soon.
   bool give_way();
 
@@ -53,7 +56,7 @@ class Keeper {
   // Returns the answer to a kept::kUsage.
   void read_usage(const std::string& ns, const kept::Query& query, int64_t since_ns,
                   Runtime::Done<std::string> done);
-  // Returns what `read` finds in the files of the Ingress agent.
+  // Returns what `read` finds in the files of requests and calls.
   void read_requests(decltype(&requests::read_figures) read, requests::Inquiry inquiry,
                      Runtime::Done<std::string> done);
   // For errors: returns how long the node keeps logs and usage, or how to turn that on.
@@ -85,6 +88,7 @@ class Keeper {
   std::optional<bus::Instant> giving_way_;  // since when
   std::optional<UsageSample> last_;
   bus::Instant measured_;  // the time of last_
+  OnMeasured on_measured_;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

@@ -60,6 +60,21 @@ class KeptTest : public testing::Test {
   std::optional<KeptFiles> files_;
 };
 
+TEST_F(KeptTest, PressuresLieBesideTheUsageAndSurviveACutLine) {
+  measure(1, {"a"});
+  const boost::json::value points = series({3 * kMinute});
+  ASSERT_TRUE(record_pressure(*files_, "a", {"cpu", "c", 30, 600}, kMinute));
+  std::ofstream(files_->path("a", "pressure..0"), std::ios::app) << "\nvolume data 1 10";
+  ASSERT_TRUE(record_pressure(*files_, "a", {"volume", "data", 0, 1000}, 2 * kMinute));
+  ASSERT_TRUE(record_pressure(*files_, "c", {"cpu", "c", 1, 1}, kMinute));
+  restart();
+  EXPECT_EQ(series({3 * kMinute}), points);
+  EXPECT_EQ(
+      usage_series(*files_, "shop", {.until_ns = 3 * kMinute, .detailed = true}, 1).at("pressures"),
+      boost::json::parse(R"([{"resource":"cpu","name":"c","part":30,"total":600,"at":60},
+                {"resource":"volume","name":"data","part":0,"total":1000,"at":120}])"));
+}
+
 TEST_F(KeptTest, ASeriesAddsUpTheSelectedPodsAcrossHoursAndRestarts) {
   measure(58, {"a"});
   std::ofstream(files_->path("a", "usage.c.0"), std::ios::app) << "torn";

@@ -10,6 +10,8 @@
 #include "agents/kubelet/pods/model.h"
 #include "agents/kubelet/pods/units.h"
 #include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/numbers.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/os/files.h"
 
@@ -17,6 +19,7 @@ namespace kubus::kubelet {
 namespace {
 
 constexpr int64_t kUsageFileSpan = 3600 * kSecond;
+constexpr const char* kPressurePrefix = "pressure..";
 
 // As it is on the disk, in the machine's byte order.
 struct Measurement {
@@ -47,7 +50,7 @@ Measurements measurements_of(const KeptFiles& files, const std::string& uid, int
   Measurements out;
   for (const auto& [name, file] : files.pods().at(uid).files) {
     KeptName parts = KeptName::of(name);
-    if (parts.is_log || parts.start > until || file.kept_at < since) continue;
+    if (!name.starts_with("usage.") || parts.start > until || file.kept_at < since) continue;
     std::string bytes = read_or_empty(files.path(uid, name));
     Measurement m;
     for (size_t at = 0; at + sizeof m <= bytes.size(); at += sizeof m) {
@@ -66,7 +69,45 @@ bool query_selects(const kept::Query& query, const std::string& ns, const std::s
          (query.owner.empty() || std::ranges::count(pod.owners, query.owner) > 0);
 }
 
+boost::json::array pressures_of(const KeptFiles& files, const std::string& ns,
+                                const kept::Query& query, int64_t since) {
+  constexpr size_t kWords = 5;
+  boost::json::array out;
+  for (const auto& [uid, pod] : files.pods()) {
+    if (!query_selects(query, ns, uid, pod)) continue;
+    for (const auto& [name, file] : pod.files) {
+      if (!name.starts_with(kPressurePrefix) || file.kept_at < since) continue;
+      for (const std::string& line : read_lines(files.path(uid, name))) {
+        const std::vector<std::string_view> words = split_text(line, ' ');
+        if (words.size() != kWords) continue;
+        const auto at = leading_integer<int64_t>(words[4]);
+        if (at < since / kSecond || at > query.until_ns / kSecond) continue;
+        out.push_back(boost::json::object{{"resource", words[0]},
+                                          {"name", words[1]},
+                                          {"part", leading_integer<int64_t>(words[2])},
+                                          {"total", leading_integer<int64_t>(words[3])},
+                                          {"at", at}});
+      }
+    }
+  }
+  return out;
+}
+
 }  // namespace
+
+// The time is last, so a line that a full disk has cut off is outside of every range.
+Status record_pressure(KeptFiles& files, const std::string& uid, const PodPressure& pressure,
+                       int64_t now) {
+  if (!files.pods().contains(uid)) return {};
+  const std::string name = kPressurePrefix + std::to_string(now - now % kUsageFileSpan);
+  std::ofstream out(files.path(uid, name), std::ios::app);
+  out << '\n'
+      << pressure.resource << ' ' << pressure.name << ' ' << pressure.part << ' ' << pressure.total
+      << ' ' << now / kSecond;
+  if (!out.flush()) return errno_error("can't write " + files.path(uid, name));
+  files.add_file(uid, name, now);
+  return {};
+}
 
 Status record_usage(KeptFiles& files, const UsageSample& before, const UsageSample& now) {
   Status out;
@@ -126,6 +167,7 @@ Result<boost::json::object> usage_at(const KeptFiles& files, const std::string& 
 
 boost::json::object usage_series(const KeptFiles& files, const std::string& ns,
                                  const kept::Query& query, int64_t since_ns) {
+  if (query.detailed) return {{"pressures", pressures_of(files, ns, query, since_ns)}};
   struct Sum {
     Measurement all;
     int pods = 0;

@@ -49,6 +49,7 @@ class NodeAgent {
   void set_prepared(Status prepared);
   void set_pressure(const Pressure& pressure);
   void set_devices(const DeviceCounts& devices);
+  void set_measure_calls(const std::string& state);
   void announce(nodes::Shutdown step);
   void renew_lease();
   // Returns when the store last acknowledged a renewal.

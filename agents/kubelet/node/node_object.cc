@@ -15,7 +15,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/secrets/sha256.h"
 #include "services/common/kinds/images/pushed.h"
-#include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/os.h"
 #include "services/common/kinds/storage/moves.h"
@@ -155,6 +155,7 @@ json::object annotations_of(const NodeReport& r) {
   if (!r.images_port.empty()) out[pushed::kPortAnnotation] = r.images_port;
   out[stream::kKeyAnnotation] = r.stream_key;
   if (r.moves_volumes) out[moves::kCanMove] = "yes";
+  if (!r.measure_calls.empty()) out[kept::kCallsAnnotation] = r.measure_calls;
   out[kept::kHoursAnnotation] = std::to_string(r.keep_hours);
   return out;
 }

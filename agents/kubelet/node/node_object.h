@@ -35,6 +35,7 @@ struct NodeReport {
   std::string allowed_sysctls = {};                          // separated by commas
   std::string images_port = {};                              // of the image server; "": none
   nodes::Shutdown shutdown = nodes::Shutdown::kNone;
+  std::string measure_calls = {};  // see kept::kCallsAnnotation; "": not known yet
 };
 
 // The object to register with: labels, taints and status. The store assigns the Pod network.

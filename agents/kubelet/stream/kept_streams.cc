@@ -77,9 +77,11 @@ void StreamService::serve_kept(const Command& c, Opened opened) {
   }
   if (c->operation == kept::kUsage)
     return keeper_->read_usage(c->namespace_, *query, c->connect->since, send);
-  keeper_->read_requests(
-      c->operation == kept::kAccessLog ? requests::read_access_log : requests::read_figures,
-      {c->namespace_, *query, c->connect->since, c->connect->tail_lines}, send);
+  auto* read = requests::read_figures;
+  if (c->operation == kept::kAccessLog) read = requests::read_access_log;
+  if (c->operation == kept::kCalls) read = requests::read_calls;
+  keeper_->read_requests(read, {c->namespace_, *query, c->connect->since, c->connect->tail_lines},
+                         send);
 }
 
 void StreamService::serve_kept_log(const Command& c, int64_t until,

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/ip.h"
 #include "services/common/host/node/container_options.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/storage/moves.h"
 
 namespace kubus::kubelet {
@@ -89,7 +90,7 @@ void StreamService::on_command(const bus::Message& message) {
 void StreamService::serve(const Command& command, Opened opened) {
   if (command->operation == "kubelet" && pages_) return pages_(std::move(opened));
   if (keeper_ && (command->operation == kept::kLog || command->operation == kept::kUsage ||
-                  kept::is_about_requests(command->operation)))
+                  kept::is_about_traffic(command->operation)))
     return serve_kept(command, std::move(opened));
   if (command->operation == moves::kStream && move_files_) {
     CopyRequest request{command->namespace_, command->name, command->uid,

@@ -34,7 +34,10 @@ void DiskWatch::wait(bus::Duration delay) {
 }
 
 void DiskWatch::look() {
-  if (pods_().empty()) return wait(kInterval);
+  if (pods_().empty()) {
+    last_.clear();
+    return wait(kInterval);
+  }
   began_ = ports_.clock.now();
   runtime_.usage(identity_.labels(), lifetime_.bind([this](Result<std::vector<Usage>> containers) {
     containers ? measure(*containers) : wait(kInterval);
@@ -69,6 +72,7 @@ void DiskWatch::measure(const std::vector<Usage>& containers) {
 }
 
 void DiskWatch::on_measured(const std::vector<Measured>& all) {
+  last_ = all;
   for (const auto& [pod, use] : all) {
     if (auto why = exceeded_disk_limit(pod, use)) evict_(std::string(pod.uid()), *why);
   }

@@ -23,11 +23,13 @@ class DiskWatch {
             std::function<std::vector<Object>()> pods, Evict evict);
   void start();
 
- private:
   struct Measured {
     Object pod;
     DiskUse use;
   };
+  const std::vector<Measured>& last() const { return last_; }
+
+ private:
   void wait(bus::Duration delay);
   void look();
   void measure(const std::vector<Usage>& containers);
@@ -38,6 +40,7 @@ class DiskWatch {
   Identity identity_;
   std::function<std::vector<Object>()> pods_;
   Evict evict_;
+  std::vector<Measured> last_;
   bus::Instant began_{};
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;

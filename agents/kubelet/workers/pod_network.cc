@@ -1,6 +1,7 @@
 // How PodWorkers keep the addresses of Pods, and wait for their NetworkPolicies.
 #include <algorithm>
 
+#include "agents/kubelet/calls/call_meter.h"
 #include "agents/kubelet/network/policy_gate.h"
 #include "agents/kubelet/workers/pod_workers.h"
 
@@ -15,12 +16,16 @@ constexpr const char* kHeldMessage =
 
 void PodWorkers::track_network(const std::string& uid, const Worker& worker, const Plan& plan,
                                const ObservedPod& observed) {
-  if (!gate_) return;
   bool ended = plan.ending && !worker.memory.paused &&
                std::ranges::none_of(observed.sandboxes, &SandboxStatus::ready) &&
                std::ranges::none_of(observed.containers, may_run);
-  if (ended || plan.gone) return gate_->release(uid);
-  gate_->observe(uid, observed);
+  if (ended || plan.gone) {
+    if (calls_) calls_->release(uid);
+    if (gate_) gate_->release(uid);
+    return;
+  }
+  if (calls_ && worker.pod) calls_->observe(*worker.pod, observed.sandbox());
+  if (gate_) gate_->observe(uid, observed);
 }
 
 bool PodWorkers::awaits_policies(const std::string& uid, const std::string& container) {

@@ -92,6 +92,7 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       runtime_(edges.runtime),
       devices_(edges.devices),
       keeper_(edges.keeper),
+      calls_(edges.calls),
       gate_(edges.gate),
       refusal_(edges.refusal),
       node_view_(edges.node_view),

@@ -26,6 +26,7 @@
 
 namespace kubus::kubelet {
 
+class CallMeter;
 class Keeper;
 class PolicyGate;
 struct MountToFill;
@@ -58,6 +59,7 @@ class PodWorkers {
     CsiVolumes* csi = nullptr;   // null: the node has no CSI plugins
     Keeper* keeper = nullptr;    // null: logs end with their containers
     PolicyGate* gate = nullptr;  // null: the node has no proxy
+    CallMeter* calls = nullptr;  // null: the node measures no calls
   };
 
   PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty, Record record);
@@ -279,6 +281,7 @@ class PodWorkers {
   Runtime& runtime_;
   DeviceManager* devices_;
   Keeper* keeper_;
+  CallMeter* calls_;
   PolicyGate* gate_;
   std::function<std::optional<Eviction>(const Object&)> refusal_;
   std::function<std::pair<Object, bool>(Revision)> node_view_;

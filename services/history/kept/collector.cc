@@ -22,9 +22,9 @@ Collector::Collector(bus::Clock& clock, stream::StreamDialer& dialer, const Tick
 }
 
 void Collector::on_data(size_t i, std::string_view bytes) {
-  constexpr size_t kMaxBytes = 4 << 20;
+  constexpr size_t kMaxBytes = 12 << 20;
   if (texts_[i]->size() + bytes.size() > kMaxBytes)
-    return on_end(i, Error(Code::kTooLarge, "the node's answer exceeds 4 MiB; request less"));
+    return on_end(i, Error(Code::kTooLarge, "the node's answer exceeds 12 MiB; request less"));
   texts_[i]->append(bytes);
   open_[i]->consumed(bytes.size());
 }

@@ -6,6 +6,58 @@
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::kept {
+namespace {
+
+struct TrafficQuestion {
+  const char* subresource = kRequests;
+  std::string ns;
+  Query query;
+  int64_t since = 0;
+};
+
+// Passes on the answer of each node. The result has no figures.
+Result<Measured> ask_all_nodes(inquiry::Source& source, const Fetch& fetch,
+                               const TrafficQuestion& question,
+                               const std::function<void(const std::string&)>& take) {
+  ObjectKey place{&schema::builtin_kind("", "pods"), question.ns, ""};
+  auto nodes = serving_nodes(source, place, question.subresource);
+  if (!nodes) return nodes.error();
+  NodeQuestions questions{place, question.subresource, {}};
+  for (const std::string& node : *nodes) {
+    questions.options[node].command = question.query.words();
+    questions.options[node].since = question.since * 1'000'000'000;
+  }
+  auto missing =
+      ask_nodes(source, fetch, questions, [&](const std::string&, const std::string& text) {
+        take(text);
+        return true;
+      });
+  if (!missing) return missing.error();
+  if (!nodes->empty() && missing->size() == nodes->size())
+    return Error(Code::kUnavailable, missing->front());
+  return Measured{{}, *std::move(missing), nodes->empty()};
+}
+
+// A node with many rows answers in longer steps. These absorb the other nodes' steps within them.
+std::vector<calls::Figures> sum_of_nodes(std::vector<calls::Figures> parts) {
+  std::ranges::sort(parts, {}, [](const calls::Figures& part) {
+    return std::tuple(part.start, -part.seconds, std::string_view(part.ns));
+  });
+  std::vector<calls::Figures> out;
+  std::map<std::string, size_t> latest;  // by namespace: an index of `out`
+  for (calls::Figures& part : parts) {
+    calls::Figures* sum = latest.contains(part.ns) ? &out[latest[part.ns]] : nullptr;
+    if (sum != nullptr && part.start + part.seconds <= sum->start + sum->seconds) {
+      for (const auto& [place, tally] : part.rows) sum->rows[place] += tally;
+      continue;
+    }
+    latest[part.ns] = out.size();
+    out.push_back(std::move(part));
+  }
+  return out;
+}
+
+}  // namespace
 
 Result<std::set<std::string>> serving_nodes(inquiry::Source& source, const ObjectKey& place,
                                             const char* subresource) {
@@ -33,14 +85,6 @@ Result<Measured> Gauges::requests(const std::string& ns, const Query& query, int
   std::vector<std::string> question = query.words();
   question.insert(question.end(), {ns, std::to_string(since)});
   if (answers_.contains(question)) return answers_.at(question);
-  ObjectKey place{&schema::builtin_kind("", "pods"), ns, ""};
-  auto nodes = serving_nodes(source_, place, kRequests);
-  if (!nodes) return nodes.error();
-  NodeQuestions questions{place, kRequests, {}};
-  for (const std::string& node : *nodes) {
-    questions.options[node].command = query.words();
-    questions.options[node].since = since * 1'000'000'000;
-  }
   std::map<std::pair<int64_t, requests::RouteName>, requests::Figures> sums;
   auto add = [&](const requests::Figures& part) {
     auto [sum, is_new] = sums.try_emplace({part.start, part.route}, part);
@@ -48,26 +92,50 @@ Result<Measured> Gauges::requests(const std::string& ns, const Query& query, int
     sum->second.seconds = std::max(sum->second.seconds, part.seconds);
     for (const auto& [where, tally] : part.rows) sum->second.rows[where] += tally;
   };
-  auto missing = ask_nodes(
-      source_, [this](const Tickets& t) { return fetch(t); }, questions,
-      [&](const std::string&, const std::string& text) {
-        requests::each_record(text, add);
-        return true;
-      });
-  if (!missing) return missing.error();
-  if (!nodes->empty() && missing->size() == nodes->size())
-    return Error(Code::kUnavailable, missing->front());
-  Measured& out = answers_[question] = {{}, *std::move(missing), nodes->empty()};
+  auto asked =
+      ask_all_nodes(source_, std::bind_front(&Gauges::fetch, this), {kRequests, ns, query, since},
+                    [&](const std::string& text) { requests::each_record(text, add); });
+  if (!asked) return asked.error();
+  Measured& out = answers_[question] = *std::move(asked);
   for (auto& [key, sum] : sums) out.figures.push_back(std::move(sum));
   return out;
 }
 
-Result<MeasuredCalls> Gauges::calls(const std::string&, const Query&, int64_t) {
-  return Error(Code::kUnavailable, "no node measures calls");
+Result<MeasuredCalls> Gauges::calls(const std::string& ns, const Query& query, int64_t since) {
+  std::vector<calls::Figures> parts;
+  auto add = [&](calls::Figures part) { parts.push_back(std::move(part)); };
+  auto asked =
+      ask_all_nodes(source_, std::bind_front(&Gauges::fetch, this), {kCalls, ns, query, since},
+                    [&](const std::string& text) { calls::each_record(text, add); });
+  if (!asked) return asked.error();
+  if (asked->unserved) return Error(Code::kUnavailable, "no node measures calls");
+  return MeasuredCalls{sum_of_nodes(std::move(parts)), std::move(asked->missing)};
 }
 
-std::vector<Pressure> Gauges::pressure(const Object&, int64_t, int64_t) {
-  return {};
+std::vector<Pressure> Gauges::pressure(const Object& pod, int64_t since_ns, int64_t until_ns) {
+  UsageRequest request{
+      {pod.field("spec.nodeName").value_or("")},
+      std::string(pod.ns()),
+      {.until_ns = until_ns, .owner = owner_name("Pod", pod.name()), .detailed = true},
+      std::max<int64_t>(since_ns, 1)};
+  std::map<int64_t, Pressure> minutes;
+  auto add = [&](const std::string&, const boost::json::value& answer) {
+    for (const auto& one : array_in(answer, "pressures")) {
+      const auto part = static_cast<uint64_t>(number_in(one, "part")),
+                 total = static_cast<uint64_t>(number_in(one, "total"));
+      const std::string name = string_in(one, "name");
+      Pressure& minute = minutes[number_in(one, "at") / 60];
+      minute.end = number_in(one, "at");
+      if (text_in(one, "resource") == "cpu")
+        minute.throttled[name] = requests::share_of(part, total);
+      if (text_in(one, "resource") == "volume") minute.volumes[name] = {part, total};
+    }
+  };
+  // What can't be read is left out.
+  (void)read_usage(source_, std::bind_front(&Gauges::fetch, this), request, add);
+  std::vector<Pressure> out;
+  for (auto& [minute, one] : minutes) out.push_back(std::move(one));
+  return out;
 }
 
 Result<std::string> Gauges::log(const ObjectKey& pod, const std::string& container,

@@ -97,6 +97,8 @@ Result<kit::Answer> connect(inquiry::Source& source, const ObjectKey& key, const
   auto answer = source.call(std::move(request));
   if (answer || !answer.error().message.ends_with(fmt::format(" have no {}", subresource)))
     return answer;
+  if (std::string_view(subresource) == kCalls)
+    return Error(Code::kUnavailable, "the store is of an earlier release, which measures no calls");
   return Error(
       Code::kUnavailable,
       fmt::format("the store is of an earlier release, without {}; upgrade it",
@@ -125,6 +127,8 @@ Result<inquiry::Notes> ask_nodes(inquiry::Source& source, const Fetch& fetch,
       // An earlier kubelet looks for a Pod with the node's name.
       if (!text && text.error().code == Code::kNotFound && is_about_requests(subresource))
         why = "it runs an earlier release, which counts no requests";
+      if (!text && text.error().code == Code::kNotFound && std::string_view(subresource) == kCalls)
+        why = "it runs an earlier release, which measures no calls";
       missing.push_back(printable(fmt::format("node {}: {}", name, why)));
     }
   }

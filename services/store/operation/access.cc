@@ -9,7 +9,7 @@
 #include "schemas/lib/schema/custom_info.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/guards/guards.h"
-#include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/store/auth/credentials.h"
 #include "services/store/auth/impersonation.h"
@@ -167,7 +167,7 @@ bool connects_to_kept(const Scope& s) {
     return (s.subresource == kept::kUsage || s.subresource == kept::kAccessLog) && s.ns.empty();
   return s.kind->builtin_resource() == "pods" &&
          (s.subresource == kept::kUsage || s.subresource == kept::kLog ||
-          kept::is_about_requests(s.subresource));
+          kept::is_about_traffic(s.subresource));
 }
 
 bool connects_for_backup(const Scope& s) {
@@ -181,14 +181,14 @@ bool connects_for_move(const Scope& s) {
 }
 
 bool explainer_reads_figures(const Scope& s) {
-  return s.subresource == kept::kRequests &&
+  return (s.subresource == kept::kRequests || s.subresource == kept::kCalls) &&
          std::string_view(s.caller.actor).starts_with(bus::kExplainerPrefix);
 }
 
 Status authorize_kept(const Scope& s, std::string_view ns) {
   Access access{s.caller.actor, s.caller.identity, Verb::Get, s.kind, ns, s.name, "log"};
   // The name is that of a node, which a right for one Pod must not match.
-  if (kept::is_about_requests(s.subresource)) access.name = "";
+  if (kept::is_about_traffic(s.subresource)) access.name = "";
   if (s.subresource == kept::kAccessLog && !s.kind->namespaced) access.subresource = "proxy";
   Status logs = s.env.authorizer.authorize(access, s.view());
   // Without logs, neither an actor of the bus nor the reader of a replay gets any stream.

@@ -8,7 +8,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/kinds/kept/query.h"
+#include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/net/bytestream/keys.h"
@@ -75,6 +75,11 @@ Result<Place> place_of(const Scope& s, std::string_view node) {
   Stored stored = s.find(kind, "", node);
   if (!stored) return Error(Code::kUnavailable, "the node " + in_quotes(node) + " does not exist");
   Object object = stored.object(kind);
+  if (s.subresource == kept::kCalls) {
+    if (Status st = kept::check_measures_calls(object); !st) return st.error();
+    if (is_lost_node(object))
+      return Error(Code::kUnavailable, "it is lost, so the calls of its Pods are missing");
+  }
   if (kept::is_about_requests(s.subresource) && is_lost_node(object))
     return Error(Code::kUnavailable, "it is lost, so any requests that it has served are missing");
   if (connects_to_kept(s) && !object.annotation(kept::kHoursAnnotation))
@@ -222,7 +227,8 @@ Status list_serving_nodes(Scope& s) {
   };
   ListPage page;
   s.out->revision = s.view().revision();
-  if (Status st = s.view().list(query, &page); !st || serving.empty()) return st;
+  if (Status st = s.view().list(query, &page); !st) return st;
+  if (serving.empty() && s.subresource != kept::kCalls) return {};
   // A node that is lost, or whose haproxy has failed, has no Lease any more, but has served before.
   // A simulated one keeps nothing.
   ListQuery of_nodes{.kind = &schema::builtin_kind("", "nodes"), .limit = 0};
@@ -239,7 +245,7 @@ Status list_serving_nodes(Scope& s) {
 Status connect_to_kept(Scope& s, std::unique_ptr<wire::ConnectT> options) {
   if (Status st = s.subresource == kept::kAccessLog ? check_access_log_is_on(s) : Status(); !st)
     return st;
-  if (kept::is_about_requests(s.subresource) && s.name.empty()) return list_serving_nodes(s);
+  if (kept::is_about_traffic(s.subresource) && s.name.empty()) return list_serving_nodes(s);
   auto query = kept::Query::from(options->command);
   if (!query || s.name.empty() || std::max(s.name.size(), options->container.size()) > kMaxName ||
       s.ns.size() > kMaxNs)

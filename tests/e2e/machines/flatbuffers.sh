@@ -49,6 +49,7 @@ YAML
 a apply -f - >/dev/null <<<'{apiVersion: v1, kind: LimitRange, metadata: {name: none}, spec: {limits: [{type: Container}]}}'
 eventually 60 hello a exec deploy/web -- echo hello
 eventually 30 404 on a curl -si -m 2 http://10.77.0.2/missing
+refuse 404 a exec deploy/web -- busybox wget -qO- http://10.77.0.2/missing
 
 say "plans, statistics, metrics and replays"
 expect configmap/new a plan -f - <<<'{apiVersion: v1, kind: ConfigMap, metadata: {name: new}, data: {a: b}}'
@@ -65,7 +66,7 @@ done
 KUBUS_STATE=$work/a nsenter --net="$lab/a.net" "$bin/kubus" replay cm --speed step --name slow >/dev/null 2>&1 &
 eventually 10 position a replay control slow state
 kill $!
-heard wire.{StreamCommand,RequestFigures,AdmissionRequest,WebhookCall,WebhookResult,RehearsalQuestion,RehearsalAnswer,Scrape,Metrics}
+heard wire.{StreamCommand,RequestFigures,CallFigures,AdmissionRequest,WebhookCall,WebhookResult,RehearsalQuestion,RehearsalAnswer,Scrape,Metrics}
 heard reports.{BalancerHeartbeat,GatewayName,PlanQuestion,PlanAnswer,DiagnosisQuestion,Diagnosis,Usage,StoreStatistics,ReplayState,MetricsAnswer}
 
 # The bridge dials only after the list of machines has arrived.

@@ -14,6 +14,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/repair.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/kinds/kept/calls.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/explanation/explanation.h"
@@ -89,6 +90,20 @@ Check check_subscriptions(const std::vector<Object>& subscriptions) {
          fmt::format("`kubus get subscription {} -n {}` shows the error", one.name(), one.ns())});
   }
   return out;
+}
+
+// Pods run without the measurement, so its absence is no problem.
+Check check_calls(const std::vector<Object>& nodes) {
+  size_t measuring = 0;
+  std::string example;
+  for (const Object& node : nodes) {
+    const Status measures = kept::check_measures_calls(node);
+    if (measures) ++measuring;
+    if (!measures && example.empty() && node.annotation(kept::kHoursAnnotation))
+      example = printable(fmt::format("; node {}: {}", node.name(), measures.error().message));
+  }
+  return {
+      "calls", {}, fmt::format("measured on {} of {} nodes{}", measuring, nodes.size(), example)};
 }
 
 // The API's path of an object whose name can't be typed.
@@ -213,6 +228,8 @@ std::vector<Check> check_objects(Session& session) {
         .problems.push_back(finding_of(problem));
   std::vector<Check> out{check_components(components->items), nodes, applications,
                          check_deletions(all->deletions), check_stored_objects(session)};
+  if (auto listed = session.list_all(schema::builtin_kind("", "nodes"), "", "", ""))
+    out.push_back(check_calls(listed->items));
   // The store of an earlier release doesn't have the kind.
   auto subscriptions =
       session.list_all(schema::builtin_kind("kubus.io", "subscriptions"), "", "", "");

@@ -12,18 +12,37 @@ namespace {
 constexpr size_t kMaxAnswerBytes = 3 << 20;
 constexpr int64_t kSecondNs = 1000 * kSecondUs;
 
+// What differs between the sums of requests and of calls.
+RouteName group_of(const Figures& figures) {
+  return figures.route;
+}
+RouteName group_of(const calls::Figures& figures) {
+  return {figures.ns, "", ""};
+}
+Tally& row_for(const Place& place, Figures* sum) {
+  return sum->rows[place];
+}
+using requests::row_for;
+size_t row_bytes(const Place& place) {
+  return 240 + place.rule.size() + place.pod.size();
+}
+size_t row_bytes(const calls::Place& place) {
+  return 140 + place.workload.size() + place.pod.size() + place.peer.name.size();
+}
+
 // Sums by route and step, which take longer steps to stay within the size of an answer.
+template <class F>
 class Sums {
  public:
   Sums(int64_t since, int64_t until, int64_t step)
       : since_(since), range_(until - since), step_(std::max<int64_t>(step, 1)) {}
 
-  void add(const Figures& part) {
-    merge(part);
-    while (bytes_ > kMaxAnswerBytes && step_ <= range_) {
+  void add(F part) {
+    merge(std::move(part));
+    while (bytes_ > kMaxBytes && step_ <= range_) {
       step_ *= 2;
       bytes_ = 0;
-      for (const auto& [key, sum] : std::exchange(sums_, {})) merge(sum);
+      for (auto& [key, sum] : std::exchange(sums_, {})) merge(std::move(sum));
     }
   }
 
@@ -34,24 +53,65 @@ class Sums {
   }
 
  private:
-  void merge(const Figures& part) {
-    constexpr size_t kHeadBytes = 160, kRowBytes = 240;
-    int64_t start = part.start - (part.start - since_) % step_;
-    auto [at, is_new] =
-        sums_.try_emplace({start, part.route}, Figures{part.route, "", start, step_, {}});
-    if (is_new) bytes_ += kHeadBytes + part.route.name.size();
-    Figures& sum = at->second;
-    sum.seconds = std::max(sum.seconds, part.seconds);
-    for (const auto& [place, tally] : part.rows) {
-      if (!sum.rows.contains(place)) bytes_ += kRowBytes + place.rule.size() + place.pod.size();
-      sum.rows[place] += tally;
+  // Readers of 0.3.0 accept up to 4 MiB, but never ask for calls.
+  static constexpr size_t kMaxBytes = std::is_same_v<F, Figures> ? kMaxAnswerBytes : 8 << 20;
+
+  void merge(F part) {
+    constexpr size_t kHeadBytes = 160;
+    const auto rows = std::exchange(part.rows, {});
+    part.start -= (part.start - since_) % step_;
+    auto [at, is_new] = sums_.try_emplace({part.start, group_of(part)}, part);
+    if (is_new) bytes_ += kHeadBytes + at->first.second.name.size();
+    F& sum = at->second;
+    sum.seconds = std::max({sum.seconds, part.seconds, step_});
+    for (const auto& [place, tally] : rows) {
+      const size_t before = sum.rows.size();
+      row_for(place, &sum) += tally;
+      if (sum.rows.size() > before) bytes_ += row_bytes(place);
     }
   }
 
   int64_t since_, range_, step_;
   size_t bytes_ = 0;
-  std::map<std::pair<int64_t, RouteName>, Figures> sums_;
+  std::map<std::pair<int64_t, RouteName>, F> sums_;
 };
+
+// Returns the records of an answer. `select` reduces a record to the rows that the query needs.
+template <class F>
+std::string sum_files(const std::vector<std::vector<KeptFile>>& routes, const Inquiry& inquiry,
+                      Series intervals, Series minutes, const std::function<void(F*)>& select) {
+  const kept::Query& query = inquiry.query;
+  int64_t since = std::max<int64_t>(inquiry.since_ns / kSecondNs, 0),
+          until = query.until_ns / kSecondNs;
+  Sums<F> sums(since, until, query.step_seconds);
+  for (const auto& files : routes) {
+    // The minutes repeat the intervals that are still there.
+    auto first = std::ranges::find(files, intervals, &KeptFile::series);
+    int64_t minutes_end = first == files.end() ? until : first->start_us / kSecondUs / 60 * 60;
+    for (const KeptFile& file : files) {
+      if (file.series != intervals && file.series != minutes) continue;
+      int64_t end = file.series == minutes ? std::min(until, minutes_end) : until;
+      if (file.revision <= query.after || file.written < since ||
+          std::max(file.start_us / kSecondUs, since) >= end)
+        continue;
+      const std::function<void(F)> add = [&](F part) {
+        if (part.start < since || part.start >= end) return;
+        select(&part);
+        if (!part.rows.empty()) sums.add(std::move(part));
+      };
+      each_record(read_or_empty(file.path), add);
+    }
+  }
+  return sums.records();
+}
+
+bool is_call_of(const calls::Place& place, std::string_view owner) {
+  std::string_view kind = take_until(&owner, '-'), workload = place.workload;
+  if (kind == "service")
+    return place.peer.type == calls::PeerType::kService && place.peer.name == owner;
+  if (kind == "pod") return place.pod == owner;
+  return take_until(&workload, '/') == kind && workload == owner;
+}
 
 // Returns the whole lines of a file that are in the range.
 std::string lines_within(const KeptFile& file, const std::string& since, const std::string& until) {
@@ -68,30 +128,37 @@ std::string lines_within(const KeptFile& file, const std::string& since, const s
 
 std::string read_figures(const std::string& dir, const Inquiry& inquiry) {
   const kept::Query& query = inquiry.query;
-  int64_t since = std::max<int64_t>(inquiry.since_ns / kSecondNs, 0),
-          until = query.until_ns / kSecondNs;
   bool of_route = query.owner.starts_with("ingress-") || query.owner.starts_with("httproute-");
-  Sums sums(since, until, query.step_seconds);
-  for (const auto& files : files_by_route(dir, inquiry.ns, of_route ? query.owner : "")) {
-    // The minutes repeat the intervals that are still there.
-    auto first = std::ranges::find(files, Series::kIntervals, &KeptFile::series);
-    int64_t minutes_end = first == files.end() ? until : first->start_us / kSecondUs / 60 * 60;
-    for (const KeptFile& file : files) {
-      int64_t end = file.series == Series::kMinutes ? std::min(until, minutes_end) : until;
-      if (file.series == Series::kLines || file.revision <= query.after || file.written < since ||
-          std::max(file.start_us / kSecondUs, since) >= end)
-        continue;
-      each_record(read_or_empty(file.path), [&](Figures part) {
-        if (!of_route && !query.owner.empty())
-          std::erase_if(part.rows,
-                        [&](const auto& row) { return !counts_for(row.first, query.owner); });
-        if (part.start < since || part.start >= end || part.rows.empty()) return;
-        if (!query.detailed) part.rows = {{Place(), part.sum()}};
-        sums.add(part);
-      });
+  auto select = [&](Figures* part) {
+    if (!of_route && !query.owner.empty())
+      std::erase_if(part->rows,
+                    [&](const auto& row) { return !counts_for(row.first, query.owner); });
+    if (!query.detailed && !part->rows.empty()) part->rows = {{Place(), part->sum()}};
+  };
+  return sum_files<Figures>(files_by_route(dir, inquiry.ns, of_route ? query.owner : ""), inquiry,
+                            Series::kIntervals, Series::kMinutes, select);
+}
+
+std::string read_calls(const std::string& dir, const Inquiry& inquiry) {
+  const kept::Query& query = inquiry.query;
+  auto select = [&](calls::Figures* part) {
+    for (const auto& [place, tally] : std::exchange(part->rows, {})) {
+      if (query.owner.empty() || is_call_of(place, query.owner))
+        part->rows[{place.workload, query.detailed ? place.pod : "", place.peer}] += tally;
     }
-  }
-  return sums.records();
+  };
+  return sum_files<calls::Figures>(files_by_route(dir, inquiry.ns, ""), inquiry,
+                                   Series::kCallIntervals, Series::kCallMinutes, select);
+}
+
+calls::Tally& row_for(calls::Place place, calls::Figures* sum) {
+  constexpr ptrdiff_t kMaxRowsOfPod = 64;
+  auto& rows = sum->rows;
+  if (place.peer.type != calls::PeerType::kAddress || rows.contains(place)) return rows[place];
+  const calls::Place others{place.workload, place.pod, {calls::PeerType::kOthers, ""}};
+  const auto first = rows.lower_bound({place.workload, place.pod, {}});
+  if (std::distance(first, rows.lower_bound(others)) >= kMaxRowsOfPod) place = others;
+  return rows[place];
 }
 
 std::string read_access_log(const std::string& dir, const Inquiry& inquiry) {

@@ -20,9 +20,14 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::array<std::string_view, 3> kSeriesNames = {"lines", "intervals", "minutes"};
+constexpr std::array<std::string_view, 5> kSeriesNames = {"lines", "intervals", "minutes",
+                                                          "call-intervals", "call-minutes"};
 constexpr uint64_t kFileBytes = 1 << 20, kBlockBytes = 4 << 10, kPresentBytes = 16 << 20;
 constexpr int64_t kHourUs = 3600 * kSecondUs, kIntervalsFileUs = 300 * kSecondUs;
+
+bool has_intervals(Series series) {
+  return series == Series::kIntervals || series == Series::kCallIntervals;
+}
 
 std::string namespace_folder(const std::string& dir, const std::string& ns) {
   return fmt::format("{}/{}", dir, ns.empty() ? "_" : ns);
@@ -71,9 +76,9 @@ Status Appender::append(const Entries& entries) {
     current_.clear();
   }
   Current& file = current_[{entries.route, entries.series}];
-  int64_t span = entries.series == Series::kIntervals ? kIntervalsFileUs : kHourUs;
+  int64_t span = has_intervals(entries.series) ? kIntervalsFileUs : kHourUs;
   if (file.start_us / span != entries.start_us / span || file.revision != entries.revision ||
-      (file.bytes >= kFileBytes && entries.series != Series::kIntervals))
+      (file.bytes >= kFileBytes && !has_intervals(entries.series)))
     file = {entries.start_us, entries.revision};
   std::string folder = fmt::format("{}/{}", namespace_folder(dir_, entries.route.ns),
                                    kept::purge_key(entries.route.ns, entries.route.owner()));
@@ -129,8 +134,8 @@ Sizes trim_files(const std::string& dir, int64_t now_seconds, int64_t keep_secon
     Sizes depth;
     std::ranges::reverse(files);
     for (const KeptFile& file : files) {
-      int64_t keep = file.series == Series::kIntervals ? kRecentSeconds
-                                                       : std::max(keep_seconds, kRecentSeconds);
+      int64_t keep =
+          has_intervals(file.series) ? kRecentSeconds : std::max(keep_seconds, kRecentSeconds);
       if (file.written < now_seconds - keep && remove_file(file.path)) continue;
       part(used, file) += file.bytes;
       by_depth.emplace(part(depth, file) += file.bytes, file);

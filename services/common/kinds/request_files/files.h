@@ -5,6 +5,9 @@
 // A file is DIR/NAMESPACE/KEY/SERIES.START.REVISION. KEY is the route's kept::purge_key(), START
 // the time of the first entry in Unix microseconds, and REVISION that of the route then. Requests
 // that matched no rule belong to the Node, in the namespace "_".
+//
+// The kubelet appends the calls of Pods. Their route is the calling workload: it has no resource,
+// and its name is a kept::owner_name().
 #pragma once
 
 #include <cstdint>
@@ -24,7 +27,7 @@ inline constexpr int64_t kSecondUs = 1'000'000;
 
 // kLines is text. Each line starts with a codec::format_micro_time(), which is later than that of
 // the line before. The others have a record_of() each interval and each minute.
-enum class Series : uint8_t { kLines, kIntervals, kMinutes };
+enum class Series : uint8_t { kLines, kIntervals, kMinutes, kCallIntervals, kCallMinutes };
 
 struct Entries {
   RouteName route;

@@ -73,6 +73,7 @@ double Tally::quantile_ms(double share) const {
 }
 
 std::string RouteName::owner() const {
+  if (resource.empty()) return name;
   return (resource == "ingresses" ? "ingress-"
           : resource == "nodes"   ? "node-"
                                   : "httproute-") +
