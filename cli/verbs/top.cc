@@ -11,6 +11,7 @@
 #include "cli/history/arguments.h"
 #include "cli/objects/printer.h"
 #include "cli/objects/resources.h"
+#include "cli/requests/call_table.h"
 #include "cli/requests/route_table.h"
 #include "cli/streams/pod_streams.h"
 #include "schemas/core/v1/node_generated.h"
@@ -33,6 +34,7 @@ void declare(Options* options) {
   options->text("selector,l", "SELECTOR", "Only objects with these labels");
   options->flag("containers", "Show each container of Pods");
   options->flag("pods", "Show each rule and Pod of Ingresses or HTTPRoutes");
+  options->text("output,o", "FORMAT", "For calls: table or json", "table");
   options->text(
       "at", "POINT",
       "The last measurement up to this revision, time or age; nodes keep one for each minute");
@@ -155,6 +157,7 @@ Status print_pods(Session& session, const Invocation& call, const Selection& s,
 }
 
 Status run(const Invocation& call) {
+  if (!call.words.empty() && call.words[0] == "calls") return print_calls(call);
   auto selections = selections_of(call);
   if (!selections) return selections.error();
   const Selection& s = selections->front();
@@ -162,10 +165,11 @@ Status run(const Invocation& call) {
   bool of_routes = requests::is_route(s.kind->builtin_resource());
   bool of_usage = s.kind->group.empty() && (of_pods || s.kind->builtin_resource() == "nodes");
   if (selections->size() > 1 || (!of_routes && !of_usage))
-    return Error(Code::kBadRequest,
-                 "`kubus top` shows nodes or pods, or the requests of ingresses or httproutes");
-  if (Status unfit =
-          refuse_options(call, {of_routes ? "containers" : "pods"}, "doesn't apply to this kind");
+    return Error(
+        Code::kBadRequest,
+        "`kubus top` shows nodes or pods, the requests of ingresses or httproutes, or calls");
+  if (Status unfit = refuse_options(call, {of_routes ? "containers" : "pods", "output"},
+                                    "doesn't apply to this kind");
       !unfit)
     return unfit;
   auto session = open_session(call);
@@ -198,13 +202,15 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "top",
     .group = VerbGroup::kNodes,
-    .summary = "Show the usage of nodes or Pods, or the requests of Ingresses",
-    .usage = {"top nodes|pods|ingresses|httproutes [NAME…] [options]"},
+    .summary = "Show the usage of nodes or Pods, requests, or calls",
+    .usage = {"top nodes|pods|ingresses|httproutes [NAME…] [options]",
+              "top calls [WORKLOAD] [options]"},
     .examples = {{"kubus top nodes"},
                  {"kubus top pods -A"},
                  {"kubus top pods --at 03:15"},
                  {"kubus top pods -l app=web --containers"},
-                 {"kubus top ingresses --pods", "rate, errors and latency in the last minute"}},
+                 {"kubus top ingresses --pods", "rate, errors and latency in the last minute"},
+                 {"kubus top calls deploy/web", "the calls from and to this workload"}},
     .declare = declare,
     .run = run,
 };

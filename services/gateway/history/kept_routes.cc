@@ -5,6 +5,7 @@
 
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/history/kept/call_map.h"
 #include "services/history/kept/gauges.h"
 
 namespace kubus::gateway::history {
@@ -116,6 +117,23 @@ Answer answer_requests(const Question& q) {
   return range->with_points(step, std::move(points));
 }
 
+Answer answer_calls(const Question& q) {
+  if (!q.fetch) return without_nodes();
+  auto until = inquiry::resolve_point(q.source, q.arguments.point("until"), {}, q.notes);
+  if (!until) return until.error();
+  kept::CallQuestion question{q.arguments.text("namespace"), q.arguments.text("workload"), *until};
+  if (!q.arguments.text("since").empty()) {
+    auto range = kept_range_of(q);
+    if (!range) return range.error();
+    question.seconds = std::lround(static_cast<double>(range->until_ns - range->since_ns) / 1e9);
+  }
+  kept::Gauges gauges(q.source, q.fetch);
+  auto map = kept::read_call_map(q.source, gauges, question);
+  if (!map) return map.error();
+  q.notes->insert(q.notes->end(), map->missing.begin(), map->missing.end());
+  return to_json(*map);
+}
+
 }  // namespace
 
 // clang-format off
@@ -151,6 +169,16 @@ Route requests_route() {
            {"namespace", kNamespace, "The object's namespace", true},
            {"name", kText, "The object's name", true, 253},
            {"since", kPoint, "The start of the range (default: an hour before its end)"},
+           {"until", kPoint, "Its end (default: now)"}}};
+}
+
+Route calls_route() {
+  using enum Parameter::Type;
+  return {"GET", "/history/v1/calls", "Calls",
+          "The calls that workloads have made to each destination", answer_calls,
+          {{"namespace", kNamespace, "The callers' namespace (default: all)"},
+           {"workload", kText, "Only calls from or to it: web or deployment/web", false, 320},
+           {"since", kPoint, "The start of the range (default: a minute before its end)"},
            {"until", kPoint, "Its end (default: now)"}}};
 }
 // clang-format on

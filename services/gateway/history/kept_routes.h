@@ -1,4 +1,4 @@
-// The routes that nodes answer: past logs, usage and requests.
+// The routes that nodes answer: past logs, usage, requests and calls.
 #pragma once
 
 #include "services/gateway/history/routes.h"
@@ -8,5 +8,6 @@ namespace kubus::gateway::history {
 Route logs_route();
 Route usage_route();
 Route requests_route();
+Route calls_route();
 
 }  // namespace kubus::gateway::history

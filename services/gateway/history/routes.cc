@@ -121,6 +121,7 @@ std::vector<Route> all_routes() {
       logs_route(),
       usage_route(),
       requests_route(),
+      calls_route(),
       overview_route(),
       timeline_route(),
       {"POST", "/history/v1/undo", "Undo", "Undo a change, or show how it would be undone",

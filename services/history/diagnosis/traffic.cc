@@ -14,8 +14,10 @@
 #include "services/common/host/node/pod_options.h"
 #include "services/common/host/node/refused_rules.h"
 #include "services/common/kinds/acme/tls_entries.h"
+#include "services/history/diagnosis/backends.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
+#include "services/history/diagnosis/source_view.h"
 #include "services/history/diagnosis/traffic.h"
 
 namespace kubus::diagnosis {
@@ -166,6 +168,13 @@ bool selects_pods_of(const selectors::LabelSelector& selector, const Object& obj
     }
     return std::nullopt;
   });
+}
+
+View::Objects workloads_behind(View& view, const Object& service) {
+  const std::string labels = selector_of(service);
+  auto selector = selectors::LabelSelector::parse(labels);
+  if (labels.empty() || !selector) return {};
+  return selected_workloads(view, service.ns(), *selector).value_or(View::Objects());
 }
 
 Verdict check_rules(View& view, const Object& subject) {
