@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# The three client libraries receive the figures of a real Ingress, within their user's rights. Needs root.
+# The three client libraries receive the figures of a real Ingress and of real calls, within their user's rights. Needs root.
 #
 # Each program in client_requests/ takes CREDENTIALS and NAMESPACE, and prints a line for each row: the route, the node, the Pod, the last
-# error, the counts of 2xx, 4xx and 5xx, and the count of latencies.
+# error, the counts of 2xx, 4xx and 5xx, and the count of latencies. With a third argument, it prints the calls to Services: the caller,
+# the node, the Service, the port, and the counts of accepted connections, rejected calls, errors and answers.
 set -euo pipefail
 [[ $EUID == 0 ]] || exit 77
 for tool in npm node python3 go; do command -v "$tool" >/dev/null || exit 77; done
@@ -71,6 +72,29 @@ totals() {
 for output in "$work"/*.{one,all}; do eventually 20 "default/ingresses/shop.v2 server web 0: 5 2 0 7." totals "$output"; done
 for output in "$work"/*.all; do eventually 20 "other/ingresses/empty server - 503: 0 0 3 3." totals "$output"; done
 lacks other/ cat "$work"/*.one
+
+say "calls need a right of their own, and each is counted once"
+kubus user create caller --may calls:default --out "$work/caller.json" >/dev/null
+for language in "${!languages[@]}"; do
+  driver=$installed/$language/driver
+  refuse "Forbidden: the user lacks the right calls:default" timeout 30 "$driver" "$work/one.json" default calls
+  refuse "Forbidden: the user lacks the right calls:*" timeout 30 "$driver" "$work/caller.json" "" calls
+  "$driver" "$work/caller.json" default calls >"$work/$language.calls" 2>&1 &
+done
+for pod in client probe; do
+  kubus apply -f - >/dev/null <<YAML
+{apiVersion: v1, kind: Pod, metadata: {name: $pod}, spec: {terminationGracePeriodSeconds: 0, containers: [
+  {name: c, image: "kubus.local/web:1", command: [sleep, "1000"]}]}}
+YAML
+  kubus wait "pod/$pod" --for condition=Ready --timeout 60s >/dev/null
+done
+# call_web POD PATH
+call_web() { kubus exec "$1" -- wget -qO- "http://web:8080$2"; }
+called() { call_web probe / && cat "$1"; }
+for output in "$work"/*.calls; do eventually 30 default/pod/probe called "$output"; done
+for _ in 1 2 3; do equal hello call_web client /; done
+refuse 404 call_web client /absent
+for output in "$work"/*.calls; do eventually 20 "default/pod/client server web 8080: 4 1 0 4." totals "$output"; done
 
 say "a right that is removed ends the loop"
 kubus patch user one --type merge -p '{"spec": {"may": ["requests:other"]}}' >/dev/null

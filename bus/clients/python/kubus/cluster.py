@@ -14,7 +14,7 @@ from .bus import Bus, Listener, log
 from .credentials import Credentials, tokens
 from .errors import Error
 from .feed import Event, Feed
-from .figures import RequestFigures, figures_of
+from .figures import CallFigures, RequestFigures, decode_calls, decode_requests, figures_of
 from .history import Change, ask, named
 from .schema import Kind, Object, kind_named, kind_of
 from .store import Store
@@ -73,7 +73,11 @@ class Cluster:
 
     def requests(self, *, namespace: str = "") -> AsyncGenerator[RequestFigures, None]:
         """Yields the figures of the routes of one namespace or all. Figures are lost while the connection is down or 1,000 are unread."""
-        return figures_of(self._bus, namespace)
+        return figures_of(self._bus, "requests", namespace, decode_requests)
+
+    def calls(self, *, namespace: str = "") -> AsyncGenerator[CallFigures, None]:
+        """Yields the figures of the calls that Pods make, in the same way as requests()."""
+        return figures_of(self._bus, "calls", namespace, decode_calls)
 
     @overload
     async def get(self, kind: str, name: str, *, namespace: str = "") -> Object: ...

@@ -29,7 +29,7 @@ import {
   type ObjectOf,
   pages,
 } from './kinds.js';
-import { figuresOf, type RequestFigures } from './requests.js';
+import { type CallFigures, callsOf, type RequestFigures, requestsOf } from './requests.js';
 
 const MAX_CAUSES = 4;
 /** The store remembers the ids of requests for ten minutes. A later repetition could run twice. */
@@ -95,7 +95,12 @@ export class Cluster {
 
   /** Yields the figures of the routes of one namespace or all. Figures are lost while the connection is down or 1,000 are unread. */
   requests({ namespace }: { namespace?: string } = {}): AsyncGenerator<RequestFigures, void> {
-    return figuresOf(this.connection, namespace);
+    return requestsOf(this.connection, namespace);
+  }
+
+  /** Yields the figures of the calls that Pods make, in the same way as `requests`. */
+  calls({ namespace }: { namespace?: string } = {}): AsyncGenerator<CallFigures, void> {
+    return callsOf(this.connection, namespace);
   }
 
   async get<K extends KindName>(

@@ -299,7 +299,7 @@ export const objects = new Codec(api.layouts, {}, true);
 
 const messages = new Codec(wire.layouts, wire.enums, false);
 
-interface Messages {
+export interface Messages {
   Request: wire.Request;
   Replies: wire.Replies;
   Event: wire.Event;
@@ -307,6 +307,7 @@ interface Messages {
   AdmissionRequest: wire.AdmissionRequest;
   AdmissionResponse: wire.AdmissionResponse;
   RequestFigures: wire.RequestFigures;
+  CallFigures: wire.CallFigures;
 }
 
 export function encodeMessage<K extends keyof Messages>(type: K, message: Input<Messages[K]>): Uint8Array {

@@ -7,4 +7,4 @@ export type { Feed, FollowOptions } from './feed.js';
 export type * as api from './generated/api.js';
 export type { Change, Explanation, HistoryOptions, Point, UndoPlan, Version, WhyOptions } from './history.js';
 export type { AnyObject, KindName, ListOptions, ObjectOf } from './kinds.js';
-export { LATENCY_BOUNDS_MS, type RequestFigures, type RequestRow } from './requests.js';
+export { type CallFigures, type CallRow, LATENCY_BOUNDS_MS, type RequestFigures, type RequestRow } from './requests.js';

@@ -2,6 +2,27 @@
 
 package wire
 
+type CallPeer uint8
+
+const (
+	CallPeerAddress CallPeer = iota
+	CallPeerService
+	CallPeerDNS
+	CallPeerOthers
+)
+
+type CallProtocol uint8
+
+const (
+	CallProtocolUnknown CallProtocol = iota
+	CallProtocolHTTP1
+	CallProtocolHTTP2
+	CallProtocolTLS
+	CallProtocolPostgres
+	CallProtocolMysql
+	CallProtocolRedis
+)
+
 type EventType uint8
 
 const (
@@ -134,6 +155,37 @@ type Before struct {
 
 type Bytes struct {
 	Bytes []byte `fb:"0"`
+}
+
+type CallFigures struct {
+	Namespace string    `fb:"0"`
+	Node      string    `fb:"1"`
+	Start     int64     `fb:"2"`
+	Seconds   uint32    `fb:"3"`
+	Rows      []CallRow `fb:"4"`
+}
+
+type CallRow struct {
+	Pod              string       `fb:"0"`
+	Workload         string       `fb:"1"`
+	PeerType         CallPeer     `fb:"2"`
+	Peer             string       `fb:"3"`
+	Port             uint16       `fb:"4"`
+	Protocol         CallProtocol `fb:"5"`
+	Accepted         uint32       `fb:"6"`
+	Refused          uint32       `fb:"7"`
+	Unanswered       uint32       `fb:"8"`
+	FailedHandshakes uint32       `fb:"9"`
+	Answers          uint32       `fb:"10"`
+	Errors           uint32       `fb:"11"`
+	Denied           uint32       `fb:"12"`
+	Rejected         uint32       `fb:"13"`
+	Abandoned        uint32       `fb:"14"`
+	Dropped          uint32       `fb:"15"`
+	Overdue          uint32       `fb:"16"`
+	Retransmissions  uint32       `fb:"17"`
+	Latencies        []uint32     `fb:"18"`
+	LatencySumUs     uint64       `fb:"19"`
 }
 
 type Cause struct {
