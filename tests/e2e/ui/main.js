@@ -10,6 +10,7 @@ import './sessions.test.js';
 import './apply.test.js';
 import './operator.test.js';
 import './requests.test.js';
+import './calls.test.js';
 import './application.test.js';
 import './live.test.js';
 

@@ -53,6 +53,7 @@ uiTest('a user with one namespace sees nothing else', async (ui) => {
     '/ui/?ns=payments',
     '/ui/timeline?ns=payments',
     '/ui/events?ns=payments',
+    '/ui/calls?ns=payments',
     '/ui/workload/deployments.apps/payments/billing',
     '/ui/object/deployments.apps/payments/billing',
   ]) {

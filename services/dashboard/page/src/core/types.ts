@@ -123,6 +123,8 @@ export interface Diagnosis {
   lastOutput: string[];
   certainty: string;
   evidence?: string;
+  /** The chain of calls from the symptom to the fault. */
+  path?: string[];
   /** The rules and Pods whose requests fail. */
   where?: string;
   measured?: string[];

@@ -259,6 +259,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
         </p>
       </div>
       <dl>
+        <Stated label="Path" text={diagnosis.path?.join(' → ')} />
         <Stated label="Where" text={diagnosis.where} />
         {root && (
           <Fact label="Because">

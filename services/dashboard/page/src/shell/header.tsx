@@ -16,6 +16,7 @@ export const VIEWS: Record<string, string> = {
   timeline: 'Timeline',
   events: 'Events',
   objects: 'Objects',
+  calls: 'Calls',
   apply: 'Apply',
   diff: 'Difference',
 };
@@ -61,7 +62,7 @@ function Navigation() {
   return (
     <nav aria-label="Views">
       {Object.entries(VIEWS)
-        .filter(([id]) => (id !== 'diff' || comparing) && (id !== 'apply' || !file))
+        .filter(([id]) => (id !== 'diff' || comparing) && !(file && ['calls', 'apply'].includes(id)))
         .map(([id, title]) => (
           <Link key={id} to={id ? [id] : []} aria-current={id === current ? 'page' : undefined}>
             {title}

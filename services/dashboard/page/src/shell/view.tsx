@@ -4,6 +4,7 @@ import { route } from '../core/router';
 import { Empty } from '../parts/states';
 import { ApplicationView } from '../views/application';
 import { ApplyView } from '../views/apply';
+import { CallsView } from '../views/calls';
 import { DiffView } from '../views/diff';
 import { EventsView } from '../views/events';
 import { NodeView } from '../views/node';
@@ -19,6 +20,7 @@ export function View({ path }: { path: string[] }) {
   if (!view) return <OverviewView />;
   if (view === 'timeline') return <TimelineView />;
   if (view === 'events') return <EventsView />;
+  if (view === 'calls') return <CallsView />;
   if (view === 'diff') return <DiffView />;
   if (view === 'apply') return <ApplyView />;
   if (view === 'objects') return <ObjectsView resource={resource} />;

@@ -16,15 +16,15 @@ const FINE_STEP_MS = 10_000;
 
 const rounded = (value: number) => formatNumber(value < 10 ? Number(value.toPrecision(2)) : Math.round(value));
 
-const RATE: Measure<'rate'> = { title: 'Rate', field: 'rate', least: 1, format: (rate) => `${rounded(rate)}/s` };
-const ERRORS: Measure<RequestField> = {
+export const RATE: Measure<'rate'> = { title: 'Rate', field: 'rate', least: 1, format: (rate) => `${rounded(rate)}/s` };
+export const ERRORS: Measure<RequestField> = {
   title: 'Errors (5xx)',
   field: 'serverErrors',
   least: 5,
   format: (percent) => `${rounded(percent)} %`,
   also: { title: '4xx', field: 'clientErrors' },
 };
-const LATENCY: Measure<RequestField> = {
+export const LATENCY: Measure<RequestField> = {
   title: 'Latency (p95)',
   field: 'p95Ms',
   least: 10,
