@@ -82,7 +82,8 @@ CachedView::CachedView(Shared& shared, OnDirty on_dirty)
     : shared_(shared),
       on_dirty_(std::move(on_dirty)),
       pod_index_(shared.informers.index("", "pods")),
-      alarms_(shared, [this](const ObjectKey& route) { on_dirty_(route, {}); }) {
+      alarms_(shared, [this](const ObjectKey& route) { on_dirty_(route, {}); }),
+      call_alarms_(shared, [this](const ObjectKey& workload) { on_dirty_(workload, {}); }) {
   for (const schema::KindInfo* kind : diagnosis::subject_kinds()) {
     bool partly = kind->confidential || kind->builtin_name() == "ConfigMap";
     kit::Informer& informer = partly ? shared.informers.metadata(kind->group, kind->resource)
@@ -301,6 +302,12 @@ std::optional<diagnosis::BadRequests> CachedView::bad_requests(const Object& rou
   auto alarm = alarms_.of(route);
   if (!alarm) return std::nullopt;
   return diagnosis::BadRequests{static_cast<size_t>(alarm->signal), alarm->since};
+}
+
+std::optional<int64_t> CachedView::failing_calls(const Object& workload) {
+  const auto& alarm = call_alarms_.of(workload).alarm();
+  if (!alarm) return std::nullopt;
+  return alarm->since;
 }
 
 // With the indexes, the diagnosis of one subject needs no list.

@@ -15,6 +15,7 @@
 #include "services/controllers/controller.h"
 #include "services/controllers/index.h"
 #include "services/controllers/problems/by_pod_labels.h"
+#include "services/controllers/problems/call_alarms.h"
 #include "services/controllers/problems/request_alarms.h"
 #include "services/history/diagnosis/indexes.h"
 
@@ -46,7 +47,9 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   int64_t last_deadline(std::string_view ns) override;
   int64_t deleted_at(const ObjectKey& key) override;
   std::optional<diagnosis::BadRequests> bad_requests(const Object& route) override;
+  std::optional<int64_t> failing_calls(const Object& workload) override;
   RequestAlarms& alarms() { return alarms_; }
+  CallAlarms& call_alarms() { return call_alarms_; }
 
  private:
   struct PodEntry {
@@ -73,6 +76,7 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   OnDirty on_dirty_;
   const ObjectIndex& pod_index_;
   RequestAlarms alarms_;
+  CallAlarms call_alarms_;
   // The last deletions of objects that a subject has read, with their times; newest first.
   std::deque<std::pair<ObjectKey, int64_t>> deletions_;
   std::map<uint16_t, kit::Informer*> informers_;  // by the kind's number

@@ -125,6 +125,7 @@ class Problems : public Controller {
   void set_fence(std::optional<kit::Fence> fence) override {
     began_to_lead_ = clock_.now();
     if (fence) view_.alarms().take_over();
+    if (fence) view_.call_alarms().take_over();
     reconciler_.set_fence(fence);
   }
 
@@ -240,6 +241,9 @@ json::object Problems::problem_of(const Object& subject, const diagnosis::Findin
   if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
     metadata["annotations"].emplace_object()[kAlarmAnnotation] =
         annotation_of(*view_.alarms().of(subject));
+  if (finding.reason == diagnosis::Reason::kCallsFailing)
+    make_object(metadata, "annotations")[kCallAlarmAnnotation] =
+        annotation_of(*view_.call_alarms().of(subject).alarm());
   if (is_critical(subject, finding))
     make_object(metadata, "annotations")[subscriptions::kCriticalAnnotation] = "true";
   return {{"metadata", std::move(metadata)}, {"spec", problem_spec(subject, finding)}};
@@ -273,6 +277,9 @@ std::optional<Ending> Problems::ending_for(const Object& problem, const Object& 
   switch (
       diagnosis::health_of(view_, subject, text_of(spec->reason()), spec->start().value_or(0))) {
     case diagnosis::Health::kProven:
+      if (diagnosis::failing_calls_in(problem, subject) &&
+          !view_.call_alarms().of(subject).has_recovered())
+        return Ending::kUnconfirmed;
       return Ending::kRecovered;
     case diagnosis::Health::kStopped:
       return Ending::kStopped;

@@ -37,6 +37,12 @@ std::string annotation_of(const requests::Alarm& alarm) {
   return fmt::format("{:.4f} {} {}", alarm.usual, alarm.bucket, alarm.rule);
 }
 
+bus::Duration rest_of_interval(bus::Clock& clock) {
+  constexpr bus::Duration kInterval = std::chrono::seconds(requests::kIntervalSeconds),
+                          kTransit = std::chrono::milliseconds(500);
+  return kInterval - (bus::Duration(clock.wall_ns()) - kTransit) % kInterval;
+}
+
 RequestAlarms::RequestAlarms(Shared& shared, std::function<void(const ObjectKey&)> on_change)
     : shared_(shared),
       on_change_(std::move(on_change)),
@@ -120,11 +126,8 @@ void RequestAlarms::on_message(const bus::Message& message) {
     arrived_[figures->route][fmt::format("{:x}", std::hash<std::string>()(place.rule))] += tally;
   }
   if (timer_) return;
-  constexpr bus::Duration kInterval = std::chrono::seconds(requests::kIntervalSeconds),
-                          kTransit = std::chrono::milliseconds(500);
-  bus::Duration now(shared_.ports.clock.wall_ns());
-  timer_ = shared_.ports.clock.after(kInterval - (now - kTransit) % kInterval,
-                                     [this] { on_interval(); });
+  timer_ =
+      shared_.ports.clock.after(rest_of_interval(shared_.ports.clock), [this] { on_interval(); });
 }
 
 void RequestAlarms::on_interval() {

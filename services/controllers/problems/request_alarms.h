@@ -16,6 +16,8 @@ namespace kubus::controllers::problems {
 // Of a Problem: what a process that starts needs to continue its alarm.
 inline constexpr const char* kAlarmAnnotation = "kubus.io/request-alarm";
 std::string annotation_of(const requests::Alarm& alarm);
+// Returns the time until the metrics of the present interval have arrived from all nodes.
+bus::Duration rest_of_interval(bus::Clock& clock);
 
 class RequestAlarms {
  public:

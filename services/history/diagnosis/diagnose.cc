@@ -13,10 +13,26 @@
 namespace kubus::diagnosis {
 namespace {
 
+// No state has the calls. For all but the controller, its Problem is their record.
+Verdict check_calls(View& view, const Object& workload) {
+  auto* indexes = dynamic_cast<Indexes*>(&view);
+  const auto since =
+      indexes
+          ? indexes->failing_calls(workload)
+          : failing_calls_in(view.find(problem_key(workload.key())).value_or(Object()), workload);
+  if (!since) return {};
+  return finding_of(workload, Reason::kCallsFailing, "Calls that its Pods make keep failing",
+                    *since);
+}
+
 Verdict check_kind(View& view, const Object& subject, bool consequences) {
   std::string_view kind = subject.kind().builtin_name();
   if (kind == "Pod") return check_workload(view, subject);
   if (subject.terminating()) return check_deletion(view, subject);
+  if (kind == "Deployment" || kind == "StatefulSet" || kind == "DaemonSet") {
+    Verdict of_pods = check_workload(view, subject);
+    return of_pods ? of_pods : check_calls(view, subject);
+  }
   if (is_workload(subject.kind())) return check_workload(view, subject);
   if (is_custom(subject.kind())) return check_custom(view, subject);
   if (std::ranges::count(subject_kinds(), subject.kind().number, &schema::KindInfo::number) == 0)
@@ -104,6 +120,14 @@ int64_t start_of(View& view, const Object& subject, const Finding& finding) {
   if (before != now && !(is_restart_reason(before) && is_restart_reason(now))) return start;
   int64_t recorded = spec->start().value_or(start);
   return finding.missing ? recorded : std::min(start, recorded);
+}
+
+std::optional<int64_t> failing_calls_in(const Object& problem, const Object& workload) {
+  const auto* spec = problem ? spec_of(problem) : nullptr;
+  if (!spec || !spec->subject() || text_of(spec->subject()->uid()) != workload.uid() ||
+      text_of(spec->reason()) != name_of(Reason::kCallsFailing))
+    return std::nullopt;
+  return spec->start().value_or(0);
 }
 
 int64_t creation_of(const Object& object) {

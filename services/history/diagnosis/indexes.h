@@ -12,6 +12,8 @@ struct BadRequests {
 };
 // Returns what the Problem records about the route's requests. It may be empty.
 std::optional<BadRequests> bad_requests_in(const Object& problem, const Object& route);
+// Returns since when the workload's calls fail, if the Problem records that. It may be empty.
+std::optional<int64_t> failing_calls_in(const Object& problem, const Object& workload);
 
 class Indexes {
  public:
@@ -25,6 +27,7 @@ class Indexes {
   // Returns when an object that the subject needs was deleted; 0: unknown.
   virtual int64_t deleted_at(const ObjectKey& key) = 0;
   virtual std::optional<BadRequests> bad_requests(const Object& route) = 0;
+  virtual std::optional<int64_t> failing_calls(const Object& workload) = 0;
 };
 
 // Returns the metadata of a Pod, or of a workload's template for Pods; null if there is none.

@@ -235,7 +235,8 @@ Verdict check_service(View& view, const Object& service, bool consequences) {
     auto workloads = selected_workloads(view, service.ns(), *selector);
     if (!workloads) return {};
     for (size_t i = 0; consequences && i < workloads->size(); ++i) {
-      if (Verdict cause = diagnose(view, workload_of(view, (*workloads)[i])))
+      Verdict cause = diagnose(view, workload_of(view, (*workloads)[i]));
+      if (cause && cause->reason != Reason::kCallsFailing)
         return consequence_of(*std::move(cause), service, Reason::kNoBackends,
                               "None of its Pods is ready, so connections fail");
     }

@@ -136,10 +136,11 @@ std::string lasting_text(Trial& trial, const Finding& finding) {
   return text;
 }
 
-// A fork has no Ingress agents and no requests, so it can't tell how these Problems would go.
+// A fork has no Ingress agents, requests or calls, so it can't tell how these Problems would go.
 // note_routes() predicts what the agents would refuse.
 bool needs_ingress_agents(std::string_view reason) {
   return reason == diagnosis::name_of(Reason::kNotServed) ||
+         reason == diagnosis::name_of(Reason::kCallsFailing) ||
          std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0;
 }
 
