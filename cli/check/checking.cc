@@ -118,7 +118,8 @@ class Check {
   }
 
   Status start_observer() {
-    auto watched = verdict::find_watched(session_, changes_.own, &unlisted_);
+    kept::Gauges gauges(session_, fetch_for(session_));
+    auto watched = verdict::find_watched(session_, changes_.own, &unlisted_, &gauges);
     if (!watched) return watched.error();
     // A hook may call a changed Service. It stays failed after the tool's own rollback.
     for (const ObjectKey& job : changes_.hook_jobs) watched->erase(job);

@@ -92,7 +92,7 @@ class Round {
     auto changes = command_of(stored_.writer, stored_.guard);
     if (!changes) return changes.error();
     std::set<std::string> unlisted;
-    auto watched = verdict::find_watched(stored_.writer, *changes, &unlisted);
+    auto watched = verdict::find_watched(stored_.writer, *changes, &unlisted, &gauges_);
     if (!watched) return watched.error();
     for (const auto& [key, one] : *watched) {
       found_.problems.insert(diagnosis::problem_key(key));
@@ -112,9 +112,8 @@ class Round {
     using verdict::Outcome;
     Observation out{stored_.now(), end_of_watch(guard, later_, ports_.leading_since)};
     found_.polled_at = out.now;
-    RecentGauges gauges(ports_.cluster, ports_.figures);
     verdict::Poll poll{.time_is_over = out.now >= out.until,
-                       .gauges = &gauges,
+                       .gauges = &gauges_,
                        .send = ports_.send_tests,
                        .later = {later_.taken, later_.ended, later_.stay},
                        .earlier = predecessors(ports_.guards, guard, found_.command.watched),
@@ -224,6 +223,7 @@ class Round {
   const RoundPorts& ports_;
   Findings& found_;
   StoredGuard stored_;
+  RecentGauges gauges_{stored_.writer, ports_.figures, &found_.readable_calls};
   Succession later_;
 };
 

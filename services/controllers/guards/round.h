@@ -21,6 +21,7 @@ struct Findings {
   std::set<ObjectKey> problems;      // those that the watched objects would have
   std::set<std::string> namespaces;  // of the watched objects
   std::unique_ptr<verdict::Observer> observer;
+  std::map<std::string, bool> readable_calls = {};  // see RecentGauges
   Successors successors;
   Decision to_revert;     // for the details that the status lacks, while it is Reverting
   int64_t polled_at = 0;  // Unix seconds

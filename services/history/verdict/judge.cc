@@ -6,6 +6,7 @@
 
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/requests/comparison.h"
+#include "services/history/verdict/compared_calls.h"
 #include "services/history/verdict/compared_requests.h"
 #include "services/history/verdict/object_rules.h"
 
@@ -111,7 +112,7 @@ std::string count_text(uint64_t of_visitors, uint64_t tests) {
 }
 
 // Returns the good verdict. Its rule is that of its last remark.
-Verdict approval(const Facts& facts, const Traffic& traffic) {
+Verdict approval(const Facts& facts, const Traffic& traffic, const JudgedCalls& calls) {
   Verdict out{.rule = kAnswered, .predicate = "the rollouts have finished"};
   for (const auto& [key, subject] : facts.subjects) {
     if (subject.rollout.rolls() && subject.now.progress.waits_for_person())
@@ -127,7 +128,11 @@ Verdict approval(const Facts& facts, const Traffic& traffic) {
   const uint64_t tests = traffic.tests.total();
   const uint64_t all = traffic.after.total() + tests;
   const uint64_t failed = traffic.after.errors() + traffic.tests.errors();
-  if (all == 0) {
+  if (all == 0 && calls.count > 0) {
+    remark(
+        "PodsOnly",
+        ", and nothing is worse. No request was counted, so the Pods and their calls have decided");
+  } else if (all == 0) {
     remark("PodsOnly", ", and nothing is worse. No request was counted, so the Pods have decided");
   } else if (failed >= kMinBadRequests) {
     remark("SomeFailed", fmt::format(". Of {}, {} failed, but those failures have stopped, or "
@@ -145,6 +150,9 @@ Verdict approval(const Facts& facts, const Traffic& traffic) {
            fmt::format(". Answers with 4xx have risen from {} to {}, which may be meant",
                        requests::percent_text(usual.share()),
                        requests::percent_text(refused.share())));
+  if (auto one = std::ranges::find(calls.verdicts, Outcome::kGood, &Verdict::outcome);
+      one != calls.verdicts.end())
+    remark(one->rule, ". Look-ups or calls to a new address fail, which may be harmless");
   if (facts.has_lost_page)
     remark("HostGone", ". A host or path that answered before is gone, which may be meant");
   if (facts.tests_unsent) remark("NotTested", ". No node could send the test requests");
@@ -166,6 +174,8 @@ Verdict judge(const Facts& facts) {
   const Traffic traffic = traffic_of(facts, samples);
   std::vector<Verdict> all = judge_routes(facts, samples, traffic);
   for (const auto& [key, subject] : facts.subjects) all.push_back(judge_object(facts, key));
+  const JudgedCalls calls = judge_calls(facts);
+  all.insert(all.end(), calls.verdicts.begin(), calls.verdicts.end());
   // What is still open may yet turn out bad, and what looks wrong may pass until then.
   auto weight = [](const Verdict& one) {
     return std::tuple(one.outcome == Outcome::kBad, one.outcome == Outcome::kWaiting, one.outcome);
@@ -185,7 +195,7 @@ Verdict judge(const Facts& facts) {
   }
   if (!facts.time_is_over && out.outcome != Outcome::kBad && out.outcome != Outcome::kWaiting)
     out = {.outcome = Outcome::kWaiting, .predicate = "its time isn't over"};
-  if (out.outcome == Outcome::kGood) out = approval(facts, traffic);
+  if (out.outcome == Outcome::kGood) out = approval(facts, traffic, calls);
   out.requests = traffic.after.total();
   return out;
 }
@@ -200,6 +210,9 @@ bool canary_has_passed(const Facts& facts, const ObjectKey& deployment) {
     return true;
   const releases::PodLife* canary = it.rollout.working_pod();
   if (canary == nullptr || facts.now < canary->last.ready_at + kLeastSeconds) return false;
+  for (const Verdict& one : judge_calls(facts).verdicts) {
+    if (one.outcome == Outcome::kWaiting && one.workloads.contains(deployment)) return false;
+  }
   Tally own, others;
   bool had_visitors = false;
   for (const auto& [name, rule] : samples_of(facts)) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "services/common/kinds/calls/figures.h"
 #include "services/common/kinds/requests/figures.h"
 #include "services/common/kinds/requests/limits.h"
 #include "services/history/releases/rollout.h"
@@ -40,7 +41,8 @@ struct Facts {
   std::map<ObjectKey, Subject> subjects;
   // Of visitors and of test requests, with a row for each rule and Pod.
   std::vector<requests::Figures> figures, tests;
-  bool tests_unsent = false;   // no node has taken the last order
+  std::vector<calls::Figures> calls;  // of the watched namespaces, with a row for each Pod
+  bool tests_unsent = false;          // no node has taken the last order
   bool has_lost_page = false;  // a changed route no longer has one that answered test requests
   std::optional<ObjectKey> untested_route;  // a path that the user has named has got no answer
   int64_t other_change_at = INT64_MAX;      // the first one beside this that could make tests fail

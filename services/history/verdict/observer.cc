@@ -127,7 +127,9 @@ Result<Verdict> Observer::poll(inquiry::Source& source, const Poll& poll) {
   for (;;) {
     Verdict out = judge(facts_);
     if (out.outcome <= Outcome::kWaiting || explained_at_.contains(*out.subject)) return out;
-    if (tester_) {
+    if (out.reason == name_of(diagnosis::Reason::kCallsFailing)) {
+      if (Status s = find_other_change(source, out.subject->ns); !s) return s.error();
+    } else if (tester_) {
       if (Status s = find_other_change(source, tester_->ns()); !s) return s.error();
     }
     auto other = has_other_cause(source, out, poll);
@@ -268,8 +270,9 @@ void Observer::derive_rollout(diagnosis::View& view, const ObjectKey& key, const
 }
 
 void Observer::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
-  constexpr int64_t kPastSeconds = 300;
+  const int64_t since = (facts_.changed_at - kBaselineSeconds) / 60 * 60;
   facts_.figures.clear();
+  facts_.calls.clear();
   kept::Query query{.until_ns = source.now_ns() + lag_ns_,
                     .step_seconds = requests::kIntervalSeconds,
                     .detailed = true};
@@ -279,7 +282,10 @@ void Observer::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
   }
   for (const std::string& ns : namespaces) {
     if (ns.empty() || gauges == nullptr) continue;
-    auto measured = gauges->requests(ns, query, (facts_.changed_at - kPastSeconds) / 60 * 60);
+    // Many clusters don't measure calls, so their absence is no gap.
+    if (auto calls = gauges->calls(ns, query, since))
+      std::ranges::move(calls->figures, std::back_inserter(facts_.calls));
+    auto measured = gauges->requests(ns, query, since);
     if (!measured) {
       unchecked_.push_back(fmt::format("the requests in {}: {}", ns, measured.error().message));
       continue;

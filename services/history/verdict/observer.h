@@ -10,10 +10,6 @@
 #include "services/history/verdict/judge.h"
 #include "services/history/verdict/tester.h"
 
-namespace kubus::kept {
-class Gauges;
-}
-
 namespace kubus::verdict {
 
 using releases::PastState;

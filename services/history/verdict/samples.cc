@@ -131,12 +131,6 @@ class Sorter {
 
 }  // namespace
 
-requests::Tally sum_of(const Steps& steps, int64_t since) {
-  requests::Tally out;
-  for (auto at = steps.lower_bound(since); at != steps.end(); ++at) out += at->second;
-  return out;
-}
-
 ObjectKey RuleName::key() const {
   if (route.resource != "services") return explanation::route_key(route);
   return {&schema::builtin_kind("", "services"), route.ns, route.name};

@@ -10,7 +10,13 @@
 namespace kubus::verdict {
 
 using Steps = std::map<int64_t, requests::Tally>;  // by their start
-requests::Tally sum_of(const Steps& steps, int64_t since = 0);
+
+template <class Counts>
+Counts sum_of(const std::map<int64_t, Counts>& steps, int64_t since = 0) {
+  Counts out;
+  for (auto at = steps.lower_bound(since); at != steps.end(); ++at) out += at->second;
+  return out;
+}
 
 struct RuleName {
   bool tested = false;        // by test requests

@@ -11,7 +11,9 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/selectors/selectors.h"
+#include "services/common/kinds/calls/judging.h"
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/kept/gauges.h"
 #include "services/history/references/references.h"
 #include "services/history/undo/past.h"
 #include "services/history/undo/request.h"
@@ -143,8 +145,8 @@ Result<std::vector<Object>> readable_objects(inquiry::Source& source, const sche
 
 class WatchFinder {
  public:
-  WatchFinder(inquiry::Source& source, const inquiry::Events& command)
-      : source_(source), command_(command), after_(command.back().revision()) {}
+  WatchFinder(inquiry::Source& source, const inquiry::Events& command, kept::Gauges* gauges)
+      : source_(source), gauges_(gauges), command_(command), after_(command.back().revision()) {}
 
   Result<WatchList> run(std::set<std::string>* unlisted) && {
     if (Status s = read_changes(); !s) return s.error();
@@ -213,6 +215,8 @@ class WatchFinder {
     watched.revision = inquiry::revision_in(object);
     watched.any_reason |= reasons.size() == 0;
     watched.reasons.insert(reasons);
+    watched.ignores_calls = text_in(object_in(object_in(object, "metadata"), "annotations"),
+                                    calls::kChecksAnnotation) == "off";
     return watched;
   }
 
@@ -333,6 +337,7 @@ class WatchFinder {
     }
     auto settings = read_settings();
     if (!settings) return settings.error();
+    const std::set<ObjectKey> affected = services_;
     // A caller that fails can make its own callers fail first.
     for (size_t known = 0; std::exchange(known, services_.size()) != services_.size();) {
       for (const auto& [key, text] : *settings) {
@@ -343,18 +348,41 @@ class WatchFinder {
         const json::object& object = candidates_.at(key);
         watch(key, object,
               {Reason::kCrashing, Reason::kProbeFailing, Reason::kInitWaiting, Reason::kJobFailed});
+        for (const ObjectKey& service : affected) {
+          if (calls(service)) out_.at(key).backends.insert(service.name);
+        }
         add_services_of(key, object);
       }
     }
     return {};
   }
 
-  // Returns the arguments, variables and ConfigMaps of the workloads near `services_`, as text.
+  // Returns the Services that each workload has called, by calls::Place::workload.
+  std::map<std::string, std::set<std::string>> called_services(const std::string& ns) {
+    std::map<std::string, std::set<std::string>> out;
+    if (gauges_ == nullptr) return out;
+    const int64_t since = command_.front()->time() / std::nano::den - kBaselineSeconds;
+    auto measured =
+        gauges_->calls(ns, {.until_ns = source_.now_ns(), .step_seconds = 60}, since / 60 * 60);
+    if (!measured) return out;
+    for (const calls::Figures& step : measured->figures) {
+      for (const auto& [place, tally] : step.rows) {
+        if (place.peer.type == calls::PeerType::kService)
+          out[place.workload].insert(place.peer.name);
+      }
+    }
+    return out;
+  }
+
+  // Returns the arguments, variables, ConfigMaps and called Services of the workloads near
+  // `services_`, as text.
   Result<std::map<ObjectKey, std::string>> read_settings() {
     std::map<ObjectKey, std::string> out, maps;
     std::set<std::string> namespaces;
     for (const ObjectKey& service : services_) namespaces.insert(service.ns);
+    std::map<std::string, std::map<std::string, std::set<std::string>>> called;  // by namespace
     for (const std::string& ns : namespaces) {
+      called[ns] = called_services(ns);
       auto objects = readable_objects(source_, schema::builtin_kind("", "configmaps"), ns, after_);
       if (!objects) return objects.error();
       for (const Object& map : *objects) {
@@ -368,11 +396,14 @@ class WatchFinder {
       std::string& text = out[key] = settings_in(references::pod_spec_of(*key.kind, object));
       for (const references::Reference& read : references::references_of(*key.kind, object))
         text += maps[read.target];
+      for (const std::string& name : called[key.ns][key.kind->singular + "/" + key.name])
+        text += name + " ";
     }
     return out;
   }
 
   inquiry::Source& source_;
+  kept::Gauges* gauges_;  // may be null
   const inquiry::Events& command_;
   Revision after_;
   std::vector<CommandChange> changes_;
@@ -384,8 +415,8 @@ class WatchFinder {
 }  // namespace
 
 Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command,
-                               std::set<std::string>* unlisted) {
-  return WatchFinder(source, command).run(unlisted);
+                               std::set<std::string>* unlisted, kept::Gauges* gauges) {
+  return WatchFinder(source, command, gauges).run(unlisted);
 }
 
 Result<std::map<ObjectKey, json::object>> dependent_objects(inquiry::Source& source,

@@ -11,7 +11,13 @@
 #include "services/history/inquiry/events.h"
 #include "services/history/releases/standing.h"
 
+namespace kubus::kept {
+class Gauges;
+}
+
 namespace kubus::verdict {
+
+inline constexpr int64_t kBaselineSeconds = 300;
 
 struct Watched {
   Revision revision;  // of a version of the object
@@ -22,6 +28,8 @@ struct Watched {
   std::set<ObjectKey> configuration;  // the changed ConfigMaps and Secrets that its containers read
   bool changed = false;               // by the command itself
   bool gets_new_pods = false;         // the command has created it or changed its template
+  std::set<std::string> backends = {};  // the Services that it calls and the command affects
+  bool ignores_calls = false;           // by its annotation
 
   // Whether the command can make its requests fail.
   bool has_requests() const { return any_reason || reasons.contains(diagnosis::Reason::kCrashing); }
@@ -30,9 +38,9 @@ using WatchList = std::map<ObjectKey, Watched>;
 
 // Judges by the state right after the command as long as the history has it, so a later call has
 // the same result. Leaves out what the reader may not list; `unlisted` gets such kinds of
-// workloads.
+// workloads. With `gauges`, measured callers join those that name a Service.
 Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command,
-                               std::set<std::string>* unlisted);
+                               std::set<std::string>* unlisted, kept::Gauges* gauges = nullptr);
 
 // Returns the workloads, Services, routes and claims of a namespace; "": of all, without Pods.
 // `at` 0: now.
