@@ -31,7 +31,7 @@ struct MeasuredCalls : ::testing::Test, GuardedCluster {
       const bus::Subjects subjects(client_options("controllers").cluster);
       host("controllers")
           .ports()
-          .bus.publish(bus::call_figures(subjects, "shop", "n1"), as_bytes(encode(figures)));
+          .bus.publish(bus::call_figures(subjects, "shop", "n1"), as_bytes(calls::encode(figures)));
     }
   }
   std::string result() {
