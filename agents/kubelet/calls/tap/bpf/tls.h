@@ -92,7 +92,7 @@ static __noinline void on_pod_record(struct packet* p, struct connection* c, __u
   }
   if (c->tls_content != CONTENT_OTHER && may_be_control(size) && size <= RESET_SIZE + PING_SIZE)
     return on_pod_control(p, c, size);
-  if (r->state == TENTATIVE) c->silent_since = 0;
+  if (r->state == TENTATIVE || c->pod.last_record_size >= LARGE_SIZE) c->silent_since = 0;
   accept_possible_answer(p, c);
   // The goodbyes of databases, COM_STMT_CLOSE and the pongs of WebSockets are this short.
   if (p->ends_handshake || size <= 10 || (c->tls_content != CONTENT_OTHER && may_be_control(size)))
@@ -119,6 +119,9 @@ static __noinline void on_peer_record(struct packet* p, struct connection* c, __
     if (c->requests->state) c->possible_latency = since(p, c->requests->sent_at) | 1;
   } else {
     c->possible_tickets = 0;
+    // The answer is for the oldest short request, unless these form a long stream.
+    if (c->tls_content == CONTENT_HTTP && c->silent_since && since(p, c->silent_since) < 5 * SECOND)
+      c->requests->sent_at = c->silent_since;
     answer(p, c, c->requests, TAP_ANSWERS);
   }
 }
