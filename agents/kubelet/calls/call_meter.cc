@@ -157,6 +157,10 @@ void CallMeter::drain() {
     for (const TapRow& row : *rows) record(row, end);
     measuring_->recorder->finish_interval(end - requests::kIntervalSeconds);
     for (const std::string& uid : ended) callers_.erase(uid);
+    // A later namespace with the same name must not inherit the names of deleted Services.
+    std::set<std::string_view> used;
+    for (const auto& [uid, caller] : callers_) used.insert(caller.pod.ns());
+    std::erase_if(measuring_->namespaces, [&](const auto& ns) { return !used.contains(ns.first); });
     if (end % 60 == 0) on_minute(end);
     arm({});
   });
@@ -175,12 +179,9 @@ void CallMeter::record(const TapRow& row, int64_t now) {
 }
 
 void CallMeter::on_minute(int64_t now) {
-  std::set<std::string_view> used;
   for (const auto& [uid, caller] : callers_) {
-    used.insert(caller.pod.ns());
     if (caller.has_failed && !caller.has_ended) watch(uid, caller);
   }
-  std::erase_if(measuring_->namespaces, [&](const auto& ns) { return !used.contains(ns.first); });
   for (auto& [name, space] : measuring_->namespaces) space.names.drop_expired(now);
 }
 

@@ -141,6 +141,17 @@ TEST_F(CallMeterTest, ARemovedEndpointKeepsItsNameWhileCallsFail) {
   EXPECT_EQ(call("10.1.0.2"), "10.1.0.2:80");
 }
 
+TEST_F(CallMeterTest, FormerNamesEndWithTheLastPodOfTheNamespace) {
+  slice("db", R"({"addresses":["10.1.0.2"]})");
+  slice("db", "");
+  c.world.run_for(500ms);
+  meter->release(std::string(pod.uid()));
+  EXPECT_EQ(call("10.1.0.2"), "db");
+  const SandboxStatus sandbox{.id = "t", .ready = true, .ips = {"10.1.0.1"}};
+  meter->observe(pod, &sandbox);
+  EXPECT_EQ(call("10.1.0.2"), "10.1.0.2:80");
+}
+
 TEST_F(CallMeterTest, KeepsBoundedMinutesForThePresentNamespaceUntilAPurge) {
   for (uint16_t port = 1; port <= 100; ++port) call("192.0.2.1", port);
   meter.reset();
@@ -188,7 +199,7 @@ TEST_F(CallMeterTest, WaitsForTheUpgradeOfTheStoreWithoutAFault) {
   c.store.refuse(true, Code::kForbidden);
   restart();
   c.world.run_for(2min);
-  EXPECT_THAT(metrics::text(), testing::Not(testing::HasSubstr("clustersettings.kubus.io\"} 1")));
+  EXPECT_THAT(metrics::text(), testing::HasSubstr("clustersettings.kubus.io\"} 0"));
   c.store.refuse(false);
   c.world.run_for(15s);
   EXPECT_EQ(call("10.1.0.2"), "10.1.0.2:80");
