@@ -15,7 +15,8 @@ namespace kubus::kept {
 namespace {
 
 constexpr int64_t kNsPerSecond = 1'000'000'000, kKeptStepSeconds = 60, kBaselineSeconds = 3600;
-constexpr double kFailingShare = 0.05, kSlowShare = 0.1;
+constexpr double kFailingShare = 0.05, kSlowShare = 0.1, kSlowFactor = 4;
+constexpr uint64_t kMinBaseline = 20;
 
 // The key has the caller's namespace and workload.
 using CallSums = std::map<std::tuple<std::string, std::string, calls::Peer>, calls::Tally>;
@@ -36,18 +37,18 @@ CallSums sums_of(const MeasuredCalls& measured) {
 }
 
 // A call that hangs has no answer yet, and is only overdue.
-requests::Sample slow_calls(const calls::Tally& tally) {
-  return std::ranges::max(calls::sample_of(tally, calls::Failure::kSlow),
-                          calls::sample_of(tally, calls::Failure::kOverdue), {},
-                          &requests::Sample::bad);
+bool takes_long(const calls::Tally& tally) {
+  return calls::sample_of(tally, calls::Failure::kSlow).share() >= kSlowShare ||
+         tally.overdue > tally.answers;
 }
 
 // Long polls always take long, so calls are slow only if they used to be faster.
 CallEdge::State judge_calls(const calls::Tally& tally, const calls::Tally& baseline) {
   if (requests::share_of(tally.failures(), tally.calls()) >= kFailingShare)
     return CallEdge::State::kFailing;
-  if (baseline.answers > 0 &&
-      requests::has_risen(slow_calls(tally), slow_calls(baseline), kSlowShare))
+  if (baseline.answers < kMinBaseline || !takes_long(tally)) return CallEdge::State::kOk;
+  if (tally.mean_ms() >= kSlowFactor * baseline.mean_ms() ||
+      (tally.overdue > tally.answers && baseline.overdue == 0))
     return CallEdge::State::kSlow;
   return CallEdge::State::kOk;
 }
@@ -55,8 +56,7 @@ CallEdge::State judge_calls(const calls::Tally& tally, const calls::Tally& basel
 // Returns the calls of the hour before `since`, but asks the nodes only if any call could be slow.
 Result<CallSums> read_baseline(Gauges& gauges, const std::string& ns, const CallSums& sums,
                                int64_t since) {
-  auto takes_long = [](const auto& sum) { return slow_calls(sum.second).share() >= kSlowShare; };
-  if (std::ranges::none_of(sums, takes_long)) return CallSums();
+  if (std::ranges::none_of(sums, takes_long, &CallSums::value_type::second)) return CallSums();
   const int64_t end = since - since % kKeptStepSeconds;
   auto measured = calls_between(gauges, ns, end - kBaselineSeconds, end);
   if (!measured) return measured.error();

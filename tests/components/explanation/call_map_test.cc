@@ -50,7 +50,7 @@ class MapOfCalls : public testing::Test {
     return {"deployment/web", "", {type, name, 80}};
   }
   static calls::Tally answered(uint64_t count, uint64_t ms) {
-    calls::Tally out{.answers = count};
+    calls::Tally out{.answers = count, .latency_sum_us = count * ms * 1000};
     out.latencies.at(requests::bucket_of(ms)) = count;
     return out;
   }
@@ -101,7 +101,8 @@ TEST_F(MapOfCalls, SelectsBothEndsOfACall) {
 TEST_F(MapOfCalls, MarksFailuresAndNewSlownessButNoLongPolls) {
   hour_before_ = {{to("hangs"), answered(900, 4)},
                   {to("locked"), answered(900, 4)},
-                  {to("polled"), answered(900, 3000)}};
+                  {to("new"), answered(2, 1)},
+                  {to("polled"), answered(600, 3000) += answered(300, 1)}};
   minute_ = {{to("hangs"), {.overdue = 2}},
              {to("locked"), answered(20, 3000)},
              {to("polled"), answered(20, 3000)},
