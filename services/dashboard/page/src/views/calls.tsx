@@ -7,6 +7,7 @@ import { useRead } from '../core/query';
 import { useNamespace } from '../core/router';
 import { HealthMark } from '../parts/health';
 import { Empty, Loaded, Note } from '../parts/states';
+import { Prose } from '../parts/text';
 import { type Call, CallEnd, CallMap, callerOf, STATES } from './calls/map';
 import { Warnings } from './workload/charts';
 import { Panel } from './workload/panel';
@@ -81,7 +82,9 @@ export function CallsView() {
       {error?.code === 403 && !namespace && <Note>Pick a namespace to see its calls.</Note>}
       <Warnings notes={data?.notes} />
       {error?.code === 503 ? (
-        <Empty title="There are no measurements of calls">{asSentence(error.message)}</Empty>
+        <Empty title="There are no measurements of calls">
+          <Prose text={asSentence(error.message)} />
+        </Empty>
       ) : (
         <Loaded query={query}>{(answer) => <CallPanel answer={answer} home={namespace} />}</Loaded>
       )}

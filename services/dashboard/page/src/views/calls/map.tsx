@@ -1,6 +1,6 @@
 import { safe } from '../../core/format';
 import { resolveResource } from '../../core/kinds';
-import { HealthMark } from '../../parts/health';
+import { type Health, HealthMark } from '../../parts/health';
 import { ObjectLink } from '../../parts/link';
 import { BOX_WIDTH, layOutCalls } from './layout';
 
@@ -39,6 +39,11 @@ export function CallEnd({ id, home }: { id: string; home: string }) {
   );
 }
 
+function boxState(worst?: Call): { health: Health; box: string } {
+  if (!worst) return { health: 'unknown', box: 'Caller' };
+  return worst.state === 'ok' && worst.calls === 0 ? { health: 'unknown', box: 'No answer seen' } : STATES[worst.state];
+}
+
 /** `calls` must have the worst first: a line or box of several calls shows the first one's state. */
 export function CallMap({ calls, home }: { calls: Call[]; home: string }) {
   const joints = calls
@@ -63,7 +68,7 @@ export function CallMap({ calls, home }: { calls: Call[]; home: string }) {
       <ul aria-label="Map">
         {boxes.map(({ id, left, top }) => {
           const worst = joints.find(({ to }) => to === id)?.call;
-          const { health, box } = worst ? STATES[worst.state] : ({ health: 'unknown', box: 'Caller' } as const);
+          const { health, box } = boxState(worst);
           return (
             <li key={id} title={safe(id)} className={`workload-box ${health}`} style={{ left, top, width: BOX_WIDTH }}>
               <HealthMark health={health} />
