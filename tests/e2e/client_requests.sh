@@ -89,7 +89,7 @@ YAML
   kubus wait "pod/$pod" --for condition=Ready --timeout 60s >/dev/null
 done
 # call_web POD PATH
-call_web() { kubus exec "$1" -- wget -qO- "http://web:8080$2"; }
+call_web() { kubus exec "$1" -- sh -c "wget -qO- http://web:8080$2"; }
 called() { call_web probe / && cat "$1"; }
 for output in "$work"/*.calls; do eventually 30 default/pod/probe called "$output"; done
 for _ in 1 2 3; do equal hello call_web client /; done
