@@ -149,6 +149,7 @@ class CallCase {
 
  private:
   static constexpr int64_t kCalmSeconds = 16, kMinuteSeconds = 60;
+  static constexpr double kMargin = 0.1;
 
   bool is_worse() const {
     constexpr double kNearlyAll = 0.8, kSlowMs = 1000, kSlowFactor = 4, kRise = 1.5;
@@ -166,7 +167,11 @@ class CallCase {
     const bool is_common = is_closed || failure_ == Failure::kRejected ||
                            (failure_ == Failure::kDenied && !is_sql(after_));
     if ((is_closed && polls) || (is_common && whole_.share() < kNearlyAll)) return false;
-    if (usual_.bad == 0 && whole_.share() > kNearlyAll) return true;
+    // A few calls are baseline enough for an outage, which can mix several kinds of failure.
+    const double failed = requests::share_of(after_.failures(), after_.calls());
+    if (usual_.bad == 0 && std::max(failed, whole_.share()) > kNearlyAll &&
+        has_risen(whole_, usual_, kMargin))
+      return true;
     // The share of routine errors also rises when the other calls pause.
     return is_clearly_worse(whole_, usual_) &&
            requests::share_of(whole_.bad, facts_.now - link_.after.begin()->first) >
@@ -245,7 +250,7 @@ class CallCase {
     return successes_of(sum_of(steps, time + 1)) > 0;
   }
   static bool is_clearly_worse(const Sample& sample, const Sample& baseline) {
-    constexpr double kMargin = 0.1, kEvidence = 4;
+    constexpr double kEvidence = 4;
     return has_risen(sample, baseline, kMargin) &&
            (baseline.all == 0 || evidence_of_difference(sample, baseline) >= kEvidence);
   }

@@ -11,6 +11,7 @@ namespace {
 
 struct MeasuredCalls : ::testing::Test, GuardedCluster {
   MeasuredCalls() {
+    EXPECT_TRUE(create("nodes", "", R"({"metadata":{"name":"n1"}})"));
     put({config("db", "good"), database("db:1"), service("db", "db")});
     call_for(60);
   }
@@ -67,6 +68,14 @@ TEST_F(MeasuredCalls, AWorkerThatLosesItsBackendIsRevertedEachTime) {
   EXPECT_THAT(guard().text("status.message"), ::testing::HasSubstr("find no address"));
   put({{"guards", "g", ""}});
   call_for(60);
+  EXPECT_EQ(release(app("web", "web:2")), "Reverted CallsWorse");
+}
+
+TEST_F(MeasuredCalls, OneLookUpIsBaselineEnoughForAnOutageOfMixedKinds) {
+  by_image["web:1"] = {{db, good}, {dns, {.answers = 1}}};
+  call_for(2);
+  by_image = {{"web:2", {{dns, {.unanswered = 1, .answers = 2, .errors = 2}}}}};
+  call_for(30);
   EXPECT_EQ(release(app("web", "web:2")), "Reverted CallsWorse");
 }
 
