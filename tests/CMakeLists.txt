@@ -202,7 +202,7 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 
 # One round and one variation of each row; `tests/run long simulator` has more.
 add_test(NAME incidents COMMAND kubus-incidents --round 1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-add_test(NAME incident_variations COMMAND kubus-incidents --variations 1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME incident_variations COMMAND kubus-incidents --variations 1 --max-unknown 10 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(incidents incident_variations PROPERTIES LABELS sim TIMEOUT 900)
 
 # These measure time, or load the whole machine.

@@ -152,7 +152,7 @@ class CallEvidence {
              (change.type == Change::Type::kDeleted ||
               touches(change, {"].targetport", "].port", "spec.selector", "externalname"}));
     }
-    if (is_lookup()) return touches(change, {"spec.dns"});
+    if (is_lookup()) return touches(change, {"dnspolicy", "dnsconfig"});
     if (is_refused_login() && call_ != nullptr && call_->service)
       return (one.strength >= Strength::kDiffers || is_for_this_login(change.object)) &&
              (change.object.kind->confidential || touches(change, {"secretkeyref", "secretname"}));
