@@ -346,6 +346,14 @@ TEST_F(WhyCalls, APoolThatIsStuckNeedsNoFurtherCalls) {
   EXPECT_EQ(ask().place, key("pods", "db-0")) << text_;
 }
 
+TEST_F(WhyCalls, OpenConnectionsAreNoAlibiForAWrongPort) {
+  const uint64_t port =
+      change("bob", "services", "db", R"({"spec":{"ports":[{"port":5432,"targetPort":9}]}})");
+  call(200, 200, answers_after(4));
+  call(30, 500, {.refused = 1});
+  expect_cause(ask(), port, Certainty::kInferred);
+}
+
 TEST_F(WhyCalls, AJobWhoseFirstCallsBeginTheFailureIsTheCause) {
   const uint64_t job =
       create("bob", "jobs", R"({"metadata":{"name":"migrate"},"spec":{"template":{"spec":{

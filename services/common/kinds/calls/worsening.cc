@@ -181,10 +181,10 @@ std::optional<Worsening> worsening_of(const Timelines& all, const Peer& peer, in
 }
 
 bool accounts_for(const Worsening& inner, const std::vector<requests::Figures>& outer,
-                  const requests::Rise& rise) {
+                  const requests::Rise& rise, bool outer_is_slow) {
   // Caches and pools can hide a fault for a while. And the outer rise can begin with another fault.
   constexpr int64_t kHiddenSeconds = 45, kTogetherSeconds = 30;
-  constexpr double kMinPart = 0.2, kNoticeableMs = 100;
+  constexpr double kMinPart = 0.2, kNoticeableMs = 100, kShortTimeoutMs = 1000;
   if (inner.rise.latest + kHiddenSeconds < rise.earliest ||
       inner.last_bad() + kTogetherSeconds < rise.earliest)
     return false;
@@ -195,11 +195,15 @@ bool accounts_for(const Worsening& inner, const std::vector<requests::Figures>& 
     }
   }
   const auto bad = static_cast<double>(rise.bad_of(since));
-  if (inner.failure == Failure::kSlow)
+  if (inner.failure == Failure::kSlow) {
+    // A delay turns into errors only by a timeout.
+    const double least_ms = outer_is_slow ? kNoticeableMs : kShortTimeoutMs;
     return added_ms(inner.rise.after, inner.rise.before) >=
-           std::max(kNoticeableMs * bad, kMinPart * added_ms(since, rise.before));
+           std::max(least_ms * bad, kMinPart * added_ms(since, rise.before));
+  }
   const bool together = inner.rise.earliest <= rise.latest + kTogetherSeconds;
-  if (together && inner.rise.share_in(inner.rise.after) >= 0.5) return true;
+  const bool covers_much = 3 * rise.bad_of(since) >= rise.bad_of(rise.after);
+  if ((together || covers_much) && inner.rise.share_in(inner.rise.after) >= 0.5) return true;
   // A later fault must cover a good part of the whole rise, or it is only a second one.
   const double needed = together ? bad : 2 * static_cast<double>(rise.bad_of(rise.after));
   return static_cast<double>(inner.bad()) >= kMinPart * needed;

@@ -43,7 +43,7 @@ std::optional<Worsening> worsening_of(const Timelines& all, const Peer& peer, in
 // Whether the inner calls fail at the right time, and often or long enough, to be the reason for a
 // rise in the outer requests.
 bool accounts_for(const Worsening& inner, const std::vector<requests::Figures>& outer,
-                  const requests::Rise& rise);
+                  const requests::Rise& rise, bool outer_is_slow);
 
 // Returns the sentences that state the measurement and its baseline.
 std::string worsening_text(const std::string& caller, const Peer& peer, const Worsening& worse);

@@ -49,6 +49,7 @@ class CallEvidence {
           (is_unreachable() || is_refused_login()))
         one.strength = Strength::kDiffers;
       if (!is_near(one)) continue;
+      suspect_untried_change(&one);
       if (one.strength >= Strength::kPlausible && (one.quoted || fits_failure(one))) {
         one.strength = std::max(one.strength, one.quoted ? Strength::kNamed : Strength::kFits);
         if (!one.quoted) one.change.evidence += " Such a change causes this kind of failure.";
@@ -150,7 +151,8 @@ class CallEvidence {
     if (change.object.kind->builtin_resource() == "services") {
       return (is_unreachable() || is_lookup()) &&
              (change.type == Change::Type::kDeleted ||
-              touches(change, {"].targetport", "].port", "spec.selector", "externalname"}));
+              touches(change, {"].targetport", "].port", "spec.selector", "externalname",
+                               "trafficpolicy"}));
     }
     if (is_lookup()) return touches(change, {"dnspolicy", "dnsconfig"});
     if (is_refused_login() && call_ != nullptr && call_->service)
@@ -162,6 +164,25 @@ class CallEvidence {
     };
     return path_.is_slow() && change.object == path_.place &&
            std::ranges::any_of(change.fields, lowers_cpu);
+  }
+
+  // Open connections outlive a change of a Service or a certificate, so their calls are no alibi.
+  void suspect_untried_change(Suspect* one) const {
+    const int64_t time = one->change.time_ns / kSecond;
+    if (one->strength >= Strength::kDiffers || one->change.type != Change::Type::kChanged ||
+        time >= path_.rise.latest || !(is_unreachable() || fails_with({Failure::kHandshake})) ||
+        time < call_->timeline.steps.begin()->first)
+      return;
+    const calls::Tally since =
+        call_->timeline.sum(time + 2 * requests::kIntervalSeconds, path_.rise.earliest);
+    Suspect raised = *one;
+    raised.strength = Strength::kDiffers;
+    const bool is_unread =
+        one->change.cleared && one->change.object.kind->builtin_resource() != "services";
+    if (since.accepted > 0 || is_unread || !fits_failure(raised)) return;
+    raised.change.cleared = false;
+    raised.change.evidence = "Only connections that were opened before it have worked since.";
+    *one = std::move(raised);
   }
 
   // Whether both ends read the Secret, or neither reads another one.
@@ -221,7 +242,10 @@ class CallEvidence {
     const uint64_t usual = load_of(hop, has_past ? calm - kSpanSeconds : calm),
                    peak = std::max(load_of(hop, start - kSpanSeconds), load_of(hop, start));
     if (std::ranges::none_of(callees, [&](const ObjectKey& key) { return path_.passes(key); })) {
-      if (3 * load_of(hop, start) >= usual) return {};
+      // Calls also stop as a consequence. They matter only at a peer that the place shares.
+      const bool is_shared = path_.place && std::ranges::count(graph_.hops_beside(hop),
+                                                               *path_.place, &Hop::caller) > 0;
+      if (!is_shared || 3 * load_of(hop, start) >= usual) return {};
       return suspect(Strength::kPlausible,
                      fmt::format("Since then, it hardly calls {}.", hop.peer.name));
     }
@@ -257,7 +281,9 @@ class CallEvidence {
           time + kShortlySeconds < path_.rise.start)
         continue;
       if (change.type == Change::Type::kCreated) {
-        if (one.strength == Strength::kNone) return;
+        const bool had_worked =
+            hop.timeline.steps.begin()->first < path_.rise.earliest - kSpanSeconds;
+        if (one.strength < (had_worked ? Strength::kFits : Strength::kOpen)) return;
         change.fields.clear();
       }
       // The undo of a Job stops its load, but doesn't revert what it has written.

@@ -253,6 +253,9 @@ class RequestInquiry {
   }
 
   void read_logs() {
+    // The place can report its fault some time before the first caller gives up.
+    constexpr int64_t kLeadSeconds = 15;
+    const int64_t since = rise_.start - (path_.calls.empty() ? 1 : kLeadSeconds);
     for (const Tier& tier : path_.tiers) {
       const SeenPod* sample = tier.sample();
       if (sample == nullptr || !path_.reaches_pods || logs_.contains(tier.workload)) continue;
@@ -260,7 +263,7 @@ class RequestInquiry {
       const Object& measure =
           sample->was_there || former == tier.pods.end() ? sample->pod : former->pod;
       const NewOutput& log = logs_[tier.workload] =
-          new_output_of(reader_, sample->pod, measure, rise_.start - 1).value_or(NewOutput());
+          new_output_of(reader_, sample->pod, measure, since).value_or(NewOutput());
       usual_ += log.earlier;
       // Without the earlier log, no word is known to be new.
       if (!log.has_past) continue;

@@ -77,8 +77,8 @@ class Timing {
   // Returns whether the workload has joined a Service that worked, and has never answered well.
   bool is_newcomer(const ObjectKey& workload) const {
     auto tier = std::ranges::find(path_.tiers, workload, &Tier::workload);
-    return tier != path_.tiers.end() && rise_.before.total() > 0 &&
-           std::ranges::any_of(tier->pods, &SeenPod::fails) &&
+    return tier != path_.tiers.end() && tier->depth == 0 && !path_.rules.empty() &&
+           rise_.before.total() > 0 && std::ranges::any_of(tier->pods, &SeenPod::fails) &&
            std::ranges::none_of(tier->pods, [](const SeenPod& pod) { return pod.good > 0; });
   }
 

@@ -17,6 +17,10 @@ struct Hop {
   // Whether error replies look like good ones, as under TLS.
   bool hides_errors() const;
   bool fails_with(std::initializer_list<calls::Failure> kinds) const;
+  bool is_slow() const {
+    return fails_with(
+        {calls::Failure::kSlow, calls::Failure::kAbandoned, calls::Failure::kOverdue});
+  }
   // Only if it is `worse`.
   std::string text() const { return calls::worsening_text(caller.name, peer, *worse); }
 };

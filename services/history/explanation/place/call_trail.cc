@@ -21,34 +21,41 @@ class Walk {
   explicit Walk(CallGraph& graph) : graph_(graph) {}
 
   Hops from(const std::set<ObjectKey>& workloads, const std::vector<requests::Figures>& outer,
-            const requests::Rise& rise) {
+            const requests::Rise& rise, bool is_slow) {
+    // A search by breadth through the calls that hide their errors. Each way ends at a worse call.
     constexpr size_t kMaxVisited = 32;
-    Hops worse, opaque;
-    for (const ObjectKey& workload : workloads) {
-      if (visited_.size() == kMaxVisited || !visited_.insert(workload).second) continue;
-      for (const Hop* hop : graph_.hops_from(workload)) {
-        if (hop->worse && calls::accounts_for(*hop->worse, outer, rise)) {
-          worse.push_back(hop);
+    std::vector<Hops> ways;
+    std::vector<std::pair<ObjectKey, Hops>> queue;
+    for (const ObjectKey& workload : workloads) queue.emplace_back(workload, Hops());
+    std::set<ObjectKey> seen = passed_;
+    for (size_t i = 0; i < queue.size() && seen.size() < kMaxVisited; ++i) {
+      if (!seen.insert(queue[i].first).second) continue;
+      for (const Hop* hop : graph_.hops_from(queue[i].first)) {
+        Hops way = queue[i].second;
+        way.push_back(hop);
+        if (hop->worse && calls::accounts_for(*hop->worse, outer, rise, is_slow)) {
+          ways.push_back(way);
         } else if (hop->hides_errors()) {
-          opaque.push_back(hop);
+          for (const ObjectKey& next : graph_.workloads_behind(hop->service))
+            queue.emplace_back(next, way);
         }
       }
     }
-    // Failures say more than slowness, and a call that began to fail with the rise more than
-    // others.
-    auto weight = [&](const Hop* hop) {
+    if (ways.empty()) return {};
+    // Best is a call that still fails, that began to fail with the rise, and that isn't only slow.
+    auto weight = [&](const Hops& way) {
       constexpr int64_t kTogetherSeconds = 15;
-      return std::tuple(hop->worse->rise.latest + kTogetherSeconds >= rise.earliest,
-                        !hop->fails_with({Failure::kSlow}), hop->worse->bad());
+      const calls::Worsening& worse = *way.back()->worse;
+      return std::tuple(
+          worse.last_bad() + 2 * kTogetherSeconds >= std::min(outer.back().start, rise.end),
+          worse.rise.latest + kTogetherSeconds >= rise.earliest, worse.failure != Failure::kSlow,
+          worse.bad());
     };
-    if (!worse.empty()) return along(*std::ranges::max(worse, {}, weight));
-    for (const Hop* hop : opaque) {
-      Hops rest = from(graph_.workloads_behind(hop->service), outer, rise);
-      if (rest.empty()) continue;
-      rest.insert(rest.begin(), hop);
-      return rest;
-    }
-    return {};
+    Hops out = std::ranges::max(ways, {}, weight);
+    for (const Hop* hop : out) passed_.insert(hop->caller);
+    const Hops rest = along(*out.back());
+    out.insert(out.end(), rest.begin() + 1, rest.end());
+    return out;
   }
 
   Hops along(const Hop& hop) {
@@ -56,7 +63,8 @@ class Walk {
     // No program behind the peer causes these.
     if (hop.fails_with({Failure::kLoss, Failure::kHandshake}) || is_fault_of_caller(graph_, hop))
       return {&hop};
-    Hops rest = from(graph_.workloads_behind(hop.service), worse.figures, worse.rise);
+    Hops rest =
+        from(graph_.workloads_behind(hop.service), worse.figures, worse.rise, hop.is_slow());
     // A peer stops accepting connections only after its own calls have failed. If both begin
     // together, it is cut off.
     if (!rest.empty() && hop.fails_with({Failure::kRefused, Failure::kUnanswered})) {
@@ -72,7 +80,7 @@ class Walk {
 
  private:
   CallGraph& graph_;
-  std::set<ObjectKey> visited_;
+  std::set<ObjectKey> passed_;
 };
 
 // Returns the calls that have got worse at a workload, or at those behind a Service or a route.
@@ -105,7 +113,8 @@ Hops worse_calls_at(CallGraph& graph, const Object& object, int64_t since, bool 
 }  // namespace
 
 Hops follow_calls(CallGraph& graph, const std::set<ObjectKey>& workloads, const Traffic& traffic) {
-  return Walk(graph).from(workloads, traffic.figures, *traffic.rise);
+  if (traffic.figures.empty()) return {};
+  return Walk(graph).from(workloads, traffic.figures, *traffic.rise, is_slowness(*traffic.rise));
 }
 
 Hops follow_calls(CallGraph& graph, const Hop& first) {
@@ -123,8 +132,10 @@ bool is_fault_of_caller(CallGraph& graph, const Hop& hop) {
   if (!hop.fails_with({Failure::kLoss, Failure::kUnanswered})) return false;
   // The network of one end is to blame if other connections of the other end work.
   auto connects = [&](const Hop* one) {
-    return !one->worse &&
-           one->timeline.sum(hop.worse->rise.latest).accepted >= requests::kMinBadRequests;
+    // A firewall spares open connections, but a loss of packets doesn't.
+    const calls::Tally since = one->timeline.sum(hop.worse->rise.latest);
+    const bool uses_pool = one->service && hop.fails_with({Failure::kLoss});
+    return !one->worse && (uses_pool ? since.answers : since.accepted) >= requests::kMinBadRequests;
   };
   auto loses_elsewhere = [&](const Hop* one) {
     return one->service != hop.service && one->fails_with({Failure::kLoss, Failure::kUnanswered});

@@ -342,10 +342,7 @@ bool RequestPath::passes(const ObjectKey& workload) const {
 }
 
 bool RequestPath::is_slow() const {
-  using enum calls::Failure;
-  if (calls.empty())
-    return rise.signal == requests::Signal::kLatency || rise.after.last_error == 504;
-  return calls.back()->fails_with({kSlow, kAbandoned, kOverdue});
+  return calls.empty() ? is_slowness(rise) : calls.back()->is_slow();
 }
 
 bool RequestPath::may_fail_further() const {

@@ -19,6 +19,10 @@ struct Traffic {
 Traffic traffic_of(Reader& reader, const Object& object);
 ObjectKey route_key(const requests::RouteName& route);
 
+// Whether the requests are answered late or never, and not with an error of the program.
+inline bool is_slowness(const requests::Rise& rise) {
+  return rise.signal == requests::Signal::kLatency || rise.after.last_error == 504;
+}
 // Returns "41 % of its requests fail with 500"; with `past`, "failed".
 std::string impact_of(const requests::Rise& rise, bool past = false);
 // Returns the finding of an object whose requests have turned bad, with or without a Problem.
