@@ -270,7 +270,8 @@ class Lister {
              const kit::EventView& change) {
     auto finding = diagnosis::diagnose(view, version.object().value_or(Object()));
     if (!view.status()) readable(view.status().error());
-    if (!finding) return false;
+    // Calls also fail by the fault of a backend.
+    if (!finding || finding->reason == diagnosis::Reason::kCallsFailing) return false;
     return !finding->pod ||
            finding->pod.meta().creation_timestamp().value_or(0) >= change->time() / kSecondNs;
   }

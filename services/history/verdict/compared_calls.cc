@@ -147,6 +147,11 @@ class CallCase {
     return out;
   }
 
+  bool is_slow_for_all() const {
+    return failure_ == Failure::kSlow && !may_be_long_poll(before_) &&
+           is_clearly_worse(whole_, usual_) && is_fault_shared();
+  }
+
  private:
   static constexpr int64_t kCalmSeconds = 16, kMinuteSeconds = 60;
   static constexpr double kMargin = 0.1;
@@ -282,7 +287,9 @@ class CallCase {
   std::vector<int64_t> bad_steps_;
 };
 
-void judge_caller(const Facts& facts, const Callers& all, const Caller& caller, JudgedCalls* out) {
+// Returns whether a backend has become slow for its old Pods or other callers too.
+bool judge_caller(const Facts& facts, const Callers& all, const Caller& caller, JudgedCalls* out) {
+  bool has_slow_backend = false;
   std::vector<Failure> failures(calls::kHardFailures.begin(), calls::kHardFailures.end());
   failures.insert(failures.end(), {Failure::kRejected, Failure::kSlow});
   for (const auto& [peer, link] : caller.links) {
@@ -292,10 +299,12 @@ void judge_caller(const Facts& facts, const Callers& all, const Caller& caller, 
     out->count += after.calls();
     for (Failure failure : failures) {
       if (sample_of(after, failure).bad < kMinBadRequests) continue;
-      if (auto one = CallCase(facts, all, caller, peer, failure).run())
-        out->verdicts.push_back(*std::move(one));
+      const CallCase one(facts, all, caller, peer, failure);
+      if (auto verdict = one.run()) out->verdicts.push_back(*std::move(verdict));
+      has_slow_backend |= one.is_slow_for_all();
     }
   }
+  return has_slow_backend;
 }
 
 }  // namespace
@@ -303,10 +312,11 @@ void judge_caller(const Facts& facts, const Callers& all, const Caller& caller, 
 JudgedCalls judge_calls(const Facts& facts) {
   JudgedCalls out;
   if (facts.calls.empty()) return out;
+  bool has_slow_backend = false;
   for (auto& [ns, callers] : callers_by_namespace(facts)) {
     for (auto& [name, caller] : callers) {
       caller.lost = find_lost(facts, caller);
-      judge_caller(facts, callers, caller, &out);
+      has_slow_backend |= judge_caller(facts, callers, caller, &out);
     }
   }
   // A changed workload passes the failures of its own backend on to its callers.
@@ -315,6 +325,12 @@ JudgedCalls judge_calls(const Facts& facts) {
   };
   if (std::ranges::any_of(out.verdicts, is_shared))
     std::erase_if(out.verdicts, [](const Verdict& one) { return one.workloads.empty(); });
+  for (Verdict& one : out.verdicts) {
+    if (!has_slow_backend || one.outcome != Outcome::kBad || !one.workloads.empty()) continue;
+    one.outcome = Outcome::kUnproven;
+    one.rule = "BackendFails";
+    one.predicate += ", but a backend of the changed Pods is slow for other Pods too";
+  }
   return out;
 }
 

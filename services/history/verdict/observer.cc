@@ -272,7 +272,7 @@ void Observer::derive_rollout(diagnosis::View& view, const ObjectKey& key, const
 void Observer::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
   const int64_t since = (facts_.changed_at - kBaselineSeconds) / 60 * 60;
   facts_.figures.clear();
-  facts_.calls.clear();
+  const std::vector<calls::Figures> earlier = std::exchange(facts_.calls, {});
   kept::Query query{.until_ns = source.now_ns() + lag_ns_,
                     .step_seconds = requests::kIntervalSeconds,
                     .detailed = true};
@@ -282,9 +282,15 @@ void Observer::read_figures(inquiry::Source& source, kept::Gauges* gauges) {
   }
   for (const std::string& ns : namespaces) {
     if (ns.empty() || gauges == nullptr) continue;
-    // Many clusters don't measure calls, so their absence is no gap.
-    if (auto calls = gauges->calls(ns, query, since))
+    if (auto calls = gauges->calls(ns, query, since)) {
       std::ranges::move(calls->figures, std::back_inserter(facts_.calls));
+      for (const std::string& line : calls->missing) unchecked_.push_back("the calls of " + line);
+    } else if (std::ranges::count(earlier, ns, &calls::Figures::ns) > 0) {
+      // Many clusters don't measure calls, so only their loss is a gap.
+      unchecked_.push_back(fmt::format("the latest calls in {}: {}", ns, calls.error().message));
+      std::ranges::copy_if(earlier, std::back_inserter(facts_.calls),
+                           [&](const auto& one) { return one.ns == ns; });
+    }
     auto measured = gauges->requests(ns, query, since);
     if (!measured) {
       unchecked_.push_back(fmt::format("the requests in {}: {}", ns, measured.error().message));
