@@ -135,6 +135,7 @@ CASES = {
     "MySQL": (f"{MYSQL} <<<\"create database d; use d;\n{DUPLICATE}\nselect * from missing;\nsignal sqlstate '28000';\"", dict(rejected=1, errors=1, denied=1)),
     "MySQL, statement": (idle_mysql_statement, dict(answers=2)),
     "Redis": (f"for c in ping 'evalsha 0 0' 'hello 9' 'client setinfo a b' wrong; do {REDIS} -a secret $c; done; {REDIS} ping", dict(answers=11, rejected=3, errors=1, denied=1)),
+    "Redis, inline": (f"bash -c 'exec 3<>/dev/tcp/{NODE}/6379; echo PING >&3; head -n 1 <&3'", dict(answers=1, denied=1)),
     "Redis, TLS": (f"{REDIS} -p 6380 --tls --cacert valid --cert valid --key key -r 20 ping", dict(answers=20)),
     "expired client": (f"openssl s_client -quiet -connect {NODE}:6380 -cert expired -key key", dict(failed_handshakes=1)),
     "search domains": (resolving("getent ahosts db db db"), dict(answers=3)),

@@ -117,6 +117,12 @@ static __noinline bool is_redis_request(const __u8* b) {
   return STARTS(b + 2, "\r\n$") || STARTS(b + 3, "\r\n$") || STARTS(b + 4, "\r\n$");
 }
 
+// Inline commands look like any text, so only these replies reveal their protocol.
+static __noinline bool is_redis_error(const __u8* b) {
+  return STARTS(b, "-NOAUTH ") || STARTS(b, "-WRONGPASS ") || STARTS(b, "-OOM command") ||
+         STARTS(b, "-READONLY ") || STARTS(b, "-MISCONF ") || STARTS(b, "-LOADING ");
+}
+
 static __noinline int redis_reply(struct connection* c, const __u8* b) {
   if (b[0] != '-' || !between(b[1], 'A', 'Z') || !between(b[2], 'A', 'Z')) return TAP_ANSWERS;
   if (STARTS(b, "-WRONGPASS") || STARTS(b, "-ERR invalid pass")) return TAP_DENIED;
@@ -157,7 +163,7 @@ static __noinline void on_plain_reply(struct __sk_buff* skb, struct packet* p,
     reply = postgres_reply(skb, p);
   else if (c->protocol == TAP_MYSQL)
     reply = mysql_reply(skb, p);
-  else if (c->protocol == TAP_REDIS)
+  else if (c->protocol == TAP_REDIS || is_redis_error(p->bytes))
     reply = redis_reply(c, p->bytes);
   if (reply == LOGIN_STEP) c->requests->state = NO_REQUEST;
   if (reply < INTERIM) answer(p, c, c->requests, reply);
