@@ -23,9 +23,10 @@ using wire::VerbInfo;
 // What each agent may do beyond its own node. "follow": get, list and receive events.
 const std::map<std::string, std::set<std::string>> kPermitted = {
     {"kubelet",
-     {"follow services", "get images", "get namespaces", "get runtimeclasses", "create events",
-      "patch events", "update events", "create tokenreviews", "create subjectaccessreviews",
-      "apply lastoutputs", "get csidrivers", "list pushedimages", "list networkpolicies",
+     {"follow services", "follow endpointslices", "follow clustersettings", "get images",
+      "get namespaces", "get runtimeclasses", "create events", "patch events", "update events",
+      "create tokenreviews", "create subjectaccessreviews", "apply lastoutputs", "get csidrivers",
+      "list pushedimages", "list networkpolicies",
       // It may learn that one doesn't exist, and this cluster has none.
       "get volumeattachments", "get volumemoves"}},
     {"proxy",
