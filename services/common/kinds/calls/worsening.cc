@@ -54,6 +54,32 @@ std::optional<requests::Rise> find_standstill(const Timeline& line, const Worsen
   return rise;
 }
 
+// A client that keeps a good connection for a while fails in bursts, and each pause looks like a
+// recovery. So several bursts count as one rise, if this failure was unknown before.
+std::optional<requests::Rise> find_bursts(const Worsening& worse, int64_t end) {
+  constexpr int kMinBursts = 3;
+  constexpr int64_t kMaxPauseSeconds = 45;
+  constexpr double kMinEvidence = 8;
+  int bursts = 0;
+  int64_t last = 0, pause = 0;
+  bool was_bad = false;
+  requests::Sample before, after;
+  for (const requests::Figures& one : worse.figures) {
+    const requests::Sample step{one.sum().errors(), one.sum().total()};
+    if (step.bad > 0 && !was_bad && bursts++ > 0) pause = std::max(pause, one.start - last);
+    was_bad = step.bad > 0;
+    if (was_bad) last = one.start;
+    requests::Sample& part = bursts == 0 ? before : after;
+    part = part + step;
+  }
+  if (bursts < kMinBursts || pause > kMaxPauseSeconds || end - last > 2 * pause ||
+      evidence_of_difference(before, after) < kMinEvidence)
+    return std::nullopt;
+  requests::Rise out = requests::rise_at(worse.figures, requests::Signal::kErrors, 0, {});
+  out.lasts = true;
+  return out;
+}
+
 // Returns the time of the workload's last call before its first one to this peer. Returns 0 if the
 // metrics begin too late to show that the peer is new.
 int64_t last_call_without(const Timelines& all, const Timeline& line) {
@@ -88,6 +114,7 @@ struct Search {
     }
     auto rise = requests::find_rise(out.figures, requests::limits_in("missing=off, latency=off"));
     if (!rise && failure < Failure::kLoss) rise = find_standstill(line, out, end);
+    if (!rise && failure < Failure::kRejected) rise = find_bursts(out, end);
     if (!rise) return std::nullopt;
     out.rise = *rise;
     if (rise->earliest == 0) {

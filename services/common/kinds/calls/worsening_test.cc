@@ -43,6 +43,17 @@ TEST_F(Worsenings, CallsThatHaveAlwaysFailedOrHaveRecoveredAreNotWorse) {
   EXPECT_FALSE(of("traces"));
 }
 
+TEST_F(Worsenings, BurstsAreOneRiseUntilTheyEnd) {
+  pass(100, {{"db", {.answers = 4}}});
+  for (int i = 0; i < 3; ++i) {
+    pass(2, {{"db", {.refused = 6}}});
+    pass(24, {{"db", {.answers = 4}}});
+  }
+  EXPECT_EQ(of("db").value_or(Worsening()).rise.start, 1100);
+  pass(40, {{"db", {.answers = 4}}});
+  EXPECT_FALSE(of("db"));
+}
+
 TEST_F(Worsenings, ARareCallIsNotTakenForANewOne) {
   for (int i = 0; i < 6; ++i) {
     pass(60, {{"db", {.answers = 4}}});
