@@ -12,6 +12,7 @@ namespace {
 
 constexpr double kSlowerFactor = 3;
 constexpr uint64_t kLeastSlowMs = 25;
+constexpr uint64_t kMinCallsBefore = 10;  // for a baseline
 
 bool has_slowed(const Worsening& worse) {
   return worse.before.answers > 0 && worse.after.mean_ms() > kLeastSlowMs &&
@@ -35,11 +36,10 @@ requests::Tally as_requests(const Tally& tally, Failure failure, size_t bucket) 
 }
 
 // A client that backs off, or whose pool is stuck, makes too few calls for a statistical test. So
-// the last steps count as a rise if no call has succeeded in them, after a good past.
+// the last steps count as a rise if no call has succeeded in them, after a good or a short past.
 std::optional<requests::Rise> find_standstill(const Timeline& line, const Worsening& worse,
                                               int64_t end) {
   constexpr int64_t kMinSeconds = 10;
-  constexpr uint64_t kMinCallsBefore = 10;
   constexpr double kMaxShareBefore = 0.05;
   int64_t start = end;
   for (const auto& [time, step] : std::views::reverse(line.steps)) {
@@ -48,9 +48,12 @@ std::optional<requests::Rise> find_standstill(const Timeline& line, const Worsen
   }
   const requests::Rise rise =
       requests::rise_at(worse.figures, requests::Signal::kErrors, start, {});
-  if (start + kMinSeconds > end || rise.after.errors() == 0 || !rise.lasts ||
-      rise.before.total() < kMinCallsBefore || rise.share_in(rise.before) > kMaxShareBefore)
+  if (start + kMinSeconds > end || rise.after.errors() == 0 || !rise.lasts) return std::nullopt;
+  if (rise.before.total() < kMinCallsBefore) {
+    if (rise.after.errors() < requests::kMinBadRequests) return std::nullopt;
+  } else if (rise.share_in(rise.before) > kMaxShareBefore) {
     return std::nullopt;
+  }
   return rise;
 }
 
@@ -117,24 +120,19 @@ struct Search {
     if (!rise && failure < Failure::kRejected) rise = find_bursts(out, end);
     if (!rise) return std::nullopt;
     out.rise = *rise;
-    if (rise->earliest == 0) {
+    if (rise->earliest == 0 || line.sum(0, rise->start).calls() < kMinCallsBefore) {
       // A pool looks its peer up only once, so these calls can have a very short past.
-      const int64_t start = first_bad(out);
-      out.rise = requests::rise_at(out.figures, requests::Signal::kErrors, start, {});
+      out.rise = requests::rise_at(out.figures, requests::Signal::kErrors, rise->start, {});
+      const int64_t start = out.rise.start;
+      KUBUS_CHECK(line.steps.contains(start));
       out.rise.earliest = last_call_without(all, {{line.steps.find(start), line.steps.end()}});
+      out.rise.earliest = std::max(out.rise.earliest, rise->earliest);
       if (out.rise.earliest == 0) return std::nullopt;
       out.new_peer = line.sum(0, start).calls() == 0;
     }
     out.before = line.sum(0, out.rise.start);
     out.after = line.sum(out.rise.start);
     return out;
-  }
-
-  static int64_t first_bad(const Worsening& worse) {
-    auto first =
-        std::ranges::find_if(worse.figures, [](const auto& one) { return one.sum().errors() > 0; });
-    KUBUS_CHECK(first != worse.figures.end());
-    return first->start;
   }
 
   // Of the thresholds that catch about as many calls, the highest is least disturbed by noise.

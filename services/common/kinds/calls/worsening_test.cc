@@ -54,6 +54,13 @@ TEST_F(Worsenings, BurstsAreOneRiseUntilTheyEnd) {
   EXPECT_FALSE(of("db"));
 }
 
+TEST_F(Worsenings, CallsWithAShortPastAreDatedByTheWorkloadsOtherCalls) {
+  pass(2, {{"names", {.answers = 4, .errors = 1}}});
+  pass(300, {{"db", {.answers = 4}}});
+  pass(16, {{"names", {.answers = 1, .errors = 1}}});
+  EXPECT_EQ(of("names").value_or(Worsening()).rise.earliest, 1300);
+}
+
 TEST_F(Worsenings, ARareCallIsNotTakenForANewOne) {
   for (int i = 0; i < 6; ++i) {
     pass(60, {{"db", {.answers = 4}}});
