@@ -297,8 +297,10 @@ bool judge_caller(const Facts& facts, const Callers& all, const Caller& caller, 
     if (!caller.is_changed() && !caller.calls_changed(meant)) continue;
     const calls::Tally after = sum_of(link.after);
     out->count += after.calls();
+    // A caller that backs off fails only a few times in a short watch, which must then go on.
+    const bool is_cut_off = caller.lost != nullptr && successes_of(after) == 0;
     for (Failure failure : failures) {
-      if (sample_of(after, failure).bad < kMinBadRequests) continue;
+      if (sample_of(after, failure).bad < (is_cut_off ? 1 : kMinBadRequests)) continue;
       const CallCase one(facts, all, caller, peer, failure);
       if (auto verdict = one.run()) out->verdicts.push_back(*std::move(verdict));
       has_slow_backend |= one.is_slow_for_all();

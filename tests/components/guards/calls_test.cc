@@ -79,6 +79,17 @@ TEST_F(MeasuredCalls, OneLookUpIsBaselineEnoughForAnOutageOfMixedKinds) {
   EXPECT_EQ(release(app("web", "web:2")), "Reverted CallsWorse");
 }
 
+TEST_F(MeasuredCalls, AWorkerThatBacksOffIsNotApprovedBetweenItsTries) {
+  put(guarded({app("web", "web:2")}), "bob");
+  for (int i = 0; i < 7; ++i) {
+    by_image["web:2"] = {};
+    call_for(24);
+    by_image["web:2"] = {{{calls::PeerType::kService, "db", 81}, {.refused = 1}}};
+    call_for(2);
+  }
+  EXPECT_EQ(result(), "Reverted CallsWorse");
+}
+
 TEST_F(MeasuredCalls, AnInnerServiceIsJudgedByItsMeasuredCallers) {
   of_db = errors;
   EXPECT_EQ(release(database("db:2")), "Reverted CallsWorse");
