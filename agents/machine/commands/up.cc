@@ -454,6 +454,8 @@ Status run(const Command& call) {
 }  // namespace verb_up
 
 Status run_up(const Command& call) {
+  // A reader such as `head` must not end a restart between its stop and its start.
+  (void)std::signal(SIGPIPE, SIG_IGN);
   return start_and_stay(call, verb_up::run);
 }
 
