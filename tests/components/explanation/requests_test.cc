@@ -354,6 +354,13 @@ TEST_F(WhyCalls, OpenConnectionsAreNoAlibiForAWrongPort) {
   expect_cause(ask(), port, Certainty::kInferred);
 }
 
+TEST_F(WhyCalls, ALaterBreachIsNotTheCause) {
+  call(60, 500, {.refused = 10});
+  remove("bob", "services", "db");
+  call(20, 500, {.refused = 10});
+  EXPECT_FALSE(ask().cause) << text_;
+}
+
 TEST_F(WhyCalls, AJobWhoseFirstCallsBeginTheFailureIsTheCause) {
   const uint64_t job =
       create("bob", "jobs", R"({"metadata":{"name":"migrate"},"spec":{"template":{"spec":{

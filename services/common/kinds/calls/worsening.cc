@@ -97,7 +97,14 @@ int64_t last_call_without(const Timelines& all, const Timeline& line) {
     if (auto next = other.steps.lower_bound(first); next != other.steps.begin())
       last = std::max(last, std::prev(next)->first);
   }
-  return first - oldest >= 2 * pause ? last : 0;
+  // A peer is also new if it has taken the place of one that was in steady use.
+  const bool replaces = std::ranges::any_of(std::views::values(all), [&](const Timeline& other) {
+    constexpr int64_t kRolloutSeconds = 30;
+    const int64_t end = other.steps.rbegin()->first;
+    return other.sum(first - kRolloutSeconds, first).answers >= kMinCallsBefore &&
+           end < std::min(previous, first + kRolloutSeconds);
+  });
+  return replaces || first - oldest >= 2 * pause ? last : 0;
 }
 
 struct Search {

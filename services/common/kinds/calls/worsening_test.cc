@@ -61,6 +61,15 @@ TEST_F(Worsenings, CallsWithAShortPastAreDatedByTheWorkloadsOtherCalls) {
   EXPECT_EQ(of("names").value_or(Worsening()).rise.earliest, 1300);
 }
 
+TEST_F(Worsenings, APeerThatReplacesAnotherIsNewDespiteLongPauses) {
+  pass(60, {{"db", {.answers = 4}}});
+  for (int i = 0; i < 3; ++i) {
+    pass(2, {{"typo", {.refused = 3}}});
+    pass(40, {});
+  }
+  EXPECT_TRUE(of("typo").value_or(Worsening()).new_peer);
+}
+
 TEST_F(Worsenings, ARareCallIsNotTakenForANewOne) {
   for (int i = 0; i < 6; ++i) {
     pass(60, {{"db", {.answers = 4}}});

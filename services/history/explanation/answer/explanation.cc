@@ -261,7 +261,7 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
     return find_request_cause(reader, problem, out);
   if (finding.reason == kCallsFailing)
     return find_call_cause(reader, problem, out)
-        .value_or(Repair{.by_hand = "see whether `kubus top calls` still shows failures"});
+        .value_or(Repair{.by_hand = "none is known, because no failing call is measured now"});
   if (finding.reason == kNotServed) return find_refusal_cause(reader, problem, out);
   if (finding.reason == kNotReady) return find_custom_cause(reader, problem, out);
   if (finding.reason == kScalingLimited || finding.reason == kScalingFailed)

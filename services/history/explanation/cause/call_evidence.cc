@@ -223,7 +223,8 @@ class CallEvidence {
     const Check check = service_check(reader_, *call_->service, call_->caller, period);
     const Repetition result =
         repeat(reader_, check, changes_after(reader_, check.inputs, period.first));
-    if (result.breach) add_suspect(suspect_of({.aspect = kRouting}, check, result), &suspects_);
+    if (result.breach && result.breach->time_ns / kSecond <= path_.rise.latest)
+      add_suspect(suspect_of({.aspect = kRouting}, check, result), &suspects_);
   }
 
   // Returns what the calls of a workload beside the path did at the onset, as a suspect without its

@@ -484,6 +484,13 @@ class RequestInquiry {
       out_.certainty = Certainty::kNoChange;
     if (path_.measured) blame_place(saw_all && best == Strength::kNone);
     std::string peer = outside_peer();
+    if (const Hop* call = path_.last_call(); call != nullptr &&
+                                             call->peer.type == calls::PeerType::kAddress &&
+                                             leads_.graph->hides_services()) {
+      out_.unchecked.push_back(fmt::format(
+          "whether {} is a Service of another namespace, which you may not list", call->peer.name));
+      if (peer == call->peer.name) return;
+    }
     if (peer.empty()) return;
     out_.evidence += fmt::format(" The error is about {}.", peer);
     if (!saw_all || std::ranges::any_of(suspects_, &Suspect::quoted)) return;

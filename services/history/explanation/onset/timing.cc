@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
+#include "bus/jumps.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -111,6 +112,12 @@ class Timing {
   }
 
   void add_outlived(const Suspect& one, int64_t effect) {
+    // The nodes also keep the metrics of the time that a restore has discarded.
+    const uint64_t restored = reader_.revision_at(rise_.latest).value();
+    if (restored >
+        std::max(one.change.revision, reader_.revision_at(onset() - kLateSeconds).value()) +
+            bus::kMinJump)
+      return add(one, Strength::kPlausible, "A restore may have brought it back just then.");
     // Only a program can fail late by a change. A route or a Service has no state.
     std::string_view resource = one.change.object.kind->builtin_resource();
     bool soon =

@@ -68,11 +68,16 @@ void CallGraph::find_service(Hop* hop) {
   if (!services_) {
     services_.emplace();
     // The address may lie outside the cluster, and then no right is missing.
-    for (const Object& one : Reader(reader_, reader_.options()).list(kind, "", "", kMaxServices)) {
-      const boost::json::object whole = json_of(one);
-      for (const auto& address : array_in(object_in(whole, "spec"), "clusterIPs"))
-        services_->emplace(bare_text(address), one.key());
+    Reader quiet(reader_, reader_.options());
+    constexpr int64_t kBeforeSeconds = 120;  // for a Service that was deleted
+    for (const Revision at : {Revision(), reader_.revision_at(start_ - kBeforeSeconds)}) {
+      for (const Object& one : quiet.list(kind, "", "", kMaxServices, at)) {
+        const boost::json::object whole = json_of(one);
+        for (const auto& address : array_in(object_in(whole, "spec"), "clusterIPs"))
+          services_->emplace(bare_text(address), one.key());
+      }
     }
+    hides_services_ = quiet.lacks_rights();
   }
   if (auto found = services_->find(peer.name); found != services_->end()) {
     hop->service = found->second;

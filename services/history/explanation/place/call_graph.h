@@ -40,12 +40,15 @@ class CallGraph {
   std::set<ObjectKey> workloads_behind(const std::optional<ObjectKey>& service);
   // As in Explanation. Empty if all nodes have measured the calls.
   const std::set<std::string>& unchecked() const { return unchecked_; }
+  // Whether an address can be that of a Service which the reader may not see.
+  bool hides_services() const { return hides_services_; }
 
  private:
   void find_service(Hop* hop);
 
   Reader& reader_;
   int64_t start_, end_;
+  bool hides_services_ = false;
   std::map<std::string, std::vector<Hop>> hops_;              // by namespace
   std::optional<std::map<std::string, ObjectKey>> services_;  // of all namespaces, by address
   std::set<std::string> unchecked_;

@@ -185,7 +185,7 @@ void describe_calls(Reader& reader, const Object& object, Explanation* out) {
       out->summary = "Its state is sound, but its calls have changed";
   }
   if (!graph.hops_in(std::string(object.ns())).empty())
-    out->checked.emplace_back("the calls between Pods");
+    out->checked.emplace_back("the calls by this namespace's Pods");
   std::ranges::copy(graph.unchecked(), std::back_inserter(out->unchecked));
 }
 

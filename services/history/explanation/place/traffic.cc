@@ -230,7 +230,8 @@ void add_request_findings(Reader& reader, const std::string& ns,
   if (all.known) out->checked.push_back(lately_text(reader, all));
   out->unchecked = all.unchecked;
   if (all.known)
-    out->unchecked.emplace_back("logs, which `kubus why KIND/NAME` reads for one workload");
+    out->unchecked.emplace_back(
+        "calls and logs, which `kubus why KIND/NAME` reads for one workload");
 }
 
 void describe_checks(Reader& reader, const Object& object, Explanation* out) {
