@@ -230,6 +230,7 @@ class FixedRoles final : public Authorizer {
     std::string_view r = a.kind->builtin_resource();
     if (r == "pods") return may_pods(a, node, view);
     if (r == "persistentvolumes") return may_volumes(a, node, view);
+    if (r == "localsnapshots" || r == "volumereverts") return may_snapshots(a, node, view);
     if (r == "volumemoves") return may_moves(a, node, view);
     if (r == "nodes") {
       bool own = a.name == node || (a.verb == Verb::List && a.selected_node == node);
@@ -275,6 +276,19 @@ class FixedRoles final : public Authorizer {
     if (!stored) return true;
     moves::Move move(stored.object(*a.kind));
     return move.source == node || (move.target == node && !reports);
+  }
+
+  // A node reports on its snapshots and reverts, and creates and prunes snapshots.
+  // check_snapshots() limits its writes.
+  static bool may_snapshots(const Access& a, std::string_view node, const View& view) {
+    if (a.verb == Verb::List) return a.selected_node == node;
+    const bool is_snapshot = a.kind->builtin_resource() == "localsnapshots";
+    if (a.verb == Verb::Create) return is_snapshot;
+    const bool reports = a.verb == Verb::Patch && a.subresource == "status";
+    const bool prunes = a.verb == Verb::Delete && is_snapshot;
+    if (a.name.empty() || (a.verb != Verb::Get && !reports && !prunes)) return false;
+    Stored stored = view.find(*a.kind, a.ns, a.name);
+    return !stored || stored.object(*a.kind).field("spec.nodeName") == node;
   }
 
   static bool may_pods(const Access& a, std::string_view node, const View& view) {

@@ -15,6 +15,7 @@
 #include "services/store/write/moves.h"
 #include "services/store/write/new_kinds.h"
 #include "services/store/write/private_network.h"
+#include "services/store/write/snapshots.h"
 #include "services/store/write/stages.h"
 
 namespace kubus::store {
@@ -105,6 +106,7 @@ Step write_object(Scope& s, Draft* draft) {
       {check_subscription, kIfProposed},
       {check_guard, kAlways},
       {check_moves, kAlways},
+      {check_snapshots, kAlways},
       {add_warnings, kIfUpdated},  // also for one that is refused below
 
       // It gets its stored form. An update that takes the last finalizer becomes a removal.

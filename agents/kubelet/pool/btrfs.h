@@ -1,0 +1,37 @@
+// The kernel's operations on btrfs subvolumes. All of them block, and need root.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "schemas/lib/base/result.h"
+
+namespace kubus::kubelet::btrfs {
+
+bool is_subvolume(const std::string& path);
+// `quota_bytes` limits the extents that it refers to.
+Status create_subvolume(const std::string& path, int64_t quota_bytes);
+Status set_quota(const std::string& subvolume, int64_t quota_bytes);
+// Both are durable when they return. A snapshot is read-only, and a clone is writable.
+Status create_snapshot(const std::string& subvolume, const std::string& path);
+Status create_clone(const std::string& subvolume, const std::string& path, int64_t quota_bytes);
+// Also deletes the subvolumes in it. Succeeds if it doesn't exist. The space returns later.
+Status delete_subvolume(const std::string& path);
+// Waits for up to a minute until the space of deleted subvolumes has returned.
+void await_deletions(const std::string& pool);
+
+// Makes all writes to the file system durable.
+Status sync(const std::string& path);
+// Whether files of the subvolume may differ from those of its snapshot. Call sync() first.
+bool has_changed(const std::string& subvolume, const std::string& snapshot);
+// kInvalid names a subvolume in it, whose files a snapshot would lack.
+Status check_not_nested(const std::string& subvolume);
+
+// Returns the size of the extents that the subvolume or snapshot refers to.
+Result<int64_t> referenced_bytes(const std::string& subvolume);
+struct Space {
+  int64_t total = 0, available = 0;
+};
+Result<Space> space_of(const std::string& pool);
+
+}  // namespace kubus::kubelet::btrfs

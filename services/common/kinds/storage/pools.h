@@ -1,0 +1,38 @@
+// Volumes of kubus.io/local that are btrfs subvolumes in their node's pool. Pure.
+//
+// The pool is mounted at pool/ in the kubelet's state directory. It has volumes/NAME for each
+// volume, and the read-only snapshots/ID/NAME for each of its snapshots.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "schemas/lib/object.h"
+
+namespace kubus::storage {
+
+// The built-in StorageClass, and the parameter that is "true" in each class of such volumes.
+inline constexpr std::string_view kSnapshotClass = "snapshots", kSnapshotsParameter = "snapshots";
+// Of a Node with a usable pool: its size.
+inline constexpr std::string_view kPoolBytes = "kubus.io/pool-bytes";
+// Of a volume that starts with the files of a snapshot on its node: "ID/NAME".
+inline constexpr std::string_view kClonedFrom = "kubus.io/cloned-from";
+
+// The quota of a volume, as a multiple of its capacity. Quotas count extents, and an extent stays
+// until all of it is overwritten.
+inline constexpr int64_t kQuotaFactor = 2;
+// The share of the pool that a volume reserves: its quota, and room for snapshots.
+inline constexpr int64_t kShareFactor = 3;
+// From this use on, a pool has a Problem, and its oldest automatic snapshots are pruned.
+inline constexpr int64_t kTightPercent = 80;
+
+bool has_snapshots(const Object& storage_class);
+// Whether a spec.local.path has the form …/pool/volumes/NAME.
+bool is_pool_path(std::string_view path);
+// Whether kubus.io/local has provisioned the PersistentVolume in a pool. It may be empty.
+bool is_pooled(const Object& volume);
+// Returns the spec.local.path of such a volume on that Node.
+std::string pool_path(const Object& node, std::string_view volume);
+
+}  // namespace kubus::storage
