@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "agents/kubelet/backups/hook_runner.h"
+#include "agents/kubelet/snapshots/backup_snapshots.h"
 #include "agents/kubelet/volumes/foreign_files.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
@@ -32,6 +33,7 @@ class BackupService {
     // Called for each Pod that may wait for a directory that now exists.
     std::function<void(const std::string& uid)> on_restored;
     const MoveMarks* marks = nullptr;
+    TakeBackupSnapshot take_snapshot = {};  // not set: the node takes none
   };
 
   BackupService(bus::Ports ports, Edges edges, std::string state_dir);
