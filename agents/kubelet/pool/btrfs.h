@@ -9,9 +9,11 @@
 namespace kubus::kubelet::btrfs {
 
 bool is_subvolume(const std::string& path);
-// `quota_bytes` limits the extents that it refers to.
+// `quota_bytes` limits the extents that it refers to; 0: no limit.
 Status create_subvolume(const std::string& path, int64_t quota_bytes);
 Status set_quota(const std::string& subvolume, int64_t quota_bytes);
+// Turns quotas on, and starts counting again if the kernel has marked them inconsistent.
+Status enforce_quotas(const std::string& pool);
 // Both are durable when they return. A snapshot is read-only, and a clone is writable.
 Status create_snapshot(const std::string& subvolume, const std::string& path);
 Status create_clone(const std::string& subvolume, const std::string& path, int64_t quota_bytes);
