@@ -27,6 +27,7 @@
   X(volumes)                 \
   X(volumeattachments)       \
   X(volumemoves)             \
+  X(volumereverts)           \
   X(autoscaler)              \
   X(tokens)                  \
   X(certificates)            \

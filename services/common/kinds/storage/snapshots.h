@@ -33,6 +33,12 @@ namespace kubus::snapshots {
 inline constexpr int64_t kKeptSeconds = 86'400;
 // Of a claim whose dataSourceRef is a LocalSnapshot: which of its claims. By default, spec.claim.
 inline constexpr std::string_view kSourceClaim = "kubus.io/source-claim";
+// In the scheduler's message, before the name and a closing quote.
+inline constexpr const char* kWaitsForRevert = " is being reverted by volumerevert \"";
+// Of a Release snapshot and of the Guard that follows it: a part of their command's request ids.
+inline constexpr std::string_view kBeforeCommand = "kubus.io/snapshot-for";
+// The field manager that creates those snapshots.
+inline constexpr const char* kReleaseManager = "kubus-snapshot";
 // For each claim.
 inline constexpr size_t kMaxManual = 16, kMaxSetAside = 8;
 
@@ -86,6 +92,11 @@ struct Revert {
 
 const schema::KindInfo& kind();
 const schema::KindInfo& revert_kind();
+
+// The object may have any kind.
+inline bool is_automatic_snapshot(const Object& object) {
+  return object.kind() == kind() && is_automatic(Snapshot(object).reason);
+}
 
 // Returns the start of a generated name for an object about the claim, such as "data-".
 std::string name_prefix(std::string_view claim);

@@ -93,7 +93,7 @@ bool all_fit(const Scene& scene, const Case& problem, const std::vector<Object>&
   for (const scheduler::Profile::Entry& entry : profile.plugins) {
     if (storage::claims_of(pod).empty()) break;
     for (const schema::KindInfo* kind : entry.plugin->follows()) {
-      if (kind->builtin_resource() == "volumemoves") continue;  // they only delay a Pod
+      if (kind->group == "kubus.io") continue;  // moves and reverts only delay a Pod
       for (const Object& object : scene.list(*kind, std::string(pod.ns())))
         entry.plugin->on_object({}, object);
     }

@@ -223,6 +223,8 @@ void describe_hold(Reader& reader, const Object& object, Explanation* out) {
       {"subscriptions", describe_subscription},
       {"ingresses", describe_class},
       {"volumemoves", describe_move},
+      {"volumereverts", describe_revert},
+      {"persistentvolumeclaims", describe_revert},
       {"persistentvolumeclaims", describe_move},
       {"poddisruptionbudgets", describe_budget}};
   std::string_view own = object.kind().builtin_resource();

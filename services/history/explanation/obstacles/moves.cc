@@ -1,6 +1,7 @@
 #include "services/history/explanation/obstacles/moves.h"
 
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/record/changes.h"
@@ -25,7 +26,38 @@ Repair blame_move(Reader& reader, const Object& object, Explanation* out) {
               fmt::format("wait, or cancel the move: kubus delete {}", name_in(object.key(), ""))};
 }
 
+Repair blame_revert(Reader& reader, const Object& object, Explanation* out) {
+  const snapshots::Revert revert(object);
+  out->message = fmt::format("volumerevert/{}: {}", object.name(), revert.message);
+  out->evidence = "The status of the revert records it.";
+  if (revert.has_ended()) return {.by_hand = "choose a snapshot for `kubus volume revert`"};
+  for (const Change& change : changes_of(reader, object.key())) {
+    if (!out->cause && change.type == Change::Type::kCreated)
+      convict(change, Certainty::kRecorded, "This started the revert, which stops the Pods.", out);
+  }
+  return {.by_hand = "wait until the files have returned"};
+}
+
 }  // namespace
+
+std::optional<Repair> describe_revert(Reader& reader, const Object& object, Explanation* out) {
+  if (object.kind() == snapshots::revert_kind()) {
+    const snapshots::Revert revert(object);
+    out->summary = fmt::format("The revert to localsnapshot/{} has the phase {}", revert.snapshot,
+                               snapshots::name_of(revert.phase));
+    return blame_revert(reader, object, out);
+  }
+  auto all = inquiry::read_objects(reader.source(),
+                                   {&snapshots::revert_kind(), std::string(object.ns()), {}}, "",
+                                   "", reader.options().at);
+  if (!all) return {};
+  for (const Object& one : *all) {
+    const snapshots::Revert revert(one);
+    if (!revert.has_ended() && snapshots::find_claim(revert.volumes, object.name()) != nullptr)
+      return describe_revert(reader, one, out);
+  }
+  return {};
+}
 
 std::optional<Repair> describe_move(Reader& reader, const Object& object, Explanation* out) {
   if (object.kind() == moves::kind()) {
@@ -47,6 +79,12 @@ std::optional<Repair> describe_move(Reader& reader, const Object& object, Explan
 }
 
 std::optional<Repair> find_move_cause(Reader& reader, const Case& problem, Explanation* out) {
+  const ObjectKey key{
+      &snapshots::revert_kind(), problem.finding.subject.ns,
+      diagnosis::between(problem.finding.message, snapshots::kWaitsForRevert, "\"")};
+  if (!key.name.empty()) {
+    if (const Object revert = reader.get(key)) return blame_revert(reader, revert, out);
+  }
   std::string name = diagnosis::between(problem.finding.message, moves::kWaitsForMove, "\"");
   Object move =
       name.empty() ? Object() : reader.get({&moves::kind(), problem.finding.subject.ns, name});

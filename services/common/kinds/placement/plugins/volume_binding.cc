@@ -101,6 +101,7 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
             &schema::builtin_kind("storage.k8s.io", "csinodes"),
             &schema::builtin_kind("storage.k8s.io", "csistoragecapacities"),
             &schema::builtin_kind("kubus.io", "volumemoves"),
+            &schema::builtin_kind("kubus.io", "volumereverts"),
             &schema::builtin_kind("", "nodes"),
             &schema::builtin_kind("", "pods")};
   }

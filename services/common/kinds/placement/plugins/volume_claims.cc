@@ -9,6 +9,7 @@
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/snapshots.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -47,6 +48,10 @@ bool VolumeClaims::on_object(const Object& before, const Object& now) {
     bool stops = now && moves::Move(now).phase == moves::kStopping;
     concerns = stops_.erase(key) > 0 || stops;
     if (stops) stops_[key] = now;
+  } else if (resource == "volumereverts") {
+    const auto key = split(namespaced_name(any));
+    reverts_.erase(key);
+    if (now && !snapshots::Revert(now).has_ended()) reverts_[key] = now;
   } else if (!drivers_.on_object(before, now)) {
     storage::Objects& objects = resource == "persistentvolumeclaims" ? claims_
                                 : resource == "persistentvolumes"    ? volumes_
@@ -138,6 +143,11 @@ std::string VolumeClaims::add(const std::string& key, const std::string& owner,
   for (const auto& [name, move] : stops_) {
     if (move.ns() == found.ns() && moves::Move(move).has_claim(found.name()))
       return quoted_claim(key) + moves::kWaitsForMove + name.second + "\"";
+  }
+  for (const auto& [name, revert] : reverts_) {
+    if (revert.ns() == found.ns() &&
+        snapshots::find_claim(snapshots::Revert(revert).volumes, found.name()) != nullptr)
+      return quoted_claim(key) + snapshots::kWaitsForRevert + name.second + "\"";
   }
   const auto* owners = found.meta().owner_references();
   bool owned = owners && std::any_of(owners->begin(), owners->end(),

@@ -79,6 +79,7 @@ class VolumeClaims {
 
   storage::Objects claims_, volumes_, classes_, nodes_;
   storage::Objects stops_;                              // the VolumeMoves in the phase Stopping
+  storage::Objects reverts_;                            // the VolumeReverts that haven't ended
   std::map<std::string, std::set<std::string>> users_;  // uids of Pods on nodes, by claim
   std::map<std::string, std::multiset<std::string>> on_node_;  // the claims of Pods, by node
   VolumeDrivers drivers_;
