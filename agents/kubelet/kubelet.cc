@@ -10,6 +10,7 @@
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
+#include "agents/kubelet/snapshots/snapshot_keeper.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/web/access.h"
 #include "agents/kubelet/web/pages.h"
@@ -101,6 +102,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   node_.on_progress([this] { token_order_.on_node(node_.view({}).first); });
   protect_state();
   start_mover();
+  start_snapshots();
   recall();
   pods_.start();
   volumes_.start();
@@ -195,11 +197,14 @@ void Kubelet::start_backups() {
   };
   NodePods pods{[this] { return pods_.synced() && workers_.has_listed(); },
                 [this] { return all_pods(); }, running};
+  TakeBackupSnapshot take_snapshot;
+  if (snapshots_)
+    take_snapshot = std::bind_front(&SnapshotKeeper::take_for_backup, snapshots_.get());
   backups_ = std::make_unique<BackupService>(
       ports_,
       BackupService::Edges{runtime_, std::move(pods), options_.start_program,
                            [this](const std::string& uid) { workers_.retry_volumes(uid); },
-                           mover_ ? &mover_->marks() : nullptr},
+                           mover_ ? &mover_->marks() : nullptr, take_snapshot},
       options_.state_dir);
   streams_->serve_backups(
       [this](std::unique_ptr<stream::Stream> opened) { backups_->serve(std::move(opened)); });
@@ -213,14 +218,46 @@ void Kubelet::start_mover() {
   auto backup_uses = [this](std::string_view ns, const moves::Volume& volume) {
     return backups_ && backups_->uses(ns, volume.claim);
   };
-  auto wake_pods = [this] {
-    for (const auto& [uid, entry] : entries_) workers_.retry_volumes(uid);
-  };
+  auto wake_pods = [this] { retry_volumes(); };
   mover_ = std::make_unique<VolumeMover>(
       ports_, VolumeMover::Edges{client_, *options_.move_files, pod_uses, backup_uses, wake_pods},
       options_.node.name);
   workers_.mounts().obey(mover_->marks());
   volumes_.obey(mover_->marks());
+}
+
+void Kubelet::start_snapshots() {
+  if (!options_.subvolumes || !mover_) return;
+  auto containers_of = [this](const Object& pod) {
+    std::vector<std::string> out;
+    const PodWorkers::View view = workers_.view(pod);
+    for (const ContainerStatus& run : view.observed.containers) {
+      if (run.state != ContainerState::kExited) out.push_back(run.id);
+    }
+    return out;
+  };
+  auto is_in_use = [this](const std::string& ns, const std::string& claim,
+                          const std::string& path) {
+    return workers_.may_use(ns, claim, path) || (backups_ && backups_->uses(ns, claim));
+  };
+  snapshots_ = std::make_unique<SnapshotKeeper>(
+      ports_,
+      SnapshotKeeper::Edges{
+          .client = client_,
+          .recorder = recorder_,
+          .pods = pods_,
+          .volumes = volumes_.informer(),
+          .knows_containers = [this] { return pods_.synced() && workers_.has_listed(); },
+          .containers_of = containers_of,
+          .is_in_use = is_in_use,
+          .wake_pods = [this] { retry_volumes(); }},
+      SnapshotFiles(options_.subvolumes, options_.state_dir + "/pool"), options_.node.name);
+  mover_->marks().other_fence = std::bind_front(&SnapshotKeeper::check_free, snapshots_.get());
+}
+
+void Kubelet::retry_volumes() {
+  for (const auto& [uid, entry] : entries_) workers_.retry_volumes(uid);
+  for (const std::string& uid : recalled_) workers_.retry_volumes(uid);
 }
 
 void Kubelet::start_reclaimer() {

@@ -36,6 +36,8 @@ class CsiPlugins;
 class MoveFiles;
 class PressureMeter;
 class RuntimeTrial;
+class SnapshotKeeper;
+class Subvolumes;
 class VolumeMover;
 struct TapEdge;
 
@@ -67,6 +69,7 @@ struct KubeletOptions {
   std::string proxy_state_dir = {}, enforced_file = {};  // see PolicyGate; "" : there is no proxy
   std::vector<int> reserved_ports = {};                  // see Identity
   std::shared_ptr<TapEdge> tap = {};                     // null: the node measures no calls
+  std::shared_ptr<Subvolumes> subvolumes = {};           // null: no snapshots; needs `move_files`
 };
 
 class WebAccess;
@@ -109,6 +112,8 @@ class Kubelet {
   void start_reclaimer();
   void start_backups();
   void start_mover();
+  void start_snapshots();
+  void retry_volumes();
   void prepare_runtime();
   void find_pause_image();
   void on_pause_image(Result<std::optional<Image>> found);
@@ -156,6 +161,7 @@ class Kubelet {
   std::unique_ptr<WebAccess> web_access_;
   std::unique_ptr<BackupService> backups_;
   std::unique_ptr<VolumeMover> mover_;
+  std::unique_ptr<SnapshotKeeper> snapshots_;
   std::unique_ptr<StreamService> streams_;
   std::unique_ptr<bus::Timer> prepare_timer_;
   std::unique_ptr<RuntimeTrial> trial_;

@@ -8,6 +8,7 @@
 #include "agents/kubelet/options.h"
 #include "agents/kubelet/probes/edge/socket_network.h"
 #include "agents/kubelet/rsync/rsync_files.h"
+#include "agents/kubelet/snapshots/subvolumes.h"
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
 #include "bus/node_heartbeat.h"
@@ -134,6 +135,7 @@ int main(int argc, char** argv) {
       kubelet::RsyncFiles::Options{settings.state_dir, options->client_ca_file,
                                    settings.reclaim.thresholds});
   settings.move_files = move_files;
+  settings.subvolumes = kubelet::make_btrfs_subvolumes(settings.state_dir);
   settings.tap = kernel_tap();
   auto network = kubelet::make_socket_network(host.loop(), post);
   kubelet::Kubelet kubelet(host.ports(), *runtime, *network, settings, streams->get());

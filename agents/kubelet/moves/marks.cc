@@ -70,6 +70,9 @@ Status MoveMarks::put(const std::string& volume, const MoveMark& mark) {
 }
 
 Status MoveMarks::check_free(const std::string& volume, std::string_view but_uid) const {
+  if (other_fence) {
+    if (Status s = other_fence(volume); !s) return s;
+  }
   for (const auto& [name, text] : edges_.files.marks()) {
     MoveMark mark = read_mark(text);
     if (name != volume && mark.kept_as != volume) continue;

@@ -50,6 +50,9 @@ class MoveMarks {
   // Finds out how the marks' moves have ended, and acts on it. Repeats while one is undecided.
   void settle(bus::Duration delay = {});
 
+  // check_free() asks it too, if it is set. Reverts keep the users of a directory out with it.
+  std::function<Status(const std::string& volume)> other_fence;
+
  private:
   void read_outcome(const std::string& volume, const MoveMark& mark);
   // `outcome` is the move's phase, or kSourceRemoved.

@@ -29,6 +29,7 @@ class VolumeKeeper {
   // Before start(). Marked directories are neither created nor deleted.
   void obey(MoveMarks& marks) { marks_ = &marks; }
   void start();
+  const kit::Informer& informer() const { return volumes_; }
   // Returns the volume whose directory has that name; empty if there is none.
   Object volume_in(const std::string& directory) const;
   // Of the volumes in the directories with these names, starts deleting the one that has been kept
