@@ -11,6 +11,7 @@
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/snapshots/snapshot_keeper.h"
+#include "agents/kubelet/pool/pool_watch.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/web/access.h"
 #include "agents/kubelet/web/pages.h"
@@ -113,6 +114,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   }
   node_.start([this] { return pods_checked(); }, [this] { return workers_.list_failure(); });
   start_reclaimer();
+  start_pool_watch();
   if (devices_) devices_->start();
   if (csi_) csi_->start();
   prepare_runtime();
@@ -258,6 +260,13 @@ void Kubelet::start_snapshots() {
 void Kubelet::retry_volumes() {
   for (const auto& [uid, entry] : entries_) workers_.retry_volumes(uid);
   for (const std::string& uid : recalled_) workers_.retry_volumes(uid);
+}
+
+void Kubelet::start_pool_watch() {
+  if (!options_.may_mount || options_.state_dir.empty()) return;
+  auto wake_pods = [this] { retry_volumes(); };
+  pool_watch_ = std::make_unique<PoolWatch>(ports_, PoolWatch::Edges{node_, volumes_, wake_pods},
+                                            options_.state_dir);
 }
 
 void Kubelet::start_reclaimer() {

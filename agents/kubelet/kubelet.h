@@ -34,6 +34,7 @@ class BackupService;
 class CallMeter;
 class CsiPlugins;
 class MoveFiles;
+class PoolWatch;
 class PressureMeter;
 class RuntimeTrial;
 class SnapshotKeeper;
@@ -109,6 +110,7 @@ class Kubelet {
   std::unique_ptr<PolicyGate> make_gate();
   std::unique_ptr<CallMeter> make_call_meter();
   std::vector<Object> all_pods() const;
+  void start_pool_watch();
   void start_reclaimer();
   void start_backups();
   void start_mover();
@@ -142,6 +144,7 @@ class Kubelet {
   PodWorkers workers_;
   std::unique_ptr<Reclaimer> reclaimer_;
   VolumeKeeper volumes_;
+  std::unique_ptr<PoolWatch> pool_watch_;
   LogKeeper logs_;
   OutputReporter outputs_;
   DiskWatch disk_;

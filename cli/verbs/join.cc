@@ -13,6 +13,9 @@ void declare(Options* options) {
                 "Whether other machines reach this one only through WireGuard: behind NAT, or with "
                 "a changing address (default: on if the cluster sees another address)");
   declare_setting_options(options, /*only_of_node=*/true);
+  options->text("pool", "SIZE|PATH",
+                "Give the node a pool for claims with snapshots: a file of that size, which a "
+                "larger size grows, or a directory on btrfs");
   declare_start_options(options);
 }
 

@@ -5,6 +5,9 @@ namespace {
 
 void declare(Options* options) {
   declare_setting_options(options);
+  options->text("pool", "SIZE|PATH",
+                "Give the node a pool for claims with snapshots: a file of that size, which a "
+                "larger size grows, or a directory on btrfs");
   options->flag("restart",
                 "Restart the components of a running cluster, for example after an upgrade; its "
                 "Pods keep running");
@@ -40,7 +43,7 @@ extern const Verb kVerb{
          {"Ingress and load balancers", "ingress-* load-balancer-* cloud-provider"},
          {"Nodes",
           "node no-node schedulable node-* pod-* max-pods system-reserved kube-reserved disk-* "
-          "kubelet-arg hollow*"},
+          "pool kubelet-arg hollow*"},
          {"Runtime and images", "runtime-* prefer-crun registry-*"},
          {"Retention and audit", "keep-* audit-*"},
          {"Authentication", "oidc-* authentication-config login-* service-account-*"},

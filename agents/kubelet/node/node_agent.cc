@@ -91,6 +91,10 @@ void NodeAgent::set_pressure(const Pressure& pressure) {
   reconciler_.add(report_.name);
 }
 
+void NodeAgent::set_pool(const PoolReport& pool) {
+  if (std::exchange(report_.pool, pool) != pool) reconciler_.add(report_.name);
+}
+
 void NodeAgent::set_devices(const DeviceCounts& devices) {
   report_.devices = devices;
   reconciler_.add(report_.name);

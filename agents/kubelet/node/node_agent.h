@@ -48,6 +48,7 @@ class NodeAgent {
   // Ready.
   void set_prepared(Status prepared);
   void set_pressure(const Pressure& pressure);
+  void set_pool(const PoolReport& pool);
   void set_devices(const DeviceCounts& devices);
   void set_measure_calls(const std::string& state);
   void announce(nodes::Shutdown step);

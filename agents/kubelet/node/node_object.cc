@@ -19,6 +19,7 @@
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/os.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/keys.h"
 
@@ -48,7 +49,7 @@ ConditionWords words_of_pressure(const Pressure& pressure, const std::string& cr
   return {nodes::kShortageEnded, nodes::kRoomAgain + crossed};
 }
 
-json::object disk_condition(const Pressure& p, const std::string& now) {
+json::object disk_condition(const Pressure& p, const PoolReport& pool, const std::string& now) {
   std::vector<std::string> others = p.full_volume_disks;
   ConditionWords words{"KubeletHasNoDiskPressure", "kubelet has no disk pressure"};
   if (!p.disk.empty()) {
@@ -57,6 +58,8 @@ json::object disk_condition(const Pressure& p, const std::string& now) {
                               {kNodeDisk, kNodeInodes, kImageDisk, kImageInodes});
   } else if (!p.disk_soon.empty()) {
     words = {nodes::kDiskNearlyFull, "Pods will be evicted at " + p.disk_soon};
+  } else if (!pool.reason.empty()) {
+    words = {pool.reason.c_str(), pool.message};
   } else if (!others.empty()) {
     words = {nodes::kVolumeDiskNearlyFull, "the disk at " + others.front() + " is nearly full"};
     others.erase(others.begin());
@@ -78,7 +81,7 @@ json::array conditions_of(const NodeReport& r, const std::string& now) {
   json::array out{
       pressed("MemoryPressure", Signal::kMemory, r.pressure.memory, "KubeletHasSufficientMemory",
               "kubelet has sufficient memory available", "KubeletHasInsufficientMemory"),
-      disk_condition(r.pressure, now),
+      disk_condition(r.pressure, r.pool.value_or(PoolReport()), now),
       pressed("PIDPressure", Signal::kPids, r.pressure.pids, "KubeletHasSufficientPID",
               "kubelet has sufficient PID available", "KubeletHasInsufficientPID")};
   out.push_back(r.ready
@@ -149,6 +152,7 @@ int port_of(const std::string& endpoint) {
 json::object annotations_of(const NodeReport& r) {
   json::object out;
   if (!r.volumes_dir.empty()) out[storage::kVolumesDirectory] = r.volumes_dir;
+  if (r.pool && r.pool->bytes > 0) out[storage::kPoolBytes] = std::to_string(r.pool->bytes);
   if (!r.allowed_sysctls.empty()) out[nodes::kAllowedSysctls] = r.allowed_sysctls;
   if (r.stream_endpoint.empty()) return out;
   out[stream::kEndpointAnnotation] = r.stream_endpoint;
@@ -372,6 +376,8 @@ std::string node_metadata_patch(const Object& node, const NodeReport& r) {
   else if (!r.stream_endpoint.empty() && r.images_port.empty() &&
            node.annotation(pushed::kPortAnnotation))
     wanted[pushed::kPortAnnotation] = nullptr;
+  else if (r.pool && r.pool->bytes == 0 && node.annotation(storage::kPoolBytes))
+    wanted[storage::kPoolBytes] = nullptr;
   else if (same)
     return options_patch(node, r);
   return json::serialize(json::object{{"metadata", {{"annotations", std::move(wanted)}}}});

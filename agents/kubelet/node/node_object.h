@@ -15,6 +15,12 @@
 
 namespace kubus::kubelet {
 
+struct PoolReport {
+  int64_t bytes = 0;                      // 0: the node has no usable pool
+  std::string reason = {}, message = {};  // of DiskPressure; "": nothing is wrong
+  bool operator==(const PoolReport&) const = default;
+};
+
 struct NodeReport {
   std::string name, address, version;  // version: the kubelet's
   Machine machine;
@@ -35,7 +41,8 @@ struct NodeReport {
   std::string allowed_sysctls = {};                          // separated by commas
   std::string images_port = {};                              // of the image server; "": none
   nodes::Shutdown shutdown = nodes::Shutdown::kNone;
-  std::string measure_calls = {};  // see kept::kCallsAnnotation; "": not known yet
+  std::string measure_calls = {};       // see kept::kCallsAnnotation; "": not known yet
+  std::optional<PoolReport> pool = {};  // not set: not known yet
 };
 
 // The object to register with: labels, taints and status. The store assigns the Pod network.

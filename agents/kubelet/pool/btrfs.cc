@@ -77,6 +77,14 @@ Result<btrfs_ioctl_get_subvol_info_args> info_of(const std::string& subvolume) {
   return errno_error("cannot inspect " + subvolume);
 }
 
+Result<Item> quota_item(const std::string& subvolume, uint32_t type) {
+  auto info = info_of(subvolume);
+  if (!info) return info.error();
+  auto item = first_item(subvolume, BTRFS_QUOTA_TREE_OBJECTID, 0, type, info->treeid);
+  if (item && item->offset == info->treeid) return item;
+  return Error(Code::kUnavailable, subvolume + " has no quota group");
+}
+
 Status snapshot_with(uint64_t flags, const std::string& subvolume,
                      const std::filesystem::path& path) {
   btrfs_ioctl_vol_args_v2 request{};
@@ -214,13 +222,17 @@ Status check_not_nested(const std::string& subvolume) {
 }
 
 Result<int64_t> referenced_bytes(const std::string& subvolume) {
-  auto info = info_of(subvolume);
-  if (!info) return info.error();
-  auto group =
-      first_item(subvolume, BTRFS_QUOTA_TREE_OBJECTID, 0, BTRFS_QGROUP_INFO_KEY, info->treeid);
-  if (!group || group->offset != info->treeid)
-    return Error(Code::kUnavailable, subvolume + " has no quota group");
-  return static_cast<int64_t>(le64toh(group->as<btrfs_qgroup_info_item>().rfer));
+  auto use = quota_item(subvolume, BTRFS_QGROUP_INFO_KEY);
+  if (!use) return use.error();
+  return static_cast<int64_t>(le64toh(use->as<btrfs_qgroup_info_item>().rfer));
+}
+
+Result<Space> quota_of(const std::string& subvolume) {
+  auto limit = quota_item(subvolume, BTRFS_QGROUP_LIMIT_KEY);
+  auto used = limit ? referenced_bytes(subvolume) : limit.error();
+  if (!used) return used.error();
+  const auto total = static_cast<int64_t>(le64toh(limit->as<btrfs_qgroup_limit_item>().max_rfer));
+  return Space{total, std::max<int64_t>(total - *used, 0)};
 }
 
 Result<Space> space_of(const std::string& pool) {

@@ -35,5 +35,7 @@ struct Space {
   int64_t total = 0, available = 0;
 };
 Result<Space> space_of(const std::string& pool);
+// Returns the quota of a subvolume, and what is left of it.
+Result<Space> quota_of(const std::string& subvolume);
 
 }  // namespace kubus::kubelet::btrfs

@@ -6,6 +6,7 @@
 
 #include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/stream/stream_service.h"
+#include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/disk_use.h"
 #include "bus/kit/reports.h"
 #include "schemas/bus/envelope_generated.h"
@@ -45,11 +46,12 @@ static std::string measure_volumes(const std::string& state_dir, bool with_sizes
   boost::json::object out;
   fs::space_info disk = fs::space(fs::exists(all, code) ? all : state_dir, code);
   if (!code) out["room"] = disk.available;
-  for (fs::directory_iterator at(all, code), end; with_sizes && !code && at != end;
-       at.increment(code))
-    make_array(out, "volumes")
-        .push_back(boost::json::object{{"name", at->path().filename().string()},
-                                       {"bytes", size_below(at->path()).bytes}});
+  if (with_sizes) {
+    for (const fs::path& directory : own_directories(state_dir))
+      make_array(out, "volumes")
+          .push_back(boost::json::object{{"name", directory.filename().string()},
+                                         {"bytes", size_below(directory).bytes}});
+  }
   Buffer table = kit::encode_report(kit::Report::kUsage, out);
   return {table.begin(), table.end()};
 }

@@ -5,12 +5,16 @@
 #include <filesystem>
 #include <vector>
 
+#include "agents/kubelet/pool/btrfs.h"
+#include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "agents/kubelet/volumes/views.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/node/pod_directories.h"
+#include "services/common/host/node/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -51,6 +55,13 @@ bool shows(const std::vector<std::filesystem::path>& views, const std::string& d
 
 }  // namespace
 
+std::vector<std::filesystem::path> own_directories(const std::string& state_dir) {
+  std::vector<std::filesystem::path> out = paths_in(state_dir + "/volumes");
+  std::ranges::copy(paths_in(agents::pool_mount_point(state_dir) + "/volumes"),
+                    std::back_inserter(out));
+  return out;
+}
+
 bool has_view_of(const std::string& pod_dir, const std::string& directory) {
   return shows(paths_in(pod_dir + "/volumes/" + agents::kLocalVolumesDirectory), directory);
 }
@@ -59,12 +70,12 @@ Status record_volume_use(const VolumeUsers& users) {
   const boost::json::value before = read_use_record(users);
   std::vector<std::filesystem::path> views = views_in_use(users);
   boost::json::object record;
-  for (const std::filesystem::path& directory : paths_in(users.state_dir + "/volumes")) {
+  for (const std::filesystem::path& directory : own_directories(users.state_dir)) {
     std::string name = directory.filename();
     // A time from a clock that was ahead would keep the files for as long.
     int64_t used =
         shows(views, directory) ? users.now : std::min(number_in(before, name), users.now);
-    if (used != 0) record[name] = used;
+    if (used > number_in(record, name)) record[name] = used;
   }
   if (before == record || (before.is_null() && record.empty())) return {};
   return write_atomically(use_record_path(users), boost::json::serialize(record));
@@ -72,6 +83,11 @@ Status record_volume_use(const VolumeUsers& users) {
 
 Result<int64_t> delete_volume_files(const VolumeUsers& users, const VolumeDeletion& deletion) {
   constexpr int64_t kSecondsForPodToEnd = 2;
+  const bool pooled = storage::is_pool_path(deletion.directory);
+  // The files of a pool that isn't mounted only seem to be gone.
+  if (pooled && agents::has_pool(users.state_dir)) {
+    if (Status s = check_disk_of(users.state_dir, deletion.directory); !s) return s.error();
+  }
   if (deletion.directory.empty() || !exists(deletion.directory)) return 0;
   // On a full disk the record can't be written, and the deletion is needed most.
   (void)record_volume_use(users);
@@ -81,6 +97,11 @@ Result<int64_t> delete_volume_files(const VolumeUsers& users, const VolumeDeleti
   if (deletion.restored_at <= users.now) used = std::max(used, deletion.restored_at);
   int64_t left = used + deletion.waiting_seconds - users.now;
   if (deletion.waiting_seconds > 0 && left > 0) return left;
+  if (pooled && btrfs::is_subvolume(deletion.directory)) {
+    Status deleted = btrfs::delete_subvolume(deletion.directory);
+    if (deleted) deleted = btrfs::sync(agents::pool_mount_point(users.state_dir));
+    return deleted ? Result<int64_t>(0) : deleted.error();
+  }
   limit_size(deletion.directory, 0);
   // What an administrator has mounted there belongs to no volume.
   Status removed = remove_outside_mounts(deletion.directory);

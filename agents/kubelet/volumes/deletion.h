@@ -6,8 +6,10 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "schemas/lib/base/result.h"
 
@@ -18,6 +20,9 @@ struct VolumeUsers {
   std::set<std::string> finished_pods;  // uids; their mounts can outlast their containers
   int64_t now = 0;                      // Unix seconds
 };
+
+// Returns the entries of the node's two folders for volumes: the plain one, and the pool's.
+std::vector<std::filesystem::path> own_directories(const std::string& state_dir);
 
 // Records the present time for each directory that a Pod has mounted.
 Status record_volume_use(const VolumeUsers& users);

@@ -14,7 +14,7 @@ namespace kubus::kubelet {
 
 // Returns kInvalid if a volume's directory belongs on a disk that isn't mounted, unless files were
 // put there after the disk was last seen, as by a restore. Otherwise records the directory's disk.
-// The directory needn't exist.
+// The directory needn't exist. One in the node's pool always needs the pool.
 Status check_disk_of(const std::string& state_dir, const std::string& directory);
 
 // Returns the mount points of the recorded disks that aren't mounted. Notes that the others are.

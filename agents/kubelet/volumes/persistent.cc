@@ -7,15 +7,21 @@
 #include <fcntl.h>
 #include <filesystem>
 
+#include "agents/kubelet/pool/btrfs.h"
 #include "agents/kubelet/volumes/host_path.h"
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/base/words.h"
+#include "services/common/host/node/pool.h"
+#include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -34,10 +40,52 @@ Error lost_directory(const std::string& path) {
               path)};
 }
 
+Status clone_snapshot(const PersistentSource& source, const std::string& path) {
+  auto is_name = [](std::string_view text) {
+    return consists_of_alnum_and("-_.", text) && !text.starts_with('.');
+  };
+  std::string_view name = *source.cloned_from;
+  const std::string_view id = take_until(&name, '/');
+  const std::string snapshot =
+      agents::pool_mount_point(source.state_dir) + "/snapshots/" + *source.cloned_from;
+  if (is_name(id) && is_name(name) && btrfs::is_subvolume(snapshot))
+    return btrfs::create_clone(snapshot, path, pool_quota(source.bytes));
+  return Error(Code::kInvalid,
+               "it is a clone of the snapshot " + printable(*source.cloned_from) +
+                   ", which this node doesn't have; delete the claim, and clone another snapshot");
+}
+
+// The subvolume gets its name last, so that a crash leaves none without its mode or quota.
+Status create_in_pool(const PersistentSource& source) {
+  // An empty plain directory is an administrator's request to start empty.
+  const bool starts_empty = source.created && ::rmdir(source.path.c_str()) == 0;
+  if (exists(source.path))
+    return Error(Code::kInvalid, source.path +
+                                     " is a plain directory; replace it by a copy in a folder from "
+                                     "`btrfs subvolume create`");
+  if (source.created && !starts_empty) return lost_directory(source.path);
+  const std::string fresh = source.path + ".kubus-creating";
+  Status s = btrfs::delete_subvolume(fresh);
+  if (!s) return s;
+  if (source.cloned_from && !source.created) {
+    s = clone_snapshot(source, fresh);
+  } else {
+    s = btrfs::create_subvolume(fresh, pool_quota(source.bytes));
+    if (s) s = create_directory(fresh, 0777);
+  }
+  if (!s) return s;
+  if (::rename(fresh.c_str(), source.path.c_str()) != 0)
+    return errno_error("cannot create " + source.path);
+  return btrfs::sync(source.path);
+}
+
 Status create_own(const PersistentSource& source) {
+  if (storage::is_pool_path(source.path) && !btrfs::is_subvolume(source.path))
+    return create_in_pool(source);
   std::error_code code;
   if (!fs::exists(source.path, code)) {
     if (source.created) return lost_directory(source.path);
+    if (source.cloned_from) return Error(Code::kInvalid, "only a volume in a pool can be a clone");
     if (Status s = create_directory(source.path, 0777); !s) return s;
   }
   limit_size(source.path, source.bytes);
@@ -78,6 +126,8 @@ std::string own_directory(const std::string& state_dir, const Object& volume) {
 std::string own_directory(const std::string& state_dir, std::string_view name,
                           const std::string& local_path) {
   fs::path path = (fs::path(local_path) / "").lexically_normal().parent_path();
+  if (storage::is_pool_path(path.native()))
+    return agents::pool_mount_point(state_dir) + "/volumes/" + path.filename().string();
   fs::path all = fs::path(state_dir) / "volumes", named = all / name;
   std::error_code code;
   // Earlier releases used this directory whatever the path was: it may hold the data.
@@ -113,6 +163,7 @@ Result<PersistentSource> source_of(const Object& volume, const std::string& stat
     out.kind = Kind::kOwn;
     out.bytes = storage::capacity_of(volume).units();
     out.created = volume.annotation(storage::kDirectoryCreated).has_value();
+    out.cloned_from = volume.annotation(storage::kClonedFrom);
     return out;
   }
   const auto* spec = volume.as<core::v1::PersistentVolume>()->spec();

@@ -8,6 +8,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agents/kubelet/pool/btrfs.h"
+#include "services/common/kinds/storage/pools.h"
+
 namespace kubus::kubelet {
 namespace {
 
@@ -41,7 +44,12 @@ bool set_project(int fd, uint32_t project, bool is_directory = true) {
 
 }  // namespace
 
+int64_t pool_quota(int64_t bytes) {
+  return std::min(bytes, INT64_MAX / storage::kQuotaFactor) * storage::kQuotaFactor;
+}
+
 bool limit_size(const std::string& dir, int64_t bytes) {
+  if (storage::is_pool_path(dir)) return btrfs::set_quota(dir, pool_quota(bytes)).ok();
   int fd = ::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return false;
   uint32_t project = project_of(dir);
@@ -52,7 +60,8 @@ bool limit_size(const std::string& dir, int64_t bytes) {
 
 void move_to_own_quota(std::string dir) {
   char* roots[] = {dir.data(), nullptr};
-  if (!limit_size(dir, 0)) return;
+  // The quota of a subvolume doesn't depend on its name.
+  if (storage::is_pool_path(dir) || !limit_size(dir, 0)) return;
   FTS* tree = ::fts_open(roots, FTS_PHYSICAL | FTS_XDEV | FTS_NOCHDIR, nullptr);
   if (!tree) return;
   while (FTSENT* entry = ::fts_read(tree)) {

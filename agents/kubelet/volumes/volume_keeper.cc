@@ -14,6 +14,7 @@
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -79,6 +80,7 @@ void VolumeKeeper::on_volume(const kit::Informer::Change& c) {
   if (!c.now) {
     if (c.before) deletions_.erase(std::string(c.before.uid()));
     if (c.before) creations_.erase(std::string(c.before.uid()));
+    if (c.before) risks_.erase(std::string(c.before.uid()));
     return;
   }
   if (marks_) marks_->adopt(c.now);
@@ -136,7 +138,10 @@ bool VolumeKeeper::drop_kept(const std::set<std::string>& directories) {
 void VolumeKeeper::reconcile(kit::Pass& pass) {
   Object volume = volumes_.find("", pass.key());
   if (!volume || !is_own(volume)) return;
-  if (!volume.terminating()) return record_directory(pass, volume);
+  if (!volume.terminating()) {
+    record_risk(pass, volume);
+    return record_directory(pass, volume);
+  }
   if (storage::has_finalizer(volume, storage::kVolumeProtection) ||
       !storage::has_finalizer(volume, storage::kDirectoryFinalizer))
     return;
@@ -162,6 +167,25 @@ void VolumeKeeper::record_directory(kit::Pass& pass, const Object& volume) {
   boost::json::object patch;
   patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kDirectoryCreated] =
       "yes";
+  pass.merge_patch(volume.key(), boost::json::serialize(patch), "", volume.uid());
+}
+
+void VolumeKeeper::set_risk(const std::string& name, std::string_view reason) {
+  Object volume = volumes_.find("", name);
+  if (!volume) return;
+  risks_[std::string(volume.uid())] = reason;
+  if (volume.annotation(storage::kRiskAnnotation).value_or("") != reason) reconciler_.add(name);
+}
+
+void VolumeKeeper::record_risk(kit::Pass& pass, const Object& volume) {
+  auto risk = risks_.find(std::string(volume.uid()));
+  if (risk == risks_.end() ||
+      volume.annotation(storage::kRiskAnnotation).value_or("") == risk->second)
+    return;
+  boost::json::object patch;
+  boost::json::value& reason =
+      patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kRiskAnnotation];
+  if (!risk->second.empty()) reason = risk->second;
   pass.merge_patch(volume.key(), boost::json::serialize(patch), "", volume.uid());
 }
 

@@ -30,6 +30,9 @@ class VolumeKeeper {
   void obey(MoveMarks& marks) { marks_ = &marks; }
   void start();
   const kit::Informer& informer() const { return volumes_; }
+  const auto& all() const { return volumes_.all(); }
+  // Records the reason of a storage::Risk on the volume; "": it has none.
+  void set_risk(const std::string& volume, std::string_view reason);
   // Returns the volume whose directory has that name; empty if there is none.
   Object volume_in(const std::string& directory) const;
   // Of the volumes in the directories with these names, starts deleting the one that has been kept
@@ -44,6 +47,7 @@ class VolumeKeeper {
   void on_volume(const kit::Informer::Change& change);
   void reconcile(kit::Pass& pass);
   void record_directory(kit::Pass& pass, const Object& volume);
+  void record_risk(kit::Pass& pass, const Object& volume);
   void create(const Object& volume, const PersistentSource& source);
   void remove(const Object& volume);
   void delete_files(const Object& volume, int64_t restored_at);
@@ -61,6 +65,7 @@ class VolumeKeeper {
   kit::Reconciler reconciler_;
   std::map<std::string, Deletion> deletions_;  // by uid
   std::map<std::string, bool> creations_;      // by uid: whether it is done
+  std::map<std::string, std::string> risks_;   // by uid, once it is measured
   std::string dropping_;                       // the volume that drop_kept() chose last
   bus::Instant dropping_since_;
   std::unique_ptr<bus::Timer> use_timer_;

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <thread>
 
+#include "agents/kubelet/pool/btrfs.h"
 #include "agents/kubelet/web/volume_meter.h"
 
 namespace kubus::kubelet {
@@ -13,6 +14,14 @@ namespace {
 std::optional<VolumeUse> read_volume_use(const std::string& path) {
   struct statvfs disk {};
   if (::statvfs(path.c_str(), &disk) != 0) return std::nullopt;
+  // In a subvolume, those numbers are the entire pool's.
+  if (auto quota = btrfs::quota_of(path); quota && quota->total > 0) {
+    const auto total = static_cast<uint64_t>(quota->total),
+               left = static_cast<uint64_t>(quota->available);
+    return VolumeUse{.capacity = total,
+                     .available = std::min<uint64_t>(left, disk.f_bavail * disk.f_frsize),
+                     .used = total - left};
+  }
   return VolumeUse{.capacity = disk.f_blocks * disk.f_frsize,
                    .available = disk.f_bavail * disk.f_frsize,
                    .used = (disk.f_blocks - std::min(disk.f_bfree, disk.f_blocks)) * disk.f_frsize,

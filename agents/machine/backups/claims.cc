@@ -80,6 +80,13 @@ Result<std::string> ClusterStorage::node_of(const Object& claim) const {
                    " the nodeAffinity of its volume");
 }
 
+Status ClusterStorage::check_pool(const std::string& node,
+                                  const storage::PoolDemands& wanted) const {
+  storage::Objects all;
+  for (const auto& [name, volume] : volumes) all[{"", name}] = volume;
+  return storage::check_pool_room(nodes.at(node), all, wanted);
+}
+
 Status ClusterStorage::check_node(const std::string& name) const {
   auto at = nodes.find(name);
   if (at == nodes.end()) return Error(Code::kUnavailable, "the node " + name + " doesn't exist");

@@ -9,6 +9,7 @@
 #include "agents/machine/backups/manifest.h"
 #include "schemas/lib/object.h"
 #include "services/common/kinds/backups/job.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::machine {
@@ -26,6 +27,8 @@ struct ClusterStorage {
   Result<std::string> node_of(const Object& claim) const;
   // kUnavailable: it doesn't exist, or isn't Ready.
   Status check_node(const std::string& name) const;
+  // See storage::check_pool_room(). The node must exist.
+  Status check_pool(const std::string& node, const storage::PoolDemands& wanted) const;
 };
 
 // Returns why backups lack the files of such a volume; "" if they have them.

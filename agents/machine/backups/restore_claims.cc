@@ -57,6 +57,11 @@ class ClaimRestorer {
     }
     bool moves = !known || node != present || options_.trial;
     if (Status s = moves ? check_move(local, present) : Status(); !s) return s.error();
+    if (storage::is_pooled(local.volume) && !options_.trial) {
+      const int64_t bytes = storage::capacity_of(local.volume).units();
+      if (Status s = cluster_.check_pool(node, {{std::string(local.volume.name()), bytes}}); !s)
+        return s.error();
+    }
 
     boost::json::object moved = moved_volume(local.volume, cluster_.nodes.at(node), options_.trial);
     backups::Job job = job_for(backups::Job::Action::kRestore, local);
@@ -135,6 +140,13 @@ class ClaimRestorer {
       return Error(Code::kInvalid, "it has lost its volume; delete it and create it again");
     std::string node = new_node_for(saved.node);
     if (Status s = check_target(saved.node, node); !s) return s.error();
+    auto its_class = session_.get({&schema::builtin_kind("storage.k8s.io", "storageclasses"), "",
+                                   storage::class_of_claim(claim).value_or("")});
+    if (its_class && storage::has_snapshots(*its_class)) {
+      const int64_t bytes = storage::requested(claim).units();
+      if (Status s = cluster_.check_pool(node, {{storage::new_volume_name(claim), bytes}}); !s)
+        return s.error();
+    }
     boost::json::object patch;
     patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kSelectedNode] =
         node;

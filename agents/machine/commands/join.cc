@@ -4,6 +4,7 @@
 
 #include "agents/machine/commands/cluster/foreground.h"
 #include "agents/machine/commands/cluster/node_options.h"
+#include "agents/machine/commands/cluster/pool_option.h"
 #include "agents/machine/commands/cluster/stale_copies.h"
 #include "agents/machine/commands/cluster/starting.h"
 #include "agents/machine/commands/doctor/wireguard.h"
@@ -204,6 +205,7 @@ Status run(const Command& call) {
                       *behind_nat};
   auto files = shared_files(call, request, *config);
   if (!files) return files.error();
+  if (Status s = take_pool_option(call, *config, layout); !s) return s;
   if (Status s = join_cluster(request, layout, &*config); !s) return s;
   if (Status s = end_previous_node(layout); !s) return s;
   std::printf("node %s of the cluster %s\n", config->node.c_str(), config->name.c_str());

@@ -12,6 +12,7 @@
 #include "agents/machine/commands/cluster/node_options.h"
 #include "agents/machine/commands/cluster/other_machines.h"
 #include "agents/machine/commands/cluster/pod_network.h"
+#include "agents/machine/commands/cluster/pool_option.h"
 #include "agents/machine/commands/cluster/readiness.h"
 #include "agents/machine/commands/cluster/starting.h"
 #include "agents/machine/commands/cluster/visitors_address.h"
@@ -264,6 +265,7 @@ Status create(const Command& call, const Layout& layout) {
     if (!has_history && !call.options.given("measure-calls")) config->measure_calls = true;
     if (!call.options.given("ingress-address")) leave_visitors_to_original(layout, &*config);
     Status s = take_back_api_address(layout, &*config, &claims);
+    if (s) s = take_pool_option(call, *config, layout);
     if (s) s = start(call, layout, *config);
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;
     std::printf("%s\ntrying other ports\n", s.error().message.c_str());
@@ -402,6 +404,7 @@ Status start_or_await(const Command& call, const Layout& layout) {
     auto taken = take_changes(call, layout, &*config, &requested);
     if (!taken) return taken.error();
     changed = *taken;
+    if (Status s = take_pool_option(call, requested, layout); !s) return s;
   }
   auto network = take_switch(call, config, &requested, &changed);
   if (!network) return network.error();

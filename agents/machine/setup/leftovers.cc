@@ -11,6 +11,7 @@
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/trial.h"
 #include "services/common/host/node/pod_directories.h"
+#include "services/common/host/node/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
@@ -95,6 +96,7 @@ Status stop_node(const ClusterConfig& config, const Layout& layout) {
   // Containers end first, because they must not outlive their NetworkPolicies.
   Status containers = stop_containers(config, layout), network = remove_network(config, layout);
   if (containers) containers = remove_wireguard(config, layout);
+  if (containers) containers = unmount_below(agents::pool_mount_point(layout.kubelet()));
   return network ? containers : network;
 }
 

@@ -11,6 +11,7 @@
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/controllers/values.h"
 #include "services/controllers/volumes/provision.h"
@@ -34,6 +35,10 @@ std::string in_quotes(std::string_view name) {
 
 Plan waiting(Report report) {
   return {.report = std::move(report)};
+}
+
+Plan retrying(const char* reason, std::string message) {
+  return {.report = Report{reason, std::move(message), true}, .retry = true};
 }
 
 json::array access_modes_of(const Object& volume) {
@@ -89,10 +94,36 @@ class ClaimPlanner {
     if (storage::claim_key_of(volume).empty()) return bind(volume);
     if (!storage::is_reserved_for(volume, claim_))
       return lose("ClaimMisbound", "the volume " + in_quotes(volume.name()) + " has another claim");
+    if (auto write = repeat_risk(volume)) return {.writes = {*std::move(write)}};
     if (storage::requested(claim_) > storage::capacity_of(volume)) return expand(volume);
     Plan out;
     if (!has_status_of(volume)) out.writes = {status_like(volume)};
     return out;
+  }
+
+  // Returns the write that gives the claim the risk that its node reports, unless it has that.
+  std::optional<Write> repeat_risk(const Object& volume) const {
+    const storage::Risk* risk =
+        storage::risk_named(volume.annotation(storage::kRiskAnnotation).value_or(""));
+    const storage::Risk* shown = nullptr;
+    json::array conditions;
+    const json::value status = codec::part_to_value(claim_.kind(), claim_.bytes(), "status");
+    for (const json::value& condition : array_in(status, "conditions")) {
+      if (text_in(condition, "type") == storage::kRiskCondition) {
+        shown = storage::risk_named(text_in(condition, "reason"));
+      } else {
+        conditions.push_back(condition);
+      }
+    }
+    if (risk == shown) return std::nullopt;
+    if (risk) {
+      conditions.push_back(json::object{{"type", storage::kRiskCondition},
+                                        {"status", "True"},
+                                        {"reason", risk->reason},
+                                        {"message", risk->impact},
+                                        {"lastTransitionTime", time_text(v_.now)}});
+    }
+    return patch_status(claim_, {{"conditions", std::move(conditions)}});
   }
 
   Plan lose(const char* reason, std::string message) const {
@@ -116,10 +147,18 @@ class ClaimPlanner {
       return waiting(
           {"ExternalExpanding", "waiting for an external controller to expand the claim"});
     Quantity size = storage::requested(claim_);
+    std::optional<PoolShare> share;
+    if (storage::is_pooled(volume)) {
+      share = {std::string(volume.label(storage::kHostname).value_or("")),
+               std::string(volume.name()), size.units()};
+      if (Status s = check_share(share); !s)
+        return retrying("VolumeResizeFailed", s.error().message);
+    }
     json::object capacity{{"storage", size.str()}};
     return {.writes = {patch(volume, {{"spec", {{"capacity", std::move(capacity)}}}}),
                        patch_status(claim_, bound_status(access_modes_of(volume), size))},
-            .report = Report{"VolumeResizeSuccessful", "the volume has " + size.str() + " now"}};
+            .report = Report{"VolumeResizeSuccessful", "the volume has " + size.str() + " now"},
+            .share = share};
   }
 
   // The resizer and the node report the new size of a CSI volume, once its file system has it.
@@ -143,6 +182,25 @@ class ClaimPlanner {
     if (attributes && storage::phase_of(claim_) == "Pending")
       status["currentVolumeAttributesClassName"] = text_of(attributes);
     return patch_status(claim_, std::move(status));
+  }
+
+  // ---- pools ----
+  // Not set: a new volume of that class needs none.
+  std::optional<PoolShare> new_share(const Object& c, const Object& node) const {
+    if (!storage::has_snapshots(c)) return std::nullopt;
+    return PoolShare{std::string(node.name()), storage::new_volume_name(claim_),
+                     storage::requested(claim_).units()};
+  }
+
+  Status check_share(const std::optional<PoolShare>& share) const {
+    if (!share) return {};
+    Object node = object_in_cache(v_.nodes, share->node);
+    if (!node) return Error(Code::kNotFound, "node " + in_quotes(share->node) + " doesn't exist");
+    storage::PoolDemands wanted{{share->volume, share->bytes}};
+    for (const auto& [claim, other] : v_.promised) {
+      if (other.node == share->node) wanted.emplace(other.volume, other.bytes);
+    }
+    return storage::check_pool_room(node, v_.volumes, wanted);
   }
 
   // ---- claims that name their volume ----
@@ -192,10 +250,10 @@ class ClaimPlanner {
       return waiting(
           {"FailedBinding",
            "no existing volume suits the claim, and it has no StorageClass to create one"});
-    if (!c)
-      return waiting({"ProvisioningFailed",
-                      "storageclass.storage.k8s.io " + in_quotes(class_name) + " not found", true});
-    return provision(c, node);
+    if (c) return provision(c, node);
+    std::string missing = "storageclass.storage.k8s.io " + in_quotes(class_name) + " not found";
+    if (class_name == storage::kSnapshotClass) missing.append("; ").append(storage::kHowToGetPool);
+    return waiting({"ProvisioningFailed", missing, true});
   }
 
   // A Pod that names its node never reaches the scheduler, which chooses for other Pods.
@@ -214,6 +272,8 @@ class ClaimPlanner {
                       "the claim's Pod names the node " + in_quotes(node.name()) +
                           ", for which the class " + in_quotes(c.name()) + " provides no volume",
                       true});
+    if (Status s = check_share(new_share(c, node)); !s)
+      return retrying("ProvisioningFailed", s.error().message);
     json::object annotations{{storage::kSelectedNode, node.name()}};
     return {.writes = {patch(claim_, {{"metadata", {{"annotations", std::move(annotations)}}}})}};
   }
@@ -224,17 +284,20 @@ class ClaimPlanner {
       return waiting({"FailedBinding", "no existing volume suits the claim, and the class " +
                                            in_quotes(c.name()) + " creates none"});
     if (selected && !object_in_cache(v_.nodes, std::string(*selected)))
-      return select_again(*selected);
+      return select_again("node " + in_quotes(*selected) + " doesn't exist");
     if (provisioner != storage::kLocalProvisioner) return leave_to(provisioner);
     if (std::string why = storage::refusal_of(claim_, provisioner); !why.empty())
       return waiting({"ProvisioningFailed", why, true});
+    std::string refusal = "no node is ready for a new volume";
+    auto has_room = [&](const Object& node) {
+      Status room = check_share(new_share(c, node));
+      if (!room) refusal = room.error().message;
+      return room.ok();
+    };
     Object node = selected ? object_in_cache(v_.nodes, std::string(*selected))
-                           : choose_node(c, v_.nodes, v_.volumes);
-    if (!node) {
-      Plan out = waiting({"ProvisioningFailed", "no node is ready for a new volume", true});
-      out.retry = true;
-      return out;
-    }
+                           : choose_node(c, v_.nodes, v_.volumes, has_room);
+    if (!node) return retrying("ProvisioningFailed", refusal);
+    if (!has_room(node)) return select_again(refusal);
     return create(c, node);
   }
 
@@ -251,11 +314,10 @@ class ClaimPlanner {
   }
 
   // The scheduler chooses another node once the annotation is gone.
-  Plan select_again(std::string_view node) const {
+  Plan select_again(std::string why) const {
     json::object annotations{{storage::kSelectedNode, nullptr}};
-    return {
-        .writes = {patch(claim_, {{"metadata", {{"annotations", std::move(annotations)}}}})},
-        .report = Report{"ProvisioningFailed", "node " + in_quotes(node) + " doesn't exist", true}};
+    return {.writes = {patch(claim_, {{"metadata", {{"annotations", std::move(annotations)}}}})},
+            .report = Report{"ProvisioningFailed", std::move(why), true}};
   }
 
   Plan create(const Object& c, const Object& node) const {
@@ -273,6 +335,7 @@ class ClaimPlanner {
     out.report = Report{"ProvisioningSucceeded",
                         "created the volume " + name + " on node " + std::string(node.name())};
     out.volume = name;
+    out.share = new_share(c, node);
     return out;
   }
 

@@ -19,6 +19,7 @@ struct ClaimView {
   std::function<bool(const Object& volume)> is_free;
   int64_t now = 0;             // unix seconds
   std::string user_node = "";  // of a Pod that uses the claim; "" : none has a node
+  std::map<std::string, PoolShare> promised = {};  // by claim; `volumes` may not show them yet
 };
 
 // All writes of a binding are one transaction, so claim and volume never contradict each other.

@@ -10,6 +10,7 @@
 #include "services/common/kinds/pods/os.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::controllers::volumes {
@@ -41,7 +42,8 @@ bool belongs_to_pod(const Object& claim) {
 }  // namespace
 
 Object choose_node(const Object& storage_class, const storage::Objects& nodes,
-                   const storage::Objects& volumes) {
+                   const storage::Objects& volumes,
+                   const std::function<bool(const Object&)>& has_room) {
   std::map<std::string, size_t> count;
   for (const auto& [key, volume] : volumes)
     ++count[std::string(volume.label(storage::kHostname).value_or(""))];
@@ -51,7 +53,7 @@ Object choose_node(const Object& storage_class, const storage::Objects& nodes,
     auto label = [&node = node](std::string_view name) { return node.label(name); };
     size_t here = count[key.second];
     if (here >= fewest || !accepts_volumes(node)) continue;
-    if (!storage::allows(storage_class, {key.second, label})) continue;
+    if (!storage::allows(storage_class, {key.second, label}) || !has_room(node)) continue;
     fewest = here;
     best = node;
   }
@@ -66,8 +68,19 @@ json::object new_volume(const Object& claim, const Object& storage_class, const 
     out["metadata"].at("annotations").as_object()[storage::kEphemeralVolume] = "yes";
   json::object& spec = out["spec"].as_object();
   spec["local"] = json::object{{"path", directory + "/" + storage::new_volume_name(claim)}};
+  if (storage::has_snapshots(storage_class))
+    spec["local"].at("path") = storage::pool_path(node, storage::new_volume_name(claim));
   spec["nodeAffinity"] = storage::affinity_to(node);
   return out;
+}
+
+json::object snapshot_class() {
+  return {{"metadata", {{"name", storage::kSnapshotClass}}},
+          {"provisioner", storage::kLocalProvisioner},
+          {"parameters", json::object{{storage::kSnapshotsParameter, "true"}}},
+          {"reclaimPolicy", "Delete"},
+          {"allowVolumeExpansion", true},
+          {"volumeBindingMode", "WaitForFirstConsumer"}};
 }
 
 }  // namespace kubus::controllers::volumes

@@ -16,10 +16,12 @@
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/volumes/claim_plan.h"
 #include "services/controllers/volumes/claim_users.h"
+#include "services/controllers/volumes/provision.h"
 #include "services/controllers/volumes/volume_plan.h"
 
 namespace kubus::controllers::volumes {
@@ -89,6 +91,7 @@ class Volumes : public Controller {
   void reconcile_volume(kit::Pass& pass);
   void confirm(const Object& volume);
   void reconcile_pod(kit::Pass& pass);
+  void reconcile_class(kit::Pass& pass);
   void act(kit::Pass& pass, const Object& about, const Plan& plan);
   void report(const Object& about, const Report& report, const kit::Cause& cause);
 
@@ -108,7 +111,8 @@ class Volumes : public Controller {
   std::map<std::string, Revision> heads_;       // of the Pods' lane, by the claim to be released
   std::map<std::string, std::string> reported_;  // the last Event of each waiting object, by uid
   std::map<std::string, int64_t> released_;      // seconds of the monotonic clock, by volume
-  kit::Reconciler claim_reconciler_, volume_reconciler_, pod_reconciler_;
+  std::map<std::string, PoolShare> promised_;    // by claim, until its next pass
+  kit::Reconciler claim_reconciler_, volume_reconciler_, pod_reconciler_, class_reconciler_;
   Lifetime lifetime_;
 };
 
@@ -131,11 +135,15 @@ Volumes::Volumes(Shared& shared)
                          {&claims_, &volumes_, &nodes_, &namespaces_},
                          [this](kit::Pass& pass) { reconcile_volume(pass); }),
       pod_reconciler_(shared.ports, shared.client, {.name = "volumes-ephemeral"},
-                      {&claims_, &pods_}, [this](kit::Pass& pass) { reconcile_pod(pass); }) {
+                      {&claims_, &pods_}, [this](kit::Pass& pass) { reconcile_pod(pass); }),
+      class_reconciler_(shared.ports, shared.client, {.name = "volumes-class"},
+                        {&classes_, &nodes_}, [this](kit::Pass& pass) { reconcile_class(pass); }) {
   claims_.on_change([this](const kit::Informer::Change& c) { on_claim(c); });
   volumes_.on_change([this](const kit::Informer::Change& c) { on_volume(c); });
-  classes_.on_change(
-      [this](const kit::Informer::Change& c) { wake_unbound(nullptr, revision_of(c)); });
+  classes_.on_change([this](const kit::Informer::Change& c) {
+    wake_unbound(nullptr, revision_of(c));
+    if (!c.now) class_reconciler_.add(std::string(storage::kSnapshotClass), revision_of(c));
+  });
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
   pods_.on_change([this](const kit::Informer::Change& c) { on_pod(c); });
 }
@@ -143,6 +151,7 @@ Volumes::Volumes(Shared& shared)
 void Volumes::set_fence(std::optional<kit::Fence> fence) {
   claim_reconciler_.set_fence(fence);
   volume_reconciler_.set_fence(fence);
+  class_reconciler_.set_fence(fence);
   pod_reconciler_.set_fence(std::move(fence));
 }
 
@@ -206,6 +215,8 @@ void Volumes::note_release(const kit::Informer::Change& c) {
 // Nobody deletes the directories of a deleted node.
 void Volumes::on_node(const kit::Informer::Change& c) {
   if (!c.now || !c.before || !c.now.has_labels_of(c.before)) wake_unbound(nullptr, revision_of(c));
+  if (storage::pool_bytes(c.now) > storage::pool_bytes(c.before))
+    class_reconciler_.add(std::string(storage::kSnapshotClass), revision_of(c));
   if (c.now) return;
   for (const auto& [key, volume] : volumes_.all()) {
     if (volume.label(storage::kHostname) == c.before.name())
@@ -242,6 +253,7 @@ void Volumes::wake_unbound(const std::string* storage_class, Revision revision) 
 // ---- claims ----
 
 void Volumes::reconcile_claim(kit::Pass& pass) {
+  promised_.erase(pass.key());  // the informers show the last pass's writes by now
   Object claim = find(claims_, pass.key());
   if (!claim) return;
   if (claim.terminating()) return release_claim(pass, claim);
@@ -251,7 +263,7 @@ void Volumes::reconcile_claim(kit::Pass& pass) {
   };
   act(pass, claim,
       plan_claim({claim, volumes_.all(), classes_.all(), nodes_.all(), is_free,
-                  ports_.clock.wall_seconds(), users_.node_of_any(pass.key())}));
+                  ports_.clock.wall_seconds(), users_.node_of_any(pass.key()), promised_}));
 }
 
 // Removes the protection of a terminating claim once no Pod uses it. The cache of Pods may be
@@ -329,6 +341,14 @@ void Volumes::reconcile_pod(kit::Pass& pass) {
   }
 }
 
+// ---- the class of pools ----
+
+void Volumes::reconcile_class(kit::Pass& pass) {
+  auto has_pool = [](const auto& node) { return storage::pool_bytes(node.second) > 0; };
+  if (!classes_.find("", storage::kSnapshotClass) && std::ranges::any_of(nodes_.all(), has_pool))
+    pass.create(*classes_.options().kind, "", snapshot_class());
+}
+
 // ---- actions ----
 
 void Volumes::act(kit::Pass& pass, const Object& about, const Plan& plan) {
@@ -339,6 +359,7 @@ void Volumes::act(kit::Pass& pass, const Object& about, const Plan& plan) {
   }
   auto request = request_of(plan.writes);
   if (!request) return ports_.log.error(pass.key() + ": " + request.error().message);
+  if (plan.share) promised_[pass.key()] = *plan.share;
   if (!plan.volume.empty()) binding_[plan.volume] = pass.key();
   pass.send(*std::move(request), [this, about, volume = plan.volume, news = plan.report,
                                   cause = pass.cause()](const Result<kit::Answer>& answer) {

@@ -27,11 +27,18 @@ struct Report {
   bool warning = false;
 };
 
+// The capacity that a volume gets in a node's pool.
+struct PoolShare {
+  std::string node, volume;
+  int64_t bytes = 0;
+};
+
 struct Plan {
   std::vector<Write> writes = {};  // one transaction
   std::optional<Report> report = {};
-  std::string volume = "";  // that the writes bind; "" : none
-  bool retry = false;       // again after some seconds: what it waits for has no event
+  std::string volume = "";              // that the writes bind; "" : none
+  bool retry = false;                   // again after some seconds: what it waits for has no event
+  std::optional<PoolShare> share = {};  // that the writes take
 };
 
 // A patch that holds only for this version of the object.

@@ -88,7 +88,7 @@ std::string_view name_of(Reason reason) {
       "ScalingFailed",      "NotReady",          "BackupFailed",     "BackupOverdue",
       "RequestsFailing",    "PagesMissing",      "RequestsSlow",     "NotServed",
       "SettingRefused",     "CertificateFailed", "NotDelivering",    "CallsFailing",
-      "Reverted",           "GuardFailed"};
+      "VolumeAtRisk",       "Reverted",          "GuardFailed"};
   static_assert(std::size(kNames) == static_cast<size_t>(Reason::kGuardFailed) + 1);
   return kNames[static_cast<size_t>(reason)];
 }

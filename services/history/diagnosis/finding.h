@@ -49,6 +49,7 @@ enum class Reason : uint8_t {
   kCertificateFailed,  // of an Ingress or Gateway that requests one by ACME
   kNotDelivering,      // of a Subscription
   kCallsFailing,       // of the workload that makes the calls
+  kVolumeAtRisk,       // of a claim in a pool
   kReverted,           // this and the next: of a Guard, only for the controller of Problems
   kGuardFailed,
 };

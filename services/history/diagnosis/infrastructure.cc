@@ -7,6 +7,8 @@
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/core/v1/namespace_generated.h"
 #include "schemas/core/v1/node_generated.h"
+#include "schemas/core/v1/persistentvolume_generated.h"
+#include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
@@ -14,6 +16,7 @@
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/settings/cluster_settings.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
@@ -123,11 +126,30 @@ Verdict check_room(const Object& node) {
   }
   const auto* disk = condition_in(status, "DiskPressure", "False");
   std::string_view reason = disk ? text_of(disk->reason()) : "";
-  if (reason != nodes::kDiskNearlyFull && reason != nodes::kVolumeDiskNearlyFull) return {};
-  Finding out = found(*disk, reason == nodes::kDiskNearlyFull
-                                 ? "The node's disk is nearly full, so it may evict Pods"
-                                 : "A disk with volumes is nearly full, so their writes may fail");
-  out.start = disk->last_heartbeat_time().value_or(out.start);  // the status hasn't changed
+  for (auto [known, impact] :
+       {std::pair(nodes::kDiskNearlyFull, "The node's disk is nearly full, so it may evict Pods"),
+        std::pair(nodes::kVolumeDiskNearlyFull,
+                  "A disk with volumes is nearly full, so their writes may fail"),
+        std::pair(nodes::kPoolNearlyFull,
+                  "The node's pool is nearly full, so its claims' writes may fail"),
+        std::pair(nodes::kPoolUnusable, "The node can't use its pool")}) {
+    if (reason != known) continue;
+    Finding out = found(*disk, impact);
+    if (reason == nodes::kPoolUnusable) out.reason = Reason::kVolumeMissing;
+    out.start = disk->last_heartbeat_time().value_or(out.start);  // the status hasn't changed
+    return out;
+  }
+  return {};
+}
+
+Verdict check_risk(const Object& claim) {
+  const auto* c = condition_in(claim.as<core::v1::PersistentVolumeClaim>()->status(),
+                               storage::kRiskCondition, "True");
+  const storage::Risk* risk = c ? storage::risk_named(text_of(c->reason())) : nullptr;
+  if (!risk) return {};
+  Finding out = finding_of(claim, Reason::kVolumeAtRisk, std::string(risk->impact),
+                           c->last_transition_time().value_or(creation_of(claim)));
+  out.message = risk->reason;
   return out;
 }
 
@@ -142,7 +164,8 @@ Verdict check_claim(View& view, const Object& claim) {
     return out;
   }
   int64_t since = creation_of(claim);
-  if (storage::is_bound(claim) || !view.moment().lasted(since, kOrderSeconds)) return {};
+  if (storage::is_bound(claim)) return check_risk(claim);
+  if (!view.moment().lasted(since, kOrderSeconds)) return {};
   Finding out = finding_of(claim, Reason::kVolumeMissing, "The claim gets no volume", since);
   if ((out.missing = missing_class(view, claim))) {
     out.impact = out.summary = "The claim gets no volume: its StorageClass doesn't exist";
@@ -179,7 +202,8 @@ void blame_claims(View& view, Finding* finding) {
       finding->message = fmt::format("PersistentVolumeClaim \"{}\" {}", key.name,
                                      *claim ? "is being deleted" : "doesn't exist");
       finding->missing = key;
-    } else if (Verdict own = check_claim(view, *claim)) {
+    } else if (Verdict own = check_claim(view, *claim);
+               own && own->reason != Reason::kVolumeAtRisk) {
       finding->message = own->message;
       finding->missing = own->missing;
       finding->related = key;

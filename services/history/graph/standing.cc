@@ -55,6 +55,7 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Certificate fails",
                                                 "Not delivering",
                                                 "Calls fail",
+                                                "At risk",
                                                 "Reverted",
                                                 "Failed"};
   static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kGuardFailed) + 1);

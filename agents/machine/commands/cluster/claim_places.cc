@@ -53,7 +53,7 @@ class ClaimPlacer {
       }
     }
     if (users.empty()) users[""] = pod_named({}, first.ns, first.name);
-    Result<std::string> node = best_node(users);
+    Result<std::string> node = best_node(users, pool_demands(group));
     for (const ObjectKey& claim : group) out->emplace(claim, node);
   }
 
@@ -115,8 +115,34 @@ class ClaimPlacer {
     return pod_named(std::move(whole), pod.ns(), pod.name());
   }
 
-  // Counts the Pods on the node that it returns.
-  Result<std::string> best_node(const std::map<std::string, Object>& users) {
+  storage::PoolDemands pool_demands(const std::vector<ObjectKey>& group) const {
+    storage::PoolDemands out;
+    for (const Object& claim : cluster_.claims) {
+      Object volume = cluster_.volume_of(claim);
+      if (std::ranges::count(group, claim.key()) > 0 && storage::is_pooled(volume))
+        out.emplace(volume.name(), storage::capacity_of(volume).units());
+    }
+    return out;
+  }
+
+  // Drops the nodes whose pools lack the room. If none is left, returns the reason of the last.
+  Status keep_nodes_with_room(const storage::PoolDemands& pooled,
+                              std::map<scheduler::Row, int64_t>* scores) {
+    if (pooled.empty()) return {};
+    Status last;
+    std::erase_if(*scores, [&](const auto& one) {
+      const std::string node(snapshot_.name(one.first));
+      storage::PoolDemands all = promised_[node];
+      all.insert(pooled.begin(), pooled.end());
+      last = cluster_.check_pool(node, all);
+      return !last;
+    });
+    return scores->empty() ? last : Status();
+  }
+
+  // Counts the Pods and the volumes on the node that it returns.
+  Result<std::string> best_node(const std::map<std::string, Object>& users,
+                                const storage::PoolDemands& pooled) {
     std::map<scheduler::Row, int64_t> scores;
     for (scheduler::Row row = 0; row < snapshot_.rows(); ++row) scores[row] = 0;
     for (const auto& [name, pod] : users) {
@@ -134,9 +160,11 @@ class ClaimPlacer {
                                view.fits_somewhere() ? "they need different nodes"
                                                      : view.refusal().message));
     }
+    if (Status s = keep_nodes_with_room(pooled, &scores); !s) return s.error();
     auto best = std::ranges::max_element(scores, {}, [](const auto& one) { return one.second; });
     std::string node(snapshot_.name(best->first));
     for (const auto& [name, pod] : users) place(pod, node);
+    promised_[node].insert(pooled.begin(), pooled.end());
     return node;
   }
 
@@ -146,6 +174,7 @@ class ClaimPlacer {
   scheduler::Snapshot snapshot_;
   scheduler::Profile profile_ = scheduler::default_profile();
   size_t placed_ = 0;
+  std::map<std::string, storage::PoolDemands> promised_;  // by node
 };
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "agents/machine/join/membership.h"
 #include "agents/machine/state/control_plane.h"
 #include "bus/nats/nats_bus.h"
+#include "services/common/host/node/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/directories.h"
 
@@ -40,16 +41,22 @@ std::string cache_of_volumes(const Layout& layout) {
 
 }  // namespace
 
-Result<std::set<std::string>> volume_directories(const Layout& layout) {
+std::vector<std::string> volume_folders(const Layout& layout) {
+  std::vector<std::string> out{layout.kubelet() + "/volumes/"};
+  if (agents::is_pool_mounted(layout.kubelet()))
+    out.push_back(agents::pool_mount_point(layout.kubelet()) + "/volumes/");
+  return out;
+}
+
+Result<std::set<std::string>> volume_directories(const std::string& folder) {
   std::set<std::string> names;
   std::error_code code, ignored;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(layout.kubelet() + "/volumes", code)) {
+  for (const auto& entry : std::filesystem::directory_iterator(folder, code)) {
     if (entry.is_directory(ignored) && entry.path().filename() != "lost+found")
       names.insert(entry.path().filename());
   }
   if (!code || code == std::errc::no_such_file_or_directory) return names;
-  return Error(Code::kInternal, layout.kubelet() + "/volumes: " + code.message());
+  return Error(Code::kInternal, folder + ": " + code.message());
 }
 
 Status drop_cached_volumes(const Layout& layout) {
@@ -65,15 +72,15 @@ Status fence_volumes_if_removed(const Layout& layout, const ClusterConfig& confi
   return drop_cached_volumes(layout);
 }
 
-Status set_stale_copies_aside(const Layout& layout, const ClusterConfig& config) {
-  auto names = volume_directories(layout);
+static Status set_aside_in(const std::string& folder, const Layout& layout,
+                           const ClusterConfig& config) {
+  auto names = volume_directories(folder);
   if (!names || names->empty()) return names ? Status() : names.error();
   const schema::KindInfo& kind = schema::builtin_kind("", "persistentvolumes");
   auto session = config.joined() ? open_as_node(layout, config) : Session::open(layout);
   std::string label = fmt::format("{}={}", storage::kHostname, config.node);
   auto own = session ? (*session)->list_all(kind, "", label, "") : session.error();
   if (!own) return own.error();
-  const std::string folder = layout.kubelet() + "/volumes/";
   const auto survey = storage::survey_directories(*names, own->items, config.node);
   for (const std::string& name : survey.unowned) {
     // Other directories were made by hand, for volumes that needn't have the label.
@@ -92,14 +99,26 @@ Status set_stale_copies_aside(const Layout& layout, const ClusterConfig& config)
   return sync_directory(folder);
 }
 
+Status set_stale_copies_aside(const Layout& layout, const ClusterConfig& config) {
+  Status mounted = agents::mount_pool(layout.kubelet());
+  for (const std::string& folder : volume_folders(layout)) {
+    if (Status s = set_aside_in(folder, layout, config); !s) return s;
+  }
+  return mounted;
+}
+
 std::vector<Finding> stale_copy_warnings(const Layout& layout, const ClusterConfig& config) {
   std::vector<Finding> out;
-  auto names = volume_directories(layout);
-  if (!names || names->empty()) return out;
+  std::vector<std::string> paths;
+  for (const std::string& folder : volume_folders(layout)) {
+    auto names = volume_directories(folder);
+    if (!names) continue;
+    for (const std::string& name : *names) paths.push_back(folder + name);
+  }
+  if (paths.empty()) return out;
   bool removed = is_locked_out(layout, config);
-  for (const std::string& name : *names) {
-    std::string path = layout.kubelet() + "/volumes/" + name;
-    if (name.find(kStaleInfix) != std::string::npos) {
+  for (const std::string& path : paths) {
+    if (path.find(kStaleInfix, path.rfind('/')) != std::string::npos) {
       out.push_back(
           {path + " is a stale copy: its claim has continued on another node, or its move didn't "
                   "finish",

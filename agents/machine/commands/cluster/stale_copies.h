@@ -14,8 +14,10 @@ namespace kubus::machine::commands {
 // Follows the volume's name in that of a stale directory.
 inline constexpr const char* kStaleInfix = ".stale-";
 
-// Returns the names in kubelet/volumes.
-Result<std::set<std::string>> volume_directories(const Layout& layout);
+// Returns kubelet/volumes/, and kubelet/pool/volumes/ while the pool is mounted.
+std::vector<std::string> volume_folders(const Layout& layout);
+// Returns the names in one of those folders.
+Result<std::set<std::string>> volume_directories(const std::string& folder);
 
 // Drops the kubelet's cache of volumes. It then mounts none until the cluster has answered.
 Status drop_cached_volumes(const Layout& layout);

@@ -29,8 +29,10 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/host/node/pool.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/history/records/file/file.h"
 
 namespace kubus::machine::commands {
@@ -222,12 +224,43 @@ Status import_images(Session& session, const std::string& node, const TrialOptio
   return {};
 }
 
+// Creates a pool with a share for each claim that had one, and waits until the node reports it.
+Status give_trial_a_pool(Session& session, const std::string& node) {
+  constexpr std::chrono::milliseconds kPoll{200};
+  constexpr int kMaxPolls = 150;
+  auto volumes = session.list_all(schema::builtin_kind("", "persistentvolumes"), "", "", "");
+  if (!volumes) return volumes.error();
+  uint64_t shares = 0, others = 0;
+  for (const Object& volume : volumes->items) {
+    if (storage::phase_of(volume) != "Bound") continue;
+    const auto bytes = static_cast<uint64_t>(storage::capacity_of(volume).units());
+    if (storage::is_pooled(volume)) {
+      shares += storage::kShareFactor * bytes;
+    } else {
+      others += bytes;
+    }
+  }
+  if (shares == 0) return {};
+  const auto size =
+      static_cast<int64_t>((shares / agents::kMinPoolBytes + 1) * agents::kMinPoolBytes);
+  if (Status s = check_room(session.layout(), others + size); !s) return s;
+  if (Status s = agents::set_up_pool_file(session.layout().kubelet(), size, 0); !s) return s;
+  for (int i = 0; i < kMaxPolls && session.run_for(kPoll); ++i) {
+    auto now = session.get({&schema::builtin_kind("", "nodes"), "", node});
+    if (now && storage::pool_bytes(*now) > 0) return {};
+  }
+  return Error(Code::kTimeout, "its node doesn't report the pool");
+}
+
 Status fill_trial(const Layout& layout, const std::string& node, const std::string& archive,
                   const TrialOptions& options) {
   auto session = Session::open(layout);
   if (!session) return session.error();
   if (Status s = adapt_objects_to_trial(**session, node); !s) return s;
   if (Status s = import_images(**session, node, options); !s) return s;
+  if (Status s = give_trial_a_pool(**session, node); !s)
+    options.progress("the trial has no pool, so its claims have no snapshots: " + s.error().message,
+                     "");
   if (archive.empty())
     options.progress("the backup has no files of claims, so Pods with claims don't start", "");
   Status files = archive.empty() ? Status()

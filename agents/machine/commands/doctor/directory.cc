@@ -6,6 +6,7 @@
 
 #include "agents/machine/backups/ledger.h"
 #include "agents/machine/backups/schedule.h"
+#include "agents/machine/commands/cluster/pool_option.h"
 #include "agents/machine/commands/doctor/checks.h"
 #include "agents/machine/containerd/containerd.h"
 #include "agents/machine/containerd/oci_runtimes.h"
@@ -21,8 +22,8 @@
 #include "bus/host/host.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/common/host/node/disk_limits.h"
 #include "services/common/host/node/disk_records.h"
+#include "services/common/host/node/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
@@ -109,14 +110,6 @@ void check_own_system(const Layout& layout, const ClusterConfig& config, std::ve
   }
 }
 
-// Returns the share of its disk below which a node with the default thresholds warns or evicts
-// Pods.
-uint64_t least_free_percent(const ClusterConfig& config, uint64_t capacity) {
-  constexpr uint64_t kAsKubernetes = 15;
-  if (!config.disk_limits_by_size) return kAsKubernetes;
-  return 2 * static_cast<uint64_t>(agents::eviction_percent(static_cast<int64_t>(capacity)));
-}
-
 // The store refuses writes below 128 MiB.
 Check check_disk(const Layout& layout, const ClusterConfig& config) {
   constexpr uint64_t kStoreBytes = 1 << 30;
@@ -140,6 +133,10 @@ Check check_disk(const Layout& layout, const ClusterConfig& config) {
     out.problems.push_back({"a disk with volumes isn't mounted at " + printable(mount_point),
                             "mount it; if its files aren't needed any more, `rm " + record + "`"});
   }
+  if (agents::has_pool(layout.kubelet()) && lock_owner(layout.lock()) != 0 &&
+      !agents::is_pool_mounted(root_of_supervisor(layout) + layout.kubelet()))
+    out.problems.push_back(
+        {"the pool isn't mounted", "`kubus why node/" + config.node + "` says why"});
   return out;
 }
 

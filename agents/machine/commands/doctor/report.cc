@@ -26,6 +26,7 @@
 #include "schemas/lib/schema/registry.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::machine::commands {
@@ -110,22 +111,27 @@ Finding finding_of_lost_directory(const std::string& dir, const std::string& nam
                       target, name, path, kStaleInfix)};
 }
 
-// Compares this machine's directories of volumes with the PersistentVolumes.
-void report_volumes(Session& session, const ClusterConfig& config, DoctorReport* report) {
+// Compares the directories in one of volume_folders() with the PersistentVolumes.
+void report_volumes(Session& session, const ClusterConfig& config, const std::string& dir,
+                    DoctorReport* report) {
   if (config.node.empty()) return;
   // A node may list only its own.
   std::string labels = config.joined() ? fmt::format("{}={}", storage::kHostname, config.node) : "";
   auto volumes = session.list_all(schema::builtin_kind("", "persistentvolumes"), "", labels, "");
   if (!volumes) return;  // reported by other checks
-  std::string dir = session.layout().kubelet() + "/volumes/";
-  auto directories = volume_directories(session.layout());
+  const bool of_pool = storage::is_pool_path(dir);
+  auto directories = volume_directories(dir);
   if (!directories) return;
   std::set<std::string>& names = *directories;
   std::erase_if(names, [](const auto& name) { return name.find(kStaleInfix) != name.npos; });
   storage::DirectorySurvey found = storage::survey_directories(names, volumes->items, config.node);
-  Check out{"volumes", {}, fmt::format("{} on this machine", names.size())};
-  for (const std::string& name : found.lost)
-    out.problems.push_back(finding_of_lost_directory(dir, name));
+  Check out{"volumes",
+            {},
+            fmt::format("{} {}", names.size(), of_pool ? "in the pool" : "on this machine")};
+  for (const std::string& name : found.lost) {
+    if (storage::is_pooled(*std::ranges::find(volumes->items, name, &Object::name)) == of_pool)
+      out.problems.push_back(finding_of_lost_directory(dir, name));
+  }
   // No problem: the policy Retain leaves them on purpose.
   if (!found.unowned.empty()) {
     out.summary += fmt::format("; retained, or newer than a restored backup, in {}: {}", dir,
@@ -181,7 +187,8 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
     if (answers.store_is_silent && !is_replicated(layout)) return out;
   }
   auto check_node = [&] {
-    report_volumes(**session, config, &out);
+    for (const std::string& folder : volume_folders(layout))
+      report_volumes(**session, config, folder, &out);
     if (runs && uses_wireguard(config)) add_to_report(check_wireguard(**session, config), &out);
     if (runs && has_majority && !config.node.empty())
       add_to_report(check_pod_network(**session, config), &out);

@@ -7,6 +7,10 @@ namespace kubus::nodes {
 // Reasons of DiskPressure, while that is false.
 inline constexpr const char* kDiskNearlyFull = "KubeletDiskNearlyFull";
 inline constexpr const char* kVolumeDiskNearlyFull = "KubeletVolumeDiskNearlyFull";
+inline constexpr const char* kPoolNearlyFull = "KubeletPoolNearlyFull";
+inline constexpr const char* kPoolUnusable = "KubeletPoolUnusable";
+// Begins the message of kPoolNearlyFull.
+inline constexpr const char* kPoolUsedTo = "the use of its pool has reached ";
 // The reason of a pressure condition that is still true, although the shortage has ended.
 inline constexpr const char* kShortageEnded = "KubeletShortageEnded";
 // Begins the message of such a condition.

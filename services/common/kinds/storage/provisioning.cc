@@ -9,6 +9,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::storage {
@@ -72,6 +73,12 @@ json::object moved_volume(const Object& volume, const Object& node, bool adopt) 
   spec["nodeAffinity"] = affinity_to(node);
   if (auto directory = node.annotation(kVolumesDirectory); own && directory)
     make_object(spec, "local")["path"] = std::string(*directory).append("/").append(volume.name());
+  if (is_pooled(volume)) {
+    for (std::string_view key : {kClonedFrom, kRiskAnnotation})
+      make_object(meta, "annotations").erase(key);
+    if (!adopt || pool_bytes(node) > 0)
+      make_object(spec, "local")["path"] = pool_path(node, volume.name());
+  }
   return out;
 }
 

@@ -23,7 +23,9 @@ std::string new_volume_name(const Object& claim);
 boost::json::object volume_for(const Object& claim, const Object& storage_class,
                                std::string_view finalizer);
 // Returns a local volume as it must be created again to be on that node, still bound to its claim.
-// `adopt`: also one of the type `local` becomes a directory of kubus.io/local there.
+// A volume of a pool gets a path in that node's pool; see check_pool_room().
+// `adopt`: also one of the type `local` becomes a directory of kubus.io/local there, and so does
+// one of a pool if the node has none.
 boost::json::object moved_volume(const Object& volume, const Object& node, bool adopt = false);
 
 }  // namespace kubus::storage

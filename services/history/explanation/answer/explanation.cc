@@ -253,7 +253,9 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
     if (problem.workload.field("status.state") == "Failing") out->fault = Fault::kOutside;
     return {};
   }
-  if (finding.reason == kVolumeMissing && has_phrase(finding.message, nodes::kDiskNotMounted)) {
+  const bool of_node = finding.subject.kind->builtin_resource() == "nodes";
+  if (finding.reason == kVolumeMissing &&
+      (of_node || has_phrase(finding.message, nodes::kDiskNotMounted))) {
     out->fault = Fault::kMachine;
     return {};
   }

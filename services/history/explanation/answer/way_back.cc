@@ -12,6 +12,7 @@
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/placement/plugins/room_phrases.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/pod_template.h"
 #include "services/history/explanation/cause/cause.h"
@@ -32,6 +33,11 @@ std::string placement_advice(const diagnosis::Finding& finding) {
     return "a node is lost: ask an administrator to check it";
   if (mentions(finding.message, kEndOfPressureTaints))
     return "a node is or was short of memory, disk space or processes: see `kubus why -A`";
+  if (has_phrase(finding.message, phrase::kPoolReserved))
+    return fmt::format(
+        "a claim reserves {} times its size: request less, delete Released PersistentVolumes, or "
+        "grow a pool with `kubus up --pool SIZE`",
+        storage::kShareFactor);
   // A node's room is checked after its labels, so a full node has them.
   if (has_phrase(finding.message, phrase::kTooManyPods))
     return "raise `--max-pods` on a full node, or add a node with `kubus token create`";
@@ -47,6 +53,7 @@ std::string placement_advice(const diagnosis::Finding& finding) {
                        fmt::join(labels, ","));
   if (mentions(finding.message, phrase::kVolumeElsewhere))
     return "its volume ties it to a node: make that node available, or move or restore the claim";
+  if (!lacks_room && has_phrase(finding.message, phrase::kNoPool)) return storage::kHowToGetPool;
   constexpr std::string_view kControlPlane = "node-role.kubernetes.io/control-plane";
   if (mentions(finding.message, kControlPlane) &&
       !has_phrase(finding.message, phrase::kReasonSeparator))
@@ -55,11 +62,27 @@ std::string placement_advice(const diagnosis::Finding& finding) {
   return "change what the Pods request, or add a node with `kubus token create`";
 }
 
+// Not set: the finding isn't about a pool.
+std::optional<std::string> pool_advice(const diagnosis::Finding& finding) {
+  if (finding.missing && finding.missing->kind->builtin_name() == "StorageClass" &&
+      finding.missing->name == storage::kSnapshotClass)
+    return storage::kHowToGetPool;
+  if (finding.reason == Reason::kVolumeMissing && finding.subject.kind->builtin_name() == "Node")
+    return "repair that on its machine; the node then mounts the pool by itself";
+  if (finding.reason == Reason::kNodeFull && finding.message.starts_with(nodes::kPoolUsedTo))
+    return "delete snapshots or Released PersistentVolumes, or grow the pool with `kubus up --pool "
+           "SIZE` on its machine";
+  const storage::Risk* risk = storage::risk_named(finding.message);
+  if (finding.reason == Reason::kVolumeAtRisk && risk) return std::string(risk->remedy);
+  return std::nullopt;
+}
+
 constexpr std::string_view kNoWayKnown = "none is known; ";
 
 std::string advice_for(const Case& problem) {
   const diagnosis::Finding& finding = problem.finding;
   std::string subject = name_in(finding.subject, "");
+  if (auto advice = pool_advice(finding)) return *advice;
   if (finding.missing && !finding.missing_key.empty()) {
     return fmt::format("add the key {} to {}", finding.missing_key,
                        name_in(*finding.missing, finding.subject.ns));

@@ -87,6 +87,10 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
         return out->push_back(std::string(kInUseReason));
       case VolumeClaims::Verdict::kNoRoom:
         return out->push_back("node(s) did not have enough free storage");
+      case VolumeClaims::Verdict::kNoPool:
+        return out->push_back(phrase::kNoPool);
+      case VolumeClaims::Verdict::kPoolReserved:
+        return out->push_back(phrase::kPoolReserved);
       case VolumeClaims::Verdict::kTooMany:
         return out->push_back("node(s) exceed max volume count");
     }

@@ -6,10 +6,12 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -63,10 +65,19 @@ bool VolumeClaims::on_object(const Object& before, const Object& now) {
     } else {
       objects.erase(key);
     }
-    concerns = resource != "nodes";
+    if (resource == "persistentvolumes") index_pooled(before, now);
+    concerns = resource != "nodes" || storage::pool_bytes(before) != storage::pool_bytes(now);
   }
   version_ += concerns;
   return concerns;
+}
+
+void VolumeClaims::index_pooled(const Object& before, const Object& now) {
+  auto pool_of = [&](const Object& volume) -> storage::Objects& {
+    return pooled_[std::string(volume.label(storage::kHostname).value_or(""))];
+  };
+  if (storage::is_pooled(before)) pool_of(before).erase({"", std::string(before.name())});
+  if (storage::is_pooled(now)) pool_of(now)[{"", std::string(now.name())}] = now;
 }
 
 // Only the users of claims for a single Pod matter, and Pods that come to or leave a node with
@@ -175,6 +186,7 @@ std::string VolumeClaims::add_unbound(const Object& claim, Resolved* out) const 
   if (!c || !storage::waits_for_consumer(c) || !storage::volume_of(claim).empty())
     return std::string("pod has ") + phrase::kUnboundClaims + " PersistentVolumeClaims";
   Unbound one{claim, c, {}, std::string(claim.annotation(storage::kSelectedNode).value_or(""))};
+  one.needs_pool = storage::has_snapshots(c);
   std::string key = namespaced_name(claim);
   for (const auto& [uid, r] : reservations_) {
     bool same = std::find(r.claims.begin(), r.claims.end(), key) != r.claims.end();
@@ -217,6 +229,31 @@ Result<std::vector<VolumeClaims::Choice>> VolumeClaims::choose(const Resolved& c
     out.push_back({u.claim, found ? *volume : Object()});
   }
   return out;
+}
+
+storage::PoolDemands VolumeClaims::pool_demands(const Resolved& claims,
+                                                const std::vector<Choice>& chosen) {
+  storage::PoolDemands out;
+  for (size_t i = 0; i < chosen.size(); ++i) {
+    if (claims.unbound[i].needs_pool && !chosen[i].volume)
+      out[storage::new_volume_name(chosen[i].claim)] = storage::requested(chosen[i].claim).units();
+  }
+  return out;
+}
+
+VolumeClaims::Verdict VolumeClaims::check_pool(storage::PoolDemands wanted,
+                                               const std::string& node) const {
+  static const storage::Objects kNone;
+  if (wanted.empty()) return Verdict::kFits;
+  const Object object = find_in(nodes_, "", node);
+  if (storage::pool_bytes(object) == 0) return Verdict::kNoPool;
+  for (const auto& [uid, r] : reservations_) {
+    if (r.node == node) wanted.insert(r.pooled.begin(), r.pooled.end());
+  }
+  auto here = pooled_.find(node);
+  if (storage::check_pool_room(object, here == pooled_.end() ? kNone : here->second, wanted))
+    return Verdict::kFits;
+  return Verdict::kPoolReserved;
 }
 
 void VolumeClaims::count(const std::string& key, DriverVolumes* out) const {
@@ -273,6 +310,8 @@ VolumeClaims::Verdict VolumeClaims::check(const VolumeNeeds& needs, uint64_t dem
         !drivers_.has_room(u.claim, u.storage_class, node))
       return Verdict::kNoRoom;
   }
+  const Verdict pool = check_pool(pool_demands(claims, *chosen), std::string(node.name));
+  if (pool != Verdict::kFits) return pool;
   return exceeds_limits(needs, std::string(node.name)) ? Verdict::kTooMany : Verdict::kFits;
 }
 
@@ -287,8 +326,11 @@ Result<std::vector<VolumeClaims::Choice>> VolumeClaims::reserve(const VolumeNeed
   auto label = [&](std::string_view key) { return object ? object.label(key) : std::nullopt; };
   auto chosen = choose(claims, {node, label});
   if (!chosen) return chosen;
+  storage::PoolDemands pooled = pool_demands(claims, *chosen);
+  if (check_pool(pooled, node) != Verdict::kFits)
+    return Error(Code::kConflict, phrase::kPoolReserved);
   Reservation& r = reservations_[pod_uid];
-  r = {node, {}, needs.claims};
+  r = {node, {}, needs.claims, std::move(pooled)};
   for (const Choice& c : *chosen) {
     if (c.volume) r.volumes.emplace_back(c.volume.name());
   }

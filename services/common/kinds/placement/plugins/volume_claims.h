@@ -9,6 +9,7 @@
 
 #include "services/common/kinds/placement/plugins/plugin.h"
 #include "services/common/kinds/placement/plugins/volume_drivers.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::scheduler {
@@ -29,7 +30,16 @@ class VolumeClaims {
     Object claim;
     Object volume;  // empty: a new one is created there
   };
-  enum class Verdict : uint8_t { kFits, kConflict, kNoVolume, kInUse, kNoRoom, kTooMany };
+  enum class Verdict : uint8_t {
+    kFits,
+    kConflict,
+    kNoVolume,
+    kInUse,
+    kNoRoom,
+    kNoPool,
+    kPoolReserved,
+    kTooMany
+  };
 
   // Returns whether the change concerns scheduling.
   bool on_object(const Object& before, const Object& now);
@@ -52,6 +62,7 @@ class VolumeClaims {
     Object claim, storage_class;
     std::vector<Object> candidates;  // smallest first
     std::string node;                // where its volume will be; "" : not decided
+    bool needs_pool = false;
   };
   // The state of a Pod's claims, independent of the node.
   struct Resolved {
@@ -63,6 +74,7 @@ class VolumeClaims {
   struct Reservation {
     std::string node;
     std::vector<std::string> volumes, claims;
+    storage::PoolDemands pooled = {};
   };
 
   bool on_pod(const Object& before, const Object& now);
@@ -75,6 +87,10 @@ class VolumeClaims {
   using DriverVolumes = std::map<std::string, std::set<std::string>>;
   void count(const std::string& claim_key, DriverVolumes* out) const;
   bool exceeds_limits(const VolumeNeeds& needs, const std::string& node) const;
+  void index_pooled(const Object& before, const Object& now);
+  static storage::PoolDemands pool_demands(const Resolved& claims,
+                                           const std::vector<Choice>& chosen);
+  Verdict check_pool(storage::PoolDemands wanted, const std::string& node) const;
   static Result<std::vector<Choice>> choose(const Resolved& claims, const storage::NodeView& node);
 
   storage::Objects claims_, volumes_, classes_, nodes_;
@@ -82,6 +98,7 @@ class VolumeClaims {
   storage::Objects reverts_;                            // the VolumeReverts that haven't ended
   std::map<std::string, std::set<std::string>> users_;  // uids of Pods on nodes, by claim
   std::map<std::string, std::multiset<std::string>> on_node_;  // the claims of Pods, by node
+  std::map<std::string, storage::Objects> pooled_;             // the volumes in pools, by node
   VolumeDrivers drivers_;
   std::map<std::string, Reservation> reservations_;  // by uid of the Pod
   uint64_t version_ = 0;

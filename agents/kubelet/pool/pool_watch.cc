@@ -1,0 +1,99 @@
+#include "agents/kubelet/pool/pool_watch.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "agents/kubelet/pool/btrfs.h"
+#include "agents/kubelet/volumes/disk_use.h"
+#include "bus/full_second.h"
+#include "bus/ports/lanes.h"
+#include "services/common/host/node/pool.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/nodes/conditions.h"
+
+namespace kubus::kubelet {
+namespace {
+
+PoolReport maintain_pool(const std::string& state_dir) {
+  const std::string pool = agents::pool_mount_point(state_dir);
+  Status s = agents::mount_pool(state_dir);
+  // btrfs becomes read-only after an error of its disk.
+  if (s && ::access(pool.c_str(), W_OK) != 0) s = errno_error("cannot write to " + pool);
+  if (s) s = btrfs::enforce_quotas(pool);
+  Result<btrfs::Space> space = s ? btrfs::space_of(pool) : s.error();
+  if (!space) return {0, nodes::kPoolUnusable, space.error().message};
+  if (space->total - space->available < space->total / 100 * storage::kTightPercent)
+    return {space->total};
+  return {space->total, nodes::kPoolNearlyFull,
+          fmt::format("{}{} %", nodes::kPoolUsedTo, storage::kTightPercent)};
+}
+
+}  // namespace
+
+PoolWatch::PoolWatch(bus::Ports ports, Edges edges, std::string state_dir)
+    : ports_(ports), edges_(std::move(edges)), state_dir_(std::move(state_dir)) {
+  check();
+}
+
+void PoolWatch::check() {
+  if (!agents::has_pool(state_dir_)) return on_report({});
+  auto report = std::make_shared<PoolReport>();
+  ports_.workers.run(
+      bus::hanging_lane("state of the pool"),
+      [report, state_dir = state_dir_] { *report = maintain_pool(state_dir); },
+      lifetime_.bind([this, report] { on_report(*report); }));
+}
+
+void PoolWatch::on_report(const PoolReport& report) {
+  constexpr std::chrono::seconds kCheckPoolEvery{3};
+  timer_ =
+      ports_.clock.after(bus::to_full_second(ports_.clock, kCheckPoolEvery), [this] { check(); });
+  edges_.node.set_pool(report);
+  const bool was_usable = std::exchange(usable_, report.bytes > 0);
+  if (usable_ && !was_usable) edges_.on_usable();
+  if (usable_ && !measuring_) measure_volumes();
+}
+
+void PoolWatch::measure_volumes() {
+  auto all = std::make_shared<std::map<std::string, Measured>>();
+  for (const auto& [key, volume] : edges_.volumes.all()) {
+    if (!storage::is_pooled(volume)) continue;
+    Measured& one = (*all)[key.second] = measured_[key.second];
+    one.directory = own_directory(state_dir_, volume);
+    one.capacity = storage::capacity_of(volume).units();
+  }
+  measuring_ = true;
+  ports_.workers.run(
+      bus::hanging_lane("volumes of the pool"),
+      [all, now = ports_.clock.now()] {
+        for (auto& [name, one] : *all) one.update(now);
+      },
+      lifetime_.bind([this, all] {
+        measuring_ = false;
+        measured_ = std::move(*all);
+        for (const auto& [name, one] : measured_) {
+          const storage::Risk* risk = storage::risk_of(one.use, one.capacity);
+          edges_.volumes.set_risk(name, risk ? risk->reason : "");
+        }
+      }));
+}
+
+// Counting visits each file. So it waits until the extents exceed the capacity, and is repeated
+// only after some time or a clear change.
+void PoolWatch::Measured::update(bus::Instant now) {
+  constexpr std::chrono::minutes kCountEvery{5};
+  auto extents = btrfs::referenced_bytes(directory);
+  use.extent_bytes = extents ? *extents : 0;
+  Status flat = btrfs::check_not_nested(directory);
+  use.has_subvolume = !flat && flat.error().code == Code::kInvalid;
+  if (use.extent_bytes <= capacity) {
+    use.file_bytes = counted_extent_bytes = 0;
+  } else if (std::abs(use.extent_bytes - counted_extent_bytes) > capacity / 20 ||
+             now - counted_at >= kCountEvery) {
+    use.file_bytes = size_below(directory).bytes;
+    counted_at = now;
+    counted_extent_bytes = use.extent_bytes;
+  }
+}
+
+}  // namespace kubus::kubelet
