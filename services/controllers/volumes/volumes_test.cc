@@ -4,6 +4,7 @@
 #include <boost/json/object.hpp>
 
 #include "bus/kit/testing/cluster.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/controllers/testing/process.h"
 
 namespace kubus::controllers::volumes {
@@ -103,6 +104,77 @@ struct VolumesTest : ::testing::Test {
   kit::testing::Cluster c;
   std::unique_ptr<testing::Process> process;
 };
+
+struct PoolsTest : VolumesTest {
+  void set_pool(int64_t gib) {
+    json::value node = c.get("nodes", "", "n");
+    node.at("metadata").as_object()["annotations"].emplace_object()["kubus.io/pool-bytes"] =
+        std::to_string(gib << 30);
+    put("nodes", "", node.as_object());
+    c.world.run_for(seconds(10));
+  }
+  Object built_in_class() {
+    return c.store.find({&kit::testing::kind("storageclasses", "storage.k8s.io"), "", "snapshots"});
+  }
+  int64_t provisioned_gib() {
+    int64_t out = 0;
+    for (const auto& [key, object] : c.store.state().objects()) {
+      if (key.kind->resource == "persistentvolumes" && storage::is_pooled(object))
+        out += storage::capacity_of(object).units() >> 30;
+    }
+    return out;
+  }
+};
+
+TEST_F(PoolsTest, AUsersClassOfTheSameNameStays) {
+  set_pool(0);
+  EXPECT_FALSE(built_in_class());
+  c.store.put(kit::testing::kind("storageclasses", "storage.k8s.io"), "",
+              kit::testing::parse(R"({"metadata":{"name":"snapshots"},"provisioner":"other"})"));
+  set_pool(9);
+  EXPECT_EQ(storage::provisioner_of(built_in_class()), "other");
+}
+
+TEST_F(PoolsTest, SimultaneousClaimsAndExpansionsKeepToThePool) {
+  set_pool(9);
+  for (int i = 0; i < 10; ++i) claim("c" + std::to_string(i), "n", "snapshots");
+  c.world.run_for(seconds(10));
+  EXPECT_EQ(provisioned_gib(), 3);
+  set_pool(14);
+  for (int i = 0; i < 10; ++i) {
+    json::value grown = c.get("persistentvolumeclaims", "d", "c" + std::to_string(i));
+    grown.at("spec").at("resources").at("requests").at("storage") = "2Gi";
+    put("persistentvolumeclaims", "d", grown.as_object());
+  }
+  c.world.run_for(seconds(10));
+  EXPECT_EQ(provisioned_gib(), 4);
+  set_pool(18);
+  EXPECT_EQ(provisioned_gib(), 6);
+}
+
+TEST_F(PoolsTest, AReleasedVolumeKeepsItsShare) {
+  set_pool(5);
+  c.put("persistentvolumes", "",
+        R"({"metadata":{"name":"old","labels":{"kubernetes.io/hostname":"n"},
+    "annotations":{"pv.kubernetes.io/provisioned-by":"kubus.io/local"}},
+    "spec":{"capacity":{"storage":"1Gi"},"local":{"path":"/pool/volumes/old"},
+    "persistentVolumeReclaimPolicy":"Retain","claimRef":{"namespace":"d","name":"x","uid":"x"}}})");
+  c.world.run_for(seconds(10));
+  claim("data", "", "snapshots");
+  pod("p", {{"persistentVolumeClaim", {{"claimName", "data"}}}});
+  c.world.run_for(seconds(10));
+  EXPECT_EQ(volume_phase("old"), "Released");
+  EXPECT_EQ(claim_phase("data"), "Pending");
+  set_pool(6);
+  EXPECT_EQ(claim_phase("data"), "Bound");
+}
+
+TEST(PoolRisks, OverwrittenExtentsCountOnlyNearTheQuota) {
+  EXPECT_EQ(storage::risk_of({180, 100}, 100), nullptr);
+  EXPECT_EQ(storage::risk_of({101, 101}, 100)->reason, "LargerThanRequest");
+  EXPECT_EQ(storage::risk_of({182, 50}, 100)->reason, "NearQuota");
+  EXPECT_EQ(storage::risk_of({182, 182, true}, 100)->reason, "NestedSubvolume");
+}
 
 TEST_F(VolumesTest, ManyClaimsTakeDifferentVolumes) {
   for (int i = 0; i < 20; ++i) claim("c" + std::to_string(i), "", "");

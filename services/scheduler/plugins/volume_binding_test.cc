@@ -98,6 +98,25 @@ TEST_F(VolumeBindingTest, SaysWhatIsMissing) {
   EXPECT_EQ(where("p"), "b");
 }
 
+TEST_F(VolumeBindingTest, ClaimsWithSnapshotsNeedAShareOfAPool) {
+  c.store.put(kit::testing::kind("storageclasses", "storage.k8s.io"), "",
+              kit::testing::parse(R"({"metadata":{"name":"pooled"},"provisioner":"kubus.io/local",
+      "volumeBindingMode":"WaitForFirstConsumer","parameters":{"snapshots":"true"}})"));
+  for (const char* name : {"x", "y", "z"}) {
+    claim(name, R"("storageClassName":"pooled")");
+    pod(name, name);
+  }
+  c.world.run_for(seconds(2));
+  EXPECT_NE(where("x").find("2 node(s) had no pool"), std::string::npos) << where("x");
+  boost::json::value node = c.get("nodes", "", "b");
+  node.at("metadata").as_object()["annotations"].emplace_object()["kubus.io/pool-bytes"] =
+      std::to_string(int64_t{6} << 30);
+  c.put("nodes", "", boost::json::serialize(node));
+  c.world.run_for(seconds(12));
+  EXPECT_EQ(annotation("x", kSelected) + annotation("y", kSelected) + annotation("z", kSelected),
+            "bb");
+}
+
 TEST_F(VolumeBindingTest, AnUnreachableVolumeIsAConflict) {
   volume("v", "gone");
   bind("data", "v");
