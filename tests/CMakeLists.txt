@@ -108,6 +108,9 @@ e2e_test(e2e_released_client ${CMAKE_CURRENT_SOURCE_DIR}/e2e/released_client.sh 
 e2e_test(e2e_backup ${CMAKE_CURRENT_SOURCE_DIR}/e2e/backup.sh)
 e2e_test(e2e_backup_keys ${CMAKE_CURRENT_SOURCE_DIR}/e2e/backup_keys.sh SKIP)
 e2e_test(e2e_backup_unreadable ${CMAKE_CURRENT_SOURCE_DIR}/e2e/backup_unreadable.sh SKIP)
+e2e_test(e2e_databases ${CMAKE_CURRENT_SOURCE_DIR}/e2e/databases/run SKIP)
+e2e_test(e2e_databases_all "${CMAKE_CURRENT_SOURCE_DIR}/e2e/databases/run;all" SKIP)
+set_tests_properties(e2e_databases_all PROPERTIES TIMEOUT 900) # thirteen databases
 e2e_test(e2e_spared ${CMAKE_CURRENT_SOURCE_DIR}/e2e/spared.sh SKIP)
 e2e_test(e2e_operations ${CMAKE_CURRENT_SOURCE_DIR}/e2e/operations.sh)
 e2e_test(e2e_problems ${CMAKE_CURRENT_SOURCE_DIR}/e2e/problems.sh SKIP)

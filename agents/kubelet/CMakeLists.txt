@@ -1,4 +1,6 @@
 optimize_less()
+add_subdirectory(backups/scripts)
+add_subdirectory(backups/sqlite)
 add_subdirectory(calls/tap)
 add_subdirectory(cri)
 component(kubelet_fake SRCS fake/fake_network.cc fake/fake_runtime.cc DEPS kubus_bus kubus_bytestream)
@@ -7,7 +9,7 @@ component(kubelet EXCEPT main.cc fake snapshots/snapshots_test.cc backups/backup
        Boost::json Boost::boost OpenSSL::SSL fmt::fmt
   TEST_DEPS kubus_bus_kit_testing kubus_bus_sim)
 # Apart, so that the simulator and a plan's process don't contain the program.
-component(kubelet_program MAIN main.cc PROGRAM kubus-kubelet DEPS kubus_call_tap kubus_kubelet)
+component(kubelet_program MAIN main.cc PROGRAM kubus-kubelet DEPS kubus_call_tap kubus_kubelet kubus_sqlite_copy)
 component(kubelet_backups TESTS backups/backups_test.cc DEPS kubus_kubelet TEST_DEPS kubus_bus_sim)
 component(kubelet_calls TESTS calls/call_meter_test.cc DEPS kubus_kubelet TEST_DEPS kubus_bus_kit_testing)
 component(kubelet_snapshots TESTS snapshots/snapshots_test.cc DEPS kubus_kubelet)

@@ -1,5 +1,6 @@
 #include <filesystem>
 
+#include "agents/kubelet/backups/sqlite/sqlite_copy.h"
 #include "agents/kubelet/calls/call_meter.h"
 #include "agents/kubelet/cri/cri_runtime.h"
 #include "agents/kubelet/cri/csi_plugins.h"
@@ -86,6 +87,8 @@ class StopListener {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc > 4 && std::string_view(argv[1]) == kubelet::kCopySqliteOption)
+    return kubelet::copy_sqlite_databases(argv[2], argv[3], {argv + 4, argv + argc});
   bus::HostProgram program("kubus-kubelet", "Runs the Pods of a node");
   kubelet::declare_options(&program.options);
   program.options.flag("check", "As the first option: only check the others");

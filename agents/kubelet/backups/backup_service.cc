@@ -8,21 +8,27 @@
 #include <filesystem>
 #include <utility>
 
+#include "agents/kubelet/backups/sqlite/sqlite_copy.h"
 #include "agents/kubelet/backups/staging.h"
 #include "agents/kubelet/moves/marks.h"
 #include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/system/distribution.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
 namespace {
 
 // restic starts this in place of rclone, and it connects restic with descriptor 3.
 constexpr const char* kRelayArguments = "rclone.args=-c 'cat <&3 2>/dev/null & exec cat >&3'";
+
+// In the state directory: the copies of SQLite databases, while restic reads them.
+constexpr const char* kSqliteCopies = "/backup-copies";
 
 // Returns a pattern of restic that matches only this path.
 std::string literal_pattern(std::string_view path) {
@@ -42,16 +48,29 @@ bool restores_holes() {
 
 }  // namespace
 
+// What a kSave reads. Workers get it, while the loop waits for them.
+struct BackupService::Source {
+  std::string directory;  // the volume's, or its snapshot
+  ClaimHooks hooks;
+  FoundDatabases databases = {};
+  std::string sqlite_copies = {};  // a folder; "": there is none
+  std::chrono::nanoseconds start = {};
+  backups::Consistency consistency = {};
+};
+
 struct BackupService::Task {
-  std::unique_ptr<stream::Stream> client, restic;
+  std::unique_ptr<stream::Stream> client, restic, sqlite;
   std::optional<stream::Forwarder> requests, answers;
   std::string input;  // the start of the Job, then answers that came before restic
   std::optional<backups::Job> job;
   std::string directory;
+  std::shared_ptr<Source> source;
+  BackupSnapshot snapshot;
+  std::map<std::string, std::string> substitutes;  // see stream::ProgramOptions
   std::optional<Staging> staging;
   backups::ResticOutput output;
-  std::string failure;  // of the first file that a partial restore lacks
-  std::function<void(const Status&)> on_restic_end;
+  std::string failure;  // of the first file that a partial restore lacks, or that SQLite can't copy
+  std::function<void(const Status&)> on_program_end;
   std::unique_ptr<bus::Timer> timer;
   bool gone = false;                          // the client
   bool holds = false;                         // the commands before the backup have run
@@ -67,10 +86,13 @@ BackupService::BackupService(bus::Ports ports, Edges edges, std::string state_di
     : ports_(ports),
       edges_(std::move(edges)),
       state_dir_(std::move(state_dir)),
-      hooks_(ports, edges_.runtime, edges_.pods, state_dir_ + "/backup-hooks.json") {}
+      hooks_(ports, edges_.runtime, edges_.pods, state_dir_ + "/backup-hooks.json") {
+  if (std::string left = state_dir_ + kSqliteCopies; exists(left))
+    on_worker([left] { return remove_outside_mounts(left); }, [](const Status&) {});
+}
 
 BackupService::~BackupService() {
-  for (const TaskPtr& task : tasks_) task->on_restic_end = nullptr;  // it owns its task
+  for (const TaskPtr& task : tasks_) task->on_program_end = nullptr;  // it owns its task
 }
 
 void BackupService::serve(std::unique_ptr<stream::Stream> client) {
@@ -151,8 +173,8 @@ void BackupService::on_client_gone(const TaskPtr& task) {
   Error broken(Code::kUnavailable, "the connection broke");
   if (!task->job) return end(task, broken);
   if (!std::exchange(task->released, true) && task->holds) return release(task, std::nullopt);
-  if (auto done = std::exchange(task->on_restic_end, nullptr)) {
-    task->restic->end({});
+  if (auto done = std::exchange(task->on_program_end, nullptr)) {
+    (task->restic ? task->restic : task->sqlite)->end({});
     done(broken);
   }
 }
@@ -162,6 +184,7 @@ void BackupService::end(const TaskPtr& task, Status status, const backups::Reply
     task->send(reply);
     task->client->end({std::move(status)});
   }
+  task->snapshot.reset();
   tasks_.erase(task);
 }
 
@@ -178,12 +201,26 @@ void BackupService::hold(const TaskPtr& task) {
   }
   hooks_.begin(*task->job, [this, task](const std::optional<HookRunner::Failure>& failure) {
     if (failure || task->released) return release(task, failure);
-    task->holds = true;
-    task->send({.held = true});
+    take_snapshot(task);
   });
 }
 
+void BackupService::take_snapshot(const TaskPtr& task) {
+  auto on_taken = [this, task](const Result<BackupSnapshot>& taken) {
+    if (!taken)
+      return release(task,
+                     HookRunner::Failure{"its snapshot has failed: " + taken.error().message});
+    if (task->released) return release(task, std::nullopt);
+    snapshot_ = *taken;
+    task->holds = true;
+    task->send({.held = true});
+  };
+  if (!edges_.take_snapshot) return on_taken(BackupSnapshot());
+  edges_.take_snapshot(task->job->ns, task->job->claims, lifetime_.bind(on_taken));
+}
+
 void BackupService::release(const TaskPtr& task, std::optional<HookRunner::Failure> failure) {
+  snapshot_.reset();
   hooks_.finish(std::move(failure), [this, task](const std::optional<HookRunner::Failure>& any) {
     if (!any) return end(task, {});
     end(task, Error(Code::kInternal, any->reason), {.output = any->output});
@@ -206,8 +243,9 @@ Result<std::string> BackupService::directory_of(const backups::Job& job) const {
 }
 
 void BackupService::save(const TaskPtr& task) {
-  auto excluded = hooks_.excluded(task->job->ns, task->job->claims.front());
-  if (!excluded)
+  const std::string& claim = task->job->claims.front();
+  auto hooks = hooks_.hooks_of_claim(task->job->ns, claim);
+  if (!hooks)
     return end(task, Error(Code::kConflict, "the commands before the backup no longer hold"));
   if (Status s = check_disk_of(state_dir_, task->directory); !s) return end(task, s);
   std::filesystem::path directory = task->directory;
@@ -215,17 +253,109 @@ void BackupService::save(const TaskPtr& task) {
   if (!std::filesystem::is_directory(directory, code) || exists(directory / kRestoringName))
     return end(task, Error(Code::kInvalid, "its directory " + task->directory +
                                                " is missing, or not completely restored"));
+  task->source = std::make_shared<Source>(Source{task->directory, *std::move(hooks)});
+  if (snapshot_ && snapshot_->contains(claim)) {
+    task->snapshot = snapshot_;
+    task->source->directory = std::filesystem::weakly_canonical(snapshot_->at(claim), code);
+  } else if (task->job->own && storage::is_pool_path(task->directory)) {
+    return end(task, Error(Code::kUnavailable, "its node has taken no snapshot of it"));
+  }
+  on_worker(
+      [source = task->source]() -> Status {
+        auto found = find_databases(source->directory, source->hooks);
+        if (!found) return found.error();
+        source->databases = *std::move(found);
+        return {};
+      },
+      [this, task, claim](Status status) {
+        if (status && !task->gone) status = hooks_.note_databases(claim, task->source->databases);
+        if (!status || task->gone) return end(task, status);
+        // SQLite recovers from a snapshot as from the end of its process.
+        if (task->snapshot || task->source->databases.sqlite.empty()) return save_files(task);
+        copy_sqlite(task);
+      });
+}
+
+void BackupService::copy_sqlite(const TaskPtr& task) {
+  Source& source = *task->source;
+  source.sqlite_copies = state_dir_ + kSqliteCopies + "/" + ports_.random.uuid();
+  std::vector<std::string> words{find_program("kubus-kubelet"), kCopySqliteOption, source.directory,
+                                 source.sqlite_copies};
+  for (const auto& [path, inode] : source.databases.sqlite) words.push_back(path);
+  Task* raw = task.get();  // owns the stream, and so outlives its calls
+  auto program =
+      edges_.start_program({.argv = std::move(words),
+                            .without_links = source.directory,
+                            .writes_there = true,
+                            .on_line = [raw](std::string_view line) { raw->failure = line; }});
+  if (!program) return end(task, program.error());
+  task->sqlite = *std::move(program);
+  task->on_program_end = [this, task](const Status& copied) {
+    if (!copied) return end_save(task, copied);
+    save_files(task);
+  };
+  stream::Stream::Handlers h;
+  h.ended = [raw](const stream::End& end) {
+    Status status = end.status;
+    if (end.exit_code != 0)
+      status = Error(Code::kInternal, "a SQLite database can't be copied: " + raw->failure);
+    if (auto then = std::exchange(raw->on_program_end, nullptr)) then(status);
+  };
+  task->sqlite->listen(std::move(h));
+}
+
+void BackupService::save_files(const TaskPtr& task) {
+  Source& source = *task->source;
+  const std::string& root = source.directory;
   std::vector<std::string> words{"backup", "--host=kubus", "--tag=" + task->job->tag};
-  for (const std::string& pattern : *excluded)
-    words.push_back(fmt::format("--exclude={}/{}", literal_pattern(task->directory), pattern));
+  for (const std::string& pattern : source.hooks.excluded)
+    words.push_back(fmt::format("--exclude={}/{}", literal_pattern(root), pattern));
+  for (const auto& [data, copy] : source.databases.copies)
+    task->substitutes[root + data] = root + copy;
+  size_t number = 0;
+  for (const auto& [path, inode] : std::exchange(source.databases.sqlite, {})) {
+    std::string copy = fmt::format("{}/{}", source.sqlite_copies, number++);
+    if (source.sqlite_copies.empty() || !exists(copy)) continue;
+    source.databases.sqlite[path] = inode;
+    task->substitutes[root + path] = copy;
+    for (const char* suffix : {"-wal", "-shm", "-journal"})
+      words.push_back("--exclude=" + literal_pattern(root + path) + suffix);
+  }
   // From its parent, so that the snapshot has the directory's own mode and owners.
+  const std::filesystem::path directory = root;
   words.insert(words.end(), {"--", directory.filename().string()});
-  std::string without =
-      excluded->empty() ? "" : fmt::format(", without ./{}", fmt::join(*excluded, ", ./"));
+  source.start = file_clock_now();
   run_restic(task, directory.parent_path(), std::move(words),
-             [this, task, without](const Status& status) {
-               end(task, status, {task->output.snapshot(), task->output.summary() + without});
-             });
+             [this, task](const Status& status) { end_save(task, status); });
+}
+
+void BackupService::end_save(const TaskPtr& task, const Status& status) {
+  using backups::Reading;
+  if (task->snapshot) task->source->consistency = {Reading::kSnapshot};
+  auto judge = [source = task->source, status]() -> Status {
+    if (!source->sqlite_copies.empty()) (void)remove_outside_mounts(source->sqlite_copies);
+    backups::Consistency& out = source->consistency;
+    if (!status || out.reading == Reading::kSnapshot) return status;
+    out = judge_reading(source->directory, source->hooks, source->databases, source->start);
+    if (source->hooks.has_sqlite && out.reading == Reading::kChanged &&
+        out.database == backups::Database::kSqlite)
+      return Error(Code::kConflict,
+                   "a SQLite database is damaged, or was created during the backup");
+    return {};
+  };
+  on_worker(judge, [this, task](const Status& judged) {
+    const Source& source = *task->source;
+    std::string summary = task->output.summary();
+    if (task->snapshot) summary += ", from a snapshot";
+    for (backups::Database database : source.databases.kinds)
+      summary += fmt::format(", with a consistent copy of {}", backups::name_of(database));
+    if (!source.hooks.excluded.empty())
+      summary += fmt::format(", without ./{}", fmt::join(source.hooks.excluded, ", ./"));
+    end(task, judged,
+        {.snapshot = task->output.snapshot(),
+         .summary = summary,
+         .consistency = source.consistency});
+  });
 }
 
 // Pods that wait for a missing directory don't use it yet.
@@ -336,7 +466,6 @@ void BackupService::run_restic(const TaskPtr& task, const std::string& directory
   words.insert(words.begin(),
                {program, "--repo=rclone:kubus", "-o", "rclone.program=/bin/sh", "-o",
                 kRelayArguments, "--cache-dir=" + state_dir_ + "/backup-cache", "--cleanup-cache"});
-  bool saves = task->job->action == backups::Job::Action::kSave;
   Task* raw = task.get();  // owns both streams, and so outlives their calls
   auto restic =
       edges_.start_program({.argv = std::move(words),
@@ -344,11 +473,12 @@ void BackupService::run_restic(const TaskPtr& task, const std::string& directory
                             .directory = directory,
                             .third_descriptor = true,
                             // A Pod could swap a directory for a link to the node's files.
-                            .without_links = saves ? task->directory : "",
-                            .on_line = [raw](std::string_view line) { raw->output.add(line); }});
+                            .without_links = task->source ? task->source->directory : "",
+                            .on_line = [raw](std::string_view line) { raw->output.add(line); },
+                            .substitutes = task->substitutes});
   if (!restic) return done(restic.error());
   task->restic = *std::move(restic);
-  task->on_restic_end = std::move(done);
+  task->on_program_end = std::move(done);
   task->requests.emplace(*task->restic, *task->client, stream::Channel::kOut);
   task->answers.emplace(*task->client, *task->restic, stream::Channel::kIn);
   stream::Stream::Handlers h;
@@ -359,7 +489,7 @@ void BackupService::run_restic(const TaskPtr& task, const std::string& directory
     if (TaskPtr t = weak.lock()) t->answers->on_room();
   };
   h.ended = [raw](const stream::End& end) {
-    if (auto then = std::exchange(raw->on_restic_end, nullptr))
+    if (auto then = std::exchange(raw->on_program_end, nullptr))
       then(end.status ? raw->output.result(end.exit_code) : end.status);
   };
   task->restic->listen(std::move(h));

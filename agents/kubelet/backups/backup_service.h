@@ -46,6 +46,7 @@ class BackupService {
   bool uses(std::string_view ns, const std::string& claim) const;
 
  private:
+  struct Source;
   struct Task;
   using TaskPtr = std::shared_ptr<Task>;
 
@@ -55,7 +56,12 @@ class BackupService {
   // Saves or restores once no other job has the directory. `checks`: how often it has waited.
   void start_in_turn(const TaskPtr& task, const std::string& directory, int checks = 0);
   void release(const TaskPtr& task, std::optional<HookRunner::Failure> failure);
+  void take_snapshot(const TaskPtr& task);
+  // The steps of a kSave, in their order.
   void save(const TaskPtr& task);
+  void copy_sqlite(const TaskPtr& task);
+  void save_files(const TaskPtr& task);
+  void end_save(const TaskPtr& task, const Status& status);
   void restore(const TaskPtr& task);
   void commit(const TaskPtr& task);
   void end_restore(const TaskPtr& task, Status status, backups::Reply reply = {});
@@ -71,6 +77,7 @@ class BackupService {
   Edges edges_;
   std::string state_dir_;
   HookRunner hooks_;
+  BackupSnapshot snapshot_;  // of the claims that `hooks_` holds
   ForeignFiles files_{ports_, [](const std::string&, bool) {}};
   std::set<TaskPtr> tasks_;
   Lifetime lifetime_;

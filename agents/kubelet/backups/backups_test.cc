@@ -77,7 +77,8 @@ class NodeBackups : public ::testing::Test {
     };
     service_ = std::make_unique<BackupService>(
         host_.ports(),
-        BackupService::Edges{runtime_, std::move(pods), start_restic, [](const std::string&) {}},
+        BackupService::Edges{runtime_, std::move(pods), start_restic, [](const std::string&) {},
+                             nullptr, take_snapshot_},
         dir_);
   }
 
@@ -115,6 +116,22 @@ class NodeBackups : public ::testing::Test {
     return out;
   }
 
+  // Returns "READING DATABASE" of a backup during which that file is written, or else its error.
+  std::string save_while_writing(const std::string& file) {
+    auto hold = send(Job::Action::kHold), save = send(Job::Action::kSave);
+    if (save->end) return save->error();
+    // The times of files lag behind by up to one tick of the kernel.
+    const auto start = fs::file_time_type::clock::now();
+    while (!file.empty() && write_in_place(volume_ + file, "new") &&
+           fs::last_write_time(volume_ + file) < start) {
+    }
+    restic_->end({{}, 0});
+    pass();
+    release(*hold);
+    auto [reading, database] = backups::parse_reply(save->replies)->consistency;
+    return std::string(name_of(reading)).append(" ").append(name_of(database));
+  }
+
   // Writes what restic would, and ends it.
   void end_restore(int exit_code) {
     std::string restored = restic_options_.directory + "/t/saved";
@@ -129,6 +146,7 @@ class NodeBackups : public ::testing::Test {
   FakeRuntime runtime_{host_.ports().clock};
   std::string dir_, volume_, container_ = "first";
   std::vector<Object> pods_;
+  TakeBackupSnapshot take_snapshot_;
   int64_t limit_seconds_ = 0;
   backups::Form form_ = backups::Form::kTable;
   stream::ProgramOptions restic_options_;
@@ -224,8 +242,10 @@ TEST_F(NodeBackups, APodWithCommandsThatStartsMeanwhileFailsTheBackup) {
 }
 
 TEST_F(NodeBackups, AnnotationsAreCheckedBeforeAnyCommandRuns) {
-  for (std::string wrong : {R"(befor":"x")", R"(before":"[\"a\",")", R"(after":"[1]")",
-                            R"(timeout":"0s")", R"(container":"d")", R"(exclude":"a/../../b")"}) {
+  for (std::string wrong :
+       {R"(befor":"x")", R"(before":"[\"a\",")", R"(after":"[1]")", R"(timeout":"0s")",
+        R"(database":"oracle")", R"(database":"redis","backup.kubus.io/after":"x")",
+        R"(container":"d")", R"(exclude":"a/../../b")"}) {
     pods_ = {pod_with("a", kBoth), pod_with("b", "\"backup.kubus.io/" + wrong)};
     EXPECT_THAT(send(Job::Action::kHold)->error(),
                 HasSubstr("backup.kubus.io/" + wrong.substr(0, wrong.find('"')) + " of Pod b"));
@@ -262,6 +282,48 @@ TEST_F(NodeBackups, ResticGetsExclusionsAndThePasswordOnlyInItsEnvironment) {
   restic_->end({{}, 3});
   pass();
   EXPECT_THAT(save->error(), HasSubstr("input/output error"));
+}
+
+TEST_F(NodeBackups, ReportsFilesThatChangeAndTheirDatabase) {
+  for (const char* folder : {"/pg/pg_wal", "/my/shop", "/cache"})
+    fs::create_directories(volume_ + folder);
+  for (const char* mark : {"/pg/PG_VERSION", "/my/ibdata1"})
+    ASSERT_TRUE(write_file(volume_ + mark, ""));
+  ASSERT_TRUE(write_file(volume_ + "/app", "SQLite format 3" + std::string(497, '\0')));
+  pods_ = {pod_with("db", R"("backup.kubus.io/exclude":"ca*")")};
+  EXPECT_EQ(save_while_writing(""), "unchanged ");
+  EXPECT_EQ(save_while_writing("/cache/page"), "unchanged ");
+  EXPECT_EQ(save_while_writing("/upload"), "changed ");
+  EXPECT_EQ(save_while_writing("/pg/pg_wal/1"), "changed postgres");
+  EXPECT_EQ(save_while_writing("/my/shop/t.ibd"), "changed mysql");
+  EXPECT_EQ(save_while_writing("/1.incr.aof"), "changed redis");
+  EXPECT_EQ(save_while_writing("/app-wal"), "changed sqlite");
+  pods_ = {pod_with("db", kBoth)};
+  EXPECT_EQ(save_while_writing("/app-wal"), "command ");
+}
+
+TEST_F(NodeBackups, ADatabaseWithoutItsCopyFailsTheClaim) {
+  fs::create_directories(volume_ + "/pgsql_tmp.kubus-backup/of-an-earlier-backup");
+  pods_ = {pod_with("db", R"("backup.kubus.io/database":"postgres")")};
+  EXPECT_THAT(save_while_writing(""), HasSubstr("no claim of Pod db has a postgres database"));
+}
+
+TEST_F(NodeBackups, ASnapshotFollowsBeforeAndLastsUntilAfter) {
+  pods_ = {pod_with("db", kBoth)};
+  Result<BackupSnapshot> taken = std::make_shared<BackupSnapshot::element_type>(
+      std::map<std::string, std::string>{{"data", dir_ + "/snapshot/pv"}});
+  take_snapshot_ = [&](const auto&, const auto&, const auto& done) {
+    EXPECT_EQ(commands().back(), "freeze");
+    done(taken);
+  };
+  start();
+  EXPECT_EQ(save_while_writing("/1.incr.aof"), "snapshot ");
+  EXPECT_EQ(restic_options_.without_links, dir_ + "/snapshot/pv");
+  EXPECT_EQ(taken->use_count(), 1);
+
+  taken = Error(Code::kInternal, "the pool is full");
+  EXPECT_THAT(send(Job::Action::kHold)->error(), HasSubstr("the pool is full"));
+  EXPECT_EQ(commands().back(), "thaw");
 }
 
 TEST_F(NodeBackups, ABackupFollowsOneWhoseClientHasGone) {

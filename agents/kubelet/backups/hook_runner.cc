@@ -7,8 +7,10 @@
 #include <boost/json/serialize.hpp>
 #include <chrono>
 
+#include "agents/kubelet/backups/database_commands.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/storage.h"
@@ -16,14 +18,20 @@
 namespace kubus::kubelet {
 namespace {
 
+constexpr size_t kMaxOutputBytes = 2000;
+
 bool uses_any_claim(const Object& pod, const std::vector<std::string>& claims) {
   return std::ranges::any_of(storage::claims_of(pod), [&](const storage::PodClaim& used) {
     return std::ranges::count(claims, used.name) > 0;
   });
 }
 
+bool has_database_server(const backups::Hooks& hooks) {
+  return hooks.database != backups::Database::kNone && hooks.database != backups::Database::kSqlite;
+}
+
 bool has_commands(const backups::Hooks& hooks) {
-  return !hooks.before.empty() || !hooks.after.empty();
+  return !hooks.before.empty() || !hooks.after.empty() || has_database_server(hooks);
 }
 
 HookRunner::Failure hook_failure(std::string_view hook, std::string_view pod,
@@ -34,7 +42,6 @@ HookRunner::Failure hook_failure(std::string_view hook, std::string_view pod,
 std::optional<HookRunner::Failure> outcome_of_hook(std::string_view hook, std::string_view pod,
                                                    int64_t timeout_seconds,
                                                    const Result<ExecResult>& result) {
-  constexpr size_t kMaxOutputBytes = 2000;
   if (!result && result.error().code == Code::kTimeout) {
     return hook_failure(
         hook, pod, "didn't end within " + duration_text(std::chrono::seconds(timeout_seconds)));
@@ -81,7 +88,10 @@ void HookRunner::begin(const backups::Job& job, Done done) {
   for (const Object& pod : pods_.users_of(ns_, claims_)) {
     auto hooks = backups::hooks_of(pod);
     if (!hooks) return done(Failure{hooks.error().message});
-    held_.push_back({pod, *std::move(hooks)});
+    Held& held = held_.emplace_back(Held{pod, *std::move(hooks)});
+    if (!has_database_server(held.hooks)) continue;
+    held.copy_name = ports_.random.uuid();
+    add_database_commands(held.copy_name, &held.hooks);
   }
   int64_t pods = std::ranges::count_if(held_, has_commands, &Held::hooks);
   int64_t share = std::max<int64_t>(1, job.limit_seconds / std::max<int64_t>(1, pods));
@@ -122,22 +132,47 @@ void HookRunner::run_before(size_t index, Done done) {
       held.container_id, hooks.before, hooks.timeout_seconds,
       lifetime_.bind([this, index, name, seconds = hooks.timeout_seconds,
                       done = std::move(done)](const Result<ExecResult>& result) {
-        auto failure = outcome_of_hook("before", name, seconds, result);
+        bool is_ours = has_database_server(held_[index].hooks);
+        auto failure = outcome_of_hook(is_ours ? "database" : "before", name, seconds, result);
+        if (is_ours && result && result->exit_code == kExplainedFailure) {
+          failure->reason = fmt::format("the database of Pod {} can't be copied: {}", name,
+                                        trimmed(result->out.substr(0, kMaxOutputBytes)));
+          failure->output.erase(0, result->out.size());
+        }
         if (failure && held_[index].shortened && !result && result.error().code == Code::kTimeout)
           failure->reason += ", its share of --claim-timeout";
         failure ? done(failure) : run_before(index + 1, done);
       }));
 }
 
-std::optional<std::vector<std::string>> HookRunner::excluded(const std::string& ns,
-                                                             const std::string& claim) const {
+std::optional<ClaimHooks> HookRunner::hooks_of_claim(const std::string& ns,
+                                                     const std::string& claim) const {
   if (!holds_ || ns != ns_ || std::ranges::count(claims_, claim) == 0) return std::nullopt;
-  std::vector<std::string> out;
+  ClaimHooks out;
   for (const Held& held : held_) {
-    if (uses_any_claim(held.pod, {claim}))
-      out.insert(out.end(), held.hooks.excluded.begin(), held.hooks.excluded.end());
+    if (!uses_any_claim(held.pod, {claim})) continue;
+    const backups::Hooks& hooks = held.hooks;
+    out.excluded.insert(out.excluded.end(), hooks.excluded.begin(), hooks.excluded.end());
+    if (has_database_server(hooks)) out.copy_names[held.copy_name] = hooks.database;
+    out.has_sqlite |= hooks.database == backups::Database::kSqlite;
+    out.has_command |= hooks.database == backups::Database::kNone && !hooks.before.empty();
   }
   return out;
+}
+
+Status HookRunner::note_databases(const std::string& claim, const FoundDatabases& found) {
+  for (Held& held : held_) {
+    const backups::Database database = held.hooks.database;
+    if (database == backups::Database::kNone || found.kinds.contains(database)) continue;
+    held.lacking.insert(claim);
+    auto lacks = [&](const storage::PodClaim& used) { return held.lacking.contains(used.name); };
+    if (!std::ranges::all_of(storage::claims_of(held.pod), lacks)) continue;
+    return Error(Code::kInvalid,
+                 fmt::format("no claim of Pod {} has a {} database; check its mounts and "
+                             "backup.kubus.io/exclude",
+                             held.pod.name(), backups::name_of(database)));
+  }
+  return {};
 }
 
 void HookRunner::finish(std::optional<Failure> failure, Done done) {

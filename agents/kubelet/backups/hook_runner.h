@@ -9,9 +9,11 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "agents/kubelet/backups/file_survey.h"
 #include "agents/kubelet/cri/runtime.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
@@ -51,16 +53,19 @@ class HookRunner {
   // Runs the commands after it. Also fails if a container with commands has started meanwhile.
   // `failure` is that of begin(), to which later ones are added.
   void finish(std::optional<Failure> failure, Done done);
-  // Returns what the Pods of a claim exclude; nullopt: it isn't between begin() and finish().
-  std::optional<std::vector<std::string>> excluded(const std::string& ns,
-                                                   const std::string& claim) const;
+  // nullopt: the claim isn't between begin() and finish().
+  std::optional<ClaimHooks> hooks_of_claim(const std::string& ns, const std::string& claim) const;
+  // Records what a claim has. kInvalid: a Pod's database is in none of its claims.
+  Status note_databases(const std::string& claim, const FoundDatabases& found);
 
  private:
   struct Held {
     Object pod;
     backups::Hooks hooks;
-    std::string container_id = {};  // "": its turn hasn't come, or it has no commands
-    bool shortened = false;         // its timeout, by the job's limit
+    std::string container_id = {};       // "": its turn hasn't come, or it has no commands
+    bool shortened = false;              // its timeout, by the job's limit
+    std::string copy_name = {};          // of a database server's copy
+    std::set<std::string> lacking = {};  // the claims that don't have its database
   };
   struct Owed {
     std::string uid, pod, container;

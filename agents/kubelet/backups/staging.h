@@ -3,6 +3,8 @@
 //
 // Invariant: the volume's directory has its former files or all restored ones. A mount point can't
 // be renamed, so there kRestoringName keeps Pods out until all files are in place.
+//
+// In the pool, the target is the new subvolume, because no folder can be renamed out of one.
 #pragma once
 
 #include <cstdint>
@@ -40,12 +42,14 @@ class Staging {
 
  private:
   bool has_files() const;
+  Result<std::string> restored_folder() const;
+  Status unwrap_target() const;
   Status move_entries(const std::string& restored) const;
   Result<std::string> exchange(const std::string& restored) const;
 
   std::string directory_;
   int64_t quota_bytes_;
-  bool mount_point_;
+  bool mount_point_, pooled_;
   std::string root_, work_;  // the second is in the first
 };
 

@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <tuple>
 
+#include "agents/kubelet/volumes/open_file.h"
 #include "services/common/host/image/sha256.h"
 #include "services/common/host/os/file_system.h"
 #include "services/common/host/os/programs.h"
@@ -24,22 +25,6 @@ namespace fs = std::filesystem;
 // In the volume until the copy is complete.
 constexpr const char* kUnfinished = ".kubus-filling";
 constexpr int kMaxCopyDepth = 200;
-
-class OpenFile {
- public:
-  explicit OpenFile(long fd) : fd_(static_cast<int>(fd)) {}
-  OpenFile(const OpenFile&) = delete;
-  ~OpenFile() {
-    int cause = errno;
-    if (fd_ >= 0) ::close(fd_);
-    errno = cause;
-  }
-  explicit operator bool() const { return fd_ >= 0; }
-  int fd() const { return fd_; }
-
- private:
-  int fd_;
-};
 
 Error copy_error(const std::string& name) {
   return {Code::kInternal, "can't copy " + name + " into the volume: " + std::strerror(errno)};

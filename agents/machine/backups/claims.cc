@@ -1,6 +1,7 @@
 #include "agents/machine/backups/claims.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "schemas/core/v1/node_generated.h"
@@ -12,6 +13,7 @@
 #include "services/common/kinds/backups/hooks.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::machine {
@@ -112,6 +114,7 @@ std::string unproven_node(const LocalClaim& local, const std::string& node) {
 BackupPlan plan_backup(const ClusterStorage& cluster) {
   BackupPlan out;
   std::map<std::string, size_t> group_of;
+  std::set<std::string> pooled;
   for (const Object& claim : cluster.claims) {
     SavedClaim entry{std::string(claim.ns()), std::string(claim.name())};
     Object volume = cluster.volume_of(claim);
@@ -128,13 +131,18 @@ BackupPlan plan_backup(const ClusterStorage& cluster) {
     }
     if (entry.error.empty() && entry.left_out.empty()) {
       group_of[entry.ns + "/" + entry.name] = out.groups.size();
+      if (storage::is_pooled(volume)) pooled.insert(entry.ns + "/" + entry.name);
       out.groups.push_back({entry.node, {{claim, volume}}});
     } else {
       out.others.push_back(std::move(entry));
     }
   }
   for (const Object& pod : cluster.pods) {
-    if (backups::has_hooks(pod) && is_on_a_node(pod)) join_groups(pod, &group_of, &out.groups);
+    bool has_snapshot = std::ranges::any_of(storage::claims_of(pod), [&](const auto& used) {
+      return pooled.contains(std::string(pod.ns()) + "/" + used.name);
+    });
+    if ((has_snapshot || backups::has_hooks(pod)) && is_on_a_node(pod))
+      join_groups(pod, &group_of, &out.groups);
   }
   std::erase_if(out.groups, [](const ClaimGroup& group) { return group.claims.empty(); });
   return out;

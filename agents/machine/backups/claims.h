@@ -41,7 +41,8 @@ struct LocalClaim {
 // labels that a nodeAffinity selects; only kubus.io/local records the node by its name.
 std::string unproven_node(const LocalClaim& local, const std::string& node);
 
-// Claims of one node and namespace that a Pod with commands for backups uses together.
+// Claims of one node and namespace that a Pod uses together, if it has commands for backups or a
+// claim in the pool.
 struct ClaimGroup {
   std::string node;
   std::vector<LocalClaim> claims;

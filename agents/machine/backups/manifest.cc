@@ -64,6 +64,10 @@ std::string text_of_manifest(const BackupManifest& manifest) {
                               {"leftOut", &claim.left_out}}) {
       if (!value->empty()) entry[key] = repaired_utf8(*value);
     }
+    for (auto [key, name] : {std::pair("reading", backups::name_of(claim.consistency.reading)),
+                             {"database", backups::name_of(claim.consistency.database)}}) {
+      if (!name.empty() && !claim.snapshot.empty()) entry[key] = name;
+    }
     (claim.of_images() ? images : claims).push_back(std::move(entry));
   }
   boost::json::object out{{"version", kManifestVersion}, {"keyID", manifest.key_id}};
@@ -86,7 +90,9 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
       out.claims.push_back({string_in(c, "namespace"), string_in(c, "name"), string_in(c, "node"),
                             string_in(c, "repository"), string_in(c, "snapshot"),
                             string_in(c, "error"), string_in(c, "leftOut")});
-      const SavedClaim& added = out.claims.back();
+      SavedClaim& added = out.claims.back();
+      added.consistency = {backups::reading_named(text_in(c, "reading")),
+                           backups::database_named(text_in(c, "database"))};
       if (!is_valid_claim(added) || added.of_images() != (list == "images")) return malformed;
     }
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "schemas/lib/base/result.h"
+#include "services/common/kinds/backups/consistency.h"
 
 namespace kubus::machine {
 
@@ -20,6 +21,7 @@ struct SavedClaim {
   std::string repository = {};  // its path from the destination
   // Exactly one of these is set.
   std::string snapshot = {}, error = {}, left_out = {};
+  backups::Consistency consistency = {};  // of the snapshot
 
   bool of_images() const { return name.empty(); }
   // "pvc/data in shop"

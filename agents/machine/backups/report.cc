@@ -1,5 +1,7 @@
 #include "agents/machine/backups/report.h"
 
+#include <fmt/format.h>
+
 #include <boost/json/serialize.hpp>
 #include <set>
 
@@ -128,6 +130,28 @@ Status report_damage(const Layout& layout) {
   // One without a suffix is from before the control plane was replicated.
   return delete_reports(
       **session, [&](const std::string& name) { return name == own || name == kDamageReport; });
+}
+
+void report_consistency(const Layout& layout, const Object& claim,
+                        const backups::Consistency& consistency) {
+  if (consistency.reading == backups::Reading::kUnknown) return;
+  std::string_view value;
+  if (consistency.reading == backups::Reading::kChanged) {
+    value = backups::name_of(consistency.database);
+    if (value.empty()) value = "files";
+  }
+  if (claim.annotation(backups::kChangedAnnotation).value_or("") == value) return;
+  boost::json::object patch;
+  boost::json::object& annotations = make_object(make_object(patch, "metadata"), "annotations");
+  annotations[backups::kChangedAnnotation] = nullptr;
+  if (!value.empty()) annotations[backups::kChangedAnnotation] = value;
+  auto request = kit::merge_patch_request(claim.key(), boost::json::serialize(patch),
+                                          {.uid = std::string(claim.uid())});
+  auto session = open_as_cluster(layout);
+  auto answer = session ? (*session)->call(std::move(request)) : session.error();
+  if (answer || answer.error().code == Code::kNotFound) return;
+  fmt::print(stderr, "Warning: the Problem of pvc/{} in {} may be out of date: {}\n", claim.name(),
+             claim.ns(), answer.error().message);
 }
 
 Status annotate_system(const Layout& layout, boost::json::object annotations) {

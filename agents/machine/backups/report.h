@@ -9,6 +9,7 @@
 
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/session/session.h"
+#include "services/common/kinds/backups/consistency.h"
 
 namespace kubus::machine {
 
@@ -25,6 +26,9 @@ Status withdraw_reports(const Layout& layout);
 Status report_single_backup(const Layout& layout, const std::string& error);
 // Reports the problems in this machine's ledgers, or that there are none.
 Status report_damage(const Layout& layout);
+// Sets or removes the claim's backups::kChangedAnnotation. Prints a warning if that fails.
+void report_consistency(const Layout& layout, const Object& claim,
+                        const backups::Consistency& consistency);
 // Merges these annotations into those of the namespace kube-system.
 Status annotate_system(const Layout& layout, boost::json::object annotations);
 

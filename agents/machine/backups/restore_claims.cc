@@ -7,6 +7,7 @@
 #include "agents/machine/backups/images.h"
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/node_job.h"
+#include "agents/machine/backups/report.h"
 #include "agents/machine/backups/retention.h"
 #include "agents/machine/backups/volumes.h"
 #include "bus/kit/requests.h"
@@ -81,11 +82,14 @@ class ClaimRestorer {
     }
     // Only now, so that no Pod gets there before the files.
     if (Status s = moves ? move(local, present, node) : Status(); !s) return s.error();
+    // The objects of a backup are from before its files, and so describe the backup before it.
+    if (options_.claim.empty()) report_consistency(session_.layout(), *claim, saved.consistency);
     const std::string& note = files.reply().summary;
     std::string change = node != present ? ", moved from " + present
                          : moves         ? ", which its volume now names"
                                          : "";
-    return fmt::format("restored on {}{}{}{}", node, change, note.empty() ? "" : "; ", note);
+    return fmt::format("restored on {}{}{}{}", node, change, note.empty() ? "" : "; ", note) +
+           backups::warning_of(saved.consistency);
   }
 
  private:

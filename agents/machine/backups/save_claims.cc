@@ -6,6 +6,7 @@
 
 #include "agents/machine/backups/images.h"
 #include "agents/machine/backups/node_job.h"
+#include "agents/machine/backups/report.h"
 #include "agents/machine/backups/volumes.h"
 #include "schemas/lib/base/duration.h"
 #include "services/common/net/bytestream/client.h"
@@ -42,6 +43,8 @@ class ClaimSaver {
       if (!held && entry.error.empty()) entry.error = held.error().message;
       if (!entry.error.empty()) entry.snapshot.clear();
       report(entry, summaries[i], i + 1 == entries.size() ? output : "");
+      if (entry.error.empty())
+        report_consistency(session_.layout(), group.claims[i].claim, entry.consistency);
       manifest->claims.push_back(std::move(entry));
     }
   }
@@ -116,7 +119,8 @@ class ClaimSaver {
     }
     stalled_ = files.has_stalled();
     entry->snapshot = files.reply().snapshot;
-    return files.reply().summary;
+    entry->consistency = files.reply().consistency;
+    return files.reply().summary + backups::warning_of(entry->consistency);
   }
 
   Session& session_;

@@ -125,8 +125,9 @@ class Verification {
           return Error(Code::kUnavailable, claim.title() + ": " + s.error().message);
         return Error(Code::kInvalid, fmt::to_string(fmt::join(failures, "; ")));
       }
-      options_.progress(
-          claim.title() + (s ? ": all files are readable" : ": FAILED: " + s.error().message), "");
+      const std::string readable =
+          ": all files are readable" + backups::warning_of(claim.consistency);
+      options_.progress(claim.title() + (s ? readable : ": FAILED: " + s.error().message), "");
       if (s)
         ledger_.damaged.erase(claim.repository);
       else

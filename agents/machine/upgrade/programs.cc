@@ -62,7 +62,7 @@ Result<std::string> add_libraries(const std::string& archive, const std::string&
   std::vector<std::string> tar{"tar", "-rhf", archive, "--transform=s|.*/|./bin/kubus-libraries/|"};
   std::istringstream words(*needed);
   for (std::string word; words >> word;) {
-    for (const char* library : {"/libcctz.", "/libnghttp2.", "/libre2."}) {
+    for (const char* library : {"/libcctz.", "/libnghttp2.", "/libre2.", "/libsqlite3."}) {
       if (word.find(library) != std::string::npos) tar.push_back(word);
     }
   }

@@ -16,21 +16,9 @@ services:
     image: postgres:15
     environment:
       POSTGRES_PASSWORD: ${PASSWORD}
-      PGDATA: /var/lib/postgresql/data/files
-    volumes: ["data:/var/lib/postgresql/data", "data:/docker-entrypoint-initdb.d"]
-    # `kubus backup --volumes` saves a dump instead of the files. After a restore, the image loads it.
-    # A dump has one database and no roles, so the backup fails if you have added any: they have OIDs from 16384 on.
+    volumes: ["data:/var/lib/postgresql/data"]
     labels:
-      backup.kubus.io/before: |
-        set -e
-        export PGHOST=127.0.0.1 PGUSER="$${POSTGRES_USER:-postgres}" PGPASSWORD="$$POSTGRES_PASSWORD"
-        export PGDATABASE="$${POSTGRES_DB:-$$PGUSER}"
-        others=$$(psql -Atc "SELECT datname FROM pg_database WHERE oid >= 16384 AND datname <> current_database()
-                             UNION SELECT rolname FROM pg_roles WHERE oid >= 16384")
-        [ -z "$$others" ] || { echo "the dump would lack these databases or roles: $$others"; exit 1; }
-        pg_dump -f /docker-entrypoint-initdb.d/dump.sql
-      backup.kubus.io/after: rm -f /docker-entrypoint-initdb.d/dump.sql
-      backup.kubus.io/exclude: files
+      backup.kubus.io/database: postgres # backups then get a consistent copy
     healthcheck:
       test: [CMD, pg_isready, --host, 127.0.0.1]
       interval: 2s

@@ -48,6 +48,10 @@ spec:
                 secretKeyRef:
                   name: postgres
                   key: password
+            - name: PGUSER # for clients in this container, such as that of backups
+              value: vote
+            - name: PGPASSWORD
+              value: $(PASSWORD)
           ports:
             - containerPort: 5432
           readinessProbe:

@@ -41,6 +41,7 @@ Verdict check_acme(View& view, const Object& requester);
 Verdict check_node(View& view, const Object& node);
 Verdict check_store(View& view, const Object& ns);
 Verdict check_backups(View& view, const Object& report);
+Verdict check_claim_backup(const Object& claim);
 Verdict check_settings(const Object& object);
 Verdict check_autoscaler(View& view, const Object& autoscaler);
 Verdict check_certificate(View& view, const Object& holder);

@@ -44,7 +44,10 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   }
   if (kind == "Ingress" || kind == "HTTPRoute" || kind == "Gateway")
     return check_route(view, subject, consequences);
-  if (kind == "PersistentVolumeClaim") return check_claim(view, subject);
+  if (kind == "PersistentVolumeClaim") {
+    Verdict of_volume = check_claim(view, subject);
+    return of_volume ? of_volume : check_claim_backup(subject);
+  }
   if (kind == "ClusterSettings") return check_settings(subject);
   if (kind == "Subscription") return check_subscription(view, subject);
   if (kind == "Node") return check_node(view, subject);
@@ -89,6 +92,16 @@ std::string_view name_of(Reason reason) {
       "RequestsFailing",    "PagesMissing",      "RequestsSlow",     "NotServed",
       "SettingRefused",     "CertificateFailed", "NotDelivering",    "CallsFailing",
       "VolumeAtRisk",       "Reverted",          "GuardFailed"};
+      "OutOfMemory",        "Crashing",        "ImageUnavailable",  "ConfigMissing",
+      "VolumeMissing",      "CannotStart",     "Unschedulable",     "NodeLost",
+      "ProbeFailing",       "InitWaiting",     "PodFailed",         "DeletionStuck",
+      "QuotaExceeded",      "PodsRefused",     "RolloutStuck",      "JobFailed",
+      "NoBackends",         "NodeNotReady",    "NodeFull",          "CertificateExpiring",
+      "CertificateExpired", "StoreFull",       "DrainBlocked",      "ScalingLimited",
+      "ScalingFailed",      "NotReady",        "BackupFailed",      "BackupOverdue",
+      "BackupInconsistent", "RequestsFailing", "PagesMissing",      "RequestsSlow",
+      "NotServed",          "SettingRefused",  "CertificateFailed", "NotDelivering",
+      "CallsFailing",       "Reverted",        "GuardFailed"};
   static_assert(std::size(kNames) == static_cast<size_t>(Reason::kGuardFailed) + 1);
   return kNames[static_cast<size_t>(reason)];
 }

@@ -41,7 +41,8 @@ enum class Reason : uint8_t {
   kNotReady,      // of a custom object
   kBackupFailed,  // this and the next: of the ConfigMap with a machine's report
   kBackupOverdue,
-  kRequestsFailing,  // this and the next three: of an Ingress or HTTPRoute
+  kBackupInconsistent,  // of a claim
+  kRequestsFailing,     // this and the next three: of an Ingress or HTTPRoute
   kPagesMissing,
   kRequestsSlow,
   kNotServed,

@@ -13,6 +13,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/acme/names.h"
+#include "services/common/kinds/backups/consistency.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -279,6 +280,19 @@ Verdict check_backups(View& view, const Object& report) {
   Finding out =
       finding_of(report, Reason::kBackupOverdue, "A scheduled backup is overdue", *overdue);
   out.message = "the last one is from " + codec::format_time(*saved);
+  return out;
+}
+
+Verdict check_claim_backup(const Object& claim) {
+  auto database =
+      backups::database_named(claim.annotation(backups::kChangedAnnotation).value_or(""));
+  if (database == backups::Database::kNone) return {};
+  Finding out = finding_of(claim, Reason::kBackupInconsistent,
+                           fmt::format("The last backup of its database may be corrupt. Its Pod "
+                                       "needs `backup.kubus.io/database: {}`",
+                                       backups::name_of(database)),
+                           last_write_of(claim));
+  out.message = "the database's files changed while the backup copied them";
   return out;
 }
 

@@ -166,7 +166,7 @@ def replacement(w: World) -> None:
         page.through(4)
     w.await_page(NOTES, "<li>unsaved")
     sh(m1, "kubus exec -n notes deployment/db -- sh -c 'PGPASSWORD=$POSTGRES_PASSWORD createdb -h 127.0.0.1 -U postgres second'")
-    check("pvc/data in notes: FAILED" in sh(m1, "! kubus backup --volumes --to offsite:kubus"), "a backup silently lacks a database")
+    check("consistent copy of postgres" in sh(m1, "kubus backup --volumes --to offsite:kubus"), "a second database fails the backup")
     w.check_rest(m1)
 
 

@@ -42,10 +42,10 @@ def build_image() -> Path:
 
 def manifests(release: str = "0", claim: str = CLAIM, crashes: bool = False, with_database: bool = True) -> str:
     """Returns the application's objects. The StatefulSet is the manual's recipe, with the other fields added."""
-    recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/backups.md").read_text(), re.S | re.M)[0]
+    recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/database-backups.md").read_text(), re.S | re.M)[0]
     container = {
         "name": "postgres", "image": IMAGE, "imagePullPolicy": "Never", "command": ["false" if crashes else "/start"],
-        "env": [{"name": "PGDATA", "value": "/data/postgres"}, {"name": "RELEASE", "value": release},
+        "env": [{"name": "PGDATA", "value": "/data/postgres"}, {"name": "PGUSER", "value": "vote"}, {"name": "RELEASE", "value": release},
                 {"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "postgres", "key": "password"}}}],
         "readinessProbe": {"tcpSocket": {"port": 5432}, "periodSeconds": 1}, "volumeMounts": [{"name": "data", "mountPath": "/data"}]}
 

@@ -25,6 +25,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/schema/registry.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/backups/consistency.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
@@ -152,6 +153,21 @@ void report_saved_keys(Session& session, DoctorReport* report) {
   add_to_report(out, report);
 }
 
+// For a database's files, the claim has a Problem instead.
+void report_changed_files(Session& session, DoctorReport* report) {
+  auto claims = session.list_all(schema::builtin_kind("", "persistentvolumeclaims"), "", "", "");
+  if (!claims) return;  // reported by other checks
+  Check out{.subject = "backups"};
+  for (const Object& claim : claims->items) {
+    if (claim.annotation(backups::kChangedAnnotation) != "files") continue;
+    out.warnings.push_back(
+        {fmt::format("files of pvc/{} in {} changed while its last backup copied them",
+                     claim.name(), claim.ns()),
+         backups::remedy_for_changes(backups::Database::kNone)});
+  }
+  if (!out.warnings.empty()) add_to_report(out, report);
+}
+
 }  // namespace
 
 DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
@@ -205,6 +221,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
   }
   if (checks.back().subject != "store") check_node();
   report_saved_keys(**session, &out);
+  if (checks.back().subject != "store") report_changed_files(**session, &out);
   Check shared{.subject = "settings"};
   if (checks.back().subject != "store" && !is_trial(layout))
     shared.warnings = settings_not_in_force(**session);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 #include <chrono>
+#include <tuple>
 
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/duration.h"
@@ -73,10 +74,49 @@ const char* read_hook(std::string_view name, std::string_view value, const core:
     if (!paths || !std::ranges::all_of(*paths, is_inside_volume))
       return "must be a path from the volume's root, such as cache/tmp, or a JSON array of them";
     out->excluded = *std::move(paths);
+  } else if (name == "database") {
+    out->database = database_named(value);
+    if (out->database == Database::kNone)
+      return "must be postgres, mariadb, mysql, redis or sqlite";
   } else {
-    return "is unknown; use before, after, container, timeout or exclude";
+    return "is unknown; use database, before, after, container, timeout or exclude";
   }
   return nullptr;
+}
+
+Words claim_mounts_of(const core::v1::PodSpec& spec, const core::v1::Container& container) {
+  Words out;
+  for (const auto* volume : Elements(spec.volumes())) {
+    if (volume->persistent_volume_claim() == nullptr && volume->ephemeral() == nullptr) continue;
+    for (const auto* mount : Elements(container.volume_mounts())) {
+      if (text_of(mount->name()) == text_of(volume->name()))
+        out.emplace_back(text_of(mount->mount_path()));
+    }
+  }
+  return out;
+}
+
+// Unless the Pod names a container, it is the first with a claim. One whose image or name has the
+// name of the database precedes the others.
+void choose_database_container(const core::v1::PodSpec& spec, Hooks* out) {
+  auto rank = [&](const core::v1::Container* container) {
+    std::string names = string_of(container->image()) + " " + string_of(container->name());
+    return std::tuple(text_of(container->name()) == out->container,
+                      !claim_mounts_of(spec, *container).empty(),
+                      names.find(name_of(out->database)) != names.npos);
+  };
+  const core::v1::Container* best = spec.containers()->Get(0);
+  for (const auto* list : {spec.containers(), spec.init_containers()}) {
+    for (const auto* container : Elements(list)) {
+      bool runs = list == spec.containers() || text_of(container->restart_policy()) == "Always";
+      if (runs && rank(container) > rank(best)) best = container;
+    }
+  }
+  out->container = text_of(best->name());
+  out->claim_mounts = claim_mounts_of(spec, *best);
+  for (const auto* list : {best->command(), best->args()}) {
+    for (const auto* word : Elements(list)) out->arguments.emplace_back(text_of(word));
+  }
 }
 
 }  // namespace
@@ -92,7 +132,12 @@ Result<Hooks> hooks_of(const Object& pod) {
   Hooks out;
   const core::v1::PodSpec* spec = pod.as<core::v1::Pod>()->spec();
   if (spec == nullptr || Elements(spec->containers()).empty()) return out;
-  out.container = text_of(spec->containers()->Get(0)->name());
+  constexpr int64_t kDatabaseSeconds = 3600;
+  if (pod.annotation("backup.kubus.io/database")) {
+    out.timeout_seconds = kDatabaseSeconds;
+  } else {
+    out.container = text_of(spec->containers()->Get(0)->name());
+  }
   for (const auto* entry : Elements(pod.meta().annotations())) {
     std::string_view key = text_of(entry->key());
     if (!key.starts_with(kHookPrefix)) continue;
@@ -101,6 +146,15 @@ Result<Hooks> hooks_of(const Object& pod) {
       return Error(Code::kInvalid,
                    fmt::format("the annotation {} of Pod {} {}", key, pod.name(), wrong));
   }
+  if (out.database == Database::kNone) return out;
+  if (!out.before.empty() || !out.after.empty()) {
+    return Error(
+        Code::kInvalid,
+        fmt::format("the annotation {}database of Pod {} replaces before and after; remove "
+                    "them",
+                    kHookPrefix, pod.name()));
+  }
+  choose_database_container(*spec, &out);
   return out;
 }
 

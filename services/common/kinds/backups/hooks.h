@@ -8,6 +8,7 @@
 
 #include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
+#include "services/common/kinds/backups/consistency.h"
 
 namespace kubus::backups {
 
@@ -16,6 +17,9 @@ struct Hooks {
   std::string container;
   int64_t timeout_seconds = 300;      // of each command
   std::vector<std::string> excluded;  // patterns of paths, from the root of a volume
+  Database database = Database::kNone;
+  // With a database: where its container has claims, and the container's command and arguments.
+  std::vector<std::string> claim_mounts, arguments;
 };
 
 // Whether the Pod has an annotation with kHookPrefix, valid or not.

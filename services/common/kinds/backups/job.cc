@@ -74,6 +74,10 @@ std::string message_of(const Reply& reply, Form form) {
                    {"summary", repaired_utf8(reply.summary)},
                    {"output", repaired_utf8(reply.output)},
                    {"held", reply.held}};
+  if (reply.consistency.reading != Reading::kUnknown) {
+    out["reading"] = name_of(reply.consistency.reading);
+    out["database"] = name_of(reply.consistency.database);
+  }
   return framed(kit::Report::kBackupReply, out, form);
 }
 
@@ -126,6 +130,7 @@ Result<Reply> parse_reply(std::string_view message) {
   json::value v = unframed(kit::Report::kBackupReply, message);
   Reply out{string_in(v, "snapshot"), excerpt(text_in(v, "summary")), string_in(v, "output"),
             flag_in(v, "held")};
+  out.consistency = {reading_named(text_in(v, "reading")), database_named(text_in(v, "database"))};
   if (!v.is_object() || (!out.snapshot.empty() && !is_snapshot_id(out.snapshot)))
     return Error(Code::kBadRequest, "the node's reply is malformed");
   return out;

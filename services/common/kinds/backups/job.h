@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "schemas/lib/base/result.h"
+#include "services/common/kinds/backups/consistency.h"
 
 namespace kubus::backups {
 
@@ -55,7 +56,8 @@ struct Reply {
   std::string summary = {};  // for people
   // The end of a failed command's output. It can have secrets, so only a terminal may show it.
   std::string output = {};
-  bool held = false;  // kHold: the commands before the backup have succeeded
+  bool held = false;             // kHold: the commands before the backup have succeeded
+  Consistency consistency = {};  // kSave
 };
 
 std::string message_of(const Job& job, Form form);

@@ -48,6 +48,14 @@ bool hide_links(const char* directory, bool writable) {
           ::mount(nullptr, directory, nullptr, MS_REMOUNT | MS_BIND | top_flags, nullptr) == 0);
 }
 
+// After hide_links(), so that neither path can lead out of that directory.
+bool mount_substitutes(const ProgramOptions& options) {
+  for (const auto& [path, substitute] : options.substitutes) {
+    if (::mount(substitute.c_str(), path.c_str(), nullptr, MS_BIND, nullptr) != 0) return false;
+  }
+  return true;
+}
+
 // Calls only functions that are safe between fork and exec in a process with threads.
 [[noreturn]] void become_program(const ProgramOptions& options, char* const* argv,
                                  char* const* environment, int socket, int text) {
@@ -67,7 +75,8 @@ bool hide_links(const char* directory, bool writable) {
   ::dup2(socket, kThird);
   ::closefrom(options.third_descriptor ? kThird + 1 : kThird);
   if (!options.without_links.empty() &&
-      !hide_links(options.without_links.c_str(), options.writes_there)) {
+      (!hide_links(options.without_links.c_str(), options.writes_there) ||
+       !mount_substitutes(options))) {
     (void)write_all(STDERR_FILENO, "the program can't get mounts of its own\n");
   } else if (::chdir(options.directory.c_str()) == 0) {
     ::execve(argv[0], argv, environment);

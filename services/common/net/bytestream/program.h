@@ -35,6 +35,8 @@ struct ProgramOptions {
   std::function<void(std::string_view)> on_line = {};
   std::function<void(int pid)> on_started = {};
   bool private_files = false;  // only their owner can read the files that it creates
+  // For paths in `without_links`: the file or directory that it sees there instead.
+  std::map<std::string, std::string> substitutes = {};
 };
 
 using StartProgram = std::function<Result<std::unique_ptr<Stream>>(ProgramOptions)>;

@@ -244,6 +244,7 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (finding.reason == kSettingRefused) return find_setting_cause(reader, out);
   if (finding.reason == kCertificateFailed) return describe_acme_failure(finding, out);
   if (finding.reason == kStoreFull) return describe_full_store(reader, finding.subject, out);
+  if (finding.reason == kBackupInconsistent) return {};  // no change has caused it
   if (finding.reason == kBackupFailed || finding.reason == kBackupOverdue) {
     // The report isn't the cause, and all of its message matters.
     out->fault = finding.reason == kBackupFailed ? Fault::kOutside : Fault::kMachine;

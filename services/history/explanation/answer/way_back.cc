@@ -125,6 +125,9 @@ std::string advice_for(const Case& problem) {
       return "free disk space on the machines of the control plane, or delete large objects";
     case Reason::kBackupFailed:
       return "remove the cause, then run the same `kubus backup` again or wait for the schedule";
+    case Reason::kBackupInconsistent:
+      return "add that annotation to the Pod, or that label to the Compose service, and take a "
+             "backup";
     case Reason::kBackupOverdue:
       return fmt::format(
           "read logs/backups.log on its machine; if that has no schedule any more, set one or run "

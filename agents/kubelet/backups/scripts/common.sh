@@ -1,0 +1,89 @@
+# shellcheck shell=sh
+# Precedes each of the other scripts; ../database_commands.h has their contract. Needs only a POSIX shell, and coreutils or BusyBox.
+set -eu
+# The standard output gets only the reason for a failure.
+exec 3>&1 1>&2
+work_name=$1 copy_name=$2 mounts=$3
+shift 3
+
+fail() {
+  echo "$*" >&3
+  exit 64
+}
+
+# program NAME…: prints the path of the first that the image has.
+program() {
+  for name; do command -v "$name" && return; done
+  fail "its image lacks $1; use the StorageClass snapshots instead, or name another container with backup.kubus.io/container"
+}
+
+# variable NAME…: prints the first that is set, by itself or as NAME_FILE.
+variable() {
+  value='' file=''
+  for name; do
+    case $name in '' | [0-9]* | *[!A-Za-z0-9_]*) continue ;; esac
+    eval "value=\${$name:-} file=\${${name}_FILE:-}"
+    if [ -z "$value" ] && [ -n "$file" ]; then value=$(cat "$file"); fi
+    [ -z "$value" ] || break
+  done
+  printf %s "$value"
+}
+
+# search_below FOLDER NAME DEPTH: prints the first folder that has an entry with the name.
+search_below() {
+  if [ -e "$1/$2" ]; then echo "$1" && return; fi
+  [ "$3" -gt 0 ] || return 1
+  for folder in "$1"/*/; do
+    if [ -d "$folder" ] && search_below "${folder%/}" "$2" $(($3 - 1)); then return; fi
+  done
+  return 1
+}
+
+# search NAME: the same in the container's claims. Prints nothing if there is none.
+search() {
+  echo "$mounts" | while read -r mount; do
+    if [ -n "$mount" ] && search_below "$mount" "$1" 4; then break; fi
+  done
+}
+
+# begin_copy FOLDER: enters the data directory. The caller then creates $copy.
+begin_copy() {
+  cd -P "$1"
+  work=$PWD/$work_name
+  copy=$work/unfinished
+  claim=$(echo "$mounts" | while read -r mount; do
+    if [ -d "$mount" ]; then case $PWD/ in "$(cd -P "$mount" && pwd)"/*) echo "$mount" ;; esac fi
+  done)
+  [ -n "$claim" ] || fail "its data directory $PWD isn't on a claim"
+  rm -rf "$work"
+  check_room .
+  mkdir "$work" || fail "the container's user can't write to $PWD"
+  # The server lists its data directory.
+  chmod 755 "$work"
+  umask 077
+}
+
+# check_room FOLDER: a copy that fills the disk would stop the database.
+check_room() {
+  needed=$(du -sk . 2>/dev/null | cut -f 1)
+  free=$(($(stat -f -c '%a * %S / 1024' "$1")))
+  [ "$free" -gt $((needed + needed / 10)) ] || fail "its copy needs $((needed / 1024)) MiB, and only $((free / 1024)) MiB are free"
+}
+
+# keep ENTRY…: adds those entries of the data directory that the copy lacks.
+keep() {
+  for entry; do
+    case $entry in "$work_name" | lost+found) continue ;; esac
+    if [ -e "$entry" ] && [ ! -e "$copy/$entry" ]; then cp -a "./$entry" "$copy/"; fi
+  done
+}
+
+# own_like FILE: gives the copy to the owner of one of the server's files.
+own_like() {
+  if [ "$(id -u)" = 0 ]; then chown -hR "$(stat -c %u:%g "$1")" "$copy"; fi
+}
+
+end_copy() {
+  chmod "$(stat -c %a .)" "$copy"
+  mv "$copy" "$work/$copy_name"
+}

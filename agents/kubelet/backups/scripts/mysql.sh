@@ -1,0 +1,44 @@
+# shellcheck shell=sh disable=SC2154
+# Copies MariaDB with mariadb-backup, and MySQL with its clone plugin.
+client=$(program mariadb mysql)
+MYSQL_PWD=$(variable MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MYSQL_PWD)
+export MYSQL_PWD
+unset MYSQL_HOST MARIADB_HOST
+sql() { "$client" --user=root --batch --raw --skip-column-names --execute "$1"; }
+
+copy_mariadb() {
+  backup=$(program mariadb-backup mariabackup)
+  "$backup" --backup --user=root --socket="$(sql 'SELECT @@socket')" --datadir="$PWD" --target-dir="$copy" ||
+    fail "mariadb-backup has failed"
+  "$backup" --prepare --target-dir="$copy" || fail "mariadb-backup can't prepare its copy"
+  # It takes each folder for a database.
+  rm -rf "${copy:?}/$work_name"
+}
+
+copy_mysql() {
+  others=$(sql "SELECT COUNT(*) FROM information_schema.tables
+                WHERE engine IN ('MyISAM', 'CSV', 'ARCHIVE') AND table_schema <> 'mysql'")
+  [ "$others" = 0 ] || fail "MySQL clones only InnoDB, and $others of its tables have another engine"
+  if [ -z "$(sql "SELECT 1 FROM information_schema.plugins WHERE plugin_name = 'clone'")" ]; then
+    sql "INSTALL PLUGIN clone SONAME 'mysql_clone.so'" || fail "it needs the clone plugin of MySQL 8.0.17 or later"
+  fi
+  # MySQL refuses to clone into its data directory.
+  clone=${TMPDIR:-/tmp}/$work_name
+  rm -rf "$clone"
+  check_room "${TMPDIR:-/tmp}"
+  sql "CLONE LOCAL DATA DIRECTORY = '$clone'" || fail "MySQL can't clone itself into $clone; TMPDIR names another folder"
+  check_room .
+  mv "$clone" "$copy"
+}
+
+data=$(sql 'SELECT @@datadir') || fail "root can't log in with MARIADB_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD"
+begin_copy "$data"
+# The copy has these files in one folder, where the server wouldn't look for them.
+elsewhere=$(sql "SHOW VARIABLES WHERE value NOT IN ('', '.', './', @@datadir, TRIM(TRAILING '/' FROM @@datadir)) AND variable_name IN
+  ('innodb_data_home_dir', 'innodb_log_group_home_dir', 'innodb_undo_directory', 'innodb_directories', 'aria_log_dir_path')")
+[ -z "$elsewhere" ] || fail "it has files outside its data directory; use the StorageClass snapshots instead"
+if [ -e aria_log_control ]; then copy_mariadb; else copy_mysql; fi
+own_like mysql
+# The official images keep the password of their health check and the version of their last upgrade here.
+keep .[!.]* ./*.cnf ./*.pem ./*_upgrade_*
+end_copy
