@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "bus/backup_subjects.h"
 #include "bus/call_subjects.h"
 #include "bus/grants.h"
 #include "bus/machine_subjects.h"
@@ -98,6 +99,7 @@ void add_admin(const Subjects& s, Permissions* p) {
   p->subscribe.insert(p->subscribe.end(), {member_statuses(s).str(), machine_status(s).str()});
   p->publish.push_back(rotation_requests(s).str());
   p->subscribe.push_back(rotation_answers(s).str());
+  p->subscribe.push_back(backup_commands(s).str());
   p->answers = true;
 }
 

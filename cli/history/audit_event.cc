@@ -17,6 +17,7 @@
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/backups/user_names.h"
 #include "services/common/net/reach/client.h"
 
 namespace kubus::cli {
@@ -239,6 +240,7 @@ boost::json::object audit_event(const wire::AccessRecord& access, const schema::
   f.source = text_of(access.source());
   f.request_id = text_of(access.request_id());
   f.resource = access.connect() != nullptr ? "pods" : "secrets";
+  if (text_of(access.subresource()) == backups::kUserStream) f.resource = "persistentvolumeclaims";
   f.ns = text_of(access.namespace_());
   f.name = text_of(access.name());
   f.subresource = text_of(access.subresource());

@@ -21,6 +21,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/backups/user_names.h"
 #include "services/history/inquiry/event_text.h"
 #include "services/history/inquiry/fields.h"
 #include "services/history/replay/lane_source.h"
@@ -38,7 +39,7 @@ void declare(Options* options) {
   options->text("user", "NAME", "Only this user or component");
   options->flag("refused", "Only refused requests");
   options->flag("allowed", "Only allowed requests");
-  options->flag("access", "Only reads of Secrets, exec, attach and port forwarding");
+  options->flag("access", "Only reads of Secrets and backups, exec, attach and port forwarding");
   options->text("kind", "KIND", "Only this kind, as in pods");
   options->text("name", "NAME", "Only objects of this name");
   options->text("namespace,n", "NAME", "Only this namespace");
@@ -140,6 +141,7 @@ flatbuffers::DetachedBuffer as_refusal(const wire::AccessRecord& r) {
   out.request_id = text_of(r.request_id());
   out.verb = r.verb();
   out.resource = r.verb() == wire::Verb::Connect ? "pods" : "secrets";
+  if (text_of(r.subresource()) == backups::kUserStream) out.resource = "persistentvolumeclaims";
   out.namespace_ = text_of(r.namespace_());
   out.name = text_of(r.name());
   out.subresource = text_of(r.subresource());

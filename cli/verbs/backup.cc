@@ -19,6 +19,9 @@ void declare(Options* options) {
   options->text("claim-timeout", "DURATION",
                 "With --volumes: the longest time for the files of one claim, and for the commands "
                 "before and after them (default: 4h)");
+  options->text("users", "on|off",
+                "Whether `kubus volume backup` and `fetch` can use this machine's destination "
+                "(default: on from its first destination)");
   options->text("save-keys", "FOLDER", "Copy the keys that all backups need to this folder");
   options->flag("replace-key", "Encrypt the files of claims in later backups with a new key");
   options->text("verify", "BACKUP",
@@ -37,7 +40,8 @@ extern const Verb kVerb{
     .group = VerbGroup::kCluster,
     .summary = "Save all objects, their history and the files of claims, once or regularly",
     .usage = {"backup FILE", "backup --to DESTINATION [--volumes] [--every DURATION] [--keep N]",
-              "backup --every off", "backup [--replace-key] --save-keys FOLDER",
+              "backup --every off", "backup --users on|off",
+              "backup [--replace-key] --save-keys FOLDER",
               "backup --verify BACKUP|DESTINATION [--keys FOLDER]"},
     .examples = {{"kubus backup /backup/monday.kubus"},
                  {"kubus backup --to offsite:bucket/kubus --volumes --every 6h --keep 28"},

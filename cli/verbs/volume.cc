@@ -12,6 +12,7 @@ namespace {
 
 std::vector<VolumeTopic> topics() {
   return {
+      backup_topic(),
       move_topic(),
   };
 }
@@ -40,7 +41,8 @@ std::vector<std::string> forms() {
 
 void declare(Options* options) {
   options->text("namespace,n", "NAME", "Namespace", "default");
-  options->text("to", "TARGET", "The node of a move; the snapshot or time of a revert");
+  options->text("to", "TARGET",
+                "The node of a move; the snapshot or time of a revert; the file of a fetch");
   options->flag("no-wait", "Return once the cluster has accepted the command");
   for (const VolumeTopic& topic : topics()) {
     if (topic.declare != nullptr) topic.declare(options);

@@ -26,6 +26,7 @@ struct VolumeTopic {
   void (*declare)(Options* options) = nullptr;
 };
 
+VolumeTopic backup_topic();
 VolumeTopic move_topic();
 
 }  // namespace kubus::cli

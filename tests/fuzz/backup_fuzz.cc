@@ -6,9 +6,11 @@
 #include "agents/machine/backups/manifest.h"
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/request_gate.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
 #include "services/common/host/pki/bundles.h"
 #include "services/common/kinds/backups/job.h"
+#include "services/common/kinds/backups/user_order.h"
 #include "services/common/kinds/credentials/ended.h"
 #include "services/common/kinds/credentials/revocations.h"
 #include "tests/fuzz/input.h"
@@ -59,6 +61,10 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KUBUS_CHECK(machine::parse_manifest(text_of_manifest(*manifest)).ok());
   if (auto ended = credentials::EndedList::parse(text))
     KUBUS_CHECK(credentials::EndedList::parse(ended->text()).ok());
+  if (auto answer = backups::parse_answer(text))
+    KUBUS_CHECK(backups::parse_answer(backups::message_of(*answer)).ok());
+  if (auto order = backups::UserOrder::parse("data", split(std::string(text), '\n')))
+    KUBUS_CHECK(("/" + order->path + "/").find("/../") == std::string::npos);
   check_saved_keys(text);
   check_path(std::string(text));
   backups::ResticOutput output;

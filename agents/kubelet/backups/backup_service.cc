@@ -18,6 +18,7 @@
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/system/distribution.h"
+#include "services/common/kinds/backups/user_names.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/pools.h"
 
@@ -466,6 +467,9 @@ void BackupService::run_restic(const TaskPtr& task, const std::string& directory
   words.insert(words.begin(),
                {program, "--repo=rclone:kubus", "-o", "rclone.program=/bin/sh", "-o",
                 kRelayArguments, "--cache-dir=" + state_dir_ + "/backup-cache", "--cleanup-cache"});
+  bool saves = task->job->action == backups::Job::Action::kSave;
+  // No later backup uses the repository of a user's backup.
+  if (backups::is_user_backup(task->job->tag)) words.insert(words.begin() + 1, "--no-cache");
   Task* raw = task.get();  // owns both streams, and so outlives their calls
   auto restic =
       edges_.start_program({.argv = std::move(words),

@@ -49,11 +49,13 @@ Error stalled_destination() {
                                       StallWatch::kPatience.count())};
 }
 
-Result<int> run_helper(Session& session, stream::ProgramOptions options, bool ends_if_stalled) {
+Result<int> run_helper(Session& session, stream::ProgramOptions options, bool ends_if_stalled,
+                       const std::function<void(std::string_view)>& on_output) {
   std::optional<stream::End> end;
   std::optional<StallWatch> watch;
   options.directory = ".";
-  options.third_descriptor = true;
+  options.reads_all = on_output != nullptr;
+  options.third_descriptor = !options.reads_all;
   options.on_started = [&](int pid) {
     watch.emplace(
         session.host().ports().clock, pid, [=] { return ends_if_stalled; },
@@ -62,6 +64,10 @@ Result<int> run_helper(Session& session, stream::ProgramOptions options, bool en
   auto program = stream::start_program(session.host().loop(), std::move(options));
   if (!program) return program.error();
   stream::Stream::Handlers h;
+  h.data = [&](stream::Channel, std::string_view bytes) {
+    if (on_output) on_output(bytes);
+    (*program)->consumed(bytes.size());
+  };
   h.ended = [&](const stream::End& e) { end = e; };
   (*program)->listen(std::move(h));
   if (!session.run_until([&] { return end.has_value(); }))

@@ -39,6 +39,8 @@ Error stalled_destination();
 
 // Runs the program to its end, and returns its exit code. `options.on_line` gets both outputs.
 // kTimeout: the user has interrupted it, or with `ends_if_stalled`, it has made no progress.
-Result<int> run_helper(Session& session, stream::ProgramOptions options, bool ends_if_stalled);
+// With `on_output`, that gets the standard output.
+Result<int> run_helper(Session& session, stream::ProgramOptions options, bool ends_if_stalled,
+                       const std::function<void(std::string_view)>& on_output = {});
 
 }  // namespace kubus::machine

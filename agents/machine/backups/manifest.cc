@@ -57,6 +57,7 @@ std::string text_of_manifest(const BackupManifest& manifest) {
   for (const SavedClaim& claim : manifest.claims) {
     boost::json::object entry{{"namespace", claim.ns}};
     for (auto [key, value] : {std::pair("name", &claim.name),
+                              {"namespaceUID", &claim.ns_uid},
                               {"node", &claim.node},
                               {"repository", &claim.repository},
                               {"snapshot", &claim.snapshot},
@@ -93,6 +94,8 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
       SavedClaim& added = out.claims.back();
       added.consistency = {backups::reading_named(text_in(c, "reading")),
                            backups::database_named(text_in(c, "database"))};
+      out.claims.back().ns_uid = string_in(c, "namespaceUID");
+      const SavedClaim& added = out.claims.back();
       if (!is_valid_claim(added) || added.of_images() != (list == "images")) return malformed;
     }
   }

@@ -64,6 +64,8 @@ Status NodeJob::connect(const backups::Job& job) {
 void NodeJob::on_data(stream::Channel channel, std::string_view bytes) {
   if (end_) return;
   if (channel == stream::Channel::kOut && gate_) {
+    if (room_ != nullptr && (*room_ -= std::ssize(bytes)) < 0)
+      return abort({Code::kTooLarge, "its files are too large"});
     std::string checked;
     if (Status s = gate_->pass(bytes, &checked); !s) return abort(s.error());
     return requests_->pass(checked, bytes.size());

@@ -28,6 +28,8 @@ class NodeJob {
   // Aborts the step after that time, with this message. Replaces an earlier deadline.
   void set_deadline(std::chrono::seconds time, std::string message);
   void clear_deadline() { deadline_.reset(); }
+  // Subtracts what the node sends from `*room`, and aborts the step below 0. Null: no limit.
+  void limit_bytes(int64_t* room) { room_ = room; }
   // Returns when the commands before a backup have run. release() must follow a success.
   Status hold(const backups::Job& job);
   // Returns when the commands after it have run. Also fails if the hold has ended early.
@@ -59,6 +61,7 @@ class NodeJob {
   std::optional<StallWatch> watch_;
   std::string input_, rclone_error_;
   size_t reply_bytes_ = 0;
+  int64_t* room_ = nullptr;
   backups::Reply reply_;
   std::optional<Status> end_;
   std::unique_ptr<bus::Timer> deadline_;

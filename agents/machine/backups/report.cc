@@ -41,9 +41,10 @@ void add_failure(const std::string& error, int64_t time, boost::json::object* an
   (*annotations)[backups::kFailedAt] = codec::format_time(time);
 }
 
-Status apply_report(Session& session, const std::string& name, boost::json::object annotations) {
+Status apply_report(Session& session, const std::string& name, boost::json::object annotations,
+                    bool is_report = true) {
   boost::json::object meta{{"name", name}, {"namespace", backups::kReportNamespace}};
-  meta["labels"].emplace_object()[backups::kReportLabel] = "true";
+  if (is_report) meta["labels"].emplace_object()[backups::kReportLabel] = "true";
   meta["annotations"] = std::move(annotations);
   boost::json::object object{{"apiVersion", "v1"}, {"kind", "ConfigMap"}};
   object["metadata"] = std::move(meta);
@@ -152,6 +153,10 @@ void report_consistency(const Layout& layout, const Object& claim,
   if (answer || answer.error().code == Code::kNotFound) return;
   fmt::print(stderr, "Warning: the Problem of pvc/{} in {} may be out of date: {}\n", claim.name(),
              claim.ns(), answer.error().message);
+Status announce(const Layout& layout, const std::string& name, boost::json::object annotations) {
+  auto session = open_as_cluster(layout);
+  if (!session) return session.error();
+  return apply_report(**session, name, std::move(annotations), /*is_report=*/false);
 }
 
 Status annotate_system(const Layout& layout, boost::json::object annotations) {

@@ -29,6 +29,8 @@ Status report_damage(const Layout& layout);
 // Sets or removes the claim's backups::kChangedAnnotation. Prints a warning if that fails.
 void report_consistency(const Layout& layout, const Object& claim,
                         const backups::Consistency& consistency);
+// Sets the annotations of a ConfigMap in kube-system that is no report.
+Status announce(const Layout& layout, const std::string& name, boost::json::object annotations);
 // Merges these annotations into those of the namespace kube-system.
 Status annotate_system(const Layout& layout, boost::json::object annotations);
 

@@ -34,6 +34,15 @@ Result<Repositories> Repositories::list(Session& session, const BackupDestinatio
   return out;
 }
 
+Status Repositories::read(Session& session, const BackupDestination& destination,
+                          const std::string& repository, const BackupKey& key,
+                          std::vector<std::string> words, const OnOutput& on_output) {
+  words.insert(words.begin(), {"--no-lock", "--no-cache", "--quiet"});
+  auto done = Repositories(session, destination)
+                  .run_restic(repository, key, std::move(words), nullptr, on_output);
+  return done ? Status() : done.error();
+}
+
 std::vector<std::string> Repositories::all() const {
   std::vector<std::string> out;
   for (const auto& [repository, listed] : listed_) out.push_back(repository);
@@ -133,8 +142,8 @@ Result<uint64_t> Repositories::restored_bytes(const SavedClaim& claim, const Bac
 }
 
 Result<std::string> Repositories::run_restic(const std::string& repository, const BackupKey& key,
-                                             std::vector<std::string> words,
-                                             FailedCheck* failure) const {
+                                             std::vector<std::string> words, FailedCheck* failure,
+                                             const OnOutput& on_output) const {
   std::string program = find_program("restic");
   if (program.empty()) {
     return Error(Code::kUnavailable,
@@ -158,7 +167,7 @@ Result<std::string> Repositories::run_restic(const std::string& repository, cons
   };
   auto code = run_helper(
       session_, {.argv = std::move(words), .variables = std::move(variables), .on_line = on_line},
-      false);
+      false, on_output);
   if (code && failure != nullptr) failure->set_exit_code(*code);
   Status result = code ? output.result(*code) : code.error();
   if (!result) return result.error();

@@ -23,6 +23,12 @@ class Repositories {
   static Result<Repositories> list(Session& session, const BackupDestination& destination,
                                    const std::string& folder);
 
+  using OnOutput = std::function<void(std::string_view)>;
+  // Runs a command of restic that only reads. It takes no lock, so it delays no backup.
+  static Status read(Session& session, const BackupDestination& destination,
+                     const std::string& repository, const BackupKey& key,
+                     std::vector<std::string> words, const OnOutput& on_output);
+
   // Returns the repository for a claim's next snapshot: `first`, or after damage "FIRST.2" and so
   // on. A new one needs no repair, whatever the damage was, and leaves the old one as it is.
   std::string successor(const std::string& first,
@@ -62,8 +68,8 @@ class Repositories {
   // kInternal: restic has failed. Returns the snapshot that it has saved, or else its last line.
   // `failure` gets its output and exit code.
   Result<std::string> run_restic(const std::string& repository, const BackupKey& key,
-                                 std::vector<std::string> words,
-                                 FailedCheck* failure = nullptr) const;
+                                 std::vector<std::string> words, FailedCheck* failure = nullptr,
+                                 const OnOutput& on_output = {}) const;
 
   Session& session_;
   const BackupDestination& destination_;

@@ -109,6 +109,7 @@ class ClaimSaver {
     job.password = key_.password(entry->repository);
     job.tag = options_.tag;
     NodeJob files(session_, dialer_, entry->node);
+    files.limit_bytes(options_.room);
     files.set_deadline(options_.timeout,
                        fmt::format("its files weren't saved within {}; --claim-timeout allows more",
                                    duration_text(options_.timeout)));
@@ -133,6 +134,14 @@ class ClaimSaver {
   bool stalled_ = false;
 };
 
+void narrow_plan(const std::string& claim, BackupPlan* plan) {
+  std::erase_if(plan->others, [&](const SavedClaim& other) { return other.name != claim; });
+  std::erase_if(plan->groups, [&](const ClaimGroup& group) {
+    return std::ranges::none_of(group.claims,
+                                [&](const LocalClaim& one) { return one.claim.name() == claim; });
+  });
+}
+
 }  // namespace
 
 Result<ClusterStorage> read_storage(Session& session, const std::string& ns, Revision at) {
@@ -155,9 +164,14 @@ Result<ClusterStorage> read_storage(Session& session, const std::string& ns, Rev
 Result<BackupManifest> save_claims(Session& session, const BackupDestination& destination,
                                    const BackupKey& key, Repositories& repositories,
                                    const SaveOptions& options) {
-  auto storage = read_storage(session, "", options.at);
+  auto storage = read_storage(session, options.ns, options.at);
   if (!storage) return storage.error();
+  // After the claims, so that none gets the uid of an earlier namespace.
+  auto namespaces = inquiry::read_objects(
+      session, {&schema::builtin_kind("", "namespaces"), "", {}}, "", "", options.at);
+  if (!namespaces) return namespaces.error();
   BackupPlan plan = plan_backup(*storage);
+  if (!options.claim.empty()) narrow_plan(options.claim, &plan);
   BackupManifest out{key.id(), std::move(plan.others)};
   ClaimSaver saver(session, destination, key, repositories, options);
   for (const SavedClaim& entry : out.claims) saver.report(entry);
@@ -166,6 +180,11 @@ Result<BackupManifest> save_claims(Session& session, const BackupDestination& de
     if (session.interrupted()) return Error(Code::kTimeout, "interrupted");
     if (Status s = saver.check_destination(); !s) return s.error();
   }
+  for (SavedClaim& entry : out.claims) {
+    auto ns = std::ranges::find(*namespaces, entry.ns, &Object::name);
+    if (ns != namespaces->end()) entry.ns_uid = ns->uid();
+  }
+  if (!options.ns.empty()) return out;
   if (Status s = save_images(session, destination, key, repositories, options, &out); !s)
     return s.error();
   std::ranges::sort(out.claims, {}, [](const SavedClaim& c) { return std::tie(c.ns, c.name); });

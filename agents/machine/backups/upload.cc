@@ -23,6 +23,8 @@
 namespace kubus::machine {
 namespace {
 
+constexpr const char* kTurnLock = "/backup.lock";
+
 // Differs from that of other clusters with the same name, and from that of a restored copy. With
 // volumes it also differs between machines with one host name, which would otherwise delete each
 // other's newest snapshots. The names of backups without volumes are released, and stay.
@@ -247,9 +249,14 @@ std::string Uploaded::shortcomings() const {
   return failures + "; " + unchecked;
 }
 
+bool is_backing_up(const Layout& layout) {
+  FileLock probe;
+  return !probe.try_take(layout.run() + kTurnLock, O_RDWR) && errno == EWOULDBLOCK;
+}
+
 Status await_turn(Session& session, FileLock& lock) {
   constexpr std::chrono::milliseconds kPoll{100};
-  std::string path = session.layout().run() + "/backup.lock";
+  std::string path = session.layout().run() + kTurnLock;
   for (bool first = true; !lock.try_take(path, O_RDWR | O_CREAT); first = false) {
     if (errno != EWOULDBLOCK) return errno_error("cannot lock " + path);
     if (first) std::fprintf(stderr, "waiting for another backup of this machine to end\n");

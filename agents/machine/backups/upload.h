@@ -23,6 +23,8 @@ struct Uploaded {
 // Lets one backup or verification of this machine run at a time: each deletes what it takes for the
 // remains of earlier ones.
 Status await_turn(Session& session, FileLock& lock);
+// Whether one has its turn now.
+bool is_backing_up(const Layout& layout);
 
 // Saves a backup, checks it and the earlier ones, and then deletes this cluster's oldest ones there
 // until `keep` remain (0: all); if only that fails, it prints a warning. Its path exists only once

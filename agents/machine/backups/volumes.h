@@ -28,6 +28,10 @@ struct SaveOptions {
   std::chrono::seconds timeout;  // see BackupSchedule
   ClaimProgress progress;
   std::map<std::string, std::string> damaged = {};  // see BackupLedger
+  // ---- for a user's backup, which has no images ----
+  std::string ns = {};
+  std::string claim = {};   // with the others of its ClaimGroup; "": all
+  int64_t* room = nullptr;  // see NodeJob::limit_bytes()
 };
 // Saves one claim after the other, and then the pushed images. Single failures are in the manifest.
 Result<BackupManifest> save_claims(Session& session, const BackupDestination& destination,

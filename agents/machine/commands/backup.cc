@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 #include <filesystem>
 
@@ -16,6 +17,7 @@
 #include "agents/machine/interface/commands.h"
 #include "agents/machine/settings/choices.h"
 #include "agents/machine/state/trial.h"
+#include "agents/machine/state/user_backups.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/printable.h"
@@ -66,6 +68,31 @@ Status stop_schedule(const Layout& layout) {
   if (lock_owner(layout.lock()) != 0 && exists(layout.credentials("admin")))
     warn_about_report(withdraw_reports(layout));
   std::printf("no backups are scheduled on this machine\n");
+  return {};
+}
+
+bool has_destination(const Layout& layout) {
+  auto config = read_config(layout);
+  return exists(layout.backup_schedule()) || (config && !config->backup_destination.empty());
+}
+
+Status serve_users(const Layout& layout, const std::string& choice) {
+  const std::string directory = user_backups_directory(layout);
+  if (choice == "on") {
+    if (!has_destination(layout))
+      return Error(Code::kBadRequest,
+                   "first define a destination, with --to and --every or --define");
+    if (Status s = make_durable_directory(directory); !s) return s;
+  } else if (choice == "off") {
+    std::error_code code;
+    std::filesystem::remove_all(directory, code);
+    if (code) return Error(Code::kInternal, directory + ": " + code.message());
+  } else {
+    return Error(Code::kBadRequest, "--users takes on or off");
+  }
+  if (pid_t pid = lock_owner(layout.lock()); pid != 0) ::kill(pid, SIGHUP);
+  fmt::print("users with the role edit {} save and read the backups of their claims here\n",
+             choice == "on" ? "can" : "can't");
   return {};
 }
 
@@ -202,7 +229,10 @@ Status back_up(const Command& call, SaveArchive save) {
                  "name one file, as in `kubus backup monday.kubus`, or give --to");
   auto session = open_session(call);
   if (!session) return session.error();
+  const Layout& layout = (*session)->layout();
+  const bool had_destination = has_destination(layout);
   Status saved = to ? save_at_destination(**session, options) : save(**session, call.words[0]);
+  if (saved && !had_destination && has_destination(layout)) saved = serve_users(layout, "on");
   if (!saved) return saved;
   auto omissions = omissions_of_backup(**session, options.flag("volumes"));
   for (const std::string& line :
@@ -219,9 +249,10 @@ Status run(const Command& call, SaveArchive save) {
   bool saves = !call.words.empty() || options.flag("volumes");
   for (const char* option : {"to", "every", "keep", "claim-timeout", "define"})
     saves |= options.given(option);
-  if (int{verifies} + int{for_keys} + int{saves} > 1)
-    return Error(Code::kBadRequest,
-                 "a backup, --verify and the options for keys each need a command of their own");
+  if (int{verifies} + int{for_keys} + int{saves} + int{options.given("users")} > 1)
+    return Error(
+        Code::kBadRequest,
+        "a backup, --users, --verify and the options for keys each need a command of their own");
   if (options.given("keys") && !verifies) return Error(Code::kBadRequest, "--keys needs --verify");
   for (const char* option : {"verify", "keys", "save-keys"}) {
     if (options.given(option) && options.text(option).empty())
@@ -230,6 +261,8 @@ Status run(const Command& call, SaveArchive save) {
   if (is_trial(layout_of(options.text("state"))))
     return Error(Code::kForbidden,
                  "a trial saves and deletes no backups; name the real cluster with --state");
+  if (options.given("users"))
+    return serve_users(layout_of(options.text("state")), options.text("users"));
   return verifies ? verify(call) : for_keys ? change_keys(call) : back_up(call, save);
 }
 

@@ -21,6 +21,7 @@
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/state/trial.h"
+#include "agents/machine/state/user_backups.h"
 #include "agents/machine/state/usual_ports.h"
 #include "bus/nats/server_config.h"
 #include "schemas/lib/base/hex.h"
@@ -648,6 +649,12 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
   }
   out.push_back(keeper("users", layout));
   if (exists(layout.backup_schedule())) out.push_back(keeper_with_proxies("backups", layout));
+  if (exists(user_backups_directory(layout))) {
+    out.push_back(keeper_with_proxies("user-backups", layout));
+    // A change restarts it.
+    out.back().environment["KUBUS_ANNOUNCES"] =
+        plane_of(layout).value_or(ControlPlane()).member + "@" + c.address;
+  }
   if (c.stream) {
     out.push_back(own("stream", layout, "stream",
                       {"--stream-credentials", layout.credentials("stream-writer"), "--max-bytes",

@@ -108,7 +108,7 @@ int oom_score_of(std::string_view component) {
                                 "containerd", "kubelet"}) {
     if (component == name) return kLast;
   }
-  return component == "backups" || component == "hollow" ? 0 : kBeforeGuaranteedPods;
+  return component.ends_with("backups") || component == "hollow" ? 0 : kBeforeGuaranteedPods;
 }
 
 void set_oom_score(int score) {

@@ -161,6 +161,7 @@ constexpr Rule kRules[] = {
     {"system:aggregate-to-edit", kRead, "", "pods/attach pods/exec pods/portforward pods/proxy secrets services/proxy"},
     {"system:aggregate-to-edit", "impersonate", "", "serviceaccounts"},
     {"system:aggregate-to-edit", "create", "", "pods/eviction serviceaccounts/token"},
+    {"system:aggregate-to-edit", "create", "", "persistentvolumeclaims/backups"},
     {"system:aggregate-to-edit", kWrite, "",
      "configmaps events persistentvolumeclaims pods pods/attach pods/exec pods/portforward pods/proxy replicationcontrollers"
      " replicationcontrollers/scale secrets serviceaccounts services services/proxy"},

@@ -8,6 +8,7 @@
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/backups/user_names.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/storage/moves.h"
@@ -127,7 +128,9 @@ Status check_form(const Scope& s) {
   if (!s.subresource.empty() && (verb.target == wire::Target::kLane || verb.verb == Verb::History))
     return Error(Code::kBadRequest, "the verb " + std::string(verb.name) + " has no subresources");
   if (s.kind == nullptr) return {};
-  if (connects_to_kept(s) || connects_for_backup(s) || connects_for_move(s)) return {};
+  if (connects_to_kept(s) || connects_for_backup(s) || connects_for_move(s) ||
+      connects_for_user_backup(s))
+    return {};
   if (is_gone(s)) return no_such_resource(s.kind->group, s.kind->resource);
   if (Status st = check_verb(s); !st) return st;
   if (!s.kind->namespaced && !s.ns.empty())
@@ -173,6 +176,12 @@ bool connects_to_kept(const Scope& s) {
 bool connects_for_backup(const Scope& s) {
   return s.op.verb() == Verb::Connect && s.kind != nullptr &&
          s.kind->builtin_resource() == "nodes" && s.subresource == backups::kStream && s.ns.empty();
+}
+
+bool connects_for_user_backup(const Scope& s) {
+  return s.op.verb() == Verb::Connect && s.kind != nullptr &&
+         s.kind->builtin_resource() == "persistentvolumeclaims" &&
+         s.subresource == backups::kUserStream;
 }
 
 bool connects_for_move(const Scope& s) {
@@ -225,7 +234,9 @@ Status authorize(const Scope& s) {
     if (!st) return st;
   }
   if (connects_to_kept(s)) return authorize_kept(s, s.ns);
-  if (connects_for_backup(s)) return authorize_backup_stream(s);
+  // An actor's right to write claims doesn't extend to their files.
+  if (connects_for_backup(s) || (connects_for_user_backup(s) && s.caller.identity == nullptr))
+    return authorize_backup_stream(s);
   if (connects_for_move(s))
     return s.env.authorizer.authorize(
         {s.caller.actor, s.caller.identity, Verb::Patch, s.kind, s.ns, s.name, "status"}, s.view());

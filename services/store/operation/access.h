@@ -23,6 +23,8 @@ bool explainer_reads_figures(const Scope& s);
 Status authorize_kept(const Scope& s, std::string_view ns);
 // Whether the operation connects to a node for a step of a backup or restore.
 bool connects_for_backup(const Scope& s);
+// Whether it has a user's order about the backups of claims.
+bool connects_for_user_backup(const Scope& s);
 // Whether it asks for a stream to the target of a VolumeMove.
 bool connects_for_move(const Scope& s);
 Caller caller_of(const Incoming& incoming);

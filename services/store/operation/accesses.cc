@@ -11,6 +11,7 @@
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
+#include "services/common/kinds/backups/user_names.h"
 #include "services/store/audit/access_log.h"
 #include "services/store/operation/access.h"
 #include "services/store/operation/audit.h"
@@ -43,7 +44,8 @@ bool is_access(const Incoming& incoming, const wire::Operation& op, const Outcom
   std::string_view sub = text_of(op.subresource());
   switch (op.verb()) {
     case Verb::Connect:
-      return out.command && (sub == "exec" || sub == "attach" || sub == "portforward");
+      return out.command && (sub == "exec" || sub == "attach" || sub == "portforward" ||
+                             sub == backups::kUserStream);
     case Verb::Archive:
       return op.with_secrets();
     case Verb::Get:
@@ -109,7 +111,7 @@ void add_stream(const wire::StreamCommand& command, wire::AccessRecordT* record)
   record->connect = std::make_unique<wire::ConnectT>();
   wire::ConnectT& out = *record->connect;
   out.container = bounded(command.container());
-  if (record->subresource == "exec")
+  if (record->subresource == "exec" || record->subresource == backups::kUserStream)
     out.command = bounded(given.command(), kMaxCommand, &record->truncated);
   out.in = given.in();
   out.out = given.out();

@@ -1,6 +1,8 @@
 // connect: creates a ticket for a byte stream to a container or a kubelet. It writes nothing; the
 // kubelet gets its message when the reply is sent.
+#include <map>
 #include <set>
+#include "bus/backup_subjects.h"
 #include "bus/kit/feed.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
@@ -8,8 +10,11 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/backups/user_names.h"
+#include "services/common/kinds/backups/user_order.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/requests/names.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/net/bytestream/keys.h"
 #include "services/store/admission/phases.h"
@@ -134,9 +139,8 @@ std::string user_of(const Scope& s) {
   return store::user_of(access);
 }
 
-Status issue_ticket(Scope& s, std::string_view node, wire::StreamCommandT command) {
-  auto place = place_of(s, node);
-  if (!place) return place.error();
+Status issue_ticket(Scope& s, std::string_view node, const Place& place,
+                    wire::StreamCommandT command) {
   s.out->revision = s.view().revision();
   if (s.dry_run && !explainer_reads_figures(s)) return {};
 
@@ -151,9 +155,63 @@ Status issue_ticket(Scope& s, std::string_view node, wire::StreamCommandT comman
   s.out->command = OutcomeData::Command{
       std::string(node), command.operation,
       Payload(Buffer(builder.GetBufferPointer(), builder.GetBufferPointer() + builder.GetSize()))};
-  s.out->ticket = OutcomeData::Ticket{place->endpoint, place->server_key, keys.public_key,
+  s.out->ticket = OutcomeData::Ticket{place.endpoint, place.server_key, keys.public_key,
                                       keys.secret_key, command.ticket};
   return {};
+}
+
+Status issue_ticket(Scope& s, std::string_view node, wire::StreamCommandT command) {
+  auto place = place_of(s, node);
+  if (!place) return place.error();
+  return issue_ticket(s, node, *place, std::move(command));
+}
+
+// ---- users' backups ----
+
+// The announcement of a machine that has left the control plane doesn't count.
+std::map<std::string, Place> backup_machines(const Scope& s) {
+  const schema::KindInfo& maps = schema::builtin_kind("", "configmaps");
+  const ObjectKey key = settings::key();
+  Stored cluster = s.find(*key.kind, "", key.name);
+  std::map<std::string, Place> out;
+  for (const auto& one : settings::machines_of(cluster ? cluster.object(*key.kind) : Object())) {
+    const std::string name = backups::kUserServerPrefix + one.name;
+    Stored stored = s.find(maps, "kube-system", name.substr(0, kMaxName));
+    if (!stored || one.backup_destination.empty()) continue;
+    const Object announced = stored.object(maps);
+    auto endpoint = announced.annotation(stream::kEndpointAnnotation);
+    auto server_key = announced.annotation(stream::kKeyAnnotation);
+    if (endpoint && server_key) out[one.name] = {std::string(*endpoint), std::string(*server_key)};
+  }
+  return out;
+}
+
+// The claim needn't exist any more. The machine gets the uid of the namespace.
+Status connect_to_backups(Scope& s, std::unique_ptr<wire::ConnectT> options) {
+  if (auto order = backups::UserOrder::parse(std::string(s.name), options->command); !order)
+    return order.error();
+  const schema::KindInfo& namespaces = schema::builtin_kind("", "namespaces");
+  Stored ns = s.ns.size() > kMaxNs ? Stored() : s.find(namespaces, "", s.ns);
+  // kNotFound is the answer of earlier releases.
+  if (!ns) return Error(Code::kBadRequest, not_found(namespaces, s.ns).message);
+  const std::map<std::string, Place> machines = backup_machines(s);
+  if (machines.empty()) {
+    return Error(Code::kConflict,
+                 "no machine serves backups to users. On a machine of the control plane, root must "
+                 "run `kubus backup --volumes --to DESTINATION --every 6h`, or `kubus backup "
+                 "--users on` if it has a destination");
+  }
+  s.out->revision = s.view().revision();
+  for (const auto& [name, place] : machines) s.out->continue_token.append(name).append(",");
+  if (options->container.empty()) return {};
+  auto chosen = machines.find(options->container);
+  if (chosen == machines.end()) return Error(Code::kConflict, "that machine serves no backups");
+  wire::StreamCommandT command;
+  command.operation = s.subresource;
+  command.name = s.name;
+  command.uid = ns.object(namespaces).uid();
+  command.connect = std::move(options);
+  return issue_ticket(s, bus::kBackupMachines, chosen->second, std::move(command));
 }
 
 // ---- the logs and usage that nodes keep ----
@@ -274,6 +332,7 @@ Step run_connect(Scope& s) {
   auto options = std::make_unique<wire::ConnectT>();
   wanted.UnPackTo(options.get());
   if (connects_to_kept(s)) return connect_to_kept(s, std::move(options));
+  if (connects_for_user_backup(s)) return connect_to_backups(s, std::move(options));
   if (connects_for_backup(s) || connects_for_move(s)) {
     wire::StreamCommandT command;
     command.operation = s.subresource;

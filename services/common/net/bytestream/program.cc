@@ -117,12 +117,13 @@ Result<Spawned> spawn_program(const ProgramOptions& options) {
 class RunningProgram final : public SocketLink {
  public:
   RunningProgram(boost::asio::io_context& loop, const Spawned& child,
-                 std::function<void(std::string_view)> on_line)
+                 std::function<void(std::string_view)> on_line, bool reads_all)
       : SocketLink(loop),
         pid_(child.pid),
         text_(loop, child.text),
         exit_(loop, child.exit),
-        on_line_(std::move(on_line)) {
+        on_line_(std::move(on_line)),
+        awaits_output_(reads_all) {
     socket_.assign({AF_UNIX, 0}, child.socket);
   }
 
@@ -145,6 +146,11 @@ class RunningProgram final : public SocketLink {
     boost::system::error_code ignored;
     socket_.close(ignored);
     text_.close(ignored);
+    on_read_error({});
+  }
+
+  void on_read_error(boost::system::error_code /*code*/) override {
+    if (std::exchange(awaits_output_, false) && text_has_ended_) await_exit();
   }
 
   void on_text(std::string_view text) {
@@ -158,6 +164,8 @@ class RunningProgram final : public SocketLink {
   }
 
   void await_exit() {
+    text_has_ended_ = true;
+    if (awaits_output_) return;
     exit_.async_wait(
         Descriptor::wait_read, [self = shared_as<RunningProgram>()](boost::system::error_code) {
           constexpr int kSignal = 128;
@@ -174,6 +182,7 @@ class RunningProgram final : public SocketLink {
   pid_t pid_;  // 0: it is reaped
   Descriptor text_, exit_;
   std::function<void(std::string_view)> on_line_;
+  bool awaits_output_, text_has_ended_ = false;
   std::array<char, 4 << 10> piece_{};
   std::string line_;
 };
@@ -185,7 +194,8 @@ Result<std::unique_ptr<Stream>> start_program(boost::asio::io_context& loop,
   auto child = spawn_program(options);
   if (!child) return child.error();
   if (options.on_started) options.on_started(child->pid);
-  auto program = std::make_shared<RunningProgram>(loop, *child, std::move(options.on_line));
+  auto program =
+      std::make_shared<RunningProgram>(loop, *child, std::move(options.on_line), options.reads_all);
   program->read_text();
   return program->as_stream();
 }

@@ -1,0 +1,84 @@
+#include "agents/machine/user_backups/worker.h"
+
+#include <fcntl.h>
+
+#include <filesystem>
+
+#include "agents/machine/backups/names.h"
+#include "agents/machine/daemons/daemons.h"
+#include "agents/machine/settings/local_settings.h"
+#include "agents/machine/user_backups/rules.h"
+#include "schemas/lib/base/error_codes.h"
+#include "schemas/lib/base/strings.h"
+#include "services/common/host/os/files.h"
+
+namespace kubus::machine {
+namespace {
+
+constexpr int kAnswerDescriptor = 3;
+
+Status execute_user_order(const Layout& layout, const std::string& text) {
+  std::string_view rest = text;
+  auto next = [&] { return std::string(take_until(&rest, '/')); };
+  const std::string name = next(), uid = next(), claim = next();
+  auto order = backups::UserOrder::parse(claim, {next(), next(), std::string(rest)});
+  if (!order) return order.error();
+  auto local = read_local_settings(layout);
+  if (!local) return local.error();
+  auto session = Session::open(layout);
+  if (!session) return session.error();
+  auto ns = same_namespace(**session, name, uid);
+  if (!ns) return ns.error();
+  auto root = BackupDestination::open(
+      **session, local->schedule ? local->schedule->destination : local->config.backup_destination);
+  if (!root) return root.error();
+  auto own = BackupDestination::open(**session, root->path("users/" + name + "_" + uid));
+  if (!own) return own.error();
+  const UserTask task{**session, *order, *ns, *root, *own};
+  if (order->action == backups::UserOrder::Action::kSave) return save_for_user(task);
+  return read_for_user(task);
+}
+
+}  // namespace
+
+void UserTask::send(const wire::BackupAnswerT& answer) const {
+  if (!write_all(kAnswerDescriptor, backups::message_of(answer))) session.interrupt();
+}
+
+Result<Object> same_namespace(Session& session, std::string_view name, std::string_view uid) {
+  auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", std::string(name)});
+  if (ns && ns->uid() != uid) return Error(Code::kConflict, "the namespace was deleted meanwhile");
+  return ns;
+}
+
+Result<BackupManifests> manifests_at(const BackupDestination& destination) {
+  const std::string suffix = manifest_name(""), copies = destination.scratch("manifests");
+  auto copied = destination.run(
+      {"copy", "--max-depth=1", "--include=*" + suffix, destination.root(), copies});
+  if (!copied && copied.error().code != Code::kNotFound) return copied.error();
+  BackupManifests out;
+  std::error_code missing;
+  for (const auto& file : std::filesystem::directory_iterator(copies, missing)) {
+    const std::string name = file.path().filename();
+    if (auto manifest = parse_manifest(read_or_empty(file.path())))
+      out[name.substr(0, name.size() - suffix.size())] = *std::move(manifest);
+  }
+  return out;
+}
+
+Status serve_user_order(const Layout& layout, const std::string& order) {
+  ::fcntl(kAnswerDescriptor, F_SETFD, FD_CLOEXEC);
+  wire::BackupAnswerT answer;
+  // The first answer shows that the machine was reached.
+  if (!write_all(kAnswerDescriptor, backups::message_of(answer))) return errno_error("the stream");
+  Status result = execute_user_order(layout, order);
+  answer.last = true;
+  if (!result) {
+    answer.reason = status_reason(result.error().code);
+    answer.error = without_destination(result.error().message);
+  }
+  (void)write_all(kAnswerDescriptor, backups::message_of(answer));
+  return result;
+}
+
+}  // namespace kubus::machine

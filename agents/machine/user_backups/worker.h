@@ -1,0 +1,32 @@
+// The process that executes one order of a user. Its calls run the session's loop.
+#pragma once
+
+#include <string>
+
+#include "agents/machine/backups/inspection.h"
+#include "agents/machine/state/user_backups.h"
+#include "services/common/kinds/backups/user_order.h"
+
+namespace kubus::machine {
+
+struct UserTask {
+  Session& session;
+  backups::UserOrder order;
+  Object ns;                      // for which the store has authorized the order
+  const BackupDestination& root;  // has root's backups
+  const BackupDestination& own;   // the namespace's folder in it
+
+  // Blocks while the user doesn't read. Interrupts the session if the user has gone.
+  void send(const wire::BackupAnswerT& answer) const;
+};
+
+// kConflict: another namespace has that name by now.
+Result<Object> same_namespace(Session& session, std::string_view name, std::string_view uid);
+// Returns those that are well-formed, by the backup's name without ".kubus".
+Result<BackupManifests> manifests_at(const BackupDestination& destination);
+
+Status save_for_user(const UserTask& task);
+// Executes all other orders.
+Status read_for_user(const UserTask& task);
+
+}  // namespace kubus::machine
