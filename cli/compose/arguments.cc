@@ -98,7 +98,7 @@ Status check_options_of(const std::string& subcommand, const OptionValues& optio
       {{"up"},
        {"atomic", "guard", "canary", "confirm", "test-requests", "test-path", "force-recreate",
         "require-domain"}},
-      {{"up", "run"}, {"no-build"}},
+      {{"up", "run"}, {"no-build", "no-snapshot"}},
       {{"up", "run", "build"}, {"pull"}},
       {{"up", "run", "restart"}, {"no-deps"}},
       {{"pull"}, {"ignore-pull-failures", "quiet"}},

@@ -9,6 +9,7 @@
 
 #include "cli/compose/building.h"
 #include "cli/compose/machines.h"
+#include "cli/compose/mounts.h"
 #include "cli/compose/readiness.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/snapshots.h"
@@ -16,6 +17,7 @@
 #include "cli/objects/resources.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -73,6 +75,28 @@ Status check_unclaimed(Session& session, const Place& place, const Translation& 
                                         "data there and delete persistentvolumeclaim/" +
                                         name + ", or remove driver_opts");
   }
+  return {};
+}
+
+// No manifest can change the class of a claim. The default size differs between classes, so a claim
+// with a chosen class grows only on request, and keeps a larger size.
+Status fit_to_claim(const Object& claim, json::object* manifest) {
+  json::object& spec = make_object(*manifest, "spec");
+  const std::string wanted = string_in(spec, "storageClassName");
+  const std::string present = storage::class_of_claim(claim).value_or("");
+  if (wanted.empty() && !was_applied(claim, "/f:spec/f:storageClassName")) return {};
+  if (!wanted.empty() && wanted != present) {
+    return Error(
+        Code::kConflict,
+        fmt::format("pvc/{0} has the class \"{1}\"; an administrator converts it with `kubus "
+                    "volume move {0} --class {2} -n {3}`. Nothing was changed",
+                    claim.name(), present, wanted, claim.ns()));
+  }
+  spec["storageClassName"] = present;
+  json::value& size = spec.at("resources").at("requests").at("storage");
+  const Quantity requested = Quantity::parse(size.as_string()).value_or(Quantity());
+  if (size == kClaimSize || requested.units() < storage::requested(claim).units())
+    size = value_at(fields_in(claim), "/spec/resources/requests/storage");
   return {};
 }
 
@@ -224,6 +248,9 @@ class ReleasePlanner {
     }
     if (!before) return before.error();
     json::object old = fields_in(*before);
+    if (kind == "PersistentVolumeClaim" && *before) {
+      if (Status s = fit_to_claim(*before, &manifest); !s) return s;
+    }
     if (kind == "Secret" && key.name.starts_with("env-")) {
       // Old Pods and `rollout undo` still need the variables that the files have lost.
       for (const auto& [name, value] : kubus::object_in(old, "data"))

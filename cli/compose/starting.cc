@@ -19,11 +19,14 @@
 #include "cli/objects/dependent_steps.h"
 #include "cli/objects/resources.h"
 #include "cli/streams/pod_streams.h"
+#include "cli/volumes/snapshotting.h"
+#include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/node/container_options.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/storage/storage.h"
+#include "services/history/undo/undo.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -53,8 +56,48 @@ class Starter {
         options_(options),
         deadline_(deadline) {}
 
-  Status run(ReleaseSteps steps) {
+  // `one_off`: the model of the Pod that `run` starts afterwards, if any.
+  Status run(const ReleaseSteps& steps, const ReleaseStep* one_off = nullptr) {
     if (Status s = try_out(steps); !s) return s;
+    if (Status s = take_snapshots(steps, one_off); !s) return s;
+    Status sent = send(steps);
+    if (has_snapshots_ && (!sent || call_.exit_code != 0)) name_way_back(&sent);
+    return sent;
+  }
+
+ private:
+  Status take_snapshots(ReleaseSteps steps, const ReleaseStep* one_off) {
+    if (one_off != nullptr) steps.push_back(*one_off);
+    std::vector<ApplyStep> writes;
+    for (const ReleaseStep& step : steps) {
+      writes.push_back(step.apply);
+      if (step.renews_pods) writes.back().before = {};  // it counts as a change in any case
+    }
+    const auto timeout = timeout_of(call_);
+    if (!timeout) return timeout.error();
+    const std::chrono::seconds guarded(options_.guard.watch + options_.guard.confirm);
+    const auto taken = take_release_snapshots(session_, call_, writes,
+                                              timeout->value_or(std::chrono::days(1)) + guarded);
+    if (!taken) return taken.error();
+    has_snapshots_ = *taken;
+    return {};
+  }
+
+  // With its revision: after another try, `last` would lead to the files that this one has left.
+  void name_way_back(Status* result) {
+    const auto last = last_change_by_person_in(session_, place_.ns);
+    if (!last) return;
+    const auto changes = trace(session_, {*last}, {});
+    if (!changes || changes->empty() ||
+        text_of(changes->front()->request_id()).find(group_of_command(session_)) ==
+            std::string::npos)
+      return;
+    const auto hint = fmt::format("To revert the files too: kubus undo {} --with-data", *last);
+    if (*result) return fmt::print(stderr, "{}\n", hint);
+    result->error().message += "\n  " + hint;
+  }
+
+  Status send(ReleaseSteps steps) {
     if (Status s = prepare_carrying(steps); !s) return s;
     // Like pushed images, these change nothing that runs.
     for (const ReleaseStep& step : steps) {
@@ -79,7 +122,6 @@ class Starter {
     return {};
   }
 
- private:
   Status try_out(const ReleaseSteps& steps) {
     std::vector<ApplyStep> trials = trial_steps(steps);
     auto outcomes = dry_run_steps(session_, trials, true);
@@ -281,7 +323,9 @@ class Starter {
     // The baselines of test requests must be older than the harm that a migration may do.
     wire::RequestT guarding;
     if (options_.guard) {
-      auto guard = add_guard(session_, call_, options_.guard, steps, &guarding);
+      GuardTimes times = options_.guard;
+      times.has_snapshots = has_snapshots_;
+      auto guard = add_guard(session_, call_, times, steps, &guarding);
       if (!guard) return guard.error();
       guard_ = *guard;
     }
@@ -314,7 +358,7 @@ class Starter {
         follow_guard(session_, call_, options_.guard, guard_, steps, fetch_for(session_),
                      [&] { return requests_since(session_, place_, began_ns); });
     const bool has_jobs = !early.empty() || !phases->after.empty();
-    if (has_jobs && call_.exit_code != 0)
+    if (has_jobs && call_.exit_code != 0 && !has_snapshots_)
       fmt::print(stderr, "what the Jobs have done to data stays\n");
     if (!followed || call_.exit_code != 0) return followed;
     if (!has_jobs || !rest) return rest;
@@ -348,6 +392,7 @@ class Starter {
   std::map<ObjectKey, Object> results_;  // of the dry run
   std::set<std::string> renewed_;        // services
   std::set<std::pair<std::string, Dependency::Condition>> awaited_;
+  bool has_snapshots_ = false;
   ObjectKey guard_ = {};  // without a kind if there will be none
 };
 
@@ -382,7 +427,7 @@ Result<boost::json::object> start_dependencies(const Invocation& call, Session& 
   } else {
     begin_aside_command(session);
   }
-  Status started = Starter(call, session, place, translation, options, deadline).run(*steps);
+  Status started = Starter(call, session, place, translation, options, deadline).run(*steps, &own);
   for (const Dependency& d : own.workload->after) {
     if (started)
       started = await_service(session, place, *find_workload(translation, d.service), d.condition,

@@ -8,9 +8,11 @@
 #include "cli/compose/mounts.h"
 #include "cli/compose/values.h"
 #include "cli/objects/resources.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/node/pod_options.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -324,10 +326,27 @@ void add_files(const Project& project, const FileKind& kind, Report* report, jso
   }
 }
 
-std::string claim_size(const Node& definition, Report* report) {
-  const Node* options = definition.find("driver_opts");
-  const Node* size = options == nullptr ? nullptr : options->find("size");
-  return size == nullptr ? kClaimSize : bytes_of(*size, report).value_or(kClaimSize);
+json::object named_claim(const std::string& name, const Node& definition, Report* report) {
+  const std::string_view class_name = definition.text_of("x-kubus-class");
+  // Such a claim reserves a multiple of its size in the pool.
+  std::string size = class_name == storage::kSnapshotClass ? "1Gi" : kClaimSize;
+  for (const Node* given :
+       {member(definition.find("driver_opts"), "size"), definition.find("x-kubus-size")}) {
+    if (given != nullptr) size = bytes_of(*given, report).value_or(size);
+  }
+  json::object out = claim_manifest(name, size);
+  if (!class_name.empty()) make_object(out, "spec")["storageClassName"] = class_name;
+  return out;
+}
+
+// A line without effect would leave a user without the snapshots that they rely on.
+void note_unused_extensions(const Node& definition, Report* report) {
+  const bool gets_claim = !is_external(definition) && is_claim(definition);
+  for (const auto& [field, value] : definition.members) {
+    const bool is_used = gets_claim && (field == "x-kubus-class" || field == "x-kubus-size");
+    if (field.starts_with("x-kubus-") && !is_used)
+      report->note(value, field + " has no effect on this volume");
+  }
 }
 
 }  // namespace
@@ -364,6 +383,7 @@ json::array storage_objects(const Project& project, Report* report,
   const Node* volumes = project.root.find("volumes");
   for (size_t i = 0; volumes != nullptr && i < volumes->members.size(); ++i) {
     const auto& [name, definition] = volumes->members[i];
+    note_unused_extensions(definition, report);
     if (is_external(definition)) continue;
     if (const Node* driver = definition.find("driver")) is_one_of(*driver, {"local"}, report);
     if (!is_claim(definition)) {
@@ -371,9 +391,8 @@ json::array storage_objects(const Project& project, Report* report,
       unclaimed->insert(claim_name(project, definition, name));
       continue;
     }
-    add_object(
-        claim_manifest(claim_name(project, definition, name), claim_size(definition, report)),
-        definition, report, &out);
+    add_object(named_claim(claim_name(project, definition, name), definition, report), definition,
+               report, &out);
   }
   add_files(project, kConfigs, report, &out);
   add_files(project, kSecrets, report, &out);

@@ -118,8 +118,12 @@ Status check_domains(Session& session, const Place& place, const Translation& tr
 
 std::string changed_parts(const Object& before, const Object& after) {
   if (!before || !after) return "";
+  return parts_of_changes(compare(fields_of(before), fields_of(after)));
+}
+
+std::string parts_of_changes(const std::vector<FieldChange>& changes) {
   std::vector<std::string> parts;
-  for (const FieldChange& change : compare(fields_of(before), fields_of(after))) {
+  for (const FieldChange& change : changes) {
     if (change.path.starts_with("status") || change.path.starts_with("metadata")) continue;
     std::string part = part_name(change);
     if (std::ranges::count(parts, part) == 0)

@@ -4,11 +4,13 @@
 #include <string>
 
 #include "cli/compose/owned.h"
+#include "services/history/inquiry/fields.h"
 
 namespace kubus::cli::compose {
 
 // Returns what differs, as in "image 3f9a1c → 8c41e0, env". It has no other values than images.
 std::string changed_parts(const Object& before, const Object& after);
+std::string parts_of_changes(const std::vector<FieldChange>& changes);
 // Returns "~ deployment/web   image 3f9a1c → 8c41e0"; "+" for a creation and "-" for a deletion.
 std::string change_line(const ObjectKey& key, const Object& before, const Object& after,
                         bool deletes);

@@ -12,6 +12,7 @@
 
 #include "bus/kit/requests.h"
 #include "cli/objects/baselines.h"
+#include "cli/objects/command_group.h"
 #include "cli/objects/confirming.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/duration.h"
@@ -21,6 +22,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/custom_kind.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/inquiry/events.h"
 #include "services/history/inquiry/people.h"
@@ -332,6 +334,7 @@ void add_guard_options(Options* options) {
       "With --guard, hold each Deployment at its first new Pod until that has answered well");
   options->text("confirm", "TIME",
                 "Revert the command unless `kubus confirm` follows in this time");
+  options->flag("no-snapshot", "Take no snapshot of the application's claims before the changes");
   add_test_options(options);
 }
 
@@ -354,6 +357,10 @@ Result<ObjectKey> add_guard(Session& session, const Invocation& call, GuardTimes
                 "apply-" + session.host().ports().random.suffix(kSuffixLength)};
   json::object guard;
   make_object(guard, "metadata")["name"] = key.name;
+  if (times.has_snapshots) {
+    make_object(make_object(guard, "metadata"), "annotations")[snapshots::kBeforeCommand] =
+        group_of_command(session);
+  }
   if (times.watch != 0) make_object(guard, "spec")["watchSeconds"] = times.watch;
   if (times.confirm != 0) make_object(guard, "spec")["confirmSeconds"] = times.confirm;
   if (times.canary) make_object(guard, "spec")["canary"] = true;

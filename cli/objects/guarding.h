@@ -15,6 +15,7 @@ namespace kubus::cli {
 struct GuardTimes {
   int64_t watch = 0, confirm = 0;
   bool canary = false;
+  bool has_snapshots = false;  // the command has taken some
   explicit operator bool() const { return watch != 0 || confirm != 0; }
 };
 

@@ -12,6 +12,7 @@
 #include "cli/objects/pruning.h"
 #include "cli/objects/resources.h"
 #include "cli/streams/pod_streams.h"
+#include "cli/volumes/snapshotting.h"
 #include "schemas/lib/base/printable.h"
 
 namespace kubus::cli::verb_apply {
@@ -126,6 +127,12 @@ Status try_atomically(Session& session, const Invocation& call,
   wire::RequestT request = transaction_of(session, *steps);
   request.dry_run = report->is_dry_run();
   for (const auto& op : request.operations) op->return_object = report->needs_objects();
+  if (times && !request.dry_run) {
+    const std::chrono::seconds duration(times.watch + times.confirm);
+    const auto taken = take_release_snapshots(session, call, *steps, duration);
+    if (!taken) return taken.error();
+    times.has_snapshots = *taken;
+  }
   auto guard = times ? add_guard(session, call, times, *steps, &request) : ObjectKey();
   if (!guard) return guard.error();
   if (times && !request.dry_run) {

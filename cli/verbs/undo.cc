@@ -8,12 +8,15 @@
 #include <charconv>
 #include <cstdio>
 
+#include "cli/compose/summary.h"
 #include "cli/history/arguments.h"
 #include "cli/history/named_release.h"
+#include "cli/objects/changes.h"
 #include "cli/objects/resources.h"
 #include "cli/output/pretty_json.h"
 #include "cli/output/safe_output.h"
 #include "cli/output/style.h"
+#include "cli/volumes/reverting.h"
 #include "schemas/lib/base/words.h"
 #include "services/history/undo/authorship.h"
 
@@ -31,6 +34,7 @@ void declare(Options* options) {
                 "Undo all changes by this person or program, named as Kubus prints it");
   options->text("since", "POINT", "With --by: the changes after this revision, time or age");
   options->text("until", "POINT", "With --by: the changes up to this point (default: now)");
+  options->flag("with-data", "Also return the claims to their snapshots from before the change");
   options->flag("one-request", "Undo only this request, not the others of the same command");
   options->flag("all", "Show every step, field and change, and the consequences that need no step");
   options->text("output,o", "FORMAT", "text or json", "text");
@@ -54,6 +58,10 @@ Status check_by(const Invocation& call) {
 
 Result<Target> target_named(const Invocation& call) {
   Target out;
+  if (call.options.flag("with-data") &&
+      (call.options.given("by") || call.options.flag("one-request")))
+    return Error(Code::kBadRequest,
+                 "--with-data undoes one entire command, so it excludes --by and --one-request");
   if (call.options.given("release")) {
     auto given = [&](const char* option) { return call.options.given(option); };
     if (call.options.text("release").empty() || !call.words.empty() ||
@@ -102,6 +110,34 @@ Result<uint64_t> revision_to_undo(Session& session, const Invocation& call, cons
   return last_change_by_person_in(session, searched_namespace(call));
 }
 
+Result<UndoPlan> plan_with_data(Session& session, uint64_t revision) {
+  const auto command = revision_behind_guard(session, revision);
+  if (!command) return command.error();
+  auto plan = plan_undo(session, *command);
+  if (!plan) return plan;
+  if (Status s = add_reverts(session, &*plan); !s) return s.error();
+  return plan;
+}
+
+// `send` doesn't renew a plan with files, which even a status outdates.
+Status send_plan(Session& session, Status (*send)(Source&, UndoPlan*), UndoPlan* plan) {
+  if (plan->files.empty() || plan->conflicts) return send(session, plan);
+  return retry_on_conflict([&]() -> Status {
+    // Searching the files takes time, so the objects are read again afterwards.
+    if (Status s = renew_steps(session, plan); !s) return s;
+    return send(session, plan);
+  });
+}
+
+Status await_reverts(Session& session, const UndoPlan& plan, FILE* out) {
+  for (const UndoStep& step : plan.steps) {
+    if (!plan.undone_at || step.key.kind->builtin_resource() != "volumereverts") continue;
+    if (Status s = await_revert(session, step.key, Deadline(session, {}), out); !s)
+      return Error(s.error().code, "the objects were undone; " + s.error().message);
+  }
+  return {};
+}
+
 Result<UndoPlan> plan_for(Session& session, const Invocation& call, const Target& target) {
   if (call.options.given("by")) {
     PrintedNotes notes;
@@ -116,6 +152,7 @@ Result<UndoPlan> plan_for(Session& session, const Invocation& call, const Target
   }
   auto revision = revision_to_undo(session, call, target);
   if (!revision) return revision.error();
+  if (call.options.flag("with-data")) return plan_with_data(session, *revision);
   return plan_undo(session, *revision,
                    call.options.flag("one-request") ? UndoScope::kRequest : UndoScope::kCommand);
 }
@@ -138,6 +175,7 @@ std::string command_for(const UndoPlan& plan, const Invocation& call) {
         "`kubus undo --by {} --since {} --until {} {}{} --yes`", for_shell(call.options.text("by")),
         plan.request.front().revision().value() - 1, plan.revision, ns.empty() ? "-A" : "-n ", ns);
   }
+  if (!plan.files.empty()) return fmt::format("`kubus undo {} --with-data --yes`", plan.revision);
   return fmt::format("`kubus undo {}{} --yes`", plan.revision,
                      plan.scope == UndoScope::kRequest ? " --one-request" : "");
 }
@@ -177,15 +215,19 @@ Status run(const Invocation& call) {
   auto plan = plan_for(**session, call, *target);
   if (!plan) return plan.error();
   bool yes = call.options.flag("yes");
-  Status sent = yes ? Status() : dry_run_undo(**session, &*plan);
+  Status sent = yes ? Status() : send_plan(**session, dry_run_undo, &*plan);
   if (format == "text") {
-    write_unescaped(stdout, undo_text(*plan, {.all = call.options.flag("all"),
-                                              .color = TextStyle::of_standard_output().color,
-                                              .now_ns = (*session)->now_ns()}));
+    UndoStyle style{.all = call.options.flag("all"),
+                    .color = TextStyle::of_standard_output().color,
+                    .now_ns = (*session)->now_ns()};
+    if (!plan->files.empty() && !style.all) style.summary = compose::parts_of_changes;
+    write_unescaped(stdout, undo_text(*plan, style));
     std::fflush(stdout);
   }
-  if (yes) sent = execute_undo(**session, &*plan);
+  if (yes) sent = send_plan(**session, execute_undo, &*plan);
   auto line = conclusion(*plan, sent, call);
+  if (Status s = await_reverts(**session, *plan, format == "text" ? stdout : stderr); !s)
+    line = s.error();
   if (format == "json") {
     boost::json::object out = undo_json(*plan);
     out["complete"] = line.ok();
@@ -213,6 +255,10 @@ extern const Verb kVerb{
         "Namespace "
         "returns with its content, and another object with its dependents and rollout history. "
         "Values of Secrets are restored, but never shown.\n\n"
+        "--with-data also returns the application's claims to the snapshots that `compose up` or a "
+        "guarded command took first, and sets their present files aside. If a Guard has reverted "
+        "the "
+        "command, `last` still means the command.\n\n"
         "--by reverts up to 5,000 changes of one person or program together, and keeps what others "
         "changed meanwhile.\n\n"
         "If something can't return, such as the data of a deleted volume or an object that you may "
@@ -221,6 +267,7 @@ extern const Verb kVerb{
         "revision again to continue.",
     .examples = {{"kubus undo last", "shows the plan"},
                  {"kubus undo deployment/shop --yes"},
+                 {"kubus undo last --with-data --yes", "also reverts a migration"},
                  {"kubus undo 1200 --yes"},
                  {"kubus undo --release 3f2a9c1 --yes"},
                  {"kubus undo --by serviceaccount:ci:deployer --since -1h"}},

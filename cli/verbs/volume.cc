@@ -13,6 +13,7 @@ namespace {
 std::vector<VolumeTopic> topics() {
   return {
       backup_topic(),
+      snapshot_topic(),
       move_topic(),
   };
 }

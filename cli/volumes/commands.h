@@ -27,6 +27,7 @@ struct VolumeTopic {
 };
 
 VolumeTopic backup_topic();
+VolumeTopic snapshot_topic();
 VolumeTopic move_topic();
 
 }  // namespace kubus::cli

@@ -197,6 +197,7 @@ class Reversion {
       status_.enter(state, status_.reason, message + because, stored_.now());
     };
     if (!complete) return enter(State::kReverting, "it is reverting the changes, because ");
+    because += text::data_hint(stored_.guard);
     if (!status_.partial) return enter(State::kReverted, "it reverted the changes, because ");
     if (wrote) return enter(State::kReverted, "it reverted the changes in part, because ");
     enter(State::kFailed, "no change can be reverted, so all stay; ");

@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/controllers/guards/state.h"
 
 namespace kubus::controllers::guard::text {
@@ -20,6 +21,13 @@ inline std::string name_of(const Entry& entry) {
 // The store's own refusal can name what readers of the Guard may not see.
 inline std::string undo_hint(const Guard& guard) {
   return fmt::format("`kubus undo {} --dry-run` shows why", guard.first.value());
+}
+
+// Ends a bad verdict if the command has taken snapshots.
+inline std::string data_hint(const Guard& guard) {
+  if (!guard.object.annotation(snapshots::kBeforeCommand)) return "";
+  return fmt::format(". The files stay as they are; `kubus undo {} --with-data` reverts them",
+                     guard.first.value());
 }
 
 // Says why it reverts, as far as the status shows that.

@@ -14,6 +14,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/subscriptions/problems.h"
 #include "services/history/inquiry/fields.h"
 
@@ -73,6 +74,10 @@ Author author_of(std::string_view actor, std::string_view user) {
 }
 
 Author author_of(const kit::EventView& event) {
+  // Nobody has asked for the snapshot before a release.
+  if (event->type() == wire::EventType::Added && event.builtin_resource() == "localsnapshots" &&
+      text_of(event->manager()) == snapshots::kReleaseManager)
+    return Author::kSystem;
   return author_of(text_of(event->actor()), text_of(event->user()));
 }
 
@@ -175,6 +180,8 @@ Routine routine_of(const kit::EventView& event) {
   if (resource == "events" && (group.empty() || group == "events.k8s.io"))
     return Routine::kEventObject;
   if (resource == "lastoutputs" && group == "kubus.io") return Routine::kStatus;
+  if (resource == "localsnapshots" && group == "kubus.io" && author_of(event) == Author::kSystem)
+    return Routine::kStatus;
   if (event->type() != wire::EventType::Modified) return Routine::kNone;
   if (resource == "leases" && group == "coordination.k8s.io" &&
       changes_only(event.event(), "spec.renewTime"))

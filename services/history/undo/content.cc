@@ -12,6 +12,7 @@
 #include "schemas/lib/codec/member.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/undo/past.h"
 
@@ -71,7 +72,7 @@ Result<std::vector<Object>> content_of(Source& source, const std::string& ns, Re
     unreadable->push_back(*std::move(lost));
   }
   std::ranges::copy_if(all, std::back_inserter(wanted), [&](const Object& o) {
-    return !o.terminating() && !is_derived(o, all) &&
+    return !o.terminating() && !is_derived(o, all) && !snapshots::is_automatic_snapshot(o) &&
            !returns_with_owner(o.kind(), codec::to_value(o.kind(), o.bytes()));
   });
   return wanted;

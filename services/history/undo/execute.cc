@@ -84,7 +84,8 @@ class Sender {
       Code code = sent.error().code;
       bool outdated =
           code == Code::kConflict || code == Code::kNotFound || code == Code::kAlreadyExists;
-      if (!outdated || attempt == kMaxPlans || companion_ != nullptr) return sent;
+      if (!outdated || attempt == kMaxPlans || companion_ != nullptr || !plan_.files.empty())
+        return sent;
       replanned_ = true;
       auto again = plan_.scope == UndoScope::kAuthor
                        ? plan_undo_all(source_, plan_.request)
@@ -125,12 +126,17 @@ class Sender {
       auto part = part_from(steps, next);
       if (!part) return part.error();
       if (part->steps.empty()) return {};
+      const bool is_indivisible = !plan_.files.empty() && steps == &plan_.steps;
+      if (is_indivisible && part->end < steps->size())
+        return Error(Code::kTooLarge,
+                     "the undo needs several requests; run it without --with-data first");
       if (companion_ != nullptr) add_companion(*steps, &*part);
       std::optional<size_t> refused;
       auto answer = send_in_order(source_, std::move(part->request), &refused);
       if (!answer) {
         size_t failed = refused.value_or(0);
-        if (failed >= part->steps.size() || !refuse(answer.error(), part->steps[failed], steps))
+        if (is_indivisible || failed >= part->steps.size() ||
+            !refuse(answer.error(), part->steps[failed], steps))
           return answer.error();
         continue;
       }

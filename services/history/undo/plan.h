@@ -26,6 +26,9 @@ struct UndoPlan {
   // Resources that the reader may not list, and that may have had dependents of a deleted object.
   std::vector<std::string> unchecked;
   std::vector<std::string> data_losses;  // a sentence for each volume or Queue
+  // If the steps revert files: a sentence for each claim. Such a plan is sent entirely or not at
+  // all.
+  std::vector<std::string> files;
   bool has_old_deletion = false;  // its dependents are unknown, because its state was compacted
   bool conflicts = false;
   Revision undone_at;  // of the last write of an execution; 0: nothing was written

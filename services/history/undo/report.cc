@@ -122,7 +122,14 @@ std::string step_text(const UndoStep& step, const UndoStyle& style) {
   std::string out =
       fmt::format("{} {}{}{}\n", kSigns[static_cast<size_t>(step.action)], step_name(step),
                   step.note.empty() ? "" : ": ", printable(step.note));
-  if (step.action == UndoStep::Action::kPatch) out += changes_text(step, style);
+  std::string summary;
+  if (style.summary != nullptr && access_warning(step).empty())
+    summary = style.summary(step.changes);
+  if (!summary.empty()) {
+    out.insert(out.size() - 1, "   " + printable(summary));
+  } else if (step.action == UndoStep::Action::kPatch) {
+    out += changes_text(step, style);
+  }
   if (std::string_view warning = access_warning(step); !warning.empty())
     out += fmt::format("  warning: {}\n", warning);
   for (const std::string& path : step.conflicts)
@@ -138,6 +145,7 @@ std::string steps_text(const UndoPlan& plan, const UndoStyle& style) {
   for (const UndoStep& step : plan.steps) {
     if (step.action == UndoStep::Action::kNothing && (step.lost || (writes && !style.all)))
       continue;
+    if (step.key.kind->builtin_resource() == "volumereverts" && !style.all) continue;
     bool important = step.action == UndoStep::Action::kDelete || !access_warning(step).empty();
     if (style.all || important || shown++ < kShownSteps) {
       out += step_text(step, style);
@@ -234,6 +242,7 @@ std::string undo_text(const UndoPlan& plan, const UndoStyle& style) {
   bool writes = has_steps(plan);
   std::string out = fmt::format("{}{}\n{}", headline(plan, style.now_ns),
                                 writes ? " To undo it:" : "", steps_text(plan, style));
+  for (const std::string& line : plan.files) out += fmt::format("! {}\n", line);
   for (const std::string& loss : plan.data_losses) out += fmt::format("Data: {}\n", loss);
   if (!plan.unchecked.empty() && (writes || style.all)) {
     bool named = style.all || plan.unchecked.size() <= kShownKinds;
@@ -263,6 +272,7 @@ json::object undo_json(const UndoPlan& plan) {
     out["warnings"] = json::array(warnings.begin(), warnings.end());
   if (!plan.data_losses.empty())
     out["dataLosses"] = json::array(plan.data_losses.begin(), plan.data_losses.end());
+  if (!plan.files.empty()) out["files"] = json::array(plan.files.begin(), plan.files.end());
   out["conflicts"] = plan.conflicts;
   out["complete"] = !plan.conflicts && std::ranges::none_of(plan.steps, &UndoStep::lost);
   if (plan.undone_at) out["undoneAt"] = plan.undone_at.value();

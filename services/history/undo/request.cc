@@ -166,7 +166,9 @@ class DefaultAuthors {
     return program_.empty() ? by_person(e) : is_authored(e) && has_author(e, program_);
   }
   bool made_undoable(const kit::EventView& e) const {
-    // Whoever wants to take back a move must not get the change before it.
+    // Whoever wants to take back a move or a revert must not get the change before it.
+    if (e.builtin_resource() == "volumereverts")
+      return made(e) && e->type() == wire::EventType::Added;
     if (e.builtin_resource() == "volumemoves") return made(e);
     if (text_of(e->request_id()).find(kit::kAsideGroupPrefix) != std::string_view::npos)
       return false;

@@ -316,6 +316,10 @@ std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   if (is_push(e)) return "a pushed image stays; `kubus image remove` removes it";
   if (resource == "revocations") return "a revocation is permanent";
   if (is_part_of_move(e)) return "no undo moves files; use `kubus volume move`";
+  if (resource == "volumereverts") return "only `kubus undo --with-data` reverts files";
+  if (resource == "localsnapshots" && e->type() == wire::EventType::Added &&
+      author_of(e) == Author::kSystem)
+    return "the snapshot stays";
   // People can write Leases and Events, too.
   if (direct ? is_record(resource) && resource != "leases" && resource != "events" : derived)
     return "controllers maintain it";
@@ -370,7 +374,8 @@ bool is_record(std::string_view resource) {
   return resource == "events" || resource == "leases" || resource == "problems" ||
          resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
          resource == "loadbalanceraddresses" || resource == "customkinds" || resource == "guards" ||
-         resource == "revocations" || resource == "logins" || resource == "volumemoves";
+         resource == "revocations" || resource == "logins" || resource == "volumemoves" ||
+         resource == "volumereverts";
 }
 
 bool is_push(const kit::EventView& e) {

@@ -54,6 +54,8 @@ struct UndoStyle {
   bool all = false;  // every step, field, change and consequence
   bool color = false;
   int64_t now_ns = 0;
+  // Sums up the changes of a step in its line, in place of a line for each.
+  std::string (*summary)(const std::vector<FieldChange>&) = nullptr;
 };
 // Returns the change in a line, then the steps. Lost steps are left to check_complete().
 std::string undo_text(const UndoPlan& plan, const UndoStyle& style);
@@ -64,7 +66,7 @@ std::string undo_text(const UndoPlan& plan, const UndoStyle& style);
 // [{"path", "before", "after"}], "note", "lost": bool, "conflicts": [path…], "warning" (if any)}.
 // Changes of Secrets have only paths. "warnings" has sentences about Helm, GitOps and the
 // dependents of old deletions, if any. "dataLosses" has one for each volume or Queue that the plan
-// destroys or exposes, if any.
+// destroys or exposes, if any. "files" is UndoPlan::files, if any.
 boost::json::object undo_json(const UndoPlan& plan);
 
 }  // namespace kubus::inquiry

@@ -7,6 +7,7 @@
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -15,6 +16,7 @@
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/kept/gauges.h"
 #include "services/history/references/references.h"
+#include "services/history/releases/commands.h"
 #include "services/history/undo/past.h"
 #include "services/history/undo/request.h"
 
@@ -412,7 +414,122 @@ class WatchFinder {
   WatchList out_;
 };
 
+// Searches one namespace.
+class DataFinder {
+ public:
+  DataFinder(inquiry::Source& source, const CommandObjects& command, ApplicationData* out)
+      : source_(source), command_(command), out_(*out) {}
+
+  Status run(const std::string& ns) {
+    auto present = dependent_objects(source_, ns, Revision());
+    if (!present) return present.error();
+    objects_.insert(present->begin(), present->end());
+    for (const auto& [key, object] : command_.changed) {
+      if (key.ns != ns) continue;
+      objects_.emplace(key, object);
+      applications_.insert(application_of(object));
+    }
+    for (const auto& [key, object] : objects_) note_if_changed(key, object);
+    applications_.erase("");
+    const size_t known = out_.claims.size();
+    for (const auto& [key, object] : objects_) {
+      if (!runs_pods(key, object)) continue;
+      const bool is_member = applications_.contains(application_of(object));
+      if (changed_.contains(key) || is_member || is_backend(key, object)) add_claims(key, object);
+      const auto policy = text_in(references::pod_spec_of(*key.kind, object), "restartPolicy");
+      if (is_member && policy != "Always" && !inquiry::has_finished(*key.kind, object))
+        changed_.insert(key);
+    }
+    out_.workloads.insert(out_.workloads.end(), changed_.begin(), changed_.end());
+    if (out_.claims.size() > known || changed_.empty()) return {};
+    for (const auto& [key, object] : objects_) {
+      if (command_.unchanged.contains(key) && !is_foreign(object)) add_claims(key, object);
+    }
+    return {};
+  }
+
+ private:
+  static std::string application_of(const json::object& object) {
+    return releases::application_in(object_in(object, "metadata")).name;
+  }
+  bool is_foreign(const json::object& object) const {
+    const std::string name = application_of(object);
+    return !name.empty() && !applications_.empty() && !applications_.contains(name);
+  }
+
+  void note_if_changed(const ObjectKey& key, const json::object& object) {
+    if (!runs_pods(key, object)) return;
+    std::set<ObjectKey> read;
+    for (const references::Reference& one : references::references_of(*key.kind, object)) {
+      if (is_configuration(one.target)) read.insert({one.target.kind, key.ns, one.target.name});
+    }
+    auto is_changed = [&](const ObjectKey& one) { return command_.changed.contains(one); };
+    if (!is_changed(key) && std::ranges::none_of(read, is_changed)) return;
+    changed_.insert(key);
+    applications_.insert(application_of(object));
+    settings_ += settings_in(references::pod_spec_of(*key.kind, object));
+    for (const ObjectKey& one : read) {
+      if (is_changed(one)) add_settings(one, command_.changed.at(one));
+      if (const auto value = inquiry::current_value(source_, one)) add_settings(one, *value);
+    }
+  }
+
+  void add_settings(const ObjectKey& key, JsonFields object) {
+    settings_ += json::serialize(object_in(object, "stringData"));
+    const json::object& data = object_in(object, "data");
+    for (const auto& entry : data) {
+      std::string text = string_in(data, entry.key());
+      if (const auto bytes = codec::from_base64(text); bytes && key.kind->confidential)
+        text.assign(bytes->begin(), bytes->end());
+      settings_ += text + " ";
+    }
+  }
+
+  bool is_backend(const ObjectKey& key, const json::object& object) const {
+    return !is_foreign(object) && std::ranges::any_of(objects_, [&](const auto& entry) {
+      return is_kind(entry.first, {"services"}) && has_host_name(settings_, entry.first.name) &&
+             service_selects(entry.second, pod_labels(key, object));
+    });
+  }
+
+  void add_claims(const ObjectKey& key, const json::object& object) {
+    const schema::KindInfo& kind = schema::builtin_kind("", "persistentvolumeclaims");
+    for (const json::value& one : array_in(references::pod_spec_of(*key.kind, object), "volumes")) {
+      const json::object& used = object_in(one, "persistentVolumeClaim");
+      if (!used.empty() && !flag_in(used, "readOnly"))
+        out_.claims.insert({&kind, key.ns, string_in(used, "claimName")});
+    }
+    for (const json::value& one : array_in(object_in(object, "spec"), "volumeClaimTemplates")) {
+      const std::string stem = string_in(object_in(one, "metadata"), "name") + "-" + key.name + "-";
+      for (const auto& [claim, fields] : objects_) {
+        if (*claim.kind == kind && claim.name.starts_with(stem) &&
+            parse_integer<uint32_t>(claim.name.substr(stem.size())))
+          out_.claims.insert(claim);
+      }
+    }
+  }
+
+  inquiry::Source& source_;
+  const CommandObjects& command_;
+  ApplicationData& out_;
+  std::multimap<ObjectKey, json::object> objects_;  // before and after the command
+  std::set<std::string> applications_;
+  std::set<ObjectKey> changed_;  // workloads
+  std::string settings_;         // of those
+};
+
 }  // namespace
+
+Result<ApplicationData> find_application_data(inquiry::Source& source,
+                                              const CommandObjects& command) {
+  ApplicationData out;
+  std::set<std::string> searched{""};
+  for (const auto& entry : command.changed) {
+    if (!searched.insert(entry.first.ns).second) continue;
+    if (Status s = DataFinder(source, command, &out).run(entry.first.ns); !s) return s.error();
+  }
+  return out;
+}
 
 Result<WatchList> find_watched(inquiry::Source& source, const inquiry::Events& command,
                                std::set<std::string>* unlisted, kept::Gauges* gauges) {

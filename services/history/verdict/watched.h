@@ -55,6 +55,21 @@ Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::s
                                            const inquiry::Events& command,
                                            const WatchList& watched);
 
+struct CommandObjects {
+  std::map<ObjectKey, boost::json::object> changed;  // as the command writes them
+  std::set<ObjectKey> unchanged;
+};
+struct ApplicationData {
+  std::set<ObjectKey> claims;
+  // Those that are changed or read a changed object, and the application's commands that end.
+  std::vector<ObjectKey> workloads;
+};
+// Returns the claims of the changed workloads, of the others in their application, and of the
+// Services that their settings name. If there are none, those of the unchanged workloads count.
+// Leaves out workloads whose labels name another application.
+Result<ApplicationData> find_application_data(inquiry::Source& source,
+                                              const CommandObjects& command);
+
 // Returns the change with the rest of its command, such as the Jobs that Compose runs before and
 // after its transaction, as far as the reader may see that.
 inquiry::Events entire_command(inquiry::Source& source, const inquiry::Events& change);

@@ -10,6 +10,7 @@
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/data_loss.h"
@@ -32,7 +33,7 @@ bool is_derived(const Object& object) {
                                                     "volumeattachments",
                                                     "loadbalanceraddresses"};
   std::string_view resource = object.kind().builtin_resource();
-  return std::ranges::count(kResources, resource) > 0 ||
+  return std::ranges::count(kResources, resource) > 0 || snapshots::is_automatic_snapshot(object) ||
          !diagnosis::controller_uid(object).empty() ||
          (resource == "configmaps" && object.name() == "kube-root-ca.crt") ||
          (resource == "serviceaccounts" && object.name() == "default");

@@ -30,9 +30,9 @@ Result<Object> pooled_volume_of(const Context& ctx, const std::string& name) {
     return Error(Code::kConflict, fmt::format("pvc/{} has no volume yet", name));
   if (storage::is_pooled(*volume)) return *volume;
   return Error(Code::kInvalid,
-               fmt::format("the class of pvc/{0} has no snapshots; an administrator converts a "
+               fmt::format("the class of pvc/{0} {1}; an administrator converts a "
                            "local claim with `kubus volume move {0} --class snapshots`",
-                           name));
+                           name, snapshots::kHasNoSnapshots));
 }
 
 // Returns the number of the claim's snapshots. `reason` empty: of all its objects.

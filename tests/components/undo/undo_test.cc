@@ -161,6 +161,8 @@ const std::map<std::string, const char*> kExcluded = {
     {"revocations", "they are permanent"},
     {"pushedimages", "no undo reverts a push"},
     {"volumemoves", "no undo reverts or repeats a move"},
+    {"volumereverts", "only --with-data reverts files"},
+    {"localsnapshots", "they need a claim in a pool"},
     {"logins", "gateways write them"},
     {"clustersettings", "machines create it; tests/e2e/machines/shared_settings.sh has its undo"},
     {"lastoutputs", "kubelets write them"},

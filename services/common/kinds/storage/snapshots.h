@@ -35,6 +35,8 @@ inline constexpr int64_t kKeptSeconds = 86'400;
 inline constexpr std::string_view kSourceClaim = "kubus.io/source-claim";
 // In the scheduler's message, before the name and a closing quote.
 inline constexpr const char* kWaitsForRevert = " is being reverted by volumerevert \"";
+// In the store's refusal of a snapshot, if the claim isn't in a pool.
+inline constexpr std::string_view kHasNoSnapshots = "has no snapshots";
 // Of a Release snapshot and of the Guard that follows it: a part of their command's request ids.
 inline constexpr std::string_view kBeforeCommand = "kubus.io/snapshot-for";
 // The field manager that creates those snapshots.

@@ -1,0 +1,260 @@
+#include "cli/volumes/reverting.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/objects/rollouts.h"
+#include "cli/volumes/snapshotting.h"
+#include "schemas/bus/event_generated.h"
+#include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/object_meta.h"
+#include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/history/inquiry/people.h"
+#include "services/history/undo/past.h"
+#include "services/history/verdict/watched.h"
+
+namespace kubus::cli {
+namespace {
+
+constexpr const char* kLacksSnapshot = "no snapshot has its files from before the command";
+
+Result<std::vector<Object>> pods_of_volumes(Session& session, std::string_view ns,
+                                            const std::vector<snapshots::Volume>& volumes) {
+  auto all = session.list_all(schema::builtin_kind("", "pods"), std::string(ns), "", "");
+  if (!all) return all.error();
+  auto is_among = [&](const auto& used) { return find_claim(volumes, used.name) != nullptr; };
+  std::erase_if(all->items, [&](const Object& pod) {
+    return pods::is_finished(pod) || std::ranges::none_of(storage::claims_of(pod), is_among);
+  });
+  return std::move(all->items);
+}
+
+bool is_ready_again(Session& session, const std::string& ns, const snapshots::Revert& revert) {
+  for (const std::string& entry : revert.workloads) {
+    const size_t slash = entry.find('/');
+    const auto* kind = session.kinds().by_resource("apps", entry.substr(0, slash));
+    if (kind == nullptr) continue;
+    const auto now = current_value(session, {kind, ns, entry.substr(slash + 1)});
+    if (!now || !now->is_object()) continue;
+    const Progress progress = progress_of(*kind, now->get_object());
+    if (!progress.complete && !progress.failed) return false;
+  }
+  const auto users = pods_of_volumes(session, ns, revert.volumes);
+  return users && std::ranges::all_of(*users, [](const Object& pod) {
+           return !pod.terminating() &&
+                  status_of_condition(pod.as<core::v1::Pod>()->status(), "Ready") == "True";
+         });
+}
+
+// Returns the snapshots that the command has taken first, or that its reverts have set aside.
+Result<std::vector<Object>> snapshots_before(Session& session, const Events& command) {
+  std::map<std::string, std::set<std::string>> set_aside;  // by namespace
+  for (const kit::EventView& change : command) {
+    const ObjectKey key = verdict::key_of_change(change);
+    std::set<std::string>& names = set_aside[key.ns];
+    if (*key.kind != snapshots::revert_kind() || change->type() != wire::EventType::Added) continue;
+    const auto revert = past_value(session, key, change.revision());
+    if (!revert) return revert.error();
+    names.insert(string_in(value_in(*revert, "status"), "setAside"));
+  }
+  set_aside.erase("");
+  const std::string_view id = text_of(command.front()->request_id());
+  std::vector<Object> out;
+  for (auto& [ns, names] : set_aside) {
+    const auto all = list_snapshots(session, ns);
+    if (!all) return all.error();
+    for (const Object& one : *all) {
+      if (snapshots::Snapshot(one).phase != snapshots::Phase::kReady) continue;
+      const std::string_view mark = one.annotation(snapshots::kBeforeCommand).value_or("");
+      if (names.erase(std::string(one.name())) > 0 || (!mark.empty() && id.find(mark) != id.npos))
+        out.push_back(one);
+    }
+    if (names.empty()) continue;
+    return Error(Code::kNotFound, fmt::format("localsnapshot/{} is missing: its revert hasn't "
+                                              "succeeded, or it was deleted; nothing was undone",
+                                              *names.begin()));
+  }
+  return out;
+}
+
+Result<verdict::ApplicationData> data_of_command(Session& session, const Events& command) {
+  verdict::CommandObjects objects;
+  for (const kit::EventView& change : command) {
+    const ObjectKey key = verdict::key_of_change(change);
+    const auto value = past_value(session, key, change.revision());
+    if (value && value->is_object()) objects.changed[key] = value->get_object();
+  }
+  return verdict::find_application_data(session, objects);
+}
+
+Error without_snapshots(const UndoPlan& plan, const std::set<ObjectKey>& claims) {
+  std::string text = fmt::format(
+      "no snapshot has the files from before revision {}, so nothing "
+      "was undone; `kubus volume snapshots` lists the others",
+      plan.revision);
+  for (const ObjectKey& claim : claims) text += "\n  pvc/" + claim.name + " can't return";
+  if (const auto undone = undone_by(plan.request.front())) {
+    text += fmt::format(
+        "\n  That revision is an undo. To add the files to it: kubus undo {} "
+        "--with-data",
+        undone->first);
+  }
+  return {Code::kNotFound, text};
+}
+
+// Refuses a plan after which the undone release could run, and repeats no command that ends.
+Status review_steps(std::vector<UndoStep>* steps) {
+  for (UndoStep& step : *steps) {
+    if (step.lost && step.key.kind->group == "apps") {
+      return Error(Code::kInvalid,
+                   fmt::format("{} can't return, so nothing was undone: {}",
+                               typed_name(*step.key.kind, step.key.name), step.note));
+    }
+    if (step.key.kind->builtin_resource() == "persistentvolumeclaims" &&
+        step.action == UndoStep::Action::kPatch && !value_in(step.body, "spec").is_null())
+      step = {.key = step.key, .note = "a claim can't shrink"};
+    const bool ends = step.key.kind->builtin_resource() == "jobs" ||
+                      text_in(value_in(step.body, "spec"), "restartPolicy") == "Never";
+    if (ends && step.action == UndoStep::Action::kCreate)
+      step = {.key = step.key, .note = "its work returns with the files"};
+  }
+  return {};
+}
+
+}  // namespace
+
+UndoStep revert_step(Session& session, const Object& snapshot,
+                     const std::vector<ObjectKey>& workloads) {
+  constexpr size_t kSuffix = 5;
+  const std::string prefix = snapshots::name_prefix(snapshots::Snapshot(snapshot).claim);
+  const ObjectKey key{&snapshots::revert_kind(), std::string(snapshot.ns()),
+                      prefix + session.host().ports().random.suffix(kSuffix)};
+  boost::json::object body;
+  // With generateName, the cluster deletes it after a week.
+  body["metadata"] = boost::json::object{{"name", key.name}, {"generateName", prefix}};
+  boost::json::object& spec = make_object(body, "spec");
+  spec["snapshot"] = snapshot.name();
+  for (const ObjectKey& one : workloads) {
+    if (one.ns == key.ns)
+      make_array(spec, "workloads").emplace_back(one.kind->resource + "/" + one.name);
+  }
+  return {.action = UndoStep::Action::kCreate, .key = key, .body = std::move(body)};
+}
+
+std::vector<std::string> revert_sentences(Session& session, const Object& object) {
+  const snapshots::Snapshot snapshot(object);
+  const int64_t then = snapshot.time * std::nano::den, now = session.now_ns();
+  const std::string age = time_ago(then, std::max<int64_t>(now, then + 2 * std::nano::den));
+  std::string when = short_time(then, now);
+  if (!snapshot.note.empty()) when += ", " + printable(snapshot.note);
+  std::vector<std::string> out;
+  for (const snapshots::Volume& volume : snapshot.volumes) {
+    out.push_back(fmt::format("pvc/{} returns to {}. The writes of the last {} are set aside.",
+                              volume.claim, when, age.substr(0, age.rfind(' '))));
+  }
+  const auto users = pods_of_volumes(session, object.ns(), snapshot.volumes);
+  if (!users) return out;
+  for (const Object& pod : *users) {
+    if (controller_reference(pod) == nullptr)
+      out.push_back(fmt::format("pod/{} is deleted, and no controller replaces it.", pod.name()));
+  }
+  return out;
+}
+
+Status await_revert(Session& session, const ObjectKey& key, const Deadline& deadline, FILE* out) {
+  std::optional<snapshots::Revert> last;
+  std::string shown;
+  auto say = [&](const std::string& line) {
+    if (std::exchange(shown, line) == line || line.empty()) return;
+    fmt::print(out, "volumerevert/{}: {}\n", key.name, printable(line));
+    std::fflush(out);
+  };
+  Status ended = await_object(session, key, deadline, [&](const Object& object) {
+    if (!object || last.emplace(object).has_ended()) return true;
+    say(last->message);
+    return false;
+  });
+  if (!ended) {
+    ended.error().message +=
+        fmt::format("; the revert continues, and `kubus volume revert {} -n {}` follows it",
+                    last ? last->volumes.at(0).claim : "CLAIM", key.ns);
+    return ended;
+  }
+  if (!last || !last->has_ended()) return Error(Code::kConflict, "the revert was deleted");
+  if (last->phase == snapshots::RevertPhase::kFailed)
+    return Error(Code::kConflict, "the revert has failed: " + printable(last->message));
+  say("the files have returned; localsnapshot/" + last->set_aside + " has the later writes");
+  const Deadline limit(session, std::chrono::minutes(10));
+  while (pause(session, std::chrono::milliseconds(250), deadline) && !limit.passed()) {
+    if (!is_ready_again(session, key.ns, *last)) continue;
+    say("the Pods are ready");
+    return {};
+  }
+  return Error(Code::kTimeout, "the Pods aren't ready yet; see `kubus why -n " + key.ns + "`");
+}
+
+Result<uint64_t> revision_behind_guard(Session& session, uint64_t revision) {
+  const auto changes = changes_with(session, revision, UndoScope::kRequest);
+  if (!changes) return changes.error();
+  const kit::EventView& last = changes->back();
+  const auto key = guards::guard_behind(text_of(last->actor()), text_of(last->source()));
+  if (!key) return revision;
+  const auto guard = past_value(session, *key, last.revision());
+  if (!guard) return guard.error();
+  // The deletions that a Guard has kept bring their command along.
+  const boost::json::value& status = value_in(*guard, "status");
+  if (text_in(status, "state") == guards::kKept) return revision;
+  return static_cast<uint64_t>(number_in(status, "firstRevision"));
+}
+
+Status add_reverts(Session& session, UndoPlan* plan) {
+  const auto found = snapshots_before(session, plan->request);
+  if (!found) return found.error();
+  auto data = data_of_command(session, plan->request);
+  if (!data) return data.error();
+  if (found->empty()) return without_snapshots(*plan, data->claims);
+  if (Status s = review_steps(&plan->steps); !s) return s;
+  for (const UndoStep& step : plan->steps) {
+    if (step.action == UndoStep::Action::kDelete) data->claims.erase(step.key);
+  }
+  const schema::KindInfo& claims = schema::builtin_kind("", "persistentvolumeclaims");
+  for (const Object& snapshot : *found) {
+    plan->steps.push_back(revert_step(session, snapshot, data->workloads));
+    std::ranges::move(revert_sentences(session, snapshot), std::back_inserter(plan->files));
+    for (const snapshots::Volume& volume : snapshots::Snapshot(snapshot).volumes)
+      data->claims.erase({&claims, std::string(snapshot.ns()), volume.claim});
+  }
+  for (const ObjectKey& key : data->claims) {
+    const auto claim = session.get(key);
+    if (!claim || !storage::is_bound(*claim)) continue;
+    if (can_have_snapshots(session, *claim)) {
+      plan->steps.push_back(lost_step(key, kLacksSnapshot));
+    } else {
+      plan->files.push_back("pvc/" + key.name + " keeps its files: its class has no snapshots.");
+    }
+  }
+  return {};
+}
+
+Status renew_steps(Session& session, UndoPlan* plan) {
+  auto again = plan_undo(session, plan->revision);
+  if (!again) return again.error();
+  if (plan->undone_at || again->data_losses != plan->data_losses)
+    return Error(Code::kInvalid, "the plan is outdated; look at a new one");
+  if (Status s = review_steps(&again->steps); !s) return s;
+  std::ranges::copy_if(plan->steps, std::back_inserter(again->steps), [](const UndoStep& step) {
+    return *step.key.kind == snapshots::revert_kind() || step.note == kLacksSnapshot;
+  });
+  again->files = plan->files;
+  *plan = *std::move(again);
+  return {};
+}
+
+}  // namespace kubus::cli

@@ -1,0 +1,29 @@
+// Takes LocalSnapshots: for a person, and before a command changes an application.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "agents/machine/session/waiting.h"
+#include "cli/objects/applying.h"
+
+namespace kubus::cli {
+
+// Creates the snapshot, which `undo last` skips, and returns it once it is Ready. Deletes it if it
+// fails or is late.
+Result<Object> take_snapshot(Session& session, const std::string& ns,
+                             const boost::json::object& manifest, const Deadline& deadline);
+
+// Returns the namespace's snapshots, oldest first.
+Result<std::vector<Object>> list_snapshots(Session& session, const std::string& ns);
+
+// Whether the claim is bound in a pool. A user who may not read volumes can find that out.
+bool can_have_snapshots(Session& session, const Object& claim);
+
+// Takes Release snapshots of the applications that the steps change, unless this command has them
+// already or has --no-snapshot. Returns whether it has any. They are held for `duration` and a
+// while longer.
+Result<bool> take_release_snapshots(Session& session, const Invocation& call,
+                                    const std::vector<ApplyStep>& steps, bus::Duration duration);
+
+}  // namespace kubus::cli

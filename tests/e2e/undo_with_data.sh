@@ -1,0 +1,145 @@
+#!/usr/bin/env bash
+# The way back from a harmful migration, for a person with the role `edit` on a laptop. Needs root and btrfs.
+web=${KUBUS_BIN:?}/../images/web.tar
+[[ $EUID == 0 && -e $web ]] && command -v mkfs.btrfs >/dev/null || exit 77
+[[ ${1:-} == inside ]] || exec unshare --net --mount "$0" inside
+source "$(dirname "$0")/lib.sh"
+make_own_network
+start_node --name wayback --pool 1Gi
+kubus image import "$web" >/dev/null
+kubus user create ann --role edit -n team --create-namespace --kubeconfig "$work/ann.yaml" >/dev/null
+ann() { env -u KUBUS_STATE KUBECONFIG="$work/ann.yaml" "$bin/kubus" "$@"; }
+up() { ann compose up --timeout 60 "$@"; }
+rows() { ann compose exec -T db cat /data/rows </dev/null | xargs; }
+releases() { ann volume snapshots "$1" | grep -c Release || true; }
+mkdir "$work/notes"
+cd "$work/notes"
+cat >compose.yaml <<'YAML'
+x-base: &base {image: kubus.local/web:1, stop_grace_period: 1s, init: true}
+services:
+  db:
+    <<: *base
+    command: [-c, 'exec nc -ll -p 5000 -e sh -c "head -1 >>/data/rows"']
+    volumes: [data:/data]
+  migrate:
+    <<: *base
+    command: [-c, 'until echo ${ROW:-one} | nc db 5000; do sleep 0.2; done; ${THEN:-true}']
+    depends_on: [db]
+  web:
+    <<: *base
+    command: [-c, 'exec httpd -f -p 8000']
+    working_dir: /${ROW:-one}
+    mem_reservation: ${MEMORY:-8m}
+    volumes: [uploads:/uploads]
+    depends_on: {migrate: {condition: service_completed_successfully}}
+volumes:
+  data: {x-kubus-class: snapshots, x-kubus-size: 32m}
+  uploads: {x-kubus-size: 32m}
+YAML
+# Another application in the namespace, without labels. Its API migrates when it starts.
+cat >ledger.yaml <<'YAML'
+{apiVersion: v1, kind: Service, metadata: {name: ledger}, spec: {selector: {app: ledger}, ports: [{port: 5000}]}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: api}, stringData: {DB: ledger}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: ledger}
+spec:
+  selector: {matchLabels: {app: ledger}}
+  template:
+    metadata: {labels: {app: ledger}}
+    spec:
+      terminationGracePeriodSeconds: 1
+      containers:
+      - {name: c, image: kubus.local/web:1, args: [-c, 'exec nc -ll -p 5000 -e sh -c "head -1 >>/data/rows"'], volumeMounts: [{name: files, mountPath: /data}]}
+  volumeClaimTemplates:
+  - {metadata: {name: files}, spec: {storageClassName: snapshots, accessModes: [ReadWriteOnce], resources: {requests: {storage: 32Mi}}}}
+YAML
+# api ROW OPTION…: releases Pods that keep writing that row.
+api() {
+  ann apply -f - "${@:2}" <<<"{apiVersion: apps/v1, kind: Deployment, metadata: {name: api}, spec: {minReadySeconds: 3, selector: {matchLabels: {app: api}},
+    template: {metadata: {labels: {app: api}}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: c, image: 'kubus.local/web:1',
+    envFrom: [{secretRef: {name: api}}], args: [-c, 'while :; do echo $1 | nc -w 1 \$DB 5000; sleep 0.2; done']}]}}}}"
+}
+ledger() { ann exec ledger-0 -- sort -u /data/rows; }
+ann apply -f ledger.yaml >/dev/null
+api good >/dev/null
+up >/dev/null
+equal one rows
+refuse "pvc/data can't return" ann undo last --with-data --yes
+
+say "a release takes a snapshot only of its own application, and only if something changes"
+up db >/dev/null
+equal 0 releases data
+ROW=two up >/dev/null
+equal 1 releases data
+equal 0 releases files-ledger-0
+lacks localsnapshot ann undo last
+
+say "an undo with data, and its own undo"
+expect "has pvc/data" ann volume snapshot data --note mine
+ann undo last --with-data | tee out
+for text in "~ deployment/web -n team   workingDir" "before the migration. The writes of the last" "pvc/uploads keeps its files" "--with-data --yes"; do
+  expect "$text" cat out
+done
+equal "one two" rows
+ann undo last --with-data --yes
+equal one rows
+equal /one ann compose exec -T web pwd </dev/null
+ann undo last --with-data --yes
+equal "one two" rows
+
+say "a migration that hangs halfway ends before the files return"
+ROW=half THEN="sleep 600" refuse "--with-data" ann compose up --timeout 3
+eventually 20 half rows
+ann undo last --with-data --yes
+equal "one two" rows
+refuse "not found" ann get job migrate
+
+say "a guard reverts only the code, and names the command"
+ROW=bad MEMORY=9000g refuse "--with-data\` reverts them" up --guard 30s
+equal "one two bad" rows
+ann undo last --with-data --yes
+equal "one two" rows
+equal /two ann compose exec -T web pwd </dev/null
+
+say "a guarded command finds a database that it doesn't touch, and its Pods never see the reverted files"
+lacks pvc/ api good --guard 1s
+equal 0 releases files-ledger-0
+api bad --guard 1s
+eventually 20 bad ledger
+ann undo last --with-data --yes | tee out
+lacks pvc/data cat out
+equal good ledger
+
+say "a revert by hand can be followed again and undone"
+first=$(ann volume snapshots data | awk '/Release/ && !n++ {print $1}')
+refuse "no ready snapshot as old as" ann volume revert data --to -24h
+refuse "has no --dry-run" ann volume clone data copy --dry-run
+expect "nothing was changed" ann volume revert data --to "$first" --dry-run
+ann volume revert data --to "$first" --no-wait
+expect "the Pods are ready" ann volume revert data
+equal one rows
+expect "only \`kubus undo --with-data\` reverts files" ann undo last --yes
+ann undo last --with-data --yes
+equal "one two" rows
+
+say "a clone has the past rows"
+expect "localsnapshot/$first" ann volume clone data past --at "$first"
+echo 'services: {look: {image: "kubus.local/web:1", volumes: ["past:/data"]}}
+volumes: {past: {external: true}}' >look.yaml
+expect one ann compose -p look -f look.yaml run --rm --no-snapshot look -c 'tail -1 /data/rows' </dev/null
+
+say "without its snapshot, a command changes nothing"
+kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, namespace: team}, spec: {hard: {count/localsnapshots.kubus.io: "0"}}}'
+ROW=three refuse "--no-snapshot goes on" up
+equal "one two" rows
+ROW=three up --no-snapshot >/dev/null
+kubus delete resourcequota q -n team >/dev/null
+
+say "an existing volume gets the class by a move"
+sed -i 's/uploads: {.*/uploads: {x-kubus-class: snapshots, x-kubus-size: 32m}/' compose.yaml
+refuse "kubus volume move uploads --class snapshots" up
+kubus volume move uploads --class snapshots -n team
+expect "has pvc/uploads before" up
