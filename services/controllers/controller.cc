@@ -13,6 +13,7 @@
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/token/account.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::controllers {
@@ -100,6 +101,7 @@ void Informers::on_kind(uint16_t number) {
   }
   if (!served) return;
   auto trim = [](const Object& object) {
+    if (object.kind().group == snapshots::kApiGroup) return whole_copy(object);
     return diagnosis::may_have_finding(object) ? whole_copy(object) : of_metadata(object);
   };
   auto& informer = custom_[number] = std::make_unique<kit::Informer>(

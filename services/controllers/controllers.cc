@@ -28,6 +28,7 @@
   X(volumeattachments)       \
   X(volumemoves)             \
   X(volumereverts)           \
+  X(volumesnapshots)         \
   X(autoscaler)              \
   X(tokens)                  \
   X(certificates)            \

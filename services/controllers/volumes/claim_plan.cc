@@ -12,7 +12,9 @@
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/pool_room.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/controllers/values.h"
 #include "services/controllers/volumes/provision.h"
 
@@ -96,9 +98,9 @@ class ClaimPlanner {
       return lose("ClaimMisbound", "the volume " + in_quotes(volume.name()) + " has another claim");
     if (auto write = repeat_risk(volume)) return {.writes = {*std::move(write)}};
     if (storage::requested(claim_) > storage::capacity_of(volume)) return expand(volume);
-    Plan out;
-    if (!has_status_of(volume)) out.writes = {status_like(volume)};
-    return out;
+    if (!has_status_of(volume)) return {.writes = {status_like(volume)}};
+    if (!snapshots::data_source_of(claim_)) return {};
+    return plan_bound_clone(claim_, volume, *v_.sources, v_.now);
   }
 
   // Returns the write that gives the claim the risk that its node reports, unless it has that.
@@ -236,6 +238,7 @@ class ClaimPlanner {
 
   Plan find_volume(const std::string& class_name) const {
     Object c = object_in_cache(v_.classes, class_name);
+    if (snapshots::is_clone(claim_, c)) return clone(c);
     bool waits = c && storage::waits_for_consumer(c);
     Object volume = storage::best_volume(
         v_.volumes, claim_, [&](const Object& each) { return !waits && v_.is_free(each); });
@@ -243,6 +246,9 @@ class ClaimPlanner {
     auto node = claim_.annotation(storage::kSelectedNode);
     if (Object user = object_in_cache(v_.nodes, v_.user_node); waits && !node && user)
       return place_on(c, user);
+    if (waits && !node && snapshots::data_source_of(claim_) &&
+        storage::provisioner_of(c) == storage::kLocalProvisioner)
+      return provision(c, node);  // reports that the class has no clones
     if (waits && !node)
       return waiting({"WaitForFirstConsumer",
                       "waiting for a Pod that uses the claim: it decides where the volume is"});
@@ -254,6 +260,26 @@ class ClaimPlanner {
     std::string missing = "storageclass.storage.k8s.io " + in_quotes(class_name) + " not found";
     if (class_name == storage::kSnapshotClass) missing.append("; ").append(storage::kHowToGetPool);
     return waiting({"ProvisioningFailed", missing, true});
+  }
+
+  Plan clone(const Object& c) const {
+    if (auto why = storage::refusal_of(claim_, storage::provisioner_of(c), true); !why.empty())
+      return waiting({"ProvisioningFailed", why, true});
+    Origin origin = find_origin(claim_, *v_.sources, v_.now);
+    if (origin.files.empty()) return std::move(origin.plan);
+    const Object node = object_in_cache(v_.nodes, origin.node);
+    auto refusal = [&](const std::string& why) {
+      return retrying("ProvisioningFailed",
+                      "can't clone on " + origin.node + ", which has the source: " + why);
+    };
+    if (!node) return refusal("the node doesn't exist");
+    if (!storage::allows(c, {node.name(), [&](std::string_view key) { return node.label(key); }}))
+      return refusal("the class's allowedTopologies exclude the node");
+    if (Status s = check_share(new_share(c, node)); !s) return refusal(s.error().message);
+    Plan out = create(c, node);
+    make_object(make_object(out.writes.front().body, "metadata"),
+                "annotations")[storage::kClonedFrom] = origin.files;
+    return out;
   }
 
   // A Pod that names its node never reaches the scheduler, which chooses for other Pods.

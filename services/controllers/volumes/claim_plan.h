@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "services/common/kinds/storage/storage.h"
+#include "services/controllers/volumes/clones.h"
 #include "services/controllers/volumes/writes.h"
 
 namespace kubus::controllers::volumes {
@@ -20,6 +21,7 @@ struct ClaimView {
   int64_t now = 0;             // unix seconds
   std::string user_node = "";  // of a Pod that uses the claim; "" : none has a node
   std::map<std::string, PoolShare> promised = {};  // by claim; `volumes` may not show them yet
+  const CloneSources* sources = nullptr;           // a clone needs them
 };
 
 // All writes of a binding are one transaction, so claim and volume never contradict each other.

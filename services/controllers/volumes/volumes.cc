@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "bus/kit/reconciler.h"
-#include "bus/kit/recorder.h"
 #include "bus/kit/requests.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/lifetime.h"
@@ -22,32 +21,17 @@
 #include "services/controllers/volumes/claim_plan.h"
 #include "services/controllers/volumes/claim_users.h"
 #include "services/controllers/volumes/provision.h"
+#include "services/controllers/volumes/sender.h"
 #include "services/controllers/volumes/volume_plan.h"
+#include "services/controllers/volumesnapshots/caches.h"
 
 namespace kubus::controllers::volumes {
 namespace {
 
-constexpr bus::Duration kRetry = std::chrono::seconds(5), kCatchUp = std::chrono::milliseconds(50);
+constexpr bus::Duration kCatchUp = std::chrono::milliseconds(50);
 
 bus::LaneId pods_lane() {
   return {"", "pods", "", "", ""};
-}
-
-// One transaction.
-Result<wire::RequestT> request_of(const std::vector<Write>& writes) {
-  wire::RequestT out;
-  out.atomic = writes.size() > 1;
-  for (const Write& w : writes) {
-    kit::WriteOptions options;
-    options.subresource = w.subresource;
-    options.uid = w.uid;
-    options.revision = w.revision;
-    auto one = w.create ? kit::create_request(*w.key.kind, w.key.ns, w.body, options)
-                        : kit::merge_patch_request(w.key, boost::json::serialize(w.body), options);
-    if (!one) return one.error();
-    out.operations.push_back(std::move(one->operations.front()));
-  }
-  return out;
 }
 
 // Only this version is deleted: an undo may have attached the volume meanwhile.
@@ -93,7 +77,6 @@ class Volumes : public Controller {
   void reconcile_pod(kit::Pass& pass);
   void reconcile_class(kit::Pass& pass);
   void act(kit::Pass& pass, const Object& about, const Plan& plan);
-  void report(const Object& about, const Report& report, const kit::Cause& cause);
 
   int64_t monotonic_seconds() const {
     return bus::Duration(ports_.clock.now().ns) / std::chrono::seconds(1);
@@ -104,14 +87,15 @@ class Volumes : public Controller {
   std::chrono::seconds keep_;  // the files of deleted claims
   kit::Informer &claims_, &volumes_, &classes_, &nodes_, &pods_, &namespaces_;
   ClaimUsers users_;
-  kit::Recorder recorder_;
+  Shared& shared_;
+  kit::Informer& snapshots_;  // only clones wait for it
+  Sender sender_;
   std::map<std::string, std::string> binding_;  // claims by the volume that they are being bound to
   std::set<std::string> unbound_;               // claims
   std::map<std::string, std::string> gone_;     // uids of deleted claims, by their volume
   std::map<std::string, Revision> heads_;       // of the Pods' lane, by the claim to be released
-  std::map<std::string, std::string> reported_;  // the last Event of each waiting object, by uid
-  std::map<std::string, int64_t> released_;      // seconds of the monotonic clock, by volume
-  std::map<std::string, PoolShare> promised_;    // by claim, until its next pass
+  std::map<std::string, int64_t> released_;     // seconds of the monotonic clock, by volume
+  std::map<std::string, PoolShare> promised_;   // by claim, until its next pass
   kit::Reconciler claim_reconciler_, volume_reconciler_, pod_reconciler_, class_reconciler_;
   Lifetime lifetime_;
 };
@@ -127,7 +111,9 @@ Volumes::Volumes(Shared& shared)
       pods_(shared.informers.of("", "pods")),
       namespaces_(shared.informers.of("", "namespaces")),
       users_(pods_),
-      recorder_(shared.ports, shared.client, {.component = "persistentvolume-controller"}),
+      shared_(shared),
+      snapshots_(shared.informers.of("kubus.io", "localsnapshots")),
+      sender_(shared, "persistentvolume-controller"),
       claim_reconciler_(shared.ports, shared.client, {.name = "volumes-claims"},
                         {&claims_, &volumes_, &classes_, &nodes_, &pods_},
                         [this](kit::Pass& pass) { reconcile_claim(pass); }),
@@ -143,6 +129,12 @@ Volumes::Volumes(Shared& shared)
   classes_.on_change([this](const kit::Informer::Change& c) {
     wake_unbound(nullptr, revision_of(c));
     if (!c.now) class_reconciler_.add(std::string(storage::kSnapshotClass), revision_of(c));
+  });
+  snapshots_.on_change([this](const kit::Informer::Change& c) {
+    for (const std::string& key : unbound_) {
+      if (Object claim = find(claims_, key); claim && snapshots::data_source_of(claim))
+        claim_reconciler_.add(key, revision_of(c));
+    }
   });
   nodes_.on_change([this](const kit::Informer::Change& c) { on_node(c); });
   pods_.on_change([this](const kit::Informer::Change& c) { on_pod(c); });
@@ -166,7 +158,7 @@ void Volumes::on_claim(const kit::Informer::Change& c) {
     unbound_.erase(key);
   }
   if (c.before && (!c.now || c.before.uid() != c.now.uid())) {
-    reported_.erase(std::string(c.before.uid()));
+    sender_.forget(c.before);
     heads_.erase(key);
     if (std::string pod = controller_key(c.before, *pods_.options().kind); !pod.empty())
       pod_reconciler_.add(pod, revision_of(c));
@@ -184,7 +176,7 @@ void Volumes::on_volume(const kit::Informer::Change& c) {
   if (!c.now || !claim.empty()) binding_.erase(std::string(volume.name()));
   if (!c.now) {
     gone_.erase(key_of(volume));
-    reported_.erase(std::string(volume.uid()));
+    sender_.forget(volume);
   }
   volume_reconciler_.add(key_of(volume), revision_of(c));
   if (std::string old = c.before ? storage::claim_key_of(c.before) : ""; !old.empty())
@@ -257,13 +249,19 @@ void Volumes::reconcile_claim(kit::Pass& pass) {
   Object claim = find(claims_, pass.key());
   if (!claim) return;
   if (claim.terminating()) return release_claim(pass, claim);
+  const Object its_class = classes_.find("", storage::class_of_claim(claim).value_or(""));
+  if (!snapshots_.synced() && snapshots::is_clone(claim, its_class))
+    return pass.again_after(kRetry);
+  const CloneSources sources{snapshots_.all(),
+                             volumesnapshots::cached(shared_, snapshots::kVolumeSnapshots)};
   auto is_free = [&](const Object& volume) {
     auto at = binding_.find(std::string(volume.name()));
     return at == binding_.end() || at->second == pass.key();
   };
   act(pass, claim,
       plan_claim({claim, volumes_.all(), classes_.all(), nodes_.all(), is_free,
-                  ports_.clock.wall_seconds(), users_.node_of_any(pass.key()), promised_}));
+                  ports_.clock.wall_seconds(), users_.node_of_any(pass.key()), promised_,
+                  &sources}));
 }
 
 // Removes the protection of a terminating claim once no Pod uses it. The cache of Pods may be
@@ -352,28 +350,9 @@ void Volumes::reconcile_class(kit::Pass& pass) {
 // ---- actions ----
 
 void Volumes::act(kit::Pass& pass, const Object& about, const Plan& plan) {
-  if (plan.retry) pass.again_after(kRetry);
-  if (plan.writes.empty()) {
-    if (plan.report) report(about, *plan.report, pass.cause());
-    return;
-  }
-  auto request = request_of(plan.writes);
-  if (!request) return ports_.log.error(pass.key() + ": " + request.error().message);
   if (plan.share) promised_[pass.key()] = *plan.share;
   if (!plan.volume.empty()) binding_[plan.volume] = pass.key();
-  pass.send(*std::move(request), [this, about, volume = plan.volume, news = plan.report,
-                                  cause = pass.cause()](const Result<kit::Answer>& answer) {
-    if (!succeeded(answer)) return void(binding_.erase(volume));
-    if (news) report(about, *news, cause);
-  });
-}
-
-// Repeats nothing: plans say at each pass what they wait for.
-void Volumes::report(const Object& about, const Report& r, const kit::Cause& cause) {
-  std::string text = r.reason + ": " + r.message;
-  if (std::exchange(reported_[std::string(about.uid())], text) == text) return;
-  recorder_.record(r.warning ? kit::Recorder::Type::kWarning : kit::Recorder::Type::kNormal, about,
-                   r.reason, r.message, "", cause);
+  sender_.send(pass, about, plan, [this, volume = plan.volume] { binding_.erase(volume); });
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

@@ -11,14 +11,14 @@
 
 namespace kubus::controllers::volumes {
 
-// A merge patch, or a new object.
+// A merge patch, a new object, or a deletion.
 struct Write {
   ObjectKey key;
   boost::json::object body;
   std::string subresource = "";
   std::string uid = "";    // precondition; "" : none
   Revision revision = {};  // precondition; 0 : none
-  bool create = false;
+  bool create = false, remove = false;
 };
 
 // An Event about the claim or volume.
@@ -39,11 +39,16 @@ struct Plan {
   std::string volume = "";              // that the writes bind; "" : none
   bool retry = false;                   // again after some seconds: what it waits for has no event
   std::optional<PoolShare> share = {};  // that the writes take
+  std::string refusal_reason = "";  // of an Event if the store refuses the first write; "": none
 };
 
 // A patch that holds only for this version of the object.
 Write patch(const Object& object, boost::json::object body);
 // The same for its status. It may follow a patch of the object in the same transaction.
 Write patch_status(const Object& object, boost::json::object status);
+// Adds the name to `body`.
+Write creation(ObjectKey key, boost::json::object body);
+// Deletes only this version of the object.
+Write deletion(const Object& object);
 
 }  // namespace kubus::controllers::volumes

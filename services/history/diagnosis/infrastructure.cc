@@ -20,6 +20,7 @@
 #include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
+#include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
 
@@ -175,7 +176,9 @@ Verdict check_claim(View& view, const Object& claim) {
   }
   auto storage_class = view.find({&schema::builtin_kind("storage.k8s.io", "StorageClass"), "",
                                   storage::class_of_claim(claim).value_or("")});
-  bool may_wait = !storage_class || (*storage_class && storage::waits_for_consumer(*storage_class));
+  bool may_wait =
+      !storage_class || (*storage_class && storage::waits_for_consumer(*storage_class) &&
+                         !snapshots::is_clone(claim, *storage_class));
   if (may_wait && !claim.annotation(storage::kSelectedNode)) return {};
   if (!view.moment().lasted(last_write_of(claim), kProvisionSeconds)) return {};
   auto failed = latest_warning(view, claim, "ProvisioningFailed");

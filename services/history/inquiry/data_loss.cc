@@ -17,6 +17,8 @@
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/only_copies.h"
 
@@ -56,7 +58,9 @@ class LossFinder {
         continue;
       }
       check_deletion(write.key);
-      if (write.orphans) continue;
+      check_snapshots(write.key);
+      // Only its policy decides about the files of a VolumeSnapshot.
+      if (write.orphans && write.key.kind->group != snapshots::kApiGroup) continue;
       cascading_.insert(write.key);
       namespaces.insert(write.key.ns);
     }
@@ -65,6 +69,11 @@ class LossFinder {
         if (claim.meta().owner_references() == nullptr) continue;
         std::set<std::string> path;
         for (const ObjectKey& cause : deletions_of_owners(claim, &path)) add_claim(claim, cause);
+      }
+      for (const Object& snapshot : list(snapshots::kind(), ns)) {
+        std::set<std::string> path;
+        for (const ObjectKey& cause : deletions_of_owners(snapshot, &path))
+          add_snapshot(snapshot, cause);
       }
     }
     if (!failure_) return failure_.error();
@@ -144,6 +153,39 @@ class LossFinder {
         if (lies_on(volume, node)) add(loss_of_volume(volume, DataFate::kStranded), key);
       }
       add_only_copies(key);
+    }
+  }
+
+  void add_snapshot(const Object& snapshot, const ObjectKey& cause) {
+    DataLoss loss = cause.kind->builtin_resource() == "nodes"
+                        ? loss_with_node(snapshot, cause.name, source_.kinds())
+                        : loss_of_snapshot(snapshot, cause == snapshot.key(), source_.kinds());
+    if (loss.destroys()) add(std::move(loss), cause);
+  }
+
+  // A content that is still bound waits for its VolumeSnapshot.
+  void add_contents(const Selection& contents, const ObjectKey& cause) {
+    for (const Object& object : read(contents)) {
+      const snapshots::Content content(object);
+      if (!content.is_own || !content.deletes || content.local.empty()) continue;
+      const Object snapshot = get({&snapshots::kind(), content.ns, content.local});
+      if (snapshot && controller_reference(snapshot) == nullptr) add_snapshot(snapshot, cause);
+    }
+  }
+
+  void check_snapshots(const ObjectKey& key) {
+    const std::string_view resource = key.kind->builtin_resource();
+    if (resource == "localsnapshots") {
+      if (Object snapshot = get(key)) add_snapshot(snapshot, key);
+    } else if (resource == "namespaces" || resource == "nodes") {
+      for (const Object& snapshot : list(snapshots::kind(), resource == "nodes" ? "" : key.name))
+        add_snapshot(snapshot, key);
+    } else if (snapshots::is_content(*key.kind)) {
+      add_contents({key.kind, "", {key.name}}, key);
+    } else if (resource == "customresourcedefinitions") {
+      const auto* kind = source_.kinds().by_resource(snapshots::kApiGroup, snapshots::kContents);
+      if (kind != nullptr && kind->qualified_resource() == key.name)
+        add_contents({kind, "", {}}, key);
     }
   }
 
@@ -258,6 +300,9 @@ std::string DataLoss::text() const {
   if (!former_claim.empty()) name += ", of the deleted claim " + former_claim;
   std::string files = node.empty() ? "its files" : "its files on " + node;
   if (resource == "queues") files = "its messages";
+  if (fate == DataFate::kStranded && holder.kind->kind.ends_with("Snapshot"))
+    return printable(fmt::format("{}: {} leave the cluster with that machine, and are in no backup",
+                                 name, files));
   constexpr std::array kFates{
       "stay",
       "are no longer protected, and are deleted with the claim or its owner",
@@ -300,6 +345,25 @@ DataLoss loss_of_volume(const Object& volume, DataFate fate) {
     out.backup = "They are the old copy of the claim " + claim + ", which has moved";
   else if (slash != claim.npos)
     out.former_claim = claim;
+  return out;
+}
+
+DataLoss loss_of_snapshot(const Object& snapshot, bool is_named, const schema::Registry& kinds) {
+  const snapshots::Snapshot it(snapshot);
+  DataLoss out{snapshot.key(), DataFate::kWaits, "", it.node};
+  if (is_automatic(it.reason)) out.fate = is_named ? DataFate::kDeleted : DataFate::kStays;
+  if (it.phase == snapshots::Phase::kFailed) out.fate = DataFate::kStays;
+  const auto* owner = controller_reference(snapshot);
+  const auto* kind = kinds.by_resource(snapshots::kApiGroup, snapshots::kVolumeSnapshots);
+  if (!is_named && owner != nullptr && kind != nullptr && text_of(owner->kind()) == kind->kind)
+    out.holder = {kind, out.holder.ns, string_of(owner->name())};
+  return out;
+}
+
+DataLoss loss_with_node(const Object& snapshot, std::string_view node,
+                        const schema::Registry& kinds) {
+  DataLoss out = loss_of_snapshot(snapshot, false, kinds);
+  out.fate = out.destroys() && out.node == node ? DataFate::kStranded : DataFate::kStays;
   return out;
 }
 

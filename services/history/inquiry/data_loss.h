@@ -29,7 +29,8 @@ enum class DataFate : uint8_t {
 };
 
 struct DataLoss {
-  ObjectKey holder;  // a claim, a Queue, a volume without a claim, or an unreadable namespace
+  // A claim, a snapshot, a Queue, a volume without a claim, or an unreadable namespace.
+  ObjectKey holder;
   DataFate fate = DataFate::kUnknown;
   std::string volume = {}, node = {};    // "": there is none, or it isn't known
   std::string former_claim = {};         // of a volume without one: "shop/data"
@@ -42,9 +43,10 @@ struct DataLoss {
   std::string text() const;
 };
 
-// Returns an entry for each claim, volume and Queue that the writes delete or expose: directly,
-// with a namespace, definition, owner or node, or by shrinking a StatefulSet. The claims of
-// ephemeral volumes are parts of their Pods, and don't count.
+// Returns an entry for each claim, volume, snapshot and Queue that the writes delete or expose:
+// directly, with a namespace, definition, owner or node, or by shrinking a StatefulSet. The claims
+// of ephemeral volumes are parts of their Pods, and don't count. An automatic snapshot counts only
+// if a write names it.
 Result<std::vector<DataLoss>> data_losses(Source& source, const std::vector<ProposedWrite>& writes);
 
 // The parts of that decision for callers that have watched the writes, as a rehearsal does.
@@ -55,5 +57,11 @@ DataFate fate_under_policy(const Object& volume, std::string_view policy);
 // Whether the volume is a directory or device of this node, and leaves the cluster with it.
 bool lies_on(const Object& volume, const Object& node);
 DataLoss loss_of_volume(const Object& volume, DataFate fate);
+// Returns what the deletion of a LocalSnapshot does. Unless a write names it, the holder is the
+// VolumeSnapshot that owns it, if any.
+DataLoss loss_of_snapshot(const Object& snapshot, bool is_named, const schema::Registry& kinds);
+// The same if that node leaves the cluster.
+DataLoss loss_with_node(const Object& snapshot, std::string_view node,
+                        const schema::Registry& kinds);
 
 }  // namespace kubus::inquiry

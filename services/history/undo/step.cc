@@ -18,6 +18,8 @@
 #include "schemas/lib/token/account.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/history/inquiry/events.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/revert.h"
@@ -123,6 +125,10 @@ std::string lost_with(const schema::KindInfo& kind, const json::value& object) {
     return "its messages don't return";
   if (kind.builtin_resource() == "images" && member(member(&object, "spec"), "nodes") != nullptr)
     return "the nodes have removed its files; import it again";
+  if (kind == snapshots::kind()) {
+    const auto reason = snapshots::reason_named(text_in(member(&object, "spec"), "reason"));
+    if (reason && is_automatic(*reason)) return "the files of an automatic snapshot aren't kept";
+  }
   return "";
 }
 
@@ -143,7 +149,7 @@ UndoStep undo_deletion(const ChangedObject& t, UndoStep step) {
   if (!returns_with_owner(kind, t.before))
     step.owners = array_in(value_in(t.before, "metadata"), "ownerReferences");
   std::string loss = lost_with(kind, t.before);
-  if (!loss.empty() && (kind.builtin_resource() == "images" || !t.now.is_null()))
+  if (!loss.empty() && (kind.builtin_resource() != "queues" || !t.now.is_null()))
     return as_lost(std::move(step), std::move(loss));
   if (t.now.is_null()) {
     std::vector<patch::Manager> managers = managers_in(t.before);
@@ -156,6 +162,7 @@ UndoStep undo_deletion(const ChangedObject& t, UndoStep step) {
     if (kind.builtin_resource() == "services" &&
         text_in(member(&t.before, "spec"), "type") == "LoadBalancer")
       step.note = "its external address may change";
+    if (kind == snapshots::kind()) step.note = "it fails unless its node still keeps its files";
     const json::value* status = member(&t.before, "status");
     if (kind.number < schema::kFirstCustomNumber || status == nullptr) return step;
     // Without that subresource, the status is a field like the others.
@@ -337,9 +344,12 @@ std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   }
   // plan_dependents() finds those that their owner doesn't create again.
   if (has_controller(object)) return "its owner manages it";
+  if (snapshots::is_content(*e.kind()) && snapshots::Content(object).is_dynamic)
+    return "it follows its VolumeSnapshot";
   if (author_of(e) != Author::kSystem) return "a user changed it later";
   bool added = e->type() == wire::EventType::Added;
   if (added && resource == "persistentvolumeclaims") return "it stays, with its data";
+  if (added && resource == "localsnapshots") return "controllers manage it";
   if (added && resource == "persistentvolumes") return "it follows its claim";
   // The owner of a pruned version is unknown, but it was an effect of the request.
   if (e->type() == wire::EventType::Modified || is_pruned(e)) return "controllers manage it";

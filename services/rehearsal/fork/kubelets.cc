@@ -19,6 +19,7 @@
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::rehearsal {
@@ -208,6 +209,7 @@ void Kubelets::on_change(const Object& before, const Object& now) {
   if (resource == "volumeattachments") return retry_waiting("");
   if (resource == "persistentvolumes" && now) return on_volume(now);
   if (resource == "volumemoves" && now) return on_move(now);
+  if (resource == "localsnapshots" && now && !before) return take_snapshot(now);
   if (resource == "configmaps" || resource == "secrets" || resource == "persistentvolumeclaims")
     retry_waiting(any.ns());
 }
@@ -253,6 +255,21 @@ void Kubelets::on_move(const Object& object) {
   if (node != nullptr && move.is_active() && move.copy.state != state)
     client_of(*node).call(moves::report_request(object, {state}),
                           [](const Result<kit::Answer>&) {});
+}
+
+void Kubelets::take_snapshot(const Object& object) {
+  const snapshots::Snapshot snapshot(object);
+  Node* node = working_node(snapshot.node);
+  const Object claim = present_.find({&schema::builtin_kind("", "persistentvolumeclaims"),
+                                      std::string(object.ns()), snapshot.claim});
+  if (node == nullptr || !claim) return;
+  const snapshots::Volume volume{snapshot.claim, storage::volume_of(claim),
+                                 storage::requested(claim).units()};
+  boost::json::object patch;
+  patch["status"] = {{"phase", name_of(snapshots::Phase::kReady)},
+                     {"volumes", snapshots::value_of({volume})}};
+  client_of(*node).merge_patch(object.key(), boost::json::serialize(patch),
+                               {.subresource = "status"}, [](const Result<Object>&) {});
 }
 
 // Like a real kubelet, it brings the labels and taints of its options, and none that others added.

@@ -46,6 +46,7 @@ class Kubelets : public controllers::nodelifecycle::Prober {
   void on_pod(const Object& before, const Object& now);
   void on_volume(const Object& volume);
   void on_move(const Object& object);
+  void take_snapshot(const Object& object);
   void register_again(const Object& deleted);
   void release_volumes(Node& node);
   void retry_waiting(std::string_view ns);

@@ -28,6 +28,7 @@ bool is_derived(const Object& object) {
                                                     "addresssets",
                                                     "customkinds",
                                                     "lastoutputs",
+                                                    "localsnapshots",
                                                     "persistentvolumeclaims",
                                                     "persistentvolumes",
                                                     "volumeattachments",
@@ -70,12 +71,20 @@ void note_exposed_data(Trial& trial) {
   for (const Span* span : trial.record.of(schema::builtin_kind("kubus.io", "queues"))) {
     if (span->is_removed()) note({span->first.key(), inquiry::DataFate::kDeleted});
   }
+  const schema::Registry& kinds = trial.fork.admin().kinds();
+  for (const Span* span : trial.record.of(snapshots::kind())) {
+    if (span->is_removed())
+      note(
+          inquiry::loss_of_snapshot(span->first, trial.written.contains(span->first.key()), kinds));
+  }
   for (const Span* span : trial.record.of(schema::builtin_kind("", "nodes"))) {
     if (!span->is_removed() || !trial.written.contains(span->first.key())) continue;
     for (const Object& volume : trial.list(volumes, "")) {
       if (inquiry::lies_on(volume, span->first))
         note(inquiry::loss_of_volume(volume, inquiry::DataFate::kStranded));
     }
+    for (const Object& snapshot : trial.list(snapshots::kind(), ""))
+      note(inquiry::loss_with_node(snapshot, span->first.name(), kinds));
   }
 }
 

@@ -157,6 +157,7 @@ constexpr Rule kRules[] = {
     {"system:aggregate-to-view", kRead, "networking.k8s.io", "ingresses ingresses/status networkpolicies"},
     {"system:aggregate-to-view", kRead, "policy", "poddisruptionbudgets poddisruptionbudgets/status"},
     {"system:aggregate-to-view", kRead, "resource.k8s.io", "resourceclaims resourceclaims/status resourceclaimtemplates"},
+    {"system:aggregate-to-view", kRead, "snapshot.storage.k8s.io", "volumesnapshots volumesnapshots/status"},
 
     {"system:aggregate-to-edit", kRead, "", "pods/attach pods/exec pods/portforward pods/proxy secrets services/proxy"},
     {"system:aggregate-to-edit", "impersonate", "", "serviceaccounts"},
@@ -179,6 +180,7 @@ constexpr Rule kRules[] = {
     {"system:aggregate-to-edit", kWrite, "networking.k8s.io", "ingresses networkpolicies"},
     {"system:aggregate-to-edit", kWrite, "policy", "poddisruptionbudgets"},
     {"system:aggregate-to-edit", kWrite, "resource.k8s.io", "resourceclaims resourceclaimtemplates"},
+    {"system:aggregate-to-edit", kWrite, "snapshot.storage.k8s.io", "volumesnapshots"},
 
     {"system:aggregate-to-admin", "create", "authorization.k8s.io", "localsubjectaccessreviews"},
     // A Gateway opens ports on the nodes, and can admit the routes of other namespaces.

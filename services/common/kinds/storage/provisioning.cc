@@ -27,13 +27,15 @@ json::object reference_to(const Object& claim) {
 
 }  // namespace
 
-std::string refusal_of(const Object& claim, const std::string& provisioner) {
+std::string refusal_of(const Object& claim, const std::string& provisioner, bool is_clone) {
   const auto* spec = claim.as<core::v1::PersistentVolumeClaim>()->spec();
   if (!spec) return "the claim has no spec";
   if (text_of(spec->volume_mode()) == "Block")
     return provisioner + " has no block devices; use volumeMode Filesystem";
-  if (spec->data_source() || spec->data_source_ref())
-    return provisioner + " can't fill a volume from a dataSource";
+  if (!is_clone && (spec->data_source() || spec->data_source_ref()))
+    return provisioner +
+           " can't fill a volume from a dataSource; only a StorageClass with snapshots clones "
+           "claims, VolumeSnapshots and LocalSnapshots";
   if (spec->selector())
     return "a claim with a selector needs an existing volume; " + provisioner + " creates none";
   return "";

@@ -17,7 +17,7 @@ inline constexpr std::string_view kClaimProvisioner = "volume.kubernetes.io/stor
 inline constexpr std::string_view kCloudVolume = "kubus.io/cloud-volume";
 
 // Why the provisioner can't create a volume for the claim; "" : it can.
-std::string refusal_of(const Object& claim, const std::string& provisioner);
+std::string refusal_of(const Object& claim, const std::string& provisioner, bool is_clone = false);
 std::string new_volume_name(const Object& claim);
 // A volume that is reserved for the claim and has no source yet. `finalizer` stands for its data.
 boost::json::object volume_for(const Object& claim, const Object& storage_class,

@@ -12,6 +12,7 @@
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/volume_snapshots.h"
 
 namespace kubus::scheduler {
 namespace {
@@ -183,7 +184,8 @@ std::string VolumeClaims::add(const std::string& key, const std::string& owner,
 
 std::string VolumeClaims::add_unbound(const Object& claim, Resolved* out) const {
   Object c = find_in(classes_, "", storage::class_of_claim(claim).value_or(""));
-  if (!c || !storage::waits_for_consumer(c) || !storage::volume_of(claim).empty())
+  if (!c || !storage::waits_for_consumer(c) || !storage::volume_of(claim).empty() ||
+      snapshots::is_clone(claim, c))
     return std::string("pod has ") + phrase::kUnboundClaims + " PersistentVolumeClaims";
   Unbound one{claim, c, {}, std::string(claim.annotation(storage::kSelectedNode).value_or(""))};
   one.needs_pool = storage::has_snapshots(c);
