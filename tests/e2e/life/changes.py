@@ -16,7 +16,7 @@ def restart_pod(c: Cluster) -> None:
 
 
 def release_and_undo(c: Cluster) -> None:
-    c.apply(manifests(release=str(c.random.getrandbits(32))), PRUNE)
+    c.apply(manifests(c.has_pools, release=str(c.random.getrandbits(32))), PRUNE)
     c.kubus(f"rollout status {WORKLOAD} -n shop --timeout 90s")
     c.kubus(f"undo {WORKLOAD} -n shop --yes")
     c.kubus(f"rollout status {WORKLOAD} -n shop --timeout 90s")
@@ -24,7 +24,7 @@ def release_and_undo(c: Cluster) -> None:
 
 def guarded_bad_release(c: Cluster) -> None:
     """The release crashes, and has another name for the claim, so --prune would delete the database's claim."""
-    result = c.apply(manifests(claim="renamed", crashes=True), f"{PRUNE} --guard 2m", check=False)
+    result = c.apply(manifests(c.has_pools, claim="renamed", crashes=True), f"{PRUNE} --guard 2m", check=False)
     if result.code != REVERTED:
         raise Failure(f"outcome 4: the guard doesn't revert a release that crashes: {result.text}")
     c.check_rows()
@@ -35,10 +35,10 @@ def overlapping_guards(c: Cluster) -> None:
     """A release that crashes follows a good one within its guard. The good one must stay as a whole."""
     good = str(c.random.getrandbits(32))
     with ThreadPoolExecutor() as background:
-        first = background.submit(c.apply, manifests(release=good), f"{PRUNE} --guard 30s", check=False)
+        first = background.submit(c.apply, manifests(c.has_pools, release=good), f"{PRUNE} --guard 30s", check=False)
         wait_for("the first guard doesn't watch", lambda: "Watching" in c.kubus("get guards -n shop").out)
         c.kubus(f"rollout status {WORKLOAD} -n shop --timeout 90s")
-        second = c.apply(manifests(claim="renamed", crashes=True), f"{PRUNE} --guard 30s", check=False)
+        second = c.apply(manifests(c.has_pools, claim="renamed", crashes=True), f"{PRUNE} --guard 30s", check=False)
         if (first.result().code, second.code) != (0, REVERTED):
             raise Failure(f"outcome 4: the guards don't keep the good release alone: {first.result().text}{second.text}")
     if good not in c.kubus(f"get {WORKLOAD} -n shop -o json").out:
@@ -83,7 +83,7 @@ def delete_namespace(c: Cluster) -> None:
 
 
 def prune_claim(c: Cluster) -> None:
-    deleted(c, f"pvc/{CLAIM} -n shop", c.apply(manifests(with_database=False), PRUNE))
+    deleted(c, f"pvc/{CLAIM} -n shop", c.apply(manifests(c.has_pools, with_database=False), PRUNE))
 
 
 def undo_deletion(c: Cluster) -> None:

@@ -38,9 +38,22 @@ class Deletion:
     announced: bool
 
 
+@dataclass(frozen=True)
+class Snapshot:
+    """A snapshot of the database that the cluster must never prune."""
+
+    name: str
+    volume: tuple[str, str]
+    required: frozenset[int]  # the rows that it must have
+    possible: frozenset[int]  # it has no others
+    is_set_aside: bool = False
+
+
 class Cluster:
-    def __init__(self, lab: Lab, image: Path, days: list[int], shape: Shape):
-        self.lab, self.shape = lab, shape
+    def __init__(self, lab: Lab, image: Path, days: list[int], shape: Shape, has_pools: bool):
+        self.lab, self.shape, self.has_pools = lab, shape, has_pools
+        self.node_options = ["--ingress", "on", *(["--pool", "2Gi"] if has_pools else [])]
+        self.snapshots: list[Snapshot] = []
         self.images = {IMAGE: image, sites.IMAGE: sites.build_image(lab.work, lab.programs)}
         self.is_replicated = shape in (Shape.MEMBERS, Shape.MEMBERS_AT_API_ADDRESS)
         self.days = days  # the lengths of the pauses that the clock still has room for
@@ -106,7 +119,7 @@ class Cluster:
 
     def up_options(self) -> list[str]:
         """Returns the options of a first machine."""
-        return ["--ingress", "on", *(["--schedulable"] if self.is_replicated else []), *(["--ingress-address", INGRESS_ADDRESS] if self.has_ingress_address else [])]
+        return [*self.node_options, *(["--schedulable"] if self.is_replicated else []), *(["--ingress-address", INGRESS_ADDRESS] if self.has_ingress_address else [])]
 
     def create(self) -> None:
         self.up(self.first, *self.up_options())
@@ -117,7 +130,7 @@ class Cluster:
         self.kubus(f"subscribe problems -A --slack {CHAT} --test")
         if "--heartbeat" in self.help:
             self.kubus(f"subscribe --heartbeat {MONITOR} --every {HEARTBEAT_SECONDS}s")
-        for namespace, text in {"shop": manifests() + sites.shop(), "blog": sites.blog(), "street": sites.street()}.items():
+        for namespace, text in {"shop": manifests(self.has_pools) + sites.shop(), "blog": sites.blog(), "street": sites.street()}.items():
             self.first.run("kubectl", "create", "namespace", namespace)
             self.kubus(f"apply -f - -n {namespace}", stdin=text)
         self.save_keys()
@@ -138,7 +151,7 @@ class Cluster:
         is_member = machine in self.peers
         command = self.kubus(f"token create {'--control-plane' if is_member else ''} {options}").out.split()
         machine.is_started = True
-        machine.run(*command, "--ingress", "on", "--wait", 120)
+        machine.run(*command, *self.node_options, "--wait", 120)
         self.node_uids[machine.name] = self.get(f"node {machine.name}")["metadata"]["uid"]
         if is_member:
             self.kubus(f"token delete {command[command.index('--token') + 1].partition('.')[0]}")

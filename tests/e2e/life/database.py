@@ -43,6 +43,12 @@ def build_image() -> Path:
 def manifests(release: str = "0", claim: str = CLAIM, crashes: bool = False, with_database: bool = True) -> str:
     """Returns the application's objects. The StatefulSet is the manual's recipe, with the other fields added."""
     recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/database-backups.md").read_text(), re.S | re.M)[0]
+def manifests(pooled: bool, release: str = "0", claim: str = CLAIM, crashes: bool = False, with_database: bool = True) -> str:
+    """Returns the application's objects. The StatefulSet is the manual's recipe, with the other fields added. A claim in a pool needs no recipe."""
+    recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/backups.md").read_text(), re.S | re.M)[0]
+    size, more = "1Gi", ""
+    if pooled:
+        recipe, size, more = "spec:\n  template:\n    metadata:\n    spec:\n", "96Mi", ", storageClassName: snapshots"
     container = {
         "name": "postgres", "image": IMAGE, "imagePullPolicy": "Never", "command": ["false" if crashes else "/start"],
         "env": [{"name": "PGDATA", "value": "/data/postgres"}, {"name": "PGUSER", "value": "vote"}, {"name": "RELEASE", "value": release},
@@ -56,7 +62,7 @@ def manifests(release: str = "0", claim: str = CLAIM, crashes: bool = False, wit
     text += f"spec: {{type: NodePort, selector: {{app: postgres}}, ports: [{{port: 5432, nodePort: {NODE_PORT}}}]}}\n"
     if not with_database:
         return text
-    text += head("v1", "PersistentVolumeClaim", claim) + "spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}\n"
+    text += head("v1", "PersistentVolumeClaim", claim) + f"spec: {{accessModes: [ReadWriteOnce], resources: {{requests: {{storage: {size}}}}}{more}}}\n"
     text += head("apps/v1", "StatefulSet", "postgres") + recipe.replace("    metadata:\n", "    metadata:\n      labels: {app: postgres}\n")
     return text + f"""\
       terminationGracePeriodSeconds: 5
@@ -96,13 +102,15 @@ class Writer:
         self.now, self.address = now, address
         self.error = ""
         self.acknowledged: list[tuple[float, int]] = []
+        self.lowest: dict[int, int] = {}  # by acknowledged row: the lowest one in the same files
         self.losses: list[tuple[float, frozenset[int]]] = [(0, frozenset())]  # the time of each accepted loss, and the rows that it left
         threading.Thread(target=self.write, daemon=True).start()
 
     def write(self) -> None:
         for row in itertools.count():
             try:
-                query(self.address(), f"create table if not exists orders (id int); insert into orders values ({row})")
+                lowest = query(self.address(), f"create table if not exists orders (id int); insert into orders values ({row}); select min(id) from orders")
+                self.lowest[row] = int(lowest[0])
                 self.acknowledged.append((self.now(), row))
             except (Failure, OSError) as error:
                 self.error = str(error)  # the row may exist or not

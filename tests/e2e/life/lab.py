@@ -1,6 +1,8 @@
 """Machines made of namespaces, their network, and their clock. The test's own network namespace is the switch."""
+import contextlib
 import glob
 import os
+import re
 import signal
 import subprocess
 import tempfile
@@ -133,6 +135,20 @@ class Machine:
         self.is_on = False
         self.is_started = False  # for the caller that starts Kubus; ends with the power
 
+    @property
+    def pool(self) -> Path:
+        """It is mounted only in the machine's namespace."""
+        return Path(f"/proc/{self.init}/root{self.lab.disk}/state/kubelet/pool")
+
+    def process_of(self, component: str) -> int:
+        """Returns the id that a component's process has for the test."""
+        inner = re.findall(rf'"name":"{component}","pid":(\d+)', (self.state / "run/status.json").read_text())[0]
+        for outer in subprocess.check_output(["pgrep", "--ns", str(self.init), "--nslist", "pid", "."], text=True).split():
+            with contextlib.suppress(OSError):
+                if f"NSpid:\t{outer}\t{inner}\n" in Path(f"/proc/{outer}/status").read_text():
+                    return int(outer)
+        raise Failure(f"{self.name} runs no {component}")
+
     def power_on(self) -> None:
         groups = [path for pair in cgroups(f"{self.lab.work.name}/{self.name}").items() for path in pair]
         self.holder = subprocess.Popen(["unshare", "--net", "--mount", "--uts", "--ipc", "--pid", "--fork", "--mount-proc", HERE / "boot",
@@ -145,12 +161,13 @@ class Machine:
         self.run("sh", "-ec", f"ip address add {self.address}/24 dev eth0; ip link set eth0 up; ip route add default via {SWITCH}", quiet=True)
         self.is_on = True
 
-    def power_off(self, synced: bool = False) -> None:
+    def power_off(self, synced: bool = False, last_write: Callable[[], object] = lambda: None) -> None:
         """Drops the writes that weren't synced, unless it is the end of a shutdown. The cable goes first, so other machines get no last packets."""
         self.lab.note(f"{self.name} {'halts' if synced else 'loses power'}")
         self.is_on = self.is_started = False
         host("ip", "link", "delete", self.name)
         self.lab.before_power_off(self)
+        last_write()
         if not synced:
             self.drive.fail()  # before the processes end, because the end of a container's overlay syncs the disk
         os.kill(self.init, signal.SIGKILL)

@@ -11,7 +11,7 @@ from cluster import Cluster, Shape
 from lab import Failure, Lab, Machine
 from observers import ObservedFault
 from sites import BLOG, SITES
-from steps import STEPS, STEPS_WITH_DAYS
+from steps import REQUIRED_WITH_POOLS, STEPS, STEPS_WITH_DAYS
 from verdict import long_outages
 
 
@@ -43,9 +43,12 @@ def live(c: Cluster, seed: int, count: int, names: list[str], done: list[str]) -
         c.create()
         c.granted = {create: create(c) for create in (credentials.user, credentials.join_token)}
     picker = random.Random(seed)
-    while len(done) < count or c.deletion:
+    required = REQUIRED_WITH_POOLS if c.has_pools and not names else ()
+    while (owed := [name for name in required if name not in done]) or len(done) < count or c.deletion:
         possible = {name: step.weight for name, step in STEPS.items() if step.possible(c)}
-        if len(done) >= count:
+        if owed and not c.deletion and picker.random() * (count - len(done)) < len(owed):
+            name = picker.choice(owed)
+        elif len(done) >= count:
             name = "undo-deletion"
         else:
             name = names[len(done)] if names else picker.choices(list(possible), list(possible.values()))[0]
@@ -78,7 +81,7 @@ def save_logs(machine: Machine, folder: Path, suffix: str = "") -> None:
             shutil.copytree(logs, folder / f"{machine.name}-{logs.parent.name}{suffix}", dirs_exist_ok=True)
 
 
-def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: list[str], logs: Path) -> int:
+def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: list[str], logs: Path, has_pools: bool) -> int:
     # Two days end the keeping of deleted claims' files, and eight days the protection of backups after a restore.
     days = random.Random(f"{seed} days").choices([2, 2, 8], k=sum(name in STEPS_WITH_DAYS for name in names) if names else 3)
     shutil.rmtree(logs, ignore_errors=True)
@@ -86,7 +89,7 @@ def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: 
     lab = Lab(work, programs, sum(days), logs / "commands.log")
     # A power cut drops the logs' last lines too.
     lab.before_power_off = lambda machine: save_logs(machine, logs, f"-until-{lab.elapsed():.0f}s")
-    c = Cluster(lab, image, days, Shape(seed % 4))
+    c = Cluster(lab, image, days, Shape(seed % 4), has_pools)
     done: list[str] = []
     try:
         live(c, seed, len(names) or count, names, done)
@@ -94,7 +97,7 @@ def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: 
         lab.note(f"FAILED: {error}")
         faults = "\n".join([str(error), *([] if isinstance(error, ObservedFault) else c.observers.faults())])
         note_state(c)
-        print(f"seed {seed} FAILED: {faults}\nlogs: {logs}\nrepeat it: tests/e2e/life/live --seed {seed} --do {','.join(done) or 'backup'}", flush=True)
+        print(f"seed {seed} FAILED: {faults}\nlogs: {logs}\nrepeat it: tests/e2e/life/live{' --pools' * has_pools} --seed {seed} --do {','.join(done) or 'backup'}", flush=True)
         if not isinstance(error, Failure):
             raise
         return 1

@@ -82,11 +82,12 @@ def power_cut(c: Cluster) -> None:
 
 
 def power_cut_in_backup(c: Cluster) -> None:
-    """The power fails once the recipe has written its copy. The next backup must work."""
-    copy = restores.volume_machine(c).state / "kubelet/volumes" / c.volume[0] / "backup/backup_manifest"
+    """The power fails once the recipe has written its copy, or restic reads a snapshot. The next backup must work."""
+    machine = restores.volume_machine(c)
+    copy = machine.state / "kubelet/volumes" / c.volume[0] / "backup/backup_manifest"
     with ThreadPoolExecutor() as pool:
         attempt = pool.submit(backups.take, c, check=False)
-        wait_for("the backup doesn't begin", lambda: attempt.done() or copy.exists())
+        wait_for("the backup doesn't begin", lambda: attempt.done() or copy.exists() or c.has_pools and not machine.run("pgrep", "-f", "[r]estic.* backup ", check=False, quiet=True).code)
         c.start(cut_power(c))
         attempt.result()
     c.check_rows()

@@ -21,8 +21,8 @@ MOMENTS = {"pending": "Pending", "copying": "Copying", "stopping": "Stopping", "
 BUDGET = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: hold}, spec: {minAvailable: 1, selector: {matchLabels: {app: postgres}}}}"
 
 
-def directory(c: Cluster, machine: Machine) -> Path:
-    return machine.state / "kubelet/volumes" / c.volume[0]
+def directory(c: Cluster, machine: Machine, storage_class: str = "") -> Path:
+    return (machine.pool if c.has_pools and storage_class != "local" else machine.state / "kubelet") / "volumes" / c.volume[0]
 
 
 def check_runs_on(c: Cluster, machine: Machine) -> None:
@@ -32,12 +32,15 @@ def check_runs_on(c: Cluster, machine: Machine) -> None:
 
 
 def move(c: Cluster) -> None:
-    target = machines.other_than(c, restores.volume_machine(c))
+    move_to(c, machines.other_than(c, restores.volume_machine(c)))
+
+
+def move_to(c: Cluster, target: Machine, storage_class: str = "") -> None:
     c.allow_pods_on(target)
-    command = f"volume move {CLAIM} -n shop --to {target.name}"
+    command = f"volume move {CLAIM} -n shop --to {target.name}" + (f" --class {storage_class}" if storage_class else "")
     # A restore can have left a directory there, which a move must not overwrite.
-    if "move it away first" in c.kubus(command, check=not directory(c, target).exists()).text:
-        host("rm", "-r", directory(c, target))
+    if "move it away first" in c.kubus(command, check=not directory(c, target, storage_class).exists()).text:
+        host("rm", "-r", directory(c, target, storage_class))
         c.kubus(command)
     check_runs_on(c, target)
 
@@ -66,9 +69,13 @@ def move_and_go_back(c: Cluster) -> None:
     files = directory(c, target)
     if target in c.peers:  # it has joined again, which renames the directory
         files = max(files.parent.glob(f"{files.name}.stale-*"), key=lambda path: path.stat().st_ctime)
-    host("mv", files, source.disk / "files")  # the files must appear at once
-    (source.disk / "files").rename(directory(c, source))
-    host("sync", "--file-system", source.disk)
+    copy = directory(c, source).with_suffix(".copy")  # the files must appear at once
+    if c.has_pools:
+        host("btrfs", "--quiet", "subvolume", "create", copy)
+    host("cp", "--archive", "--no-target-directory", files, copy)
+    host("rm", "-r", files)
+    copy.rename(directory(c, source))
+    host("sync", "--file-system", copy.parent)
     check_runs_on(c, source)
 
 

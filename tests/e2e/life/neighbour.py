@@ -114,3 +114,20 @@ def fill_disk(c: Cluster, claim: bool) -> None:
         raise Failure(f"outcome 5: the neighbour's files have ended {', '.join(f'the {pod.part} on {pod.machine}' for pod in sorted(ended))}")
     c.kubus("delete pod,pvc filler -n neighbour --ignore-not-found")
     wait_for("outcome 4: the neighbour's files stay on a full disk", lambda: not is_full(), 60)
+
+
+def fill_quota(c: Cluster) -> None:
+    """Its claim is in the database's pool, and gets twice its size at most. The database must not notice it."""
+    move_in(c)
+    size, before = 16, c.observers.running()
+    claim = {"accessModes": ["ReadWriteOnce"], "storageClassName": "snapshots", "resources": {"requests": {"storage": f"{size}Mi"}}}
+    pod = sites.template("hoarder", ["hoard", "/data/log"], {"volumeMounts": [{"name": "data", "mountPath": "/data"}]}, tolerations=[{"operator": "Exists"}],
+                         volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "hoarder"}}], nodeSelector={"kubernetes.io/hostname": c.volume[1]})
+    apply(c, manifest("v1", "PersistentVolumeClaim", "hoarder", spec=claim) + manifest("v1", "Pod", "hoarder", spec=pod["spec"]))
+    taken = int(wait_for("the neighbour doesn't fill its claim", lambda: c.kubus("logs hoarder -n neighbour", quiet=True).out, 60))
+    if not size <= taken <= 2 * size:
+        raise Failure(f"outcome 8: a claim of {size} MiB has got {taken} MiB")
+    c.check_rows()
+    if ended := before - c.observers.running():
+        raise Failure(f"outcome 5: the neighbour's files have ended {ended}")
+    c.kubus("delete pod,pvc hoarder -n neighbour")

@@ -2,7 +2,9 @@
 //   site page, site neighbour      answers requests on port 8080 with that word
 //   site shop HOST                 the same, after a query to the PostgreSQL there
 //   site knock NAME DESK TARGET…   keeps connecting to port 8080 of the targets, and reports to
-//   DESK site fill FILE                 leaves 2 % of the file's disk free
+//                                  DESK
+//   site fill FILE                 leaves 2 % of the file's disk free
+//   site hoard FILE                takes all the room that it gets, and prints how many MiB
 #include <arpa/inet.h>
 #include <err.h>
 #include <fcntl.h>
@@ -115,6 +117,14 @@ static void fill(const char* path) {
   pause();
 }
 
+static void hoard(const char* path) {
+  int file = open(path, O_WRONLY | O_CREAT, 0600);
+  long mebibytes = 0;
+  while (posix_fallocate(file, mebibytes << 20, 1 << 20) == 0) ++mebibytes;
+  dprintf(STDOUT_FILENO, "%ld\n", mebibytes);
+  pause();
+}
+
 int main(int count, char** words) {
   signal(SIGPIPE, SIG_IGN);
   signal(SIGTERM, _exit);  // a container's first process has no default action
@@ -124,5 +134,6 @@ int main(int count, char** words) {
   if (strcmp(mode, "knock") == 0 && count > 4 && count <= 4 + kMaxTargets)
     knock(words[2], words[3], words + 4, count - 4);
   if (strcmp(mode, "fill") == 0 && count == 3) fill(words[2]);
+  if (strcmp(mode, "hoard") == 0 && count == 3) hoard(words[2]);
   errx(2, "wrong arguments; see the top of site.c");
 }

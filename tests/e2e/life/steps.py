@@ -12,6 +12,7 @@ import moves
 import neighbour
 import outages
 import restores
+import snapshots
 from cluster import Cluster
 from sites import ALL_PARTS, SHOP
 
@@ -44,6 +45,10 @@ def on_joined(c: Cluster) -> bool:
 def on_worker(c: Cluster) -> bool:
     """The cuts in a move need the only controllers, to hold it."""
     return on_joined(c) and not c.is_replicated
+
+
+def pooled(c: Cluster) -> bool:
+    return c.has_pools and serving(c)
 
 
 def replicated(c: Cluster) -> bool:
@@ -122,5 +127,15 @@ STEPS = {
     "revoke": Step(revoke, always, 1),
     "delete-user": Step(lambda c: credentials.end_and_replace(c, credentials.user), always),
     "delete-token": Step(lambda c: credentials.end_and_replace(c, credentials.join_token), always, 1),
+    "snapshot": Step(snapshots.take, pooled, 6),
+    "revert": Step(snapshots.revert, pooled, 4, stops=DATABASE),
+    "undo-revert": Step(snapshots.undo_revert, lambda c: pooled(c) and snapshots.set_aside(c), 6, stops=DATABASE),
+    "revert-cut": Step(snapshots.revert_with_power_cut, pooled, stops=DATABASE),
+    **{f"revert-cut-{moment}": Step(partial(snapshots.revert_with_power_cut, moment=moment), pooled, 0, DATABASE) for moment in snapshots.MOMENTS},
+    "full-pool": Step(snapshots.full_pool, pooled, 1, stops=DATABASE),
+    "neighbour-fills-quota": Step(neighbour.fill_quota, pooled, 6),
+    # A scheduled backup of the plain claim would lack the recipe.
+    "convert": Step(snapshots.convert, lambda c: pooled(c) and not c.scheduled, 10, stops=DATABASE),
 }
+REQUIRED_WITH_POOLS = ("backup", "revert-cut", "full-pool")
 STEPS_WITH_DAYS = ("days", "go-back-days-later")
