@@ -215,7 +215,9 @@ void Kubelet::start_backups() {
 void Kubelet::start_mover() {
   if (!options_.move_files) return;
   auto pod_uses = [this](std::string_view ns, const moves::Volume& volume) {
-    return workers_.may_use(ns, volume.claim, options_.state_dir + "/volumes/" + volume.name);
+    return workers_.may_use(
+        ns, volume.claim,
+        path_of_directory(options_.state_dir, directory_name(volume.name, volume.from_pool)));
   };
   auto backup_uses = [this](std::string_view ns, const moves::Volume& volume) {
     return backups_ && backups_->uses(ns, volume.claim);

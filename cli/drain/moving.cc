@@ -18,6 +18,7 @@
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/tickets.h"
 #include "services/history/inquiry/object_reads.h"
@@ -30,15 +31,14 @@ std::string disk_space(int64_t bytes) {
   return mib < 1024 ? fmt::format("{:.1f} MiB", mib) : fmt::format("{:.1f} GiB", mib / 1024);
 }
 
-// Returns the names of the volumes by "namespace/claim".
-Result<std::map<std::string, std::string>> movable_volumes(Session& session,
-                                                           const std::string& node) {
+// Returns the volumes by "namespace/claim".
+Result<std::map<std::string, Object>> movable_volumes(Session& session, const std::string& node) {
   auto page = session.list_all(schema::builtin_kind("", "persistentvolumes"), "",
                                fmt::format("{}={}", storage::kHostname, node), "");
   if (!page) return page.error();
-  std::map<std::string, std::string> out;
+  std::map<std::string, Object> out;
   for (const Object& volume : page->items) {
-    if (moves::node_of_movable(volume) == node) out[storage::claim_key_of(volume)] = volume.name();
+    if (moves::node_of_movable(volume) == node) out[storage::claim_key_of(volume)] = volume;
   }
   return out;
 }
@@ -109,11 +109,28 @@ Status await_moved_pods(Session& session, const Object& object, const Deadline& 
                                 "spec.nodeName=" + move.target);
     if (now && ready_users(*now, move, move.target) >= wanted) return {};
   } while (!limit.passed() && pause(session, std::chrono::milliseconds(250), deadline));
+  if (move.source == move.target) {
+    return Error(
+        Code::kConflict,
+        fmt::format("the claim is converted, but its Pods aren't ready; see `kubus why -n {}`",
+                    object.ns()));
+  }
   return Error(
       Code::kConflict,
       fmt::format("the files are on {0}, but their Pods aren't ready; see `kubus why -n {1}`, or "
                   "go back with `kubus uncordon {2}` and `kubus volume move {3} --to {2} -n {1}`",
                   move.target, object.ns(), move.source, text_in(spec, "claim")));
+}
+
+// Whether the active move does what the command asks for.
+bool is_same_move(const Object& object, const plan::ClaimMove& claim, std::string_view new_class) {
+  const moves::Move move(object);
+  const boost::json::value spec = codec::part_to_value(object.kind(), object.bytes(), "spec");
+  if (!move.is_active() || text_in(object_in(spec, "convert"), "storageClassName") != new_class)
+    return false;
+  const bool to_same_node = std::ranges::count(claim.to, move.target) > 0;
+  if (new_class.empty()) return move.has_claim(claim.claim) && to_same_node;
+  return text_in(spec, "claim") == claim.claim && (to_same_node || claim.to.front().empty());
 }
 
 }  // namespace
@@ -124,21 +141,20 @@ void add_pause_option(Options* options) {
 }
 
 Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
-                             const OptionValues& options) {
+                             const OptionValues& options, const std::string& new_class) {
+  const Error outdated(Code::kUnavailable,
+                       "the cluster runs an earlier release; run `kubus upgrade`");
   auto limit = parse_duration(options.text("max-pause"));
   if (!limit || *limit < std::chrono::seconds(1))
     return Error(Code::kBadRequest, "--max-pause must be a time such as 90s");
   auto others = session.list_all(moves::kind(), claim.ns, "", "");
-  if (!others && others.error().code == Code::kNotFound)
-    return Error(Code::kUnavailable, "the cluster runs an earlier release; run `kubus upgrade`");
+  if (!others && others.error().code == Code::kNotFound) return outdated;
   if (!others) return others.error();
   for (const Object& object : others->items) {
-    moves::Move other(object);
-    if (other.is_active() && other.has_claim(claim.claim) &&
-        std::ranges::count(claim.to, other.target) > 0)
-      return object.key();
+    if (is_same_move(object, claim, new_class)) return object.key();
   }
   boost::json::object body = moves::new_move(claim.claim, claim.to);
+  if (!new_class.empty()) body = moves::new_conversion(claim.claim, new_class, claim.to.front());
   boost::json::object& spec = make_object(body, "spec");
   spec["force"] = options.flag("force");
   spec["deleteEmptyDirData"] = options.flag("delete-emptydir-data");
@@ -147,6 +163,9 @@ Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
     spec["gracePeriodSeconds"] = grace;
   auto request = kit::create_request(moves::kind(), claim.ns, body, {});
   auto answer = request ? call_in_command(session, *std::move(request)) : request.error();
+  // Release 0.3.0 drops spec.convert, and then misses a target.
+  if (!answer && !new_class.empty() && answer.error().message.find("spec.to") != std::string::npos)
+    return outdated;
   if (!answer) return answer.error();
   auto created = inquiry::object_in(*answer, moves::kind(), answer->outcome().object());
   if (!created) return created.error();
@@ -209,8 +228,9 @@ Result<NodeClaims> measure_claims(Session& session, const std::string& node) {
   boost::json::value sizes = disk_report(texts->front());
   for (const auto& [claim, volume] : *volumes) {
     claims.push_back(claim);
+    if (storage::is_pooled(volume)) out.pooled.insert(claim);
     for (const boost::json::value& one : array_in(sizes, "volumes")) {
-      if (text_in(one, "name") == volume) out.bytes[claim] = number_in(one, "bytes");
+      if (text_in(one, "name") == volume.name()) out.bytes[claim] = number_in(one, "bytes");
     }
   }
   std::map<std::string, int64_t> bytes = out.bytes, left = out.room;
@@ -220,6 +240,7 @@ Result<NodeClaims> measure_claims(Session& session, const std::string& node) {
                              [&](const auto& name) { return left[name]; });
     size_t slash = claim.find('/');
     out.moves.push_back({claim.substr(0, slash), claim.substr(slash + 1), targets});
+    if (out.pooled.contains(claim)) continue;  // the controller checks the shares
     // If no node has room, the best one says what it lacks.
     std::vector<std::string>& to = out.moves.back().to;
     while (to.size() > 1 && left[to.back()] < bytes[claim]) to.pop_back();
@@ -250,6 +271,10 @@ void add_sizes(NodeClaims claims, plan::Answer* answer) {
     if (bytes == claims.bytes.end() || room == claims.room.end()) {
       c.text += " Its size or the room there couldn't be measured.";
       c.level = plan::Consequence::Level::kWarning;
+      continue;
+    }
+    if (claims.pooled.contains(bytes->first)) {
+      c.text += fmt::format(" It has {}. Its snapshots stay behind.", disk_space(bytes->second));
       continue;
     }
     bool fits = bytes->second <= room->second;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,9 +15,10 @@ namespace kubus::cli {
 
 // Declares the options that start_move() reads, other than those of a drain.
 void add_pause_option(Options* options);
-// Creates a VolumeMove, unless the claim is on its way to one of these nodes already.
+// Creates a VolumeMove, unless the claim is on its way to one of these nodes already. With a class
+// it is a conversion, whose one node may be "".
 Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
-                             const OptionValues& options);
+                             const OptionValues& options, const std::string& new_class = "");
 // Prints its progress until it ends. kConflict: it has failed.
 Status await_move(Session& session, const ObjectKey& move, const Deadline& deadline);
 
@@ -25,6 +27,7 @@ struct NodeClaims {
   std::vector<plan::ClaimMove> moves;    // the largest first, to the nodes with the most room
   std::map<std::string, int64_t> bytes;  // by "namespace/claim"
   std::map<std::string, int64_t> room;   // by node
+  std::set<std::string> pooled;          // these need no such room, but a share of a pool
 };
 Result<NodeClaims> measure_claims(Session& session, const std::string& node);
 // Moves them one after the other, and stops at the first failure.

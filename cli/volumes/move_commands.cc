@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include "cli/drain/draining.h"
 #include "cli/drain/moving.h"
 #include "cli/volumes/commands.h"
@@ -6,21 +8,32 @@ namespace kubus::cli {
 namespace {
 
 void declare_move_options(Options* options) {
+  options->text("class", "NAME",
+                "The StorageClass that a move gives the claim: snapshots or local");
   add_pause_option(options);
   declare_eviction_options(options);
 }
 
 Status run_move(const Invocation& call, const std::string& claim) {
   const OptionValues& o = call.options;
-  if (o.text("to").empty())
-    return Error(Code::kBadRequest, "usage: kubus volume move CLAIM --to NODE");
+  const std::string new_class = o.text("class");
+  if (o.text("to").empty() && new_class.empty())
+    return Error(Code::kBadRequest,
+                 "usage: kubus volume move CLAIM --to NODE, --class NAME, or both");
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
   auto session = open_session(call);
   if (!session) return session.error();
-  auto move = start_move(**session, {o.text("namespace"), claim, {o.text("to")}}, o);
+  auto move = start_move(**session, {o.text("namespace"), claim, {o.text("to")}}, o, new_class);
   if (!move) return move.error();
-  return o.flag("no-wait") ? Status() : await_move(**session, *move, Deadline(**session, *timeout));
+  if (o.flag("no-wait")) return {};
+  if (Status s = await_move(**session, *move, Deadline(**session, *timeout)); !s) return s;
+  if (new_class.empty()) return {};
+  fmt::print(
+      "If a manifest, chart or Compose file names the claim's class, change it to {}. Leave the "
+      "volumeClaimTemplates of a StatefulSet as they are.\n",
+      new_class);
+  return {};
 }
 
 }  // namespace
@@ -28,15 +41,17 @@ Status run_move(const Invocation& call, const std::string& claim) {
 VolumeTopic move_topic() {
   return {
       .commands = {{.name = "move",
-                    .arguments = "CLAIM --to NODE",
-                    .options = "to no-wait max-pause force delete-emptydir-data grace-period",
+                    .arguments = "CLAIM [--to NODE] [--class NAME]",
+                    .options = "to class no-wait max-pause force delete-emptydir-data grace-period",
                     .run = run_move}},
       .details =
           "`move` copies the files while the claim's Pods run, evicts the Pods for the last "
           "differences, and lets them start on the other node. Their other local claims move too. "
           "The move is an object, and continues without this command. If it fails, the Pods run on "
-          "the old files.",
-      .examples = {{"kubus volume move data-db-0 --to n3 -n shop"}},
+          "the old files. With --class it converts the claim, by default on the same node. "
+          "Snapshots stay behind.",
+      .examples = {{"kubus volume move data-db-0 --to n3 -n shop"},
+                   {"kubus volume move data-db-0 --class snapshots"}},
       .declare = declare_move_options,
   };
 }

@@ -383,7 +383,9 @@ Status BackupService::check_unused(const Task& task) const {
 void BackupService::restore(const TaskPtr& task) {
   const backups::Job& job = *task->job;
   // Files that have moved to another node count as files that the restore would replace.
-  if (Status s = edges_.marks && !job.replace ? edges_.marks->check_usable(job.volume) : Status();
+  if (Status s = edges_.marks && !job.replace
+                     ? edges_.marks->check_usable(job.volume, storage::is_pool_path(job.path))
+                     : Status();
       !s) {
     s.error().message += fmt::format(
         ". To use the backup's files instead, restore with `--claim {} -n {} --replace`",

@@ -22,6 +22,8 @@ struct MoveMark {
   std::string volume_uid, kept_as;
   int64_t attempt = 0;
   bool verified = false;  // false: the switch can't have happened
+  bool in_place = false;  // the source is the target
+  bool to_pool = false;
   bool operator==(const MoveMark&) const = default;
 };
 
@@ -33,18 +35,21 @@ class MoveMarks {
     kit::Client& client;
     MoveFiles& files;
     // Returns whether work in progress relies on the mark.
-    std::function<bool(const std::string& volume, const MoveMark&)> is_needed;
+    std::function<bool(const std::string& directory, const MoveMark&)> is_needed;
     std::function<void()> on_settled;
   };
   MoveMarks(bus::Ports ports, Edges edges, std::string node);
 
-  std::optional<MoveMark> find(const std::string& volume) const;
-  Status put(const std::string& volume, const MoveMark& mark);
-  // Returns why nothing may read, change or delete the directory now, except the move `but_uid`.
-  // kInvalid: only a person can change that.
+  std::optional<MoveMark> find(const std::string& directory) const;
+  Status put(const std::string& directory, const MoveMark& mark);
+  // Returns why nothing may read, change or delete the volume's files now, except the move
+  // `but_uid`. kInvalid: only a person can change that.
   Status check_free(const std::string& volume, std::string_view but_uid = "") const;
-  // The same, and refuses a volume whose files have left this node.
-  Status check_usable(const std::string& volume, std::string_view but_uid = "") const;
+  // The same for one directory of a volume (move_files.h), which may be the copy of a conversion.
+  Status check_directory(const std::string& directory, std::string_view but_uid) const;
+  // The same for the volume's directory in or outside the pool, and refuses it if its files have
+  // left.
+  Status check_usable(const std::string& volume, bool pooled, std::string_view but_uid = "") const;
   // Removes the mark of a copy that this PersistentVolume of the node makes valid.
   void adopt(const Object& volume);
   // Finds out how the marks' moves have ended, and acts on it. Repeats while one is undecided.
@@ -54,11 +59,13 @@ class MoveMarks {
   std::function<Status(const std::string& volume)> other_fence;
 
  private:
-  void read_outcome(const std::string& volume, const MoveMark& mark);
+  Status check_mark(const std::string& directory, const MoveMark& mark,
+                    std::string_view but_uid) const;
+  void read_outcome(const std::string& directory, const MoveMark& mark);
   // `outcome` is the move's phase, or kSourceRemoved.
-  void decide(const std::string& volume, const MoveMark& mark, const std::string& outcome,
+  void decide(const std::string& directory, const MoveMark& mark, const std::string& outcome,
               const std::vector<Object>& own_volumes);
-  void finish(const std::string& volume, const Status& files, const std::string& next_mark);
+  void finish(const std::string& directory, const Status& files, const std::string& next_mark);
 
   bus::Ports ports_;
   Edges edges_;

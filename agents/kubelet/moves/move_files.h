@@ -1,4 +1,4 @@
-// The port through which a kubelet moves volumes: the directories volumes/NAME, their marks, and
+// The port through which a kubelet moves volumes: the directories, their marks, and
 // the way to other nodes. Adapters: rsync_files.h, and the simulator's. Loop thread only.
 //
 // Callbacks come once, after the call has returned. Errors of a copy: kInvalid ends the move,
@@ -19,6 +19,20 @@ namespace kubus::kubelet {
 // Follows the name of a directory in the name of its mark.
 inline constexpr const char* kMarkSuffix = ".kubus-mark";
 
+// A node can have two directories of a volume. This port calls volumes/NAME "NAME", and
+// pool/volumes/NAME "pool@NAME". All marks are in volumes/, so they need no room in the pool.
+inline constexpr std::string_view kInPool = "pool@";
+inline std::string directory_name(const std::string& volume, bool pooled) {
+  return pooled ? std::string(kInPool) + volume : volume;
+}
+inline std::string volume_of_directory(const std::string& directory) {
+  return directory.starts_with(kInPool) ? directory.substr(kInPool.size()) : directory;
+}
+inline std::string path_of_directory(const std::string& state_dir, const std::string& directory) {
+  return state_dir + (directory.starts_with(kInPool) ? "/pool/volumes/" : "/volumes/") +
+         volume_of_directory(directory);
+}
+
 // What the target learns from the store's StreamCommand.
 struct CopyRequest {
   std::string ns, name, uid;  // of the move
@@ -27,8 +41,9 @@ struct CopyRequest {
 
 // One run over the files of one volume.
 struct CopyPass {
-  std::string volume;
-  bool last = false;  // compares all contents, and fails if a file vanishes
+  std::string directory;
+  bool last = false;        // compares all contents, and fails if a file vanishes
+  int64_t quota_bytes = 0;  // of a copy in a pool
 };
 
 class MoveFiles {
@@ -51,15 +66,15 @@ class MoveFiles {
   virtual ~MoveFiles() = default;
 
   // ---- both nodes ----
-  // The texts of the marks, by the name of the volume.
+  // The texts of the marks, by the name of the directory.
   virtual std::map<std::string, std::string> marks() const = 0;
   // Durable when it returns. "": removes the mark.
-  virtual Status set_mark(const std::string& volume, const std::string& text) = 0;
-  virtual bool has_directory(const std::string& volume) const = 0;
+  virtual Status set_mark(const std::string& directory, const std::string& text) = 0;
+  virtual bool has_directory(const std::string& directory) const = 0;
 
   // ---- the source ----
   // Finds the disk space of the files. kInvalid: the directory can't be moved.
-  virtual void measure(const std::string& volume, std::function<void(Result<int64_t>)> done) = 0;
+  virtual void measure(const std::string& directory, std::function<void(Result<int64_t>)> done) = 0;
   struct Destination {
     stream::Ticket ticket;  // the store has sent `request` to `node` for it
     std::string node;
@@ -69,13 +84,13 @@ class MoveFiles {
   virtual Work send(const Destination& to, const CopyPass& pass,
                     std::function<void(int64_t)> progress, Done done) = 0;
   // Renames the directory durably. Succeeds if that has happened already.
-  virtual void retire(const std::string& volume, const std::string& kept_as, Done done) = 0;
+  virtual void retire(const std::string& directory, const std::string& kept_as, Done done) = 0;
 
   // ---- the target ----
-  // kInvalid: that many more bytes don't fit.
-  virtual Status check_room(int64_t bytes) const = 0;
+  // kInvalid: that many more bytes don't fit into the directory's disk or pool.
+  virtual Status check_room(const std::string& directory, int64_t bytes) const = 0;
   // Deletes the directory durably, if it exists.
-  virtual void discard(const std::string& volume, Done done) = 0;
+  virtual void discard(const std::string& directory, Done done) = 0;
   // Gets the byte stream of a ticket. An adapter that uses none calls `on_sender` by itself.
   virtual void accept(const CopyRequest& /*request*/, const std::string& /*ticket*/,
                       std::unique_ptr<stream::Stream> /*stream*/) {}

@@ -29,11 +29,15 @@ class VolumeMover::Run {
   moves::Report report;
 
  private:
+  static std::string origin(const moves::Volume& volume) {
+    return directory_name(volume.name, volume.from_pool);
+  }
+
   void begin_round() {
     for (const moves::Volume& volume : move.volumes) {
-      if (Status s = owner_.marks_.check_usable(volume.name, object.uid()); !s)
+      if (Status s = owner_.marks_.check_usable(volume.name, volume.from_pool, object.uid()); !s)
         return fail(s.error());
-      if (!owner_.edges_.files.has_directory(volume.name))
+      if (!owner_.edges_.files.has_directory(origin(volume)))
         return fail({Code::kInvalid, "the directory of " + volume.name + " is missing"});
     }
     next_ = 0;
@@ -47,11 +51,20 @@ class VolumeMover::Run {
     if (sizes_.size() == move.volumes.size()) return check_pause();
     auto measured = [this](const Result<int64_t>& bytes) {
       if (!bytes) return fail(bytes.error());
+      // Most disks don't enforce the size of a plain claim.
+      const moves::Volume& volume = move.volumes[sizes_.size()];
+      if (!volume.from_pool && volume.to_pool() && *bytes > volume.pool_bytes) {
+        return fail(
+            {Code::kInvalid,
+             fmt::format(
+                 "pvc/{} has {} MiB of files, but a size of {} MiB; raise its request first",
+                 volume.claim, *bytes >> 20, volume.pool_bytes >> 20)});
+      }
       sizes_.push_back(*bytes);
       report.bytes = bytes_from(0);
       measure();
     };
-    owner_.edges_.files.measure(move.volumes[sizes_.size()].name, lifetime_.bind(measured));
+    owner_.edges_.files.measure(origin(move.volumes[sizes_.size()]), lifetime_.bind(measured));
   }
 
   // Otherwise a large volume would fail only after the application has been down for that long.
@@ -69,10 +82,10 @@ class VolumeMover::Run {
   // A fence stays verified: a restore can bring back an earlier attempt.
   bool fence(bool verified) {
     return std::ranges::all_of(move.volumes, [&](const moves::Volume& volume) {
-      auto before = owner_.marks_.find(volume.name);
+      auto before = owner_.marks_.find(origin(volume));
       MoveMark mark = new_mark(kFencedMark, object, volume);
       mark.verified = verified || (before && before->state == kFencedMark && before->verified);
-      Status s = owner_.marks_.put(volume.name, mark);
+      Status s = owner_.marks_.put(origin(volume), mark);
       if (!s) fail(s.error());
       return s.ok();
     });
@@ -89,17 +102,18 @@ class VolumeMover::Run {
 
   void copy_next() {
     if (next_ == move.volumes.size()) return end_round();
+    const moves::Volume& volume = move.volumes[next_];
     CopyRequest request{std::string(object.ns()),
                         std::string(object.name()),
                         std::string(object.uid()),
-                        {move.volumes[next_].name, move.phase, std::to_string(move.attempt),
-                         std::to_string(bytes_from(next_))}};
+                        {directory_name(volume.name, volume.to_pool()), move.phase,
+                         std::to_string(move.attempt), std::to_string(bytes_from(next_))}};
     auto on_ticket = [this, request](const Result<kit::Answer>& answer) {
       Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
       auto ticket = s ? stream::ticket_of(answer->outcome()) : s.error();
       if (!ticket) return fail({Code::kUnavailable, ticket.error().message});
       work_ = owner_.edges_.files.send(
-          {*ticket, move.target, request}, {move.volumes[next_].name, is_last()},
+          {*ticket, move.target, request}, {origin(move.volumes[next_]), is_last()},
           std::bind_front(&Run::on_progress, this), std::bind_front(&Run::on_sent, this));
     };
     owner_.edges_.client.call(moves::copy_stream_request(object, request.words),
@@ -213,8 +227,8 @@ void VolumeMover::report(kit::Pass& pass) {
     pass.send(moves::report_request(run.object, run.report));
 }
 
-bool VolumeMover::needs(const std::string& volume, const MoveMark& mark) const {
-  if (mark.state == kIncomingMark) return senders_.contains(volume);
+bool VolumeMover::needs(const std::string& directory, const MoveMark& mark) const {
+  if (mark.state == kIncomingMark) return senders_.contains(directory);
   return !moves_.synced() || (runs_.contains(mark.uid) && runs_.at(mark.uid)->is_last());
 }
 

@@ -25,7 +25,7 @@ class VolumeMover {
 
   void on_move(const kit::Informer::Change& change);
   void report(kit::Pass& pass);
-  bool needs(const std::string& volume, const MoveMark& mark) const;
+  bool needs(const std::string& directory, const MoveMark& mark) const;
   // ---- target.cc ----
   using SenderPtr = std::shared_ptr<MoveFiles::Sender>;
   void on_sender(const CopyRequest& request, const SenderPtr& sender);
@@ -37,7 +37,7 @@ class VolumeMover {
   kit::Informer moves_;
   kit::Reconciler reconciler_;
   std::map<std::string, std::unique_ptr<Run>> runs_;  // by the move's uid
-  std::map<std::string, SenderPtr> senders_;          // by volume
+  std::map<std::string, SenderPtr> senders_;          // by directory
   Lifetime lifetime_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "agents/kubelet/moves/mover.h"
 #include "schemas/lib/base/numbers.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
 
@@ -26,20 +27,24 @@ Status VolumeMover::admit(const CopyRequest& request, const Object& object,
   if (object.uid() != request.uid || !move.is_active() || words.size() < kWordCount ||
       words[kPhaseWord] != move.phase || words[kAttemptWord] != std::to_string(move.attempt))
     return stale;
-  auto volume = std::ranges::find(move.volumes, words[kVolumeWord], &moves::Volume::name);
+  auto destination = [](const moves::Volume& v) { return directory_name(v.name, v.to_pool()); };
+  auto volume = std::ranges::find(move.volumes, words[kVolumeWord], destination);
   if (volume == move.volumes.end()) return Error(Code::kForbidden, "the move has no such volume");
-  CopyPass pass{volume->name, move.phase == moves::kStopping};
-  if (Status s = marks_.check_free(pass.volume, request.uid); !s) return s;
+  CopyPass pass{destination(*volume), move.phase == moves::kStopping,
+                volume->pool_bytes * storage::kQuotaFactor};
+  if (Status s = marks_.check_directory(pass.directory, request.uid); !s) return s;
 
-  auto before = marks_.find(pass.volume);
+  auto before = marks_.find(pass.directory);
   if (!before || before->state != kIncomingMark) {
-    if (edges_.files.has_directory(pass.volume)) {
+    if (edges_.files.has_directory(pass.directory)) {
       return Error(Code::kInvalid,
-                   fmt::format("node {} already has the directory kubelet/volumes/{}, whose files "
+                   fmt::format("node {} already has the directory {}, whose files "
                                "may be newer; move it away first",
-                               move.target, pass.volume));
+                               move.target, path_of_directory("kubelet", pass.directory)));
     }
-    if (Status s = edges_.files.check_room(leading_integer<int64_t>(words[kBytesWord])); !s)
+    if (Status s =
+            edges_.files.check_room(pass.directory, leading_integer<int64_t>(words[kBytesWord]));
+        !s)
       return s;
   } else if (before->attempt > move.attempt) {
     return stale;
@@ -49,13 +54,13 @@ Status VolumeMover::admit(const CopyRequest& request, const Object& object,
     return {};
   }
   MoveMark mark = new_mark(kIncomingMark, object, *volume);
-  if (Status s = marks_.put(pass.volume, mark); !s) return s;
+  if (Status s = marks_.put(pass.directory, mark); !s) return s;
   mark.verified = true;
-  senders_[pass.volume] = sender;
+  senders_[pass.directory] = sender;
   sender->receive(pass, [this, pass, mark](const Status& received) {
-    SenderPtr ended = std::move(senders_.extract(pass.volume).mapped());
+    SenderPtr ended = std::move(senders_.extract(pass.directory).mapped());
     marks_.settle();
-    ended->answer(received && pass.last ? marks_.put(pass.volume, mark) : received);
+    ended->answer(received && pass.last ? marks_.put(pass.directory, mark) : received);
   });
   return {};
 }

@@ -158,7 +158,7 @@ json::object annotations_of(const NodeReport& r) {
   out[stream::kEndpointAnnotation] = r.stream_endpoint;
   if (!r.images_port.empty()) out[pushed::kPortAnnotation] = r.images_port;
   out[stream::kKeyAnnotation] = r.stream_key;
-  if (r.moves_volumes) out[moves::kCanMove] = "yes";
+  if (r.moves_volumes) out[moves::kCanMove] = moves::kKnowsPools;
   if (!r.measure_calls.empty()) out[kept::kCallsAnnotation] = r.measure_calls;
   out[kept::kHoursAnnotation] = std::to_string(r.keep_hours);
   return out;

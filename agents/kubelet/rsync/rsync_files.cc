@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "agents/kubelet/pool/btrfs.h"
 #include "agents/kubelet/volumes/disk_use.h"
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/quota.h"
@@ -14,6 +15,20 @@
 #include "services/common/host/os/mounts.h"
 
 namespace kubus::kubelet {
+namespace {
+
+// In a full pool, all claims fail.
+Status check_pool_room(const std::string& pool, int64_t bytes) {
+  constexpr int64_t kReservePercent = 5;
+  const auto space = btrfs::space_of(pool);
+  if (!space) return Error(Code::kInternal, space.error().message);
+  if (bytes <= space->available - space->total / 100 * kReservePercent) return {};
+  return Error(Code::kInvalid,
+               fmt::format("the target's pool has no room for the files: {} MiB are free",
+                           space->available >> 20));
+}
+
+}  // namespace
 
 std::map<std::string, std::string> RsyncFiles::marks() const {
   std::map<std::string, std::string> out;
@@ -25,20 +40,20 @@ std::map<std::string, std::string> RsyncFiles::marks() const {
   return out;
 }
 
-Status RsyncFiles::set_mark(const std::string& volume, const std::string& text) {
-  std::string path = path_of(volume + kMarkSuffix);
+Status RsyncFiles::set_mark(const std::string& directory, const std::string& text) {
+  std::string path = path_of("") + directory + kMarkSuffix;
   if (text.empty() && ::unlink(path.c_str()) != 0 && errno != ENOENT) return errno_error(path);
   Status s = text.empty() ? Status() : write_file(path, text);
   return s ? sync_directory(path_of("")) : s;
 }
 
-bool RsyncFiles::has_directory(const std::string& volume) const {
-  return exists(path_of(volume));
+bool RsyncFiles::has_directory(const std::string& directory) const {
+  return exists(path_of(directory));
 }
 
-void RsyncFiles::measure(const std::string& volume, std::function<void(Result<int64_t>)> done) {
+void RsyncFiles::measure(const std::string& directory, std::function<void(Result<int64_t>)> done) {
   auto bytes = std::make_shared<int64_t>();
-  auto job = [bytes, path = path_of(volume), state = options_.state_dir]() -> Status {
+  auto job = [bytes, path = path_of(directory), state = options_.state_dir]() -> Status {
     if (Status s = check_disk_of(state, path); !s) return s;
     std::error_code code;
     if (std::filesystem::is_symlink(path, code) || is_mount_root(path))
@@ -46,19 +61,22 @@ void RsyncFiles::measure(const std::string& volume, std::function<void(Result<in
     *bytes = size_below(path).bytes;
     return {};
   };
-  on_worker(volume, job, [=](const Status& s) { done(s ? Result<int64_t>(*bytes) : s.error()); });
+  on_worker(directory, job,
+            [=](const Status& s) { done(s ? Result<int64_t>(*bytes) : s.error()); });
 }
 
-void RsyncFiles::retire(const std::string& volume, const std::string& kept_as, Done done) {
-  auto job = [from = path_of(volume), to = path_of(kept_as), parent = path_of("")]() -> Status {
+void RsyncFiles::retire(const std::string& directory, const std::string& kept_as, Done done) {
+  auto job = [from = path_of(directory), to = path_of(kept_as)]() -> Status {
     if (::rename(from.c_str(), to.c_str()) != 0 && errno != ENOENT) return errno_error(from);
     move_to_own_quota(to);
-    return sync_directory(parent);
+    // This fails while a pool isn't mounted, where a missing directory proves nothing.
+    return sync_directory(std::filesystem::path(to).parent_path());
   };
-  on_worker(volume, job, std::move(done));
+  on_worker(directory, job, std::move(done));
 }
 
-Status RsyncFiles::check_room(int64_t bytes) const {
+Status RsyncFiles::check_room(const std::string& directory, int64_t bytes) const {
+  if (directory.starts_with(kInPool)) return check_pool_room(path_of(std::string(kInPool)), bytes);
   constexpr int64_t kMebibyte = 1 << 20;
   // No volume has this name, so the check is that for a new directory.
   if (Status s = check_disk_of(options_.state_dir, path_of(".new")); !s) return s;
@@ -78,18 +96,24 @@ Status RsyncFiles::check_room(int64_t bytes) const {
                   available / kMebibyte, reserve / kMebibyte));
 }
 
-void RsyncFiles::discard(const std::string& volume, Done done) {
-  auto job = [path = path_of(volume), parent = path_of("")] {
+void RsyncFiles::discard(const std::string& directory, Done done) {
+  auto job = [path = path_of(directory), pooled = directory.starts_with(kInPool)] {
+    const std::string parent = std::filesystem::path(path).parent_path();
+    if (pooled) {
+      Status s = btrfs::delete_subvolume(path);
+      return s ? btrfs::sync(parent) : s;
+    }
     Status s = exists(path) ? remove_outside_mounts(path) : Status();
     return s ? sync_directory(parent) : s;
   };
-  on_worker(volume, job, std::move(done));
+  on_worker(directory, job, std::move(done));
 }
 
-void RsyncFiles::on_worker(const std::string& volume, std::function<Status()> job, Done done) {
+void RsyncFiles::on_worker(const std::string& directory, std::function<Status()> job, Done done) {
   auto result = std::make_shared<Status>();
   ports_.workers.run(
-      bus::hanging_lane("move of " + volume), [result, job = std::move(job)] { *result = job(); },
+      bus::hanging_lane("move of " + directory),
+      [result, job = std::move(job)] { *result = job(); },
       [result, done = std::move(done)] { done(*result); });
 }
 

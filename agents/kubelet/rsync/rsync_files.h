@@ -21,14 +21,14 @@ class RsyncFiles final : public MoveFiles {
   bool take(http::Exchange& exchange);
 
   std::map<std::string, std::string> marks() const override;
-  Status set_mark(const std::string& volume, const std::string& text) override;
-  bool has_directory(const std::string& volume) const override;
-  void measure(const std::string& volume, std::function<void(Result<int64_t>)> done) override;
+  Status set_mark(const std::string& directory, const std::string& text) override;
+  bool has_directory(const std::string& directory) const override;
+  void measure(const std::string& directory, std::function<void(Result<int64_t>)> done) override;
   Work send(const Destination& to, const CopyPass& pass, std::function<void(int64_t)> progress,
             Done done) override;
-  void retire(const std::string& volume, const std::string& kept_as, Done done) override;
-  Status check_room(int64_t bytes) const override;
-  void discard(const std::string& volume, Done done) override;
+  void retire(const std::string& directory, const std::string& kept_as, Done done) override;
+  Status check_room(const std::string& directory, int64_t bytes) const override;
+  void discard(const std::string& directory, Done done) override;
   void accept(const CopyRequest& request, const std::string& ticket,
               std::unique_ptr<stream::Stream> stream) override;
 
@@ -37,10 +37,10 @@ class RsyncFiles final : public MoveFiles {
   class Incoming;
 
   std::string path_of(const std::string& name) const {
-    return options_.state_dir + "/volumes/" + name;
+    return path_of_directory(options_.state_dir, name);
   }
-  // The jobs of one volume run in order.
-  void on_worker(const std::string& volume, std::function<Status()> job, Done done);
+  // The jobs of one directory run in order.
+  void on_worker(const std::string& directory, std::function<Status()> job, Done done);
 
   boost::asio::io_context& loop_;
   bus::Ports ports_;

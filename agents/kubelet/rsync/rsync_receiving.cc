@@ -7,6 +7,7 @@
 #include <cstring>
 #include <set>
 
+#include "agents/kubelet/pool/btrfs.h"
 #include "agents/kubelet/rsync/rsync.h"
 #include "agents/kubelet/rsync/rsync_files.h"
 #include "agents/kubelet/volumes/quota.h"
@@ -45,7 +46,12 @@ Status drop_further_names(std::string path) {
   return out;
 }
 
-Status prepare_copy(const std::string& path) {
+Status prepare_copy(const CopyPass& pass, const std::string& path) {
+  if (pass.directory.starts_with(kInPool)) {
+    const auto prepare = btrfs::is_subvolume(path) ? btrfs::set_quota : btrfs::create_subvolume;
+    if (Status s = prepare(path, pass.quota_bytes); !s) return s;
+    return drop_further_names(path);
+  }
   if (::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) return errno_error(path);
   // The files inherit the project of the quota. Its limit comes with the volume.
   limit_size(path, 0);
@@ -100,11 +106,11 @@ class RsyncFiles::Incoming final : public Sender {
 
   // The source's limit for a stall bounds the wait.
   void prepare() {
-    if (has_earlier_pass(files_.path_of(pass_.volume))) {
+    if (has_earlier_pass(files_.path_of(pass_.directory))) {
       timer_ = files_.ports_.clock.after(std::chrono::milliseconds(20), [this] { prepare(); });
       return;
     }
-    on_disk(prepare_copy, [this] {
+    on_disk(std::bind_front(prepare_copy, pass_), [this] {
       files_.waiting_[ticket_] = this;
       control_->write(Channel::kOut, ".");
     });
@@ -113,7 +119,7 @@ class RsyncFiles::Incoming final : public Sender {
 
   Status start_rsync() {
     std::string config = files_.options_.state_dir + "/rsyncd.conf",
-                path = files_.path_of(pass_.volume);
+                path = files_.path_of(pass_.directory);
     if (Status s = write_atomically(config, kRsyncDaemonConfig, {.mode = 0600}); !s) return s;
     return rsync_.start(files_.loop_, {.argv = {"--server", "--daemon", "--config=" + config, "."},
                                        .variables = {{"KUBUS_COPY", path}},
@@ -132,7 +138,8 @@ class RsyncFiles::Incoming final : public Sender {
     local.room = [this] { tunnel_->pause(false); };
     local.ended = [this](const stream::End& end) {
       tunnel_->close();
-      Status room = files_.check_room(0), s = room ? rsync_.result(end, pass_.last) : room;
+      Status room = files_.check_room(pass_.directory, 0),
+             s = room ? rsync_.result(end, pass_.last) : room;
       s ? on_disk(sync_file_system, [this] { finish({}); }) : finish(s);
     };
     rsync_.pipe()->listen(std::move(local));
@@ -146,7 +153,7 @@ class RsyncFiles::Incoming final : public Sender {
   // The disk writes while the bytes arrive, so little is left for the last sync.
   void watch() {
     timer_ = files_.ports_.clock.after(std::chrono::seconds(1), [this] {
-      if (Status s = files_.check_room(0); !s) return finish(s);
+      if (Status s = files_.check_room(pass_.directory, 0); !s) return finish(s);
       bool progress = rsync_.has_progressed(), prepares = jobs_ > 0 && !tunnel_;
       if (progress || prepares) control_->write(Channel::kErr, ".");
       if (progress && jobs_ == 0) on_disk(sync_file_system, [] {});
@@ -154,9 +161,10 @@ class RsyncFiles::Incoming final : public Sender {
     });
   }
 
-  void on_disk(Status (*job)(const std::string&), const std::function<void()>& then) {
+  void on_disk(const std::function<Status(const std::string&)>& job,
+               const std::function<void()>& then) {
     ++jobs_;
-    files_.on_worker(pass_.volume, std::bind_front(job, files_.path_of(pass_.volume)),
+    files_.on_worker(pass_.directory, std::bind_front(job, files_.path_of(pass_.directory)),
                      lifetime_.bind([this, then](const Status& s) {
                        --jobs_;
                        s&& trouble_ ? then() : finish(s ? trouble_ : s);

@@ -52,11 +52,11 @@ class RsyncFiles::Outgoing {
   // Looking for zeros doubles the time of the last pass. Before that, holes can appear at any time.
   void look_for_holes() {
     auto holes = std::make_shared<bool>(!pass_.last);
-    auto job = [holes, path = files_.path_of(pass_.volume)] {
+    auto job = [holes, path = files_.path_of(pass_.directory)] {
       *holes = *holes || size_below(path).has_holes;
       return Status();
     };
-    files_.on_worker(pass_.volume, job,
+    files_.on_worker(pass_.directory, job,
                      lifetime_.bind([this, holes](const Status&) { dial(*holes); }));
   }
 
@@ -95,7 +95,7 @@ class RsyncFiles::Outgoing {
                  {"--protocol=31", "--blocking-io",
                   "--rsh=/bin/sh -c 'exec 4<&0 2>/dev/null; cat <&4 >&3 & exec cat <&3'", "./",
                   "target::volume/"});
-    std::string path = files_.path_of(pass_.volume);
+    std::string path = files_.path_of(pass_.directory);
     return rsync_.start(
         files_.loop_,
         {.argv = words, .directory = path, .third_descriptor = true, .without_links = path});

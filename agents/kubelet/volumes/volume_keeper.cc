@@ -15,6 +15,7 @@
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/pool_room.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -158,7 +159,8 @@ void VolumeKeeper::reconcile(kit::Pass& pass) {
 
 void VolumeKeeper::record_directory(kit::Pass& pass, const Object& volume) {
   if (state_dir_.empty() || volume.annotation(storage::kDirectoryCreated)) return;
-  if (marks_ && !marks_->check_usable(pass.key())) return pass.again_after(kWaitForMove);
+  if (marks_ && !marks_->check_usable(pass.key(), storage::is_pooled(volume)))
+    return pass.again_after(kWaitForMove);
   auto source = source_of(volume, state_dir_, "");
   if (!source || source->kind != PersistentSource::Kind::kOwn) return;
   auto [at, fresh] = creations_.try_emplace(std::string(volume.uid()), false);

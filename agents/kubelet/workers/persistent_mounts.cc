@@ -19,6 +19,7 @@
 #include "services/common/host/node/pod_directories.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -54,7 +55,7 @@ Status PersistentMounts::check_marks(const Object& pod) const {
   if (!marks_) return {};
   for (const storage::PodClaim& used : storage::claims_of(pod)) {
     Object claim = references_.lookup(std::string(pod.ns()))({"persistentvolumeclaims", used.name});
-    Status s = claim ? marks_->check_usable(storage::volume_of(claim)) : Status();
+    Status s = claim ? marks_->check_free(storage::volume_of(claim)) : Status();
     if (!s) return about_volume(used.volume, s.error());
   }
   return {};
@@ -137,6 +138,9 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
                           Error(Code::kNotFound, "persistentvolume \"" + name + "\" not found"));
     if (Status s = check_volume_mode(request->pod, volume, is_block(found)); !s)
       return about_volume(volume, s.error());
+    // Only the volume shows which of its directories is meant.
+    const Status usable = marks_ ? marks_->check_usable(name, storage::is_pooled(found)) : Status();
+    if (!usable) return about_volume(volume, usable.error());
     if (identity_.trial && (!is_own(found) || own_directory(identity_.state_dir, found).empty()))
       return about_volume(volume, refused_in_trial("a volume whose files it hasn't restored"));
     if (storage::csi_handle_of(found)) {

@@ -11,6 +11,7 @@
 #include "services/common/kinds/placement/view.h"
 #include "services/common/kinds/pods/eviction.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/controllers/pods.h"
@@ -23,6 +24,7 @@ namespace json = boost::json;
 
 constexpr std::pair<const char*, const char*> kWorkloads[] = {
     {"apps", "statefulsets"}, {"apps", "deployments"}, {"batch", "cronjobs"}};
+constexpr std::string_view kClassAnnotation = "volume.beta.kubernetes.io/storage-class";
 constexpr size_t kMaxClaims = 64, kMaxPods = 256;  // a transaction has up to 512 operations
 
 const json::object& pod_spec_in(const json::object& spec) {
@@ -43,6 +45,18 @@ Object after_switch(const Object& node) {
 }
 
 }  // namespace
+
+json::object switched_volume(const Object& volume, const moves::Volume& plan,
+                             const Object& target) {
+  json::object out = storage::moved_volume(volume, target);
+  json::object& spec = make_object(out, "spec");
+  std::string path =
+      fmt::format("{}/{}", target.annotation(storage::kVolumesDirectory).value_or(""), plan.name);
+  if (plan.to_pool()) path = storage::pool_path(target, plan.name);
+  make_object(spec, "local")["path"] = path;
+  if (!plan.new_class.empty()) spec["storageClassName"] = plan.new_class;
+  return out;
+}
 
 std::vector<kit::Informer*> Survey::caches(Informers& informers) {
   std::vector<kit::Informer*> out{&informers.of("kubus.io", "volumemoves"),
@@ -132,8 +146,10 @@ void Survey::add_volumes(const std::string& claim, moves::Move* move) const {
   auto add = [&](const std::string& name) {
     Object volume = volume_of(name);
     if (move->has_claim(name) || moves::node_of_movable(volume) != move->source) return;
+    const bool pooled = storage::is_pooled(volume);
     move->volumes.push_back({name, std::string(volume.name()), std::string(volume.uid()),
-                             fmt::format("moved-{}-{}", move_.uid(), move->volumes.size())});
+                             fmt::format("moved-{}-{}", move_.uid(), move->volumes.size()), pooled,
+                             pooled ? storage::capacity_of(volume).units() : 0});
   };
   add(claim);
   std::vector<std::set<std::string>> groups = claims_used_together();
@@ -144,10 +160,48 @@ void Survey::add_volumes(const std::string& claim, moves::Move* move) const {
   }
 }
 
-std::string Survey::check_node(const std::string& name) const {
+// Sets the target, and the class of the first volume, which is that of spec.claim.
+Status Survey::plan_conversion(const json::object& convert, moves::Move* move) const {
+  const std::string name = string_in(convert, "storageClassName");
+  const Object wanted = informers_.of("storage.k8s.io", "storageclasses").find("", name);
+  if (!wanted || storage::provisioner_of(wanted) != storage::kLocalProvisioner)
+    return Error(Code::kInvalid, "there is no StorageClass " + name + " of kubus.io/local");
+  moves::Volume& first = move->volumes.front();
+  if (find("persistentvolumeclaims", first.claim).annotation(kClassAnnotation))
+    return Error(Code::kInvalid,
+                 fmt::format("pvc/{} has the annotation {}; replace it with spec.storageClassName",
+                             first.claim, kClassAnnotation));
+  const Object volume = volume_of(first.claim);
+  if (storage::class_of_volume(volume) != name) first.new_class = name;
+  first.pool_bytes = storage::has_snapshots(wanted) ? storage::capacity_of(volume).units() : 0;
+  move->target = text_in(convert, "node");
+  if (!move->target.empty() && move->target != move->source) return {};
+  if (first.from_pool == first.to_pool())
+    return Error(Code::kInvalid, fmt::format("pvc/{} has a class {} snapshots already", first.claim,
+                                             first.from_pool ? "with" : "without"));
+  move->target = move->source;
+  move->volumes.resize(1);
+  return {};
+}
+
+Status Survey::check_pool(const moves::Move& move) const {
+  storage::PoolDemands wanted;
+  for (const moves::Volume& one : move.volumes) {
+    // The claim may have grown since the move began.
+    if (const Object volume = volume_of(one.claim); volume && one.to_pool())
+      wanted[one.name] = storage::capacity_of(volume).units();
+  }
+  if (wanted.empty()) return {};
+  return storage::check_pool_room(find("nodes", move.target),
+                                  informers_.of("", "persistentvolumes").all(), wanted);
+}
+
+std::string Survey::check_node(const std::string& name, const moves::Move& move) const {
   Object node = find("nodes", name);
   if (!node) return "there is no node " + name;
-  if (!node.annotation(moves::kCanMove) || !node.annotation(storage::kVolumesDirectory))
+  const auto can_move = node.annotation(moves::kCanMove);
+  if (!can_move || !node.annotation(storage::kVolumesDirectory) ||
+      (move.involves_pools() && can_move != moves::kKnowsPools))
     return "node " + name + " has no disk, or runs an earlier release and needs `kubus upgrade`";
   return is_ready(name) ? "" : "node " + name + " isn't ready";
 }
@@ -181,6 +235,7 @@ std::string Survey::check_evictions(const moves::Move& move) const {
 std::string Survey::check_placement(const moves::Move& move) const {
   Object target = find("nodes", move.target);
   if (target.field("spec.unschedulable") == "true") return "node " + move.target + " is cordoned";
+  if (Status s = check_pool(move); !s) return s.error().message;
   scheduler::Snapshot snapshot;
   scheduler::Profile profile = scheduler::default_profile();
   auto show = [&](const Object& object) {
@@ -213,9 +268,10 @@ std::string Survey::check_placement(const moves::Move& move) const {
     for (const storage::PodClaim& used : storage::claims_of(pod)) {
       Object volume = volume_of(used.name);
       show(find("persistentvolumeclaims", used.name));
-      show(volume && move.has_claim(used.name)
-               ? encoded_like(volume, storage::moved_volume(volume, target))
-               : volume);
+      const auto plan = std::ranges::find(move.volumes, used.name, &moves::Volume::claim);
+      if (volume && plan != move.volumes.end())
+        volume = encoded_like(volume, switched_volume(volume, *plan, target));
+      show(volume);
     }
     scheduler::PodGroupPtr group = snapshot.pod_groups().find_group(pod);
     scheduler::View view(
@@ -247,8 +303,12 @@ std::string Survey::choose(moves::Move* move) const {
   move->source = moves::node_of_movable(volume_of(claim));
   if (move->source.empty())
     return "pvc/" + claim + " has no volume of kubus.io/local, or only an ephemeral one";
-  if (std::string why = check_node(move->source); !why.empty()) return why;
   add_volumes(claim, move);
+  const json::object& convert = object_in(spec, "convert");
+  if (!convert.empty()) {
+    if (Status s = plan_conversion(convert, move); !s) return s.error().message;
+  }
+  if (std::string why = check_node(move->source, *move); !why.empty()) return why;
   for (const Object& object : in_namespace("kubus.io", "volumemoves")) {
     moves::Move other(object);
     for (const moves::Volume& volume : other.volumes) {
@@ -258,6 +318,7 @@ std::string Survey::choose(moves::Move* move) const {
   }
   if (std::string why = check_evictions(*move); !why.empty()) return why;
   std::vector<std::string> nodes, reasons;
+  if (!convert.empty()) nodes.push_back(move->target);
   for (const json::value& name : array_in(spec, "to")) nodes.emplace_back(name.as_string());
   std::ranges::stable_partition(nodes, [&](const std::string& name) {
     Object node = find("nodes", name);
@@ -265,7 +326,8 @@ std::string Survey::choose(moves::Move* move) const {
   });
   for (const std::string& node : nodes) {
     move->target = node;
-    std::string why = node == move->source ? "it is on " + node + " already" : check_node(node);
+    std::string why = check_node(node, *move);
+    if (node == move->source && convert.empty()) why = "it is on " + node + " already";
     if (why.empty()) why = check_placement(*move);
     if (why.empty()) return "";
     if (reasons.size() < kMaxReasons) reasons.push_back(why);

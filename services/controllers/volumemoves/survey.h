@@ -10,6 +10,10 @@
 
 namespace kubus::controllers::volumemoves {
 
+// Returns the PersistentVolume as the switch creates it on the target.
+boost::json::object switched_volume(const Object& volume, const moves::Volume& plan,
+                                    const Object& target);
+
 class Survey {
  public:
   // Returns the caches that it reads.
@@ -33,7 +37,9 @@ class Survey {
   Object volume_of(std::string_view claim) const;
   std::vector<std::set<std::string>> claims_used_together() const;
   void add_volumes(const std::string& claim, moves::Move* move) const;
-  std::string check_node(const std::string& name) const;
+  Status plan_conversion(const boost::json::object& convert, moves::Move* move) const;
+  std::string check_node(const std::string& name, const moves::Move& move) const;
+  Status check_pool(const moves::Move& move) const;
   std::string check_evictions(const moves::Move& move) const;
   std::string check_placement(const moves::Move& move) const;
 

@@ -2,6 +2,8 @@
 // holds only for the version of the move that it has read. Loop thread only.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "bus/kit/requests.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/nodes/control_plane.h"
@@ -31,6 +33,18 @@ struct Memory {
   bus::Instant refused_at;
   int64_t pods_ending_at = 0;  // when it last saw an evicted Pod
 };
+
+std::string success_message(const moves::Move& move) {
+  const moves::Volume& first = move.volumes.front();
+  std::string out = fmt::format("moved from {} to {}", move.source, move.target);
+  if (move.source == move.target) out = "converted on " + move.source;
+  if (!first.new_class.empty())
+    out += fmt::format("; pvc/{} now has the class {}", first.claim, first.new_class);
+  if (std::ranges::any_of(move.volumes, &moves::Volume::from_pool))
+    out += "; snapshots stay in the pool of " + move.source +
+           ", where they can be cloned but not reverted to";
+  return out;
+}
 
 // One step of one move.
 class MoveStep {
@@ -92,9 +106,7 @@ class MoveStep {
       return fail("Refused", "it is a copy of an earlier move, as spec.handled shows");
     if (std::string why = survey_.choose(&move_); !why.empty()) return fail("Refused", why);
     json::array volumes;
-    for (const moves::Volume& v : move_.volumes)
-      volumes.push_back(json::object{
-          {"claim", v.claim}, {"name", v.name}, {"uid", v.uid}, {"keptAs", v.kept_as}});
+    for (const moves::Volume& v : move_.volumes) volumes.push_back(moves::value_of(v));
     enter(
         moves::kCopying, "", "copying the files",
         {{"source", move_.source}, {"target", move_.target}, {"volumes", volumes}, {"attempt", 1}});
@@ -197,14 +209,18 @@ class MoveStep {
       add(kit::delete_request(volume.key(), std::nullopt, {}));
       add(kit::create_request(
           volume.kind(), "",
-          annotated(storage::moved_volume(volume, target), moves::kMovedBy, object_.uid()), {}));
+          annotated(switched_volume(volume, one, target), moves::kMovedBy, object_.uid()), {}));
       patch(volume.key(), json::object{{"status", json::object{{"phase", "Bound"}}}},
             {.subresource = "status"});
       add(kit::create_request(volume.kind(), "", kept_volume(volume, one.kept_as), {}));
-      patch(survey_.find("persistentvolumeclaims", one.claim),
-            annotated({}, storage::kSelectedNode, move_.target));
+      json::object claim = annotated({}, storage::kSelectedNode, move_.target);
+      if (!one.new_class.empty()) {
+        claim = annotated(std::move(claim), moves::kConvertedBy, object_.uid());
+        make_object(claim, "spec")["storageClassName"] = one.new_class;
+      }
+      patch(survey_.find("persistentvolumeclaims", one.claim), claim);
     }
-    enter(moves::kSucceeded, "", fmt::format("moved from {} to {}", move_.source, move_.target));
+    enter(moves::kSucceeded, "", success_message(move_));
     for (auto& operation : request_.operations) operation->field_manager = moves::kSwitchManager;
   }
 

@@ -5,6 +5,8 @@
 #include <set>
 #include "schemas/lib/quantity.h"
 #include "services/common/kinds/storage/kept.h"
+#include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/storage.h"
 #include "services/store/kinds/claim_rules.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/limit_ranges.h"
@@ -71,6 +73,29 @@ bool grows(const json::object& before, const json::object& after) {
   return was && is && *is > *was;
 }
 
+std::string_view converted_by(const json::object& claim) {
+  return text_in(object_in(object_in(claim, "metadata"), "annotations"), moves::kConvertedBy);
+}
+
+// Whether the write presents itself as the switch of a conversion.
+bool is_conversion(const json::object& before, const json::object& after) {
+  return class_of(before) != class_of(after) && !converted_by(after).empty() &&
+         converted_by(before) != converted_by(after);
+}
+
+// The switch has replaced the claim's volume earlier in its transaction.
+Status check_conversion(const Context& ctx, const json::object& before, const json::object& after) {
+  std::optional<Object> volume;
+  if (text_in(object_in(before, "status"), "phase") == kBound) {
+    volume = ctx.lookup.get({&schema::builtin_kind("", "persistentvolumes"), "",
+                             string_in(object_in(before, "spec"), "volumeName")});
+  }
+  if (volume && volume->annotation(moves::kMovedBy) == converted_by(after) &&
+      storage::class_of_volume(*volume) == class_of(after) && !grows(before, after))
+    return {};
+  return forbidden(ctx.kind, after, "only `kubus volume move --class` changes its class");
+}
+
 // Copies the fields from `after` to `spec`, the spec before, that can change.
 void accept_changes(const json::object& before, const json::object& after, json::object& spec) {
   const json::object& now = object_in(after, "spec");
@@ -82,6 +107,7 @@ void accept_changes(const json::object& before, const json::object& after, json:
     carry(now, spec, "storageClassName");
   }
   if (text_in(object_in(before, "status"), "phase") != kBound) return;
+  if (is_conversion(before, after)) carry(now, spec, "storageClassName");
   carry(now, spec, "volumeAttributesClassName");
   const json::object& requests = object_in(object_in(now, "resources"), "requests");
   if (!requests.empty())
@@ -106,7 +132,12 @@ void check_claim_changes(const json::object& before, const json::object& after,
   if (!same(allowed, now, "volumeMode"))
     errors->invalid("volumeMode", json::value(text_in(now, "volumeMode")), "field is immutable");
   accept_changes(before, after, allowed);
-  if (allowed != now) {
+  if (!converted_by(before).empty() && !same(allowed, now, "storageClassName")) {
+    errors->forbidden("spec.storageClassName",
+                      fmt::format("`kubus volume move` has converted the claim; set its class to "
+                                  "{} in the manifest or the chart's values",
+                                  class_of(before)));
+  } else if (allowed != now) {
     std::set<std::string_view> changed;
     for (const json::object* spec : {&std::as_const(allowed), &now}) {
       for (const auto& field : *spec) {
@@ -171,6 +202,7 @@ class PersistentVolumeClaim final : public KindBehaviour {
 
   Status admit_change(Context& ctx, const json::object& before,
                       json::object& after) const override {
+    if (is_conversion(before, after)) return check_conversion(ctx, before, after);
     bool bound = text_in(object_in(before, "status"), "phase") == kBound;
     std::string_view name = class_of(after);
     if (!bound || !grows(before, after) ||

@@ -28,8 +28,15 @@ class VolumeMoveRules final : public KindBehaviour {
     };
     check("spec.claim", value_in(spec, "claim"));
     const json::array& nodes = array_in(spec, "to");
-    if (nodes.empty() || nodes.size() > moves::kMaxTargets)
+    if (has(spec, "convert")) {
+      const json::object& convert = object_in(spec, "convert");
+      check("spec.convert.storageClassName", value_in(convert, "storageClassName"));
+      if (!text_in(convert, "node").empty()) check("spec.convert.node", value_in(convert, "node"));
+      if (!nodes.empty())
+        errors->forbidden("spec.to", "a conversion has its target in spec.convert.node");
+    } else if (nodes.empty() || nodes.size() > moves::kMaxTargets) {
       return errors->required("spec.to", "must name 1 to 100 nodes");
+    }
     for (const json::value& node : nodes) check("spec.to", node);
     if (before == nullptr) return;
     carry(object_in(*before, "spec"), spec, "handled");

@@ -3,6 +3,7 @@
 #include "bus/actors.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/store/errors/errors.h"
 #include "services/store/kinds/kinds.h"
@@ -62,6 +63,12 @@ Status check_copy_report(const Scope& s, const Draft& draft) {
   return {};
 }
 
+bool has_switched(const Scope& s, const moves::Volume& planned) {
+  const Object volume = find_for_move(s, "persistentvolumes", "", planned.name);
+  return volume && storage::is_pooled(volume) == planned.to_pool() &&
+         (planned.new_class.empty() || storage::class_of_volume(volume) == planned.new_class);
+}
+
 // Returns why the move can't get that status; "" if it can.
 std::string obstacle_to_phase(const Scope& s, const moves::Move& move, const json::object& status) {
   std::string_view phase = text_in(status, "phase");
@@ -70,6 +77,10 @@ std::string obstacle_to_phase(const Scope& s, const moves::Move& move, const jso
   if (precedes_restore(s, move)) return "it is from before a restore";
   if (phase == moves::kSucceeded && move.copy.state != moves::kVerified)
     return "its copy isn't verified";
+  for (const moves::Volume& volume : move.volumes) {
+    // A controller of release 0.3.0 would switch to a plain directory, and keep the class.
+    if (phase == moves::kSucceeded && !has_switched(s, volume)) return "its switch is incomplete";
+  }
   for (const json::value& volume : array_in(status, "volumes")) {
     if (!move.is_active() && !phase_of_move(s, text_in(volume, "claim")).empty())
       return "another move has one of its claims";

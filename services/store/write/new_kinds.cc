@@ -33,6 +33,15 @@ bool is_user_with_limits(const Draft& draft) {
   return !text_in(spec, "expires").empty() || !array_in(spec, "groups").empty();
 }
 
+// An older member would drop these fields too, and continue with a plain move.
+bool is_move_with_pools(const Draft& draft) {
+  if (draft.type == ChangeType::kDeleted || draft.kind->builtin_resource() != "volumemoves")
+    return false;
+  auto is_pooled = [](const json::value& volume) { return flag_in(volume, "fromPool"); };
+  return object_in(draft.now, "spec").contains("convert") ||
+         std::ranges::any_of(array_in(object_in(draft.now, "status"), "volumes"), is_pooled);
+}
+
 // Returns the members whose release may be too old for the format.
 std::vector<std::string> members_too_old(const Environment& env, uint32_t format) {
   if (!env.members_outdated) return {};
@@ -66,8 +75,10 @@ Step check_members_know(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
   bool limited = is_user_with_limits(*draft);
   if (kind.number < kFirstNewKind && !limited) return {};
-  std::vector<std::string> names = members_too_old(
-      s.env, limited ? kCredentialsFormat : std::max(kKindsFormat, format_of_kind(kind.number)));
+  uint32_t format = std::max(kKindsFormat, format_of_kind(kind.number));
+  if (limited) format = kCredentialsFormat;
+  if (is_move_with_pools(*draft)) format = kSnapshotsFormat;
+  std::vector<std::string> names = members_too_old(s.env, format);
   if (names.empty()) return {};
   Error wait(Code::kUnavailable,
              fmt::format("{} can't be written until all machines of the control plane are "

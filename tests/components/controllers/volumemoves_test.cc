@@ -113,6 +113,100 @@ TEST_F(Moves, AnInterruptedPauseEndsAndItsProofExpires) {
   EXPECT_EQ(status("phase"), "Failed");
 }
 
+struct Conversions : Moves {
+  Conversions() {
+    must(w.api.create("storageclasses", "",
+                      R"({"metadata":{"name":"pooled"},"provisioner":"kubus.io/local",)"
+                      R"("parameters":{"snapshots":"true"}})"));
+    equip("a", 4);
+  }
+  void equip(const char* node, int64_t gibibytes, const char* moves = "yes,pools") {
+    must(w.api.patch("nodes", "", node,
+                     fmt::format(R"({{"metadata":{{"annotations":{{"kubus.io/pool-bytes":"{}",)"
+                                 R"("kubus.io/moves-volumes":"{}"}}}}}})",
+                                 gibibytes << 30, moves)));
+  }
+  // Returns the message of the new move.
+  std::string order(const std::string& spec) {
+    (void)w.api.remove("volumemoves", "default", "m");
+    must(w.api.create("volumemoves", "default",
+                      R"({"metadata":{"name":"m"},"spec":{"claim":"data",)" + spec + "}}"));
+    return status("message");
+  }
+  std::string convert(const std::string& name) {
+    return order(R"("convert":{"storageClassName":")" + name + "\"}");
+  }
+  void finish() {
+    must(report("Copied"));
+    must(report("Verified"));
+    EXPECT_EQ(status("phase"), "Succeeded") << status("message");
+  }
+  Got data() { return w.api.get("persistentvolumeclaims", "default", "data"); }
+  std::string folder_of(const std::string& volume) {
+    const std::string path = w.api.get("persistentvolumes", "", volume).text("spec.local.path");
+    return path.substr(0, path.rfind('/'));
+  }
+  std::string folder() { return folder_of(data().text("spec.volumeName")); }
+  std::string old_folder() {
+    return folder_of("moved-" + w.api.get("volumemoves", "default", "m").text("metadata.uid") +
+                     "-0");
+  }
+};
+
+TEST_F(Conversions, TheSwitchChangesClassAndDirectory) {
+  convert("pooled");
+  EXPECT_EQ(data().text("spec.storageClassName"), "disk");
+  finish();
+  EXPECT_EQ(data().text("spec.storageClassName"), "pooled");
+  EXPECT_EQ(folder(), "/a/pool/volumes");
+  EXPECT_EQ(old_folder(), "/a/volumes");
+  convert("disk");
+  finish();
+  EXPECT_EQ(folder(), "/a/volumes");
+  EXPECT_EQ(old_folder(), "/a/pool/volumes");
+}
+
+TEST_F(Conversions, NothingElseChangesTheClass) {
+  convert("pooled");
+  finish();
+  auto change = [&](const std::string& more) {
+    return w.api
+        .patch("persistentvolumeclaims", "default", "data",
+               R"({"spec":{"storageClassName":"disk"})" + more + "}")
+        .code();
+  };
+  EXPECT_EQ(change(""), Code::kInvalid);
+  EXPECT_EQ(change(R"(,"metadata":{"annotations":{"kubus.io/converted-by":"x"}})"),
+            Code::kForbidden);
+}
+
+TEST_F(Conversions, AnEarlierReleaseTakesNoPart) {
+  equip("a", 4, "yes");
+  EXPECT_TRUE(convert("pooled").ends_with("`kubus upgrade`"));
+  equip("a", 4);
+  convert("pooled");
+  must(report("Copied"));
+  w.crash();
+  must(report("Verified"));
+  EXPECT_EQ(write(R"({"phase":"Succeeded"})", "controllers").code(), Code::kConflict);
+  w.start();
+}
+
+TEST_F(Conversions, APooledClaimNeedsAShareUntilTheSwitch) {
+  convert("pooled");
+  finish();
+  equip("b", 4);
+  order(R"("to":["b"])");
+  must(report("Copied"));
+  equip("b", 2);
+  must(report("Verified"));
+  EXPECT_EQ(status("reason"), "Refused");
+  equip("b", 4);
+  order(R"("to":["b"])");
+  finish();
+  EXPECT_EQ(folder(), "/b/pool/volumes");
+}
+
 TEST_F(Moves, APauseHasALimit) {
   start();
   must(report("Copied"));

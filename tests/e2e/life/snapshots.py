@@ -14,7 +14,7 @@ from database import CLAIM, manifests, query
 from lab import Failure, Machine, host, wait_for
 from outages import NOTICE_SECONDS
 
-MOMENTS = ("stopping", "set-aside", "swapped", "succeeded")
+MOMENTS = ("stopping", "set-aside", "recorded", "swapped", "succeeded")
 MAX_KEPT = 6  # of both reasons together, which is below the limit for each
 markers = itertools.count(-1, -1)
 
@@ -89,7 +89,7 @@ def judged_revert(c: Cluster, snapshot: Snapshot) -> Iterator[Callable[[], dict[
 
 def revert_to(c: Cluster, snapshot: Snapshot) -> None:
     with judged_revert(c, snapshot):
-        c.kubus(f"volume revert {CLAIM} -n shop --to {snapshot.name} --yes")
+        c.kubus(f"volume revert {CLAIM} -n shop --to {snapshot.name}")
 
 
 def revert(c: Cluster) -> None:
@@ -127,11 +127,12 @@ def revert_with_power_cut(c: Cluster, moment: str = "") -> None:
     moment, snapshot, machine = moment or c.random.choice(MOMENTS), choose(c), restores.volume_machine(c)
     kubelet, files = machine.process_of("kubelet"), moves.directory(c, machine)
     # Each subvolume has its own device number.
-    read = {"set-aside": lambda: set(machine.pool.glob(f"snapshots/*/{files.name}")), "swapped": lambda: files.stat().st_dev}.get(moment)
+    read = {"set-aside": lambda: set(machine.pool.glob(f"snapshots/*/{files.name}")), "recorded": lambda: set(machine.pool.glob("snapshots/*/record.json")),
+            "swapped": lambda: files.stat().st_dev}.get(moment)
     with judged_revert(c, snapshot) as status:
         before = read and read()
         os.kill(kubelet, signal.SIGSTOP)
-        c.kubus(f"volume revert {CLAIM} -n shop --to {snapshot.name} --yes --no-wait")
+        c.kubus(f"volume revert {CLAIM} -n shop --to {snapshot.name} --no-wait")
         if moment != "stopping":
             os.kill(kubelet, signal.SIGCONT)
         if read:
@@ -140,7 +141,8 @@ def revert_with_power_cut(c: Cluster, moment: str = "") -> None:
             wait_for("outcome 8: the revert doesn't succeed", lambda: status()["phase"] == "Succeeded")
         print(f"    the power fails at the moment {moment}, in the phase {status()['phase']}", flush=True)
         cut_power(c, machine)
-    undo_revert(c)
+    with judged_revert(c, c.snapshots[-1]):
+        c.kubus("undo last --with-data -n shop --yes")
 
 
 def full_pool(c: Cluster) -> None:
@@ -155,7 +157,7 @@ def full_pool(c: Cluster) -> None:
     c.lab.note(f"the pool of {machine.name} is full")
     c.writer.error = ""
     wait_for("the database doesn't notice the full pool, so the step tests too little", lambda: c.writer.error, 60)
-    wait_for("outcome 8: a full pool has no Problem", lambda: "PoolFull" in c.kubus("get problems -A", quiet=True).out, 90)
+    wait_for("outcome 8: a full pool has no Problem", lambda: "NodeFull" in c.kubus("get problems -A", quiet=True).out, 90)
     c.observers.watch(NOTICE_SECONDS)
     file.unlink()
     host("sync", "--file-system", machine.pool)

@@ -71,7 +71,7 @@ class SimSender : public MoveFiles::Sender {
   SimSender(bus::Ports ports, std::shared_ptr<CopyLink> link) : end_(ports, std::move(link)) {}
 
   void receive(const CopyPass& pass, MoveFiles::Done done) override {
-    std::string directory = volume_path(end_.link->target, pass.volume);
+    std::string directory = volume_path(end_.link->target, pass.directory);
     std::filesystem::create_directories(directory);
     (void)write_in_place(directory + kDataFile, "a part");
     auto step = [=, this] {
@@ -104,7 +104,7 @@ class SimMoveFiles : public MoveFiles {
     return {};
   }
   bool has_directory(const std::string& volume) const override { return exists(path(volume)); }
-  Status check_room(int64_t) const override { return {}; }
+  Status check_room(const std::string&, int64_t) const override { return {}; }
 
   void measure(const std::string& volume, std::function<void(Result<int64_t>)> done) override {
     delays_.add(kDiskMs, [=, this] {
@@ -115,7 +115,7 @@ class SimMoveFiles : public MoveFiles {
   Work send(const Destination& to, const CopyPass& pass, std::function<void(int64_t)>,
             Done done) override {
     Machine& target = **std::ranges::find(cluster_.machines(), to.node, &Machine::name);
-    auto link = std::make_shared<CopyLink>(CopyLink{machine_, target, pass.volume});
+    auto link = std::make_shared<CopyLink>(CopyLink{machine_, target, pass.directory});
     auto await_answer = [link, done] {
       if (!link->answer && !link->closed) return false;
       return done(link->answer.value_or(link_closed())), true;

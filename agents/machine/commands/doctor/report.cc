@@ -93,23 +93,36 @@ std::optional<Check> check_writes(Session& session) {
 }
 
 // agents/kubelet/moves/README.md describes the mark that a move leaves.
-Finding finding_of_lost_directory(const std::string& dir, const std::string& name) {
+Finding finding_of_lost_directory(const std::string& kubelet, const std::string& dir,
+                                  const std::string& name) {
   const std::string path = dir + name;
+  const bool pooled = storage::is_pool_path(path);
+  const std::string file =
+      fmt::format("{}/volumes/{}{}.kubus-mark", kubelet, pooled ? "pool@" : "", name);
   boost::system::error_code ignored;
-  const boost::json::value mark = boost::json::parse(read_or_empty(path + ".kubus-mark"), ignored);
+  const boost::json::value mark = boost::json::parse(read_or_empty(file), ignored);
   if (string_in(mark, "state") != "outdated") {
     return {fmt::format("{} has lost its directory", name),
             fmt::format("move a copy to {0}; to start empty, `mkdir -m 777 {0}`", path)};
   }
   const std::string target = string_in(mark, "target");
+  const std::string newer = (flag_in(mark, "toPool") ? "/pool/volumes/" : "/volumes/") + name;
   // A Pod starts as soon as the directory exists, so the copy gets its name last.
+  auto copy_from = [&](const std::string& place) {
+    return fmt::format(
+        "`{0}rsync -aHAXS --numeric-ids --delete {1}/ {2}.copy && sync -f {2}.copy && mv -T "
+        "{2}.copy {2}`",
+        pooled ? "btrfs subvolume create " + path + ".copy && " : "", place + newer, path);
+  };
+  if (flag_in(mark, "inPlace")) {
+    return {fmt::format("the files of {} were moved to another class", name),
+            "once their containers have ended, run this here as root: " + copy_from(kubelet)};
+  }
   return {fmt::format("the files of {} were moved to node {}", name, target),
           fmt::format("once their containers on {0} have ended, run this here as root, with the "
-                      "address and the state directory of {0}: "
-                      "`rsync -aHAXS --numeric-ids --delete ADDRESS:STATE/kubelet/volumes/{1}/ "
-                      "{2}.copy && sync -f {2}.copy && mv -T {2}.copy {2}`. If {0} has joined "
+                      "address and the state directory of {0}: {2}. If {0} has joined "
                       "again since the restore, the directory there is {1}{3}N, with the highest N",
-                      target, name, path, kStaleInfix)};
+                      target, name, copy_from("ADDRESS:STATE/kubelet"), kStaleInfix)};
 }
 
 // Compares the directories in one of volume_folders() with the PersistentVolumes.
@@ -131,7 +144,7 @@ void report_volumes(Session& session, const ClusterConfig& config, const std::st
             fmt::format("{} {}", names.size(), of_pool ? "in the pool" : "on this machine")};
   for (const std::string& name : found.lost) {
     if (storage::is_pooled(*std::ranges::find(volumes->items, name, &Object::name)) == of_pool)
-      out.problems.push_back(finding_of_lost_directory(dir, name));
+      out.problems.push_back(finding_of_lost_directory(session.layout().kubelet(), dir, name));
   }
   // No problem: the policy Retain leaves them on purpose.
   if (!found.unowned.empty()) {

@@ -33,7 +33,8 @@ Move::Move(const Object& move) {
   phase_time = status->phase_time().value_or(0);
   for (const auto* v : Elements(status->volumes()))
     volumes.push_back({string_of(v->claim()), string_of(v->name()), string_of(v->uid()),
-                       string_of(v->kept_as())});
+                       string_of(v->kept_as()), v->from_pool().value_or(false),
+                       v->pool_bytes().value_or(0), string_of(v->storage_class_name())});
   if (const auto* c = status->copy(); c != nullptr && c->attempt().value_or(0) == attempt)
     copy = {string_of(c->state()), string_of(c->message()), c->bytes().value_or(0),
             c->copied_bytes().value_or(0)};
@@ -41,6 +42,21 @@ Move::Move(const Object& move) {
 
 bool Move::has_claim(std::string_view name) const {
   return std::ranges::count(volumes, name, &Volume::claim) > 0;
+}
+
+bool Move::involves_pools() const {
+  return std::ranges::any_of(volumes, [](const Volume& v) { return v.from_pool || v.to_pool(); });
+}
+
+json::object value_of(const Volume& volume) {
+  json::object out{{"claim", volume.claim},
+                   {"name", volume.name},
+                   {"uid", volume.uid},
+                   {"keptAs", volume.kept_as}};
+  if (volume.from_pool) out["fromPool"] = true;
+  if (volume.to_pool()) out["poolBytes"] = volume.pool_bytes;
+  if (!volume.new_class.empty()) out["storageClassName"] = volume.new_class;
+  return out;
 }
 
 const schema::KindInfo& kind() {
@@ -87,6 +103,14 @@ json::object new_move(std::string_view claim, const std::vector<std::string>& no
   json::object out;
   make_object(out, "metadata")["generateName"] = prefix + "-";
   out["spec"] = json::object{{"claim", claim}, {"to", json::array(nodes.begin(), nodes.end())}};
+  return out;
+}
+
+json::object new_conversion(std::string_view claim, std::string_view storage_class,
+                            std::string_view node) {
+  json::object out = new_move(claim, {});
+  make_object(out, "spec")["convert"] =
+      json::object{{"storageClassName", storage_class}, {"node", node}};
   return out;
 }
 

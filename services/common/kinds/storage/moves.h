@@ -43,6 +43,11 @@
 //      the copy.
 //
 // A move from before a restore can only fail: the store refuses its streams and other writes.
+//
+// Either directory can be a subvolume in its node's pool (pools.h), and snapshots never move. A
+// conversion also changes the class of one claim and its volume, in the switch. Its source can be
+// its target: that node then has both directories, each with its own mark. Release 0.3.0 takes no
+// part: its store refuses a spec without `to`, and its kubelet the name of a pool's directory.
 #pragma once
 
 #include <boost/json/object.hpp>
@@ -59,8 +64,11 @@ struct RequestT;
 
 namespace kubus::moves {
 
-// Of a Node whose kubelet can be source and target: "yes". It also needs kVolumesDirectory.
-inline constexpr std::string_view kCanMove = "kubus.io/moves-volumes";
+// Of a Node whose kubelet can be source and target: kKnowsPools, or "yes" in release 0.3.0. It also
+// needs kVolumesDirectory.
+inline constexpr std::string_view kCanMove = "kubus.io/moves-volumes", kKnowsPools = "yes,pools";
+// Of a claim whose class a switch has changed: the uid of the move.
+inline constexpr std::string_view kConvertedBy = "kubus.io/converted-by";
 // Of a volume that a switch has created: the uid of the move.
 inline constexpr std::string_view kMovedBy = "kubus.io/moved-by";
 // Of the kept volume with the old files: the name of the moved volume. Its claimRef has the claim's
@@ -94,6 +102,10 @@ inline constexpr std::string_view kInterrupted = "Interrupted";
 
 struct Volume {
   std::string claim, name, uid, kept_as;
+  bool from_pool = false;
+  int64_t pool_bytes = 0;      // its capacity in the target's pool; 0: it gets a plain directory
+  std::string new_class = {};  // "": it keeps its class
+  bool to_pool() const { return pool_bytes > 0; }
 };
 
 struct Report {
@@ -108,6 +120,7 @@ struct Move {
   bool is_active() const { return phase == kCopying || phase == kStopping; }
   bool has_ended() const { return phase == kSucceeded || phase == kFailed; }
   bool has_claim(std::string_view name) const;
+  bool involves_pools() const;
 
   std::string phase, reason, message, source, target, restore;
   std::vector<Volume> volumes;
@@ -117,6 +130,9 @@ struct Move {
 };
 
 const schema::KindInfo& kind();
+
+// Returns it as an item of status.volumes.
+boost::json::object value_of(const Volume& volume);
 
 // Returns the node of a bound volume that can be moved; "" for any other or an empty one.
 std::string_view node_of_movable(const Object& volume);
@@ -136,5 +152,8 @@ wire::RequestT copy_stream_request(const Object& move, std::vector<std::string> 
 
 // Returns a new move of the claim to the first of the nodes that suits.
 boost::json::object new_move(std::string_view claim, const std::vector<std::string>& nodes);
+// Returns a new conversion. `node` "": the claim stays on its node.
+boost::json::object new_conversion(std::string_view claim, std::string_view storage_class,
+                                   std::string_view node);
 
 }  // namespace kubus::moves
