@@ -469,7 +469,6 @@ void BackupService::run_restic(const TaskPtr& task, const std::string& directory
   words.insert(words.begin(),
                {program, "--repo=rclone:kubus", "-o", "rclone.program=/bin/sh", "-o",
                 kRelayArguments, "--cache-dir=" + state_dir_ + "/backup-cache", "--cleanup-cache"});
-  bool saves = task->job->action == backups::Job::Action::kSave;
   // No later backup uses the repository of a user's backup.
   if (backups::is_user_backup(task->job->tag)) words.insert(words.begin() + 1, "--no-cache");
   Task* raw = task.get();  // owns both streams, and so outlives their calls

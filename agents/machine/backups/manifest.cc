@@ -94,8 +94,7 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
       SavedClaim& added = out.claims.back();
       added.consistency = {backups::reading_named(text_in(c, "reading")),
                            backups::database_named(text_in(c, "database"))};
-      out.claims.back().ns_uid = string_in(c, "namespaceUID");
-      const SavedClaim& added = out.claims.back();
+      added.ns_uid = string_in(c, "namespaceUID");
       if (!is_valid_claim(added) || added.of_images() != (list == "images")) return malformed;
     }
   }

@@ -153,6 +153,8 @@ void report_consistency(const Layout& layout, const Object& claim,
   if (answer || answer.error().code == Code::kNotFound) return;
   fmt::print(stderr, "Warning: the Problem of pvc/{} in {} may be out of date: {}\n", claim.name(),
              claim.ns(), answer.error().message);
+}
+
 Status announce(const Layout& layout, const std::string& name, boost::json::object annotations) {
   auto session = open_as_cluster(layout);
   if (!session) return session.error();

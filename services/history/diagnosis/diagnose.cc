@@ -82,16 +82,6 @@ const schema::KindInfo* whole_kind(const Object& object) {
 
 std::string_view name_of(Reason reason) {
   static constexpr std::string_view kNames[] = {
-      "OutOfMemory",        "Crashing",          "ImageUnavailable", "ConfigMissing",
-      "VolumeMissing",      "CannotStart",       "Unschedulable",    "NodeLost",
-      "ProbeFailing",       "InitWaiting",       "PodFailed",        "DeletionStuck",
-      "QuotaExceeded",      "PodsRefused",       "RolloutStuck",     "JobFailed",
-      "NoBackends",         "NodeNotReady",      "NodeFull",         "CertificateExpiring",
-      "CertificateExpired", "StoreFull",         "DrainBlocked",     "ScalingLimited",
-      "ScalingFailed",      "NotReady",          "BackupFailed",     "BackupOverdue",
-      "RequestsFailing",    "PagesMissing",      "RequestsSlow",     "NotServed",
-      "SettingRefused",     "CertificateFailed", "NotDelivering",    "CallsFailing",
-      "VolumeAtRisk",       "Reverted",          "GuardFailed"};
       "OutOfMemory",        "Crashing",        "ImageUnavailable",  "ConfigMissing",
       "VolumeMissing",      "CannotStart",     "Unschedulable",     "NodeLost",
       "ProbeFailing",       "InitWaiting",     "PodFailed",         "DeletionStuck",
@@ -101,7 +91,7 @@ std::string_view name_of(Reason reason) {
       "ScalingFailed",      "NotReady",        "BackupFailed",      "BackupOverdue",
       "BackupInconsistent", "RequestsFailing", "PagesMissing",      "RequestsSlow",
       "NotServed",          "SettingRefused",  "CertificateFailed", "NotDelivering",
-      "CallsFailing",       "Reverted",        "GuardFailed"};
+      "CallsFailing",       "VolumeAtRisk",    "Reverted",          "GuardFailed"};
   static_assert(std::size(kNames) == static_cast<size_t>(Reason::kGuardFailed) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
