@@ -10,8 +10,8 @@
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
-#include "agents/kubelet/snapshots/snapshot_keeper.h"
 #include "agents/kubelet/pool/pool_watch.h"
+#include "agents/kubelet/snapshots/snapshot_keeper.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/web/access.h"
 #include "agents/kubelet/web/pages.h"
@@ -242,7 +242,8 @@ void Kubelet::start_snapshots() {
   };
   auto is_in_use = [this](const std::string& ns, const std::string& claim,
                           const std::string& path) {
-    return workers_.may_use(ns, claim, path) || (backups_ && backups_->uses(ns, claim));
+    // Without a claim, Pods count only by their mounts. One that waits for the revert has none.
+    return workers_.may_use(ns, "", path) || (backups_ && backups_->restores(ns, claim));
   };
   snapshots_ = std::make_unique<SnapshotKeeper>(
       ports_,

@@ -125,6 +125,13 @@ bool BackupService::uses(std::string_view ns, const std::string& claim) const {
   });
 }
 
+bool BackupService::restores(std::string_view ns, const std::string& claim) const {
+  return std::ranges::any_of(tasks_, [&](const TaskPtr& task) {
+    return task->job && task->job->action == backups::Job::Action::kRestore &&
+           task->job->ns == ns && std::ranges::count(task->job->claims, claim) > 0;
+  });
+}
+
 void BackupService::on_input(const TaskPtr& task, std::string_view bytes) {
   if (task->answers) return task->answers->pass(bytes, bytes.size());
   task->input.append(bytes);  // up to a window

@@ -44,6 +44,7 @@ class BackupService {
   void serve(std::unique_ptr<stream::Stream> client);
   // Returns whether a job for the claim is in progress.
   bool uses(std::string_view ns, const std::string& claim) const;
+  bool restores(std::string_view ns, const std::string& claim) const;
 
  private:
   struct Source;

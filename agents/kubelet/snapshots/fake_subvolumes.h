@@ -1,4 +1,4 @@
-// Subvolumes as plain directories that are copied, for tests and the simulator.
+// Subvolumes as plain directories that are copied, for tests.
 #pragma once
 
 #include <filesystem>
@@ -35,7 +35,8 @@ class FakeSubvolumes : public Subvolumes {
   void await_deletions(const std::string& /*pool*/) override {}
   bool has_changed(const std::string& subvolume, const std::string& snapshot) override {
     for (const auto& file : std::filesystem::directory_iterator(subvolume)) {
-      if (read_or_empty(file.path()) != read_or_empty(snapshot / file.path().filename())) return true;
+      if (read_or_empty(file.path()) != read_or_empty(snapshot / file.path().filename()))
+        return true;
     }
     return false;
   }

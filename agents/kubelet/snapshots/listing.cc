@@ -9,7 +9,6 @@
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/host/os/files.h"
 #include "services/common/kinds/backups/restores.h"
 
 namespace kubus::kubelet {
@@ -50,13 +49,32 @@ void SnapshotKeeper::reconcile(kit::Pass& pass) {
   if (const Object revert = reverts_.find(ns, name)) report_revert(pass, revert);
 }
 
+bool SnapshotKeeper::has_bound_claim(const SnapshotRecord& record) const {
+  const std::string& volume = record.volumes.front().name;
+  return std::ranges::count(bound_volumes(record.ns), volume, &snapshots::Volume::name) > 0;
+}
+
+// A later namespace with the same name gets the files only with their claim, as by an undo.
+void SnapshotKeeper::adopt(kit::Pass& pass, const Object& object, const SnapshotRecord& record) {
+  auto accept = [this, object](SnapshotRecord adopted) {
+    adopted.uid = object.uid();
+    adopted.listed_at = ports_.clock.wall_seconds();
+    adopted.listed_revision = static_cast<int64_t>(object.revision().value());
+    update(adopted);
+  };
+  if (has_bound_claim(record)) return accept(record);
+  pass.again_after(std::chrono::seconds(2));
+  edges_.client.get({backups::system_namespace().kind, "", record.ns},
+                    lifetime_.bind([this, accept, id = record.id](const Result<Object>& ns) {
+                      if (!ns || !records_.contains(id)) return;
+                      if (ns->meta().creation_timestamp() <= records_.at(id).time)
+                        accept(records_.at(id));
+                    }));
+}
+
 void SnapshotKeeper::report_ready(kit::Pass& pass, const Object& object, SnapshotRecord record) {
+  if (record.uid != object.uid()) return adopt(pass, object, record);
   const snapshots::Snapshot snapshot(object);
-  if (record.uid != object.uid()) {
-    record.uid = object.uid();
-    record.listed_at = ports_.clock.wall_seconds();
-    record.listed_revision = static_cast<int64_t>(object.revision().value());
-  }
   record.held_until = snapshot.held_until;
   record.released_at = 0;
   update(record);
@@ -77,14 +95,16 @@ void SnapshotKeeper::report_without_files(kit::Pass& pass, const Object& object)
   if (is_new && snapshot.phase == snapshots::Phase::kPending && !has_failed) return;
 
   if (snapshots::is_automatic(snapshot.reason) && !object.terminating()) {
-    const int64_t age = ports_.clock.wall_seconds() - object.meta().creation_timestamp().value_or(0);
+    const int64_t age =
+        ports_.clock.wall_seconds() - object.meta().creation_timestamp().value_or(0);
     if (!is_new || age >= kShowFailureSeconds) return pass.remove(object.key(), object.uid());
     pass.again_after(std::chrono::seconds(kShowFailureSeconds - age));
   }
   if (snapshot.phase == snapshots::Phase::kFailed) return;
-  write_snapshot_status(pass, object,
-                        {{"phase", snapshots::name_of(snapshots::Phase::kFailed)},
-                         {"message", has_failed ? failure->second : "its node doesn't have its files"}});
+  write_snapshot_status(
+      pass, object,
+      {{"phase", snapshots::name_of(snapshots::Phase::kFailed)},
+       {"message", has_failed ? failure->second : "its node doesn't have its files"}});
 }
 
 // The namespace may be a new one with the same name, so only its claim proves who owns the files.
@@ -92,14 +112,10 @@ void SnapshotKeeper::create_object(kit::Pass& pass, SnapshotRecord record) {
   constexpr std::chrono::seconds kAwaitClaim{10};
   constexpr size_t kUniqueDigits = 8;
   const snapshots::Volume& first = record.volumes.front();
-  if (std::ranges::count(bound_volumes(record.ns), first.name, &snapshots::Volume::name) == 0) {
-    const bool is_gone = exists(files_.volume_path("")) && !exists(files_.volume_path(first.name));
-    if (is_gone && record.released_at == 0) record.released_at = ports_.clock.wall_seconds();
-    update(record);
-    return pass.again_after(kAwaitClaim);
-  }
+  if (!has_bound_claim(record)) return pass.again_after(kAwaitClaim);
   if (snapshots_.find(record.ns, record.name)) {
-    record.name = snapshots::name_prefix(first.claim) + ports_.random.uuid().substr(0, kUniqueDigits);
+    record.name =
+        snapshots::name_prefix(first.claim) + ports_.random.uuid().substr(0, kUniqueDigits);
     return update(record);
   }
   boost::json::object object = snapshots::new_snapshot(first.claim, record.reason);

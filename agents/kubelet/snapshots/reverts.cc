@@ -47,7 +47,8 @@ bool SnapshotKeeper::start_revert() {
     const bool waits = std::ranges::any_of(record->volumes, [&](const snapshots::Volume& volume) {
       return edges_.is_in_use(record->ns, volume.claim, files_.volume_path(volume.name));
     });
-    if (waits || ports_.clock.now() < retry_at_) {
+    if (waits || !writers_of(record->ns, record->volumes).empty() ||
+        ports_.clock.now() < ask_store_at_) {
       wake(kCheckUsersEvery);
       continue;
     }
@@ -85,17 +86,24 @@ void SnapshotKeeper::set_aside(const Object& revert, const SnapshotRecord& recor
   auto on_permission = [this, revert, record](const Result<Object>& written) {
     busy_ = false;
     if (!written) {
-      check_or_postpone(written.error(), "beginning the revert " + namespaced_name(revert));
+      ports_.log.warn("reverting " + namespaced_name(revert) + ": " + written.error().message);
+      ask_store_at_ = ports_.clock.now() + std::chrono::seconds(1);
       locked_.clear();
       return edges_.wake_pods();
     }
-    take(record, nullptr, [this, revert](const Status& status) {
+    // One revert and its undo always have room.
+    const auto earlier = std::ranges::count_if(records_, [&](const auto& entry) {
+      const SnapshotRecord& other = entry.second;
+      return other.reason == record.reason && other.released_at == 0 &&
+             other.has_volume(record.volumes.front().name);
+    });
+    take(record, earlier < 2 ? nullptr : room_check(record), [this, revert](const Status& status) {
       if (!status) fail(revert, "the present files can't be set aside: " + status.error().message);
     });
   };
-  edges_.client.merge_patch(revert.key(), revert_patch(RevertPhase::kReverting, "replacing the files"),
-                            {.subresource = "status", .uid = record.id},
-                            lifetime_.bind(on_permission));
+  edges_.client.merge_patch(
+      revert.key(), revert_patch(RevertPhase::kReverting, "replacing the files"),
+      {.subresource = "status", .uid = record.id}, lifetime_.bind(on_permission));
 }
 
 bool SnapshotKeeper::start_finishing() {
@@ -125,7 +133,8 @@ void SnapshotKeeper::report_revert(kit::Pass& pass, const Object& object) {
   const auto record = records_.find(object.uid());
   const bool has_begun = record != records_.end();
   if (has_begun && record->second.reverts_to.empty())
-    return report(RevertPhase::kSucceeded, "the earlier files are localsnapshot/" + revert.set_aside);
+    return report(RevertPhase::kSucceeded,
+                  "the earlier files are localsnapshot/" + revert.set_aside);
   if (const auto failure = failures_.find(object.uid()); failure != failures_.end())
     report(has_begun ? RevertPhase::kReverting : RevertPhase::kFailed, failure->second);
 }

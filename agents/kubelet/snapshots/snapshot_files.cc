@@ -39,9 +39,8 @@ Result<SnapshotRecords> SnapshotFiles::load() const {
       (void)remove_folder(folder_of(id));
       continue;
     }
-    const auto text = read_file(file);
-    if (!text) return text.error();
-    if (auto record = read_record(*text); record && record->id == id) out[id] = *std::move(record);
+    auto record = read_record(read_or_empty(file));
+    if (record && record->id == id) out[id] = *std::move(record);
   }
   return out;
 }

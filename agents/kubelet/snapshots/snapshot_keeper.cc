@@ -132,13 +132,16 @@ bool SnapshotKeeper::start_saving() {
 bool SnapshotKeeper::start_pruning() {
   if (ports_.clock.now() < survey_at_) return false;
   auto found = std::make_shared<PoolSurvey>();
-  auto survey = [found](const SnapshotFiles& files) -> Status {
+  auto left = std::make_shared<std::set<std::string>>(undeleted_);
+  auto survey = [found, left](const SnapshotFiles& files) -> Status {
+    std::erase_if(*left, [&](const std::string& id) { return files.remove(id, false).ok(); });
     auto pool = files.survey();
     if (!pool) return pool.error();
     *found = *std::move(pool);
     return {};
   };
-  run(survey, [this, found](const Status& status) {
+  run(survey, [this, found, left](const Status& status) {
+    undeleted_ = *left;
     survey_at_ = ports_.clock.now() + kSurveyPoolEvery;
     if (status) prune(*found);
   });
@@ -164,8 +167,11 @@ void SnapshotKeeper::prune(const PoolSurvey& pool) {
   if (pool.is_tight) ports_.log.warn("the pool is filling up: deleting the snapshot " + key);
   reconciler_.add(key);
   run([id, tight = pool.is_tight](const SnapshotFiles& files) { return files.remove(id, tight); },
-      [this, key, kTurnOfOthers](const Status& status) {
-        if (!status) return ports_.log.warn("deleting " + key + ": " + status.error().message);
+      [this, id, key, kTurnOfOthers](const Status& status) {
+        if (!status) {
+          undeleted_.insert(id);
+          return ports_.log.warn("deleting " + key + ": " + status.error().message);
+        }
         survey_at_ = ports_.clock.now() + kTurnOfOthers;
       });
 }

@@ -21,7 +21,7 @@ class SnapshotKeeper {
     std::function<bool()> knows_containers;
     // Returns the ids of the Pod's containers that may run.
     std::function<std::vector<std::string>(const Object& pod)> containers_of;
-    // Whether a container, backup or restore may use the directory.
+    // Whether a Pod has mounted, or a restore writes, the directory.
     std::function<bool(const std::string& ns, const std::string& claim, const std::string& path)>
         is_in_use;
     std::function<void()> wake_pods;
@@ -59,9 +59,11 @@ class SnapshotKeeper {
   Volumes group_of(const std::string& ns, const std::string& claim) const;
   // Whether there are volumes, and all have files that no revert is replacing.
   bool is_settled(const Volumes& volumes) const;
+  SnapshotFiles::Containers writers_of(const std::string& ns, const Volumes& volumes) const;
   SnapshotFiles::Containers prepare_freeze(const std::string& ns, const Volumes& volumes);
   // `condition` runs first, on the worker, and may be null.
   void take(SnapshotRecord record, Job condition, Done done);
+  Job room_check(const SnapshotRecord& record) const;
   bool start_requested();
   void start_hourly();
   BackupSnapshot hold_for_backup(const Volumes& volumes);
@@ -76,6 +78,8 @@ class SnapshotKeeper {
 
   // ---- listing.cc: keeps records and objects alike. The keys are "NAMESPACE/NAME". ----
   void reconcile(kit::Pass& pass);
+  bool has_bound_claim(const SnapshotRecord& record) const;
+  void adopt(kit::Pass& pass, const Object& object, const SnapshotRecord& record);
   void report_ready(kit::Pass& pass, const Object& object, SnapshotRecord record);
   void report_without_files(kit::Pass& pass, const Object& object);
   void create_object(kit::Pass& pass, SnapshotRecord record);
@@ -90,14 +94,15 @@ class SnapshotKeeper {
   kit::Reconciler reconciler_;
   bool loaded_ = false, busy_ = false;
   SnapshotRecords records_;
-  std::set<std::string> unsaved_;                            // ids of records
+  std::set<std::string> unsaved_;                             // ids of records
   std::map<std::string, std::string, std::less<>> failures_;  // by the object's uid
-  Volumes locked_;                                           // by the running job
-  std::set<std::string> backed_up_;                          // volumes with a BackupSnapshot
+  Volumes locked_;                                            // by the running job
+  std::set<std::string> backed_up_;                           // volumes with a BackupSnapshot
   std::deque<std::function<void()>> backup_jobs_;
   std::map<std::string, int64_t> checked_at_;  // when each volume was last checked for changes
+  std::set<std::string> undeleted_;            // ids of pruned snapshots whose deletion has failed
   PoolSurvey pool_;
-  bus::Instant survey_at_, retry_at_;
+  bus::Instant survey_at_, retry_at_, ask_store_at_;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

@@ -4,6 +4,9 @@
 #include <algorithm>
 
 #include "agents/kubelet/snapshots/snapshot_keeper.h"
+#include "schemas/core/v1/pod_generated.h"
+#include "schemas/core/v1/volume_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/os/files.h"
@@ -26,9 +29,34 @@ std::pair<std::string, std::string> bound_claim_of(const Object& volume) {
   return {key.substr(0, slash), key.substr(slash + 1)};
 }
 
+// A claim that two applications only read must not join their databases in one snapshot.
+std::vector<storage::PodClaim> writable_claims(const Object& pod) {
+  const auto* spec = pod.as<core::v1::Pod>()->spec();
+  std::set<std::string_view> writable;
+  auto add_mounts = [&](const auto* containers) {
+    for (const auto* container : Elements(containers)) {
+      for (const auto* mount : Elements(container->volume_mounts())) {
+        if (!mount->read_only().value_or(false)) writable.insert(text_of(mount->name()));
+      }
+    }
+  };
+  add_mounts(spec->containers());
+  add_mounts(spec->init_containers());
+  add_mounts(spec->ephemeral_containers());
+  for (const auto* volume : Elements(spec->volumes())) {
+    const auto* source = volume->persistent_volume_claim();
+    if (source != nullptr && source->read_only().value_or(false))
+      writable.erase(text_of(volume->name()));
+  }
+  std::vector<storage::PodClaim> out = storage::claims_of(pod);
+  std::erase_if(out,
+                [&](const storage::PodClaim& used) { return !writable.contains(used.volume); });
+  return out;
+}
+
 bool may_write(const Object& pod, std::string_view ns, const SnapshotFiles::Volumes& volumes) {
   return pod.ns() == ns && !pods::is_finished(pod) &&
-         std::ranges::any_of(storage::claims_of(pod), [&](const storage::PodClaim& used) {
+         std::ranges::any_of(writable_claims(pod), [&](const storage::PodClaim& used) {
            return snapshots::find_claim(volumes, used.name) != nullptr;
          });
 }
@@ -52,7 +80,8 @@ SnapshotKeeper::Volumes SnapshotKeeper::bound_volumes(std::string_view ns) const
     if (!is_bound_in_pool(volume)) continue;
     const auto [claim_ns, claim] = bound_claim_of(volume);
     if (!ns.empty() && claim_ns != ns) continue;
-    out.push_back({.claim = claim, .name = key.second, .bytes = storage::capacity_of(volume).units()});
+    out.push_back(
+        {.claim = claim, .name = key.second, .bytes = storage::capacity_of(volume).units()});
   }
   return out;
 }
@@ -70,7 +99,7 @@ SnapshotKeeper::Volumes SnapshotKeeper::group_of(const std::string& ns,
   for (size_t next = 0; next < out.size(); ++next) {
     for (const auto& [key, pod] : edges_.pods.all()) {
       if (!may_write(pod, ns, {out[next]})) continue;
-      for (const storage::PodClaim& used : storage::claims_of(pod)) {
+      for (const storage::PodClaim& used : writable_claims(pod)) {
         if (!used.ephemeral) add(used.name);
       }
     }
@@ -79,9 +108,15 @@ SnapshotKeeper::Volumes SnapshotKeeper::group_of(const std::string& ns,
 }
 
 // A container that started now wouldn't be frozen, and could write between two volumes' snapshots.
+// But a lock would fail a backup that is running.
 SnapshotFiles::Containers SnapshotKeeper::prepare_freeze(const std::string& ns,
                                                          const Volumes& volumes) {
-  if (volumes.size() > 1) locked_ = volumes;
+  if (volumes.size() > 1 && !backed_up_.contains(volumes.front().name)) locked_ = volumes;
+  return writers_of(ns, volumes);
+}
+
+SnapshotFiles::Containers SnapshotKeeper::writers_of(const std::string& ns,
+                                                     const Volumes& volumes) const {
   SnapshotFiles::Containers out;
   for (const auto& [key, pod] : edges_.pods.all()) {
     if (!may_write(pod, ns, volumes)) continue;
@@ -104,6 +139,12 @@ void SnapshotKeeper::take(SnapshotRecord record, Job condition, Done done) {
     reconciler_.add(record.ns + "/" + record.name);
     done(status);
   });
+}
+
+SnapshotKeeper::Job SnapshotKeeper::room_check(const SnapshotRecord& record) const {
+  return [record, all = bound_volumes(""), records = records_](const SnapshotFiles& files) {
+    return files.check_room(record, all, records);
+  };
 }
 
 bool SnapshotKeeper::start_requested() {
@@ -129,11 +170,7 @@ bool SnapshotKeeper::start_requested() {
       continue;
     }
     Job condition;
-    if (wanted.reason == snapshots::Reason::kManual) {
-      condition = [record, all = bound_volumes(""), records = records_](const SnapshotFiles& files) {
-        return files.check_room(record, all, records);
-      };
-    }
+    if (wanted.reason == snapshots::Reason::kManual) condition = room_check(record);
     take(record, condition, [this, object = object](const Status& status) {
       if (!status) fail(object, status.error().message);
     });
@@ -154,7 +191,8 @@ void SnapshotKeeper::start_hourly() {
   constexpr size_t kUniqueDigits = 8;
   if (pool_.is_tight) return;
   const int64_t now = ports_.clock.wall_seconds();
-  std::erase_if(checked_at_, [&](const auto& at) { return std::abs(now - at.second) >= kHourSeconds; });
+  std::erase_if(checked_at_,
+                [&](const auto& at) { return std::abs(now - at.second) >= kHourSeconds; });
   for (const auto& [key, volume] : edges_.volumes.all()) {
     const std::string& name = key.second;
     if (!is_bound_in_pool(volume) || volume.annotation(storage::kEphemeralVolume)) continue;
