@@ -11,8 +11,10 @@
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "bus/ports/lanes.h"
+#include "services/common/host/node/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -26,6 +28,11 @@ Status check_pool_room(const std::string& pool, int64_t bytes) {
   return Error(Code::kInvalid,
                fmt::format("the target's pool has no room for the files: {} MiB are free",
                            space->available >> 20));
+}
+
+// An administrator has given up the pool with all its files.
+bool is_given_up(const std::string& state_dir, const std::string& path) {
+  return storage::is_pool_path(path) && !agents::has_pool(state_dir);
 }
 
 }  // namespace
@@ -66,7 +73,9 @@ void RsyncFiles::measure(const std::string& directory, std::function<void(Result
 }
 
 void RsyncFiles::retire(const std::string& directory, const std::string& kept_as, Done done) {
-  auto job = [from = path_of(directory), to = path_of(kept_as)]() -> Status {
+  auto job = [from = path_of(directory), to = path_of(kept_as),
+              state = options_.state_dir]() -> Status {
+    if (is_given_up(state, from)) return {};
     if (::rename(from.c_str(), to.c_str()) != 0 && errno != ENOENT) return errno_error(from);
     move_to_own_quota(to);
     // This fails while a pool isn't mounted, where a missing directory proves nothing.
@@ -97,9 +106,10 @@ Status RsyncFiles::check_room(const std::string& directory, int64_t bytes) const
 }
 
 void RsyncFiles::discard(const std::string& directory, Done done) {
-  auto job = [path = path_of(directory), pooled = directory.starts_with(kInPool)] {
+  auto job = [path = path_of(directory), state = options_.state_dir]() -> Status {
+    if (is_given_up(state, path)) return {};
     const std::string parent = std::filesystem::path(path).parent_path();
-    if (pooled) {
+    if (storage::is_pool_path(path)) {
       Status s = btrfs::delete_subvolume(path);
       return s ? btrfs::sync(parent) : s;
     }

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/moves.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -152,13 +153,19 @@ void SnapshotKeeper::prune(const PoolSurvey& pool) {
   constexpr std::chrono::milliseconds kTurnOfOthers{200};
   pool_ = pool;
   // The store may have holds, reverts and undone deletions that the disk lacks.
-  if (!pool.is_tight && !(snapshots_.synced() && reverts_.synced())) return;
+  if (!pool.is_tight && !(snapshots_.synced() && reverts_.synced() && edges_.volumes.synced()))
+    return;
   std::set<std::string> needed;
   for (const auto& [key, object] : reverts_.all()) {
     const snapshots::Revert revert(object);
     if (!revert.has_ended()) needed.insert({revert.snapshot_id, std::string(object.uid())});
   }
-  const std::string id = next_to_prune(records_, pool, needed, ports_.clock.wall_seconds());
+  // The snapshots of a volume that has moved stay as long as its old files.
+  PoolSurvey with_moved = pool;
+  for (const auto& [key, volume] : edges_.volumes.all()) {
+    if (auto name = volume.annotation(moves::kOldFilesOf)) with_moved.volumes.emplace(*name);
+  }
+  const std::string id = next_to_prune(records_, with_moved, needed, ports_.clock.wall_seconds());
   if (id.empty()) return;
   const SnapshotRecord record = records_.extract(id).mapped();
   if (!KUBUS_HOLDS(ports_.log, snapshots::is_automatic(record.reason) || record.released_at != 0))

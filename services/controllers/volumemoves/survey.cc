@@ -192,6 +192,13 @@ Status Survey::check_pool(const moves::Move& move) const {
       wanted[one.name] = storage::capacity_of(volume).units();
   }
   if (wanted.empty()) return {};
+  for (const auto& [key, object] : informers_.of("kubus.io", "volumemoves").all()) {
+    const moves::Move other(object);
+    if (!other.is_active() || other.target != move.target) continue;
+    for (const moves::Volume& one : other.volumes) {
+      if (one.to_pool()) wanted.emplace(one.name, one.pool_bytes);
+    }
+  }
   return storage::check_pool_room(find("nodes", move.target),
                                   informers_.of("", "persistentvolumes").all(), wanted);
 }

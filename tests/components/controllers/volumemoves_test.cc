@@ -166,6 +166,14 @@ TEST_F(Conversions, TheSwitchChangesClassAndDirectory) {
   EXPECT_EQ(old_folder(), "/a/pool/volumes");
 }
 
+TEST_F(Conversions, TwoDoNotGetTheSameShare) {
+  claim("other");
+  must(w.api.create("volumemoves", "default",
+                    R"({"metadata":{"name":"first"},)"
+                    R"("spec":{"claim":"other","convert":{"storageClassName":"pooled"}}})"));
+  EXPECT_TRUE(convert("pooled").starts_with("the pool of node a has"));
+}
+
 TEST_F(Conversions, NothingElseChangesTheClass) {
   convert("pooled");
   finish();

@@ -204,6 +204,8 @@ class Cluster:
     def pass_days(self) -> None:
         """The cluster must be stopped: programs read the clock's offset at their start."""
         self.lab.note(f"{self.days[0]} days pass")
+        if self.deletion:
+            self.snapshots.clear()  # those of a deleted namespace expire
         self.lab.days_behind -= self.days.pop(0)
 
     def remove_lost(self, name: str) -> None:

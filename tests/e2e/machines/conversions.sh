@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
 # A claim changes its class on a single machine while its Pod writes, and then moves from pool to pool.
-[[ $EUID == 0 && -e /dev/loop-control ]] || exit 77
+[[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/../lib.sh"
+source "$(dirname "$0")/../pool_lib.sh"
 source "$(dirname "$0")/lab.sh"
 
 make_lan a b
 k() { on a kubus "$@"; }
 k up --pool 1Gi >/dev/null
 k image import "$bin/../images/web.tar" >/dev/null
-# claim SIZE [FIELD]
-claim() {
+# apply_claim SIZE [FIELD]
+apply_claim() {
   k apply -f - <<<"{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: $1}}, ${2:-}}}"
 }
-claim 2Mi >/dev/null
+apply_claim 2Mi >/dev/null
 k apply -f - >/dev/null <<'YAML'
 apiVersion: apps/v1
 kind: StatefulSet
@@ -39,7 +40,7 @@ say "what can't work is refused"
 refuse "there is no StorageClass fast" k volume move data --class fast
 refuse "without snapshots already" k volume move data --class local
 refuse "raise its request first" k volume move data --class snapshots
-claim 16Mi >/dev/null
+apply_claim 16Mi >/dev/null
 eventually 10 16Mi k get pv
 
 say "the Pod can restart during the copy, and a cancelled conversion leaves nothing"
@@ -59,10 +60,10 @@ on a cmp "$work/table" "$pooled/table"
 equal "()()" cat "$work"/a/kubelet/volumes/moved-*/runs
 refuse "quota exceeded" on a fallocate -l 40M "$pooled/large"
 equal "snapshots pvc-${volume#pvc-}" k get pvc data -o 'jsonpath={.spec.storageClassName} pvc-{.metadata.uid}'
-claim 16Mi >/dev/null
-refuse storageClassName claim 16Mi "storageClassName: local"
+apply_claim 16Mi >/dev/null
+refuse storageClassName apply_claim 16Mi "storageClassName: local"
 refuse "set its class to snapshots" k patch pvc data -p '{"spec":{"storageClassName":"local"}}'
-claim 16Mi "storageClassName: snapshots" >/dev/null
+apply_claim 16Mi "storageClassName: snapshots" >/dev/null
 
 say "after a restore of the objects, the Pod waits for the newer files"
 k down >/dev/null
