@@ -156,8 +156,12 @@ Status SnapshotFiles::check_room(const SnapshotRecord& wanted, const Volumes& al
                     .is_taken = wanted.has_volume(volume.name)};
     for (const auto& [id, record] : records) {
       const bool pins = !snapshots::is_automatic(record.reason) && record.released_at == 0;
-      if (pins && room.is_taken && record.has_volume(volume.name))
-        room.pinned += bytes_of(folder_of(id) + volume.name);
+      if (!pins || !room.is_taken || record.ns != wanted.ns) continue;
+      for (const snapshots::Volume& then : record.volumes) {
+        // The namespace's former claims have no share of their own any more.
+        if (then.name == volume.name || !exists(volume_path(then.name)))
+          room.pinned += bytes_of(folder_of(id) + then.name);
+      }
     }
     rooms.push_back(room);
   }

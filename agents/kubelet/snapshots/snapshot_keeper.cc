@@ -7,7 +7,9 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -164,6 +166,11 @@ void SnapshotKeeper::prune(const PoolSurvey& pool) {
   PoolSurvey with_moved = pool;
   for (const auto& [key, volume] : edges_.volumes.all()) {
     if (auto name = volume.annotation(moves::kOldFilesOf)) with_moved.volumes.emplace(*name);
+  }
+  for (const auto& [key, volume] : edges_.volumes.all()) {
+    const auto source = volume.annotation(storage::kClonedFrom);
+    if (source && !volume.annotation(storage::kDirectoryCreated))
+      needed.emplace(source->substr(0, source->find('/')));
   }
   const std::string id = next_to_prune(records_, with_moved, needed, ports_.clock.wall_seconds());
   if (id.empty()) return;

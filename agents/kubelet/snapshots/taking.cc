@@ -9,7 +9,6 @@
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
-#include "services/common/host/os/files.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
@@ -225,10 +224,13 @@ void SnapshotKeeper::start_hourly() {
 
 void SnapshotKeeper::take_for_backup(const std::string& ns, const std::vector<std::string>& claims,
                                      BackupDone done) {
-  if (!loaded_) {
-    if (!exists(files_.volume_path(""))) return done(hold_for_backup({}));
-    return done(Error(Code::kUnavailable, "the node hasn't read the snapshots of its pool yet"));
-  }
+  // Plain claims must not depend on the pool's health.
+  const Volumes pooled = bound_volumes(ns);
+  const bool has_pooled = std::ranges::any_of(claims, [&](const std::string& claim) {
+    return snapshots::find_claim(pooled, claim) != nullptr;
+  });
+  if (!has_pooled) return done(hold_for_backup({}));
+  if (!loaded_) return done(Error(Code::kUnavailable, "the node can't read its pool"));
   backup_jobs_.emplace_back([this, ns, claims, done = std::move(done)] {
     Volumes volumes = bound_volumes(ns);
     std::erase_if(volumes, [&](const snapshots::Volume& volume) {

@@ -47,6 +47,7 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Not ready",
                                                 "Backup failed",
                                                 "Backup overdue",
+                                                "Backup inconsistent",
                                                 "Requests fail",
                                                 "Pages missing",
                                                 "Slow",
