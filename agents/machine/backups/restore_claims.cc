@@ -15,7 +15,9 @@
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/storage/directories.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
+#include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/common/net/bytestream/client.h"
 
 namespace kubus::machine {
@@ -154,6 +156,9 @@ class ClaimRestorer {
     boost::json::object patch;
     patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kSelectedNode] =
         node;
+    // With its own uid there, a clone starts empty: its source may be gone.
+    if (snapshots::data_source_of(claim))
+      patch["metadata"].at("annotations").as_object()[storage::kClonedFrom] = claim.uid();
     auto patched =
         session_.call(kit::merge_patch_request(claim.key(), boost::json::serialize(patch), {}));
     if (!patched) return patched.error();

@@ -63,10 +63,10 @@ Origin find_origin(const Object& claim, const CloneSources& sources, int64_t now
   const snapshots::Snapshot snapshot(object);
   if (snapshot.phase == snapshots::Phase::kFailed)
     return no_origin(fmt::format("localsnapshot/{} has failed: {}", name, snapshot.message));
-  if (auto writes = hold(object, now); !writes.empty()) return {{.writes = std::move(writes)}};
   if (snapshot.phase == snapshots::Phase::kPending) {
     const auto text = fmt::format("waiting for {} to take localsnapshot/{}", snapshot.node, name);
-    return {{.report = Report{"WaitForSnapshot", text}, .retry = true}};
+    return {
+        {.writes = hold(object, now), .report = Report{"WaitForSnapshot", text}, .retry = true}};
   }
   const auto wanted = claim.annotation(snapshots::kSourceClaim).value_or(snapshot.claim);
   const snapshots::Volume* volume = snapshots::find_claim(snapshot.volumes, wanted);
@@ -76,6 +76,7 @@ Origin find_origin(const Object& claim, const CloneSources& sources, int64_t now
     return no_origin(fmt::format("the claim is smaller than its source; request at least {}",
                                  binary_quantity(volume->bytes)));
   }
+  if (auto writes = hold(object, now); !writes.empty()) return {{.writes = std::move(writes)}};
   return {{}, snapshot.node, snapshot.id + "/" + volume->name};
 }
 

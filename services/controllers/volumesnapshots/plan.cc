@@ -6,6 +6,7 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/volume_snapshots.h"
@@ -37,12 +38,14 @@ json::object failed_status(std::string_view why) {
   return {{"readyToUse", false}, {"error", {{"message", why}}}};
 }
 
-json::object content_status(const Content& content, const Object& local) {
+json::object content_status(const View& view, const Content& content, const Object& local) {
   if (content.local.empty())
     return failed_status("the content's handle must be " + content.ns + "/LOCALSNAPSHOT");
   if (!local) return failed_status("localsnapshot/" + content.local + " doesn't exist");
   const snapshots::Snapshot taken(local);
   if (taken.phase == snapshots::Phase::kFailed) return failed_status(taken.message);
+  if (!find_object(view.nodes, "", taken.node))
+    return failed_status("its node " + taken.node + " has left the cluster");
   const snapshots::Volume* volume = snapshots::find_claim(taken.volumes, taken.claim);
   if (taken.phase != snapshots::Phase::kReady || volume == nullptr) return {{"readyToUse", false}};
   const int64_t seconds = std::clamp<int64_t>(taken.time, 0, INT64_MAX / kNanosPerSecond);
@@ -188,11 +191,15 @@ class SnapshotPlanner {
   Plan release() const {
     if (!storage::has_finalizer(snapshot_, kFinalizer)) return {};
     for (const auto& [key, claim] : v_.claims) {
-      if (claim.ns() != snapshot_.ns() || storage::is_bound(claim) || claim.terminating()) continue;
+      if (claim.ns() != snapshot_.ns() || claim.terminating()) continue;
+      const Object volume = find_object(v_.volumes, "", storage::volume_of(claim));
+      if (volume && (volume.annotation(storage::kDirectoryCreated) ||
+                     !volume.annotation(storage::kClonedFrom)))
+        continue;
       const auto source = snapshots::data_source_of(claim);
       if (source && source->name == snapshot_.name() &&
           source->kind == snapshots::DataSource::Kind::kVolumeSnapshot) {
-        const std::string why = "it stays until pvc/" + key.second + " has a volume or is deleted";
+        const std::string why = "it stays until pvc/" + key.second + " has its files or is deleted";
         return {.report = Report{"SnapshotInUse", why, true}, .retry = true};
       }
     }
@@ -234,7 +241,7 @@ Plan plan_content(const View& view, const Object& object) {
   if (!object.terminating() && !is_protected)
     return {.writes = {patch(object, storage::patch_adding_finalizer(object, kContentFinalizer))}};
   json::object changes =
-      map_patch(object_in(decoded(object), "status"), content_status(content, local));
+      map_patch(object_in(decoded(object), "status"), content_status(view, content, local));
   if (changes.empty()) return {};
   return {.writes = {volumes::patch_status(object, std::move(changes))}};
 }

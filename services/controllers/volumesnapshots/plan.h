@@ -12,7 +12,7 @@ namespace kubus::controllers::volumesnapshots {
 
 struct View {
   Object snapshot;  // the VolumeSnapshot
-  const storage::Objects &contents, &classes, &local_snapshots, &claims, &volumes;
+  const storage::Objects &contents, &classes, &local_snapshots, &claims, &volumes, &nodes;
   const schema::KindInfo* content_kind;  // null: it isn't defined
 };
 

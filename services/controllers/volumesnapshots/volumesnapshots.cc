@@ -29,12 +29,17 @@ class VolumeSnapshots : public Controller {
         local_(shared.informers.of("kubus.io", "localsnapshots")),
         claims_(shared.informers.of("", "persistentvolumeclaims")),
         volumes_(shared.informers.of("", "persistentvolumes")),
+        nodes_(shared.informers.of("", "nodes")),
         sender_(shared, "volumesnapshot-controller"),
         reconciler_(shared.ports, shared.client, {.name = "volumesnapshots"},
-                    {&local_, &claims_, &volumes_}, [this](kit::Pass& pass) { reconcile(pass); }) {
+                    {&local_, &claims_, &volumes_, &nodes_},
+                    [this](kit::Pass& pass) { reconcile(pass); }) {
     shared.informers.follow_custom(reconciler_, [this](const Change& c) { on_custom(c); });
     shared.informers.kinds().on_change([this](uint16_t) { reconciler_.add(kSetup); });
-    shared.informers.of("", "nodes").on_change([this](const Change& c) {
+    nodes_.on_change([this](const Change& c) {
+      if (!c.now || !c.before) {
+        for (const auto& [key, contents] : own_) reconciler_.add(key);
+      }
       if (has_pool(c.now) == has_pool(c.before)) return;
       pools_ += has_pool(c.now) ? 1 : -1;
       reconciler_.add(kSetup);
@@ -106,6 +111,7 @@ class VolumeSnapshots : public Controller {
                     local_.all(),
                     claims_.all(),
                     volumes_.all(),
+                    nodes_.all(),
                     kind_of(snapshots::kContents)};
     if (auto at = own_.find(key); at != own_.end()) {
       for (const Object& content : at->second) {
@@ -117,7 +123,7 @@ class VolumeSnapshots : public Controller {
   }
 
   Shared& shared_;
-  kit::Informer &local_, &claims_, &volumes_;
+  kit::Informer &local_, &claims_, &volumes_, &nodes_;
   volumes::Sender sender_;
   int pools_ = 0;
   std::map<std::string, std::vector<Object>> own_;  // our contents, by their snapshot's key

@@ -177,6 +177,11 @@ class LossFinder {
     const std::string_view resource = key.kind->builtin_resource();
     if (resource == "localsnapshots") {
       if (Object snapshot = get(key)) add_snapshot(snapshot, key);
+      if (hidden_) add({key}, key);
+    } else if (key.kind->group == snapshots::kApiGroup && key.kind->namespaced) {
+      const Object object = get(key);
+      const std::string local = object ? snapshots::taken_as(object) : "";
+      if (!local.empty() && !get({&snapshots::kind(), key.ns, local}) && hidden_) add({key}, key);
     } else if (resource == "namespaces" || resource == "nodes") {
       for (const Object& snapshot : list(snapshots::kind(), resource == "nodes" ? "" : key.name))
         add_snapshot(snapshot, key);
@@ -201,6 +206,10 @@ class LossFinder {
       Object volume = policy.empty() ? Object() : get(write.key);
       DataFate fate = volume ? fate_under_policy(volume, policy) : DataFate::kStays;
       if (fate != DataFate::kStays) add(loss_of_volume(volume, fate), write.key);
+    } else if (snapshots::is_content(*write.key.kind)) {
+      const Object now = text_in(spec, "deletionPolicy") == "Delete" ? get(write.key) : Object();
+      if (now && snapshots::Content(now).is_own && !snapshots::Content(now).deletes)
+        add({write.key, DataFate::kExposed}, write.key);
     } else if (resource == "statefulsets") {
       if (Object set = get(write.key)) check_scaling(set, spec);
     } else if (resource == "clustersettings") {
@@ -303,6 +312,8 @@ std::string DataLoss::text() const {
   if (fate == DataFate::kStranded && holder.kind->kind.ends_with("Snapshot"))
     return printable(fmt::format("{}: {} leave the cluster with that machine, and are in no backup",
                                  name, files));
+  if (snapshots::is_content(*holder.kind))
+    return printable(name + ": its files are no longer protected, and are deleted with it");
   constexpr std::array kFates{
       "stay",
       "are no longer protected, and are deleted with the claim or its owner",

@@ -22,10 +22,8 @@ namespace {
 namespace json = boost::json;
 using codec::member;
 
-// Controllers derive Endpoints from the Service of the same name if that has a selector. Nodes take
-// automatic snapshots.
+// Controllers derive Endpoints from the Service of the same name if that has a selector.
 bool is_derived(const Object& object, const std::vector<Object>& all) {
-  if (object.kind() == snapshots::kind()) return is_automatic(snapshots::Snapshot(object).reason);
   return object.kind().builtin_resource() == "endpoints" &&
          std::any_of(all.begin(), all.end(), [&](const Object& o) {
            if (o.kind().builtin_resource() != "services" || o.name() != object.name()) return false;

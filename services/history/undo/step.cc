@@ -349,7 +349,6 @@ std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   if (author_of(e) != Author::kSystem) return "a user changed it later";
   bool added = e->type() == wire::EventType::Added;
   if (added && resource == "persistentvolumeclaims") return "it stays, with its data";
-  if (added && resource == "localsnapshots") return "controllers manage it";
   if (added && resource == "persistentvolumes") return "it follows its claim";
   // The owner of a pruned version is unknown, but it was an effect of the request.
   if (e->type() == wire::EventType::Modified || is_pruned(e)) return "controllers manage it";

@@ -201,7 +201,11 @@ TEST_F(VolumeSnapshots, RetainCountsEvenIfTheControllerSeesItLate) {
   EXPECT_EQ(content(), "absent");
   EXPECT_EQ(ids().size(), 1u);
   EXPECT_EQ(losses("vsc", name), "");
-  patch("vsc", name, R"({"spec":{"deletionPolicy":"Delete"}})");
+  constexpr const char* kDelete = R"({"spec":{"deletionPolicy":"Delete"}})";
+  EXPECT_EQ(
+      inquiry::data_losses(*this, {{key("vsc", name), store::testing::parse(kDelete)}})->size(),
+      1u);
+  patch("vsc", name, kDelete);
   EXPECT_THAT(losses("vsc", name), HasSubstr("localsnapshot/s-"));
   EXPECT_EQ(losses("crd", "volumesnapshotcontents.snapshot.storage.k8s.io"), losses("vsc", name));
   const Names taken = ids();
@@ -276,6 +280,32 @@ TEST_F(VolumeSnapshots, ACloneOfAClaimLeavesNoSnapshot) {
   take_all();
   patch("pv", text("pvc", "copy", "spec.volumeName"), kCreated);
   EXPECT_EQ(ids(), Names());
+}
+
+TEST_F(VolumeSnapshots, ADeletedSnapshotWaitsForTheFilesOfItsClone) {
+  snapshot("s");
+  claim("copy", from(kApi, "s"));
+  remove("vs", "s");
+  EXPECT_EQ(ids().size(), 1u);
+  patch("pv", text("pvc", "copy", "spec.volumeName"), kCreated);
+  EXPECT_EQ(ids(), Names());
+}
+
+TEST_F(VolumeSnapshots, ARestoreGetsAnEmptyVolumeForACloneWithoutItsSource) {
+  claim("copy", from(kLocal, "pruned"));
+  patch("pvc", "copy",
+        fmt::format(R"({{"metadata":{{"annotations":{{"kubus.io/cloned-from":"{}",
+      "volume.kubernetes.io/selected-node":"n"}}}}}})",
+                    text("pvc", "copy", "metadata.uid")));
+  EXPECT_EQ(text("pvc", "copy", "status.phase"), "Bound");
+}
+
+TEST_F(VolumeSnapshots, ASnapshotIsNotReadyWithoutItsNode) {
+  snapshot("s");
+  remove("nodes", "n");
+  EXPECT_THAT(text("vs", "s", "status.error.message"), HasSubstr("has left"));
+  create("nodes", "n", "{}");
+  EXPECT_EQ(text("vs", "s", "status.readyToUse"), "true");
 }
 
 TEST_F(VolumeSnapshots, ClonesReportWhatTheyLack) {

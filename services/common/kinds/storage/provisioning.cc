@@ -10,6 +10,7 @@
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/pool_room.h"
+#include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::storage {
@@ -32,7 +33,8 @@ std::string refusal_of(const Object& claim, const std::string& provisioner, bool
   if (!spec) return "the claim has no spec";
   if (text_of(spec->volume_mode()) == "Block")
     return provisioner + " has no block devices; use volumeMode Filesystem";
-  if (!is_clone && (spec->data_source() || spec->data_source_ref()))
+  const bool is_restored = claim.annotation(kClonedFrom) == claim.uid();
+  if (!is_clone && !is_restored && (spec->data_source() || spec->data_source_ref()))
     return provisioner +
            " can't fill a volume from a dataSource; only a StorageClass with snapshots clones "
            "claims, VolumeSnapshots and LocalSnapshots";

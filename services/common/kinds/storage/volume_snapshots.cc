@@ -44,6 +44,7 @@ std::optional<DataSource> data_source_of(const Object& claim) {
   const auto* spec = claim.as<core::v1::PersistentVolumeClaim>()->spec();
   // The store copies a dataSourceRef into this field.
   if (spec == nullptr || spec->data_source() == nullptr) return std::nullopt;
+  if (claim.annotation(storage::kClonedFrom) == claim.uid()) return std::nullopt;  // a restore
   const std::string_view group = text_of(spec->data_source()->api_group()),
                          type = text_of(spec->data_source()->kind());
   const std::string name = string_of(spec->data_source()->name());
