@@ -110,12 +110,12 @@ Result<uint64_t> revision_to_undo(Session& session, const Invocation& call, cons
   return last_change_by_person_in(session, searched_namespace(call));
 }
 
-Result<UndoPlan> plan_with_data(Session& session, uint64_t revision) {
+Result<UndoPlan> plan_with_data(Session& session, uint64_t revision, bool is_last) {
   const auto command = revision_behind_guard(session, revision);
   if (!command) return command.error();
   auto plan = plan_undo(session, *command);
   if (!plan) return plan;
-  if (Status s = add_reverts(session, &*plan); !s) return s.error();
+  if (Status s = add_reverts(session, is_last, &*plan); !s) return s.error();
   return plan;
 }
 
@@ -152,7 +152,8 @@ Result<UndoPlan> plan_for(Session& session, const Invocation& call, const Target
   }
   auto revision = revision_to_undo(session, call, target);
   if (!revision) return revision.error();
-  if (call.options.flag("with-data")) return plan_with_data(session, *revision);
+  if (call.options.flag("with-data"))
+    return plan_with_data(session, *revision, call.words.size() == 1 && call.words[0] == "last");
   return plan_undo(session, *revision,
                    call.options.flag("one-request") ? UndoScope::kRequest : UndoScope::kCommand);
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "bus/kit/request_group.h"
 #include "cli/objects/rollouts.h"
 #include "cli/volumes/snapshotting.h"
 #include "schemas/bus/event_generated.h"
@@ -18,6 +19,7 @@
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/past.h"
+#include "services/history/undo/undo.h"
 #include "services/history/verdict/watched.h"
 
 namespace kubus::cli {
@@ -128,7 +130,67 @@ Status review_steps(std::vector<UndoStep>* steps) {
   return {};
 }
 
+// Returns a sentence for each command that the reverts end. Nothing would replace other bare Pods.
+Result<std::vector<std::string>> review_workloads(Session& session, std::vector<ObjectKey>* all) {
+  std::vector<std::string> out;
+  for (const ObjectKey& key : std::exchange(*all, {})) {
+    const auto now = current_value(session, key);
+    if (!now) return now.error();
+    const std::string name = typed_name(*key.kind, key.name);
+    const boost::json::value& spec = value_in(*now, "spec");
+    if (flag_in(spec, "paused"))
+      return Error(Code::kInvalid, name + " is paused, so nothing was undone; resume it first");
+    const bool is_pod = key.kind->builtin_resource() == "pods";
+    if (is_pod && (now->is_null() || text_in(spec, "restartPolicy") == "Always")) continue;
+    all->push_back(key);
+    const bool ends = is_pod || key.kind->builtin_resource() == "jobs";
+    if ((ends && !now->is_null() && !has_finished(*key.kind, *now)) ||
+        !array_in(value_in(*now, "status"), "active").empty())
+      out.push_back("The present run of " + name + " is deleted.");
+  }
+  return out;
+}
+
+// Whether the latest revert of its claim goes to this snapshot.
+bool is_reverted_to(const Object& snapshot, Session& session) {
+  const auto latest =
+      latest_revert(session, std::string(snapshot.ns()), snapshots::Snapshot(snapshot).claim);
+  if (!latest) return false;
+  const snapshots::Revert revert(*latest);
+  return revert.snapshot == snapshot.name() && revert.phase != snapshots::RevertPhase::kFailed;
+}
+
+// `last` skips a one-off command, which may be the migration that the user means.
+Status check_no_later_run(Session& session, const Object& snapshot, uint64_t revision) {
+  const auto all = list_snapshots(session, std::string(snapshot.ns()));
+  if (!all) return all.error();
+  const std::string claim = snapshots::Snapshot(snapshot).claim;
+  for (auto one = all->rbegin(); one != all->rend() && one->name() != snapshot.name(); ++one) {
+    const std::string_view mark = one->annotation(snapshots::kBeforeCommand).value_or("");
+    if (!mark.starts_with(kit::kAsideGroupPrefix) ||
+        !find_claim(snapshots::Snapshot(*one).volumes, claim))
+      continue;
+    return Error(
+        Code::kInvalid,
+        fmt::format("`compose run` has followed the last change, so choose how far to go back:\n"
+                    "  before that run: kubus volume revert {} --to {} -n {}\n"
+                    "  before the change: kubus undo {} --with-data",
+                    claim, one->name(), one->ns(), revision));
+  }
+  return {};
+}
+
 }  // namespace
+
+Result<Object> latest_revert(Session& session, const std::string& ns, const std::string& claim) {
+  auto all = session.list_all(snapshots::revert_kind(), ns, "", "");
+  if (!all) return all.error();
+  std::ranges::sort(all->items, std::greater<>(), &Object::revision);
+  for (const Object& one : all->items) {
+    if (find_claim(snapshots::Revert(one).volumes, claim) != nullptr) return one;
+  }
+  return Error(Code::kBadRequest, "usage: kubus volume revert CLAIM --to SNAPSHOT|TIME");
+}
 
 UndoStep revert_step(Session& session, const Object& snapshot,
                      const std::vector<ObjectKey>& workloads) {
@@ -214,7 +276,7 @@ Result<uint64_t> revision_behind_guard(Session& session, uint64_t revision) {
   return static_cast<uint64_t>(number_in(status, "firstRevision"));
 }
 
-Status add_reverts(Session& session, UndoPlan* plan) {
+Status add_reverts(Session& session, bool is_last, UndoPlan* plan) {
   const auto found = snapshots_before(session, plan->request);
   if (!found) return found.error();
   auto data = data_of_command(session, plan->request);
@@ -225,12 +287,28 @@ Status add_reverts(Session& session, UndoPlan* plan) {
     if (step.action == UndoStep::Action::kDelete) data->claims.erase(step.key);
   }
   const schema::KindInfo& claims = schema::builtin_kind("", "persistentvolumeclaims");
+  const auto ended = review_workloads(session, &data->workloads);
+  if (!ended) return ended.error();
+  const bool changes_objects = has_steps(*plan);
   for (const Object& snapshot : *found) {
+    if (is_last) {
+      if (Status s = check_no_later_run(session, snapshot, plan->revision); !s) return s;
+    }
+    const snapshots::Snapshot fields(snapshot);
+    for (const snapshots::Volume& volume : fields.volumes)
+      data->claims.erase({&claims, std::string(snapshot.ns()), volume.claim});
+    // A repeated command must not set the good writes aside.
+    if (!changes_objects && is_reverted_to(snapshot, session)) {
+      plan->files.push_back(
+          fmt::format("pvc/{0} has its revert already. `kubus volume revert {0} -n {1}` follows "
+                      "it, and repeats it with `--to {2}`.",
+                      fields.claim, snapshot.ns(), snapshot.name()));
+      continue;
+    }
     plan->steps.push_back(revert_step(session, snapshot, data->workloads));
     std::ranges::move(revert_sentences(session, snapshot), std::back_inserter(plan->files));
-    for (const snapshots::Volume& volume : snapshots::Snapshot(snapshot).volumes)
-      data->claims.erase({&claims, std::string(snapshot.ns()), volume.claim});
   }
+  if (has_steps(*plan)) plan->files.insert(plan->files.end(), ended->begin(), ended->end());
   for (const ObjectKey& key : data->claims) {
     const auto claim = session.get(key);
     if (!claim || !storage::is_bound(*claim)) continue;

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "bus/kit/requests.h"
-#include "cli/compose/mounts.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/printer.h"
 #include "cli/volumes/commands.h"
@@ -12,6 +11,8 @@
 #include "cli/volumes/snapshotting.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/history/inquiry/people.h"
@@ -63,6 +64,12 @@ Result<Object> chosen_snapshot(const SnapshotCommand& c, const std::string& opti
     if (object.name() == text) return object;
     if (one.time <= time_ns / std::nano::den) last = object;
   }
+  // The claim had neither these files nor earlier ones at that time.
+  if (last && snapshots::Snapshot(last).reason == snapshots::Reason::kSetAside) {
+    return Error(Code::kConflict, fmt::format("pvc/{} was reverted at {}, after its last snapshot "
+                                              "before that time; give a snapshot's name",
+                                              c.claim, c.time_of(snapshots::Snapshot(last))));
+  }
   if (last) return last;
   return Error(Code::kNotFound,
                fmt::format("pvc/{0} has no ready snapshot {1} \"{2}\"; see `kubus volume snapshots "
@@ -106,24 +113,29 @@ Status run_snapshots(const SnapshotCommand& c) {
   return {};
 }
 
+void warn_of_jobs(const SnapshotCommand& c) {
+  const auto jobs = c.session.list_all(schema::builtin_kind("batch", "jobs"), c.ns, "", "");
+  if (!jobs) return;
+  for (const Object& job : jobs->items) {
+    if (!has_finished(job.kind(), codec::to_value(job.kind(), job.bytes())))
+      fmt::print("! job/{} goes on, and can change the reverted files.\n", job.name());
+  }
+}
+
 Status run_revert(const SnapshotCommand& c) {
   const OptionValues& o = c.call.options;
   if (!o.given("to")) {
-    auto all = c.session.list_all(snapshots::revert_kind(), c.ns, "", "");
-    if (!all) return all.error();
-    std::ranges::sort(all->items, std::greater<>(), &Object::revision);
-    for (const Object& one : all->items) {
-      if (find_claim(snapshots::Revert(one).volumes, c.claim) == nullptr) continue;
-      fmt::print("without --to, nothing is reverted; this is the claim's latest revert:\n");
-      return await_revert(c.session, one.key(), c.deadline, stdout);
-    }
-    return Error(Code::kBadRequest, "usage: kubus volume revert CLAIM --to SNAPSHOT|TIME");
+    const auto latest = latest_revert(c.session, c.ns, c.claim);
+    if (!latest) return latest.error();
+    fmt::print("without --to, nothing is reverted; this is the claim's latest revert:\n");
+    return await_revert(c.session, latest->key(), c.deadline, stdout);
   }
   const auto snapshot = chosen_snapshot(c, "to");
   if (!snapshot) return snapshot.error();
   const UndoStep step = revert_step(c.session, *snapshot, {});
   if (Status s = create_in_command(c, *step.key.kind, step.body, true); !s) return s;
   for (const auto& line : revert_sentences(c.session, *snapshot)) fmt::print("! {}\n", line);
+  warn_of_jobs(c);
   std::fflush(stdout);
   if (o.flag("dry-run")) {
     fmt::print("nothing was changed (dry run)\n");
@@ -139,6 +151,9 @@ Result<Object> snapshot_to_clone(const SnapshotCommand& c) {
   if (c.call.options.given("at")) return chosen_snapshot(c, "at");
   boost::json::object manifest = snapshots::new_snapshot(c.claim, snapshots::Reason::kHourly);
   make_object(manifest, "spec")["note"] = "for a clone";
+  constexpr int64_t kUntilControllerHolds = 60;  // seconds
+  make_object(manifest, "spec")["heldUntil"] =
+      codec::format_time(c.session.now_ns() / std::nano::den + kUntilControllerHolds);
   return take_snapshot(c.session, c.ns, manifest, c.deadline);
 }
 
@@ -149,8 +164,11 @@ Status run_clone(const SnapshotCommand& c) {
   const snapshots::Volume* volume = find_claim(one.volumes, c.claim);
   if (volume == nullptr) return Error(Code::kInternal, "the snapshot lacks pvc/" + c.claim);
   const std::string& name = c.call.words[2];
-  boost::json::object claim =
-      compose::claim_manifest(name, fmt::format("{}Ki", (volume->bytes + 1023) / 1024));
+  const std::string size = fmt::format("{}Ki", (volume->bytes + 1023) / 1024);
+  boost::json::object claim{{"metadata", boost::json::object{{"name", name}}},
+                            {"spec",
+                             {{"accessModes", boost::json::array{"ReadWriteOnce"}},
+                              {"resources", {{"requests", {{"storage", size}}}}}}}};
   make_object(make_object(claim, "metadata"), "annotations")[snapshots::kSourceClaim] = c.claim;
   make_object(claim, "spec")["storageClassName"] = storage::kSnapshotClass;
   make_object(claim, "spec")["dataSourceRef"] = boost::json::object{

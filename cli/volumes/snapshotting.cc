@@ -60,7 +60,7 @@ verdict::CommandObjects objects_of_steps(Session& session, std::vector<ApplyStep
 
 // One snapshot has all claims of a Pod, so this command may have taken it already.
 Result<Object> snapshot_before_command(Session& session, const ObjectKey& claim, const char* note,
-                                       bus::Duration held) {
+                                       snapshots::Reason reason, bus::Duration held) {
   const auto present = list_snapshots(session, claim.ns);
   if (!present) return present.error();
   for (const Object& one : *present) {
@@ -68,7 +68,7 @@ Result<Object> snapshot_before_command(Session& session, const ObjectKey& claim,
         snapshots::find_claim(snapshots::Snapshot(one).volumes, claim.name) != nullptr)
       return one;
   }
-  boost::json::object manifest = snapshots::new_snapshot(claim.name, snapshots::Reason::kRelease);
+  boost::json::object manifest = snapshots::new_snapshot(claim.name, reason);
   make_object(make_object(manifest, "metadata"), "annotations")[snapshots::kBeforeCommand] =
       group_of_command(session);
   make_object(manifest, "spec")["note"] = note;
@@ -145,10 +145,17 @@ Result<bool> take_release_snapshots(Session& session, const Invocation& call,
   for (const auto& entry : objects.changed) {
     if (entry.first.kind->builtin_resource() == "jobs") note = "before the migration";
   }
-  if (!call.words.empty() && call.words[0] == "run") note = "before `compose run`";
+  auto reason = snapshots::Reason::kRelease;
+  bus::Duration held = duration + kHeldAfterRelease;
+  // The shells in which somebody looks at the harm must not displace the release's snapshot.
+  if (group_of_command(session).starts_with(kit::kAsideGroupPrefix)) {
+    note = "before `compose run`";
+    reason = snapshots::Reason::kHourly;
+    held = duration;
+  }
   std::erase_if(*pooled, [&](const ObjectKey& claim) { return !data->claims.contains(claim); });
   for (const ObjectKey& claim : *pooled) {
-    auto taken = snapshot_before_command(session, claim, note, duration + kHeldAfterRelease);
+    auto taken = snapshot_before_command(session, claim, note, reason, held);
     if (!taken) {
       return Error(Code::kInvalid, fmt::format("pvc/{} got no snapshot: {}\n  nothing was changed; "
                                                "--no-snapshot goes on without one",

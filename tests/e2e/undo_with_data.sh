@@ -86,6 +86,8 @@ done
 equal "one two" rows
 ann undo last --with-data --yes
 equal one rows
+expect "has its revert already" ann undo "$(grep -oP 'kubus undo \K\d+' out)" --with-data --yes
+refuse "was reverted at" ann volume revert data --to 0s
 equal /one ann compose exec -T web pwd </dev/null
 ann undo last --with-data --yes
 equal "one two" rows
@@ -124,6 +126,9 @@ equal one rows
 expect "only \`kubus undo --with-data\` reverts files" ann undo last --yes
 ann undo last --with-data --yes
 equal "one two" rows
+
+expect "has pvc/data before" ann compose run --rm --no-deps web -c true </dev/null
+refuse "before that run: kubus volume revert data" ann undo last --with-data --yes
 
 say "a clone has the past rows"
 expect "localsnapshot/$first" ann volume clone data past --at "$first"

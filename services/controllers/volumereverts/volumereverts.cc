@@ -66,14 +66,37 @@ class VolumeReverts final : public Controller {
         reverts_(shared.informers.of("kubus.io", "volumereverts")),
         reconciler_(shared.ports, shared.client,
                     {.name = "volumereverts", .backoff_most = std::chrono::seconds(1)},
-                    caches(shared.informers), [this](kit::Pass& pass) { reconcile(pass); }) {
+                    caches(shared.informers), [this](kit::Pass& pass) { reconcile(pass); }),
+        snapshots_(shared.informers.of("kubus.io", "localsnapshots")),
+        nodes_(shared.informers.of("", "nodes")),
+        orphans_(shared.ports, shared.client, {.name = "localsnapshots"}, {&snapshots_, &nodes_},
+                 [this](kit::Pass& pass) { delete_if_orphan(pass); }) {
+    snapshots_.on_change([this](const kit::Informer::Change& c) {
+      if (c.now) orphans_.add(key_of(c.now));
+    });
+    nodes_.on_change([this](const kit::Informer::Change& c) {
+      if (c.now) return;
+      // A deleted node may return.
+      for (const auto& one : snapshots_.all())
+        orphans_.add(key_of(one.second), {}, shared_.settings.node_grace);
+    });
     reverts_.on_change([this](const kit::Informer::Change& c) {
       reconciler_.add(key_of(c.now ? c.now : c.before), revision_of(c));
     });
   }
-  void set_fence(std::optional<kit::Fence> fence) override { reconciler_.set_fence(fence); }
+  void set_fence(std::optional<kit::Fence> fence) override {
+    reconciler_.set_fence(fence);
+    orphans_.set_fence(fence);
+  }
 
  private:
+  // Otherwise only its node prunes an automatic snapshot.
+  void delete_if_orphan(kit::Pass& pass) const {
+    const Object object = find(snapshots_, pass.key());
+    if (!object || object.terminating() || !snapshots::is_automatic_snapshot(object)) return;
+    if (!nodes_.find("", snapshots::Snapshot(object).node)) pass.remove(object.key(), object.uid());
+  }
+
   void reconcile(kit::Pass& pass) {
     const Object object = find(reverts_, pass.key());
     if (!object) return;
@@ -120,6 +143,8 @@ class VolumeReverts final : public Controller {
   Shared shared_;
   kit::Informer& reverts_;
   kit::Reconciler reconciler_;
+  kit::Informer &snapshots_, &nodes_;
+  kit::Reconciler orphans_;
 };
 
 }  // namespace

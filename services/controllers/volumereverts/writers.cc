@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -23,9 +25,11 @@ namespace {
 
 namespace json = boost::json;
 
-bool has_running_container(const Object& pod) {
+bool has_started(const Object& pod) {
   const json::object status = part_of(pod, "status");
-  auto runs = [](const json::value& one) { return object_in(one, "state").contains("running"); };
+  auto runs = [](const json::value& one) {
+    return object_in(one, "state").contains("running") || !text_in(one, "containerID").empty();
+  };
   return std::ranges::any_of(array_in(status, "containerStatuses"), runs) ||
          std::ranges::any_of(array_in(status, "initContainerStatuses"), runs);
 }
@@ -39,10 +43,19 @@ class Search {
     if (is_stopping()) {
       if (Status s = add_owners(); !s) return s.error();
     }
+    std::vector<Object> users;
+    bool is_delayed = false;
     for (const Object& pod : all("", "pods")) {
-      if (!pods::is_finished(pod) && (uses_files(pod) || (is_stopping() && is_outdated(pod))))
+      if (pods::is_finished(pod)) continue;
+      if (is_stopping() && is_outdated(pod)) {
         out_.ending.push_back(pod);
+        is_delayed |= is_on_silent_node(pod);
+      } else if (uses_files(pod)) {
+        users.push_back(pod);
+      }
     }
+    // Nothing proves that such a Pod has ended. Until its node does, the database keeps serving.
+    if (!is_delayed) out_.ending.insert(out_.ending.end(), users.begin(), users.end());
     return out_;
   }
 
@@ -66,6 +79,11 @@ class Search {
     const OwnerRef ref = controller_of(object);
     Object owner = informers_.of(group, resource_of(ref.kind)).find(object.ns(), ref.name);
     return owner && owner.uid() == ref.uid ? owner : Object();
+  }
+
+  bool is_on_silent_node(const Object& pod) const {
+    const Object node = informers_.of("", "nodes").find("", node_of(pod));
+    return node && status_of_condition(node.as<core::v1::Node>()->status(), "Ready") != "True";
   }
 
   Status add_owners() {
@@ -135,10 +153,10 @@ class Search {
     };
     if (node_of(pod) != revert_.node || std::ranges::none_of(storage::claims_of(pod), is_reverted))
       return false;
-    if (!is_stopping()) return has_running_container(pod);
+    if (!is_stopping()) return has_started(pod);
     // The store binds none, so a later Pod has come with its nodeName, and so would the next one.
     // It ends in Stopped, when the kubelet holds back its replacement.
-    return pod.meta().creation_timestamp() < object_.meta().creation_timestamp();
+    return pod.meta().creation_timestamp() <= object_.meta().creation_timestamp();
   }
 
   Informers& informers_;

@@ -31,24 +31,27 @@ struct Reverts : ::testing::Test {
     must(w.api.create(resource, "default",
                       R"({"metadata":{"name":"w"},"spec":{)" + spec +
                           R"("selector":{"matchLabels":{"a":"b"}},"template":{
-                          "metadata":{"labels":{"a":"b"}},"spec":{)" + pod +
-                          R"("nodeName":"a","containers":[{"name":"c","image":"bad"}]}}}})"));
+                          "metadata":{"labels":{"a":"b"}},"spec":{)" +
+                          pod + R"("nodeName":"a","containers":[{"name":"c","image":"bad"}]}}}})"));
   }
   void undo(const std::string& resource) {
-    must(w.api.patch(resource, "default", "w",
+    must(w.api.patch(
+        resource, "default", "w",
         R"({"spec":{"template":{"spec":{"containers":[{"name":"c","image":"good"}]}}}})"));
     start(resource);
   }
   void start(const std::string& resource = "pods") {
-    must(w.api.create("volumereverts", "default",
+    must(w.api.create(
+        "volumereverts", "default",
         R"({"metadata":{"name":"r","generateName":"r"},"spec":{"snapshot":"s","workloads":[")" +
-        resource + R"(/w"]}})"));
+            resource + R"(/w"]}})"));
   }
   // Removes the terminating Pods, and returns the images of the others.
   std::string images() {
     for (const std::string& name : w.names("pods", "default")) {
       if (w.api.get("pods", "default", name).text("metadata.deletionTimestamp").empty()) continue;
-      must(w.api.call(kit::delete_request({&schema::builtin_kind("", "pods"), "default", name}, 0, {})));
+      must(w.api.call(
+          kit::delete_request({&schema::builtin_kind("", "pods"), "default", name}, 0, {})));
     }
     std::string out;
     for (const auto& pod : w.api.list("pods", "default").items)
@@ -95,7 +98,8 @@ TEST_F(Reverts, AReplacementWithANodeNameEndsOnlyIfItRuns) {
   images();
   EXPECT_EQ(status("message"), "waiting for node a");
   must(w.api.patch("pods", "default", "w-0",
-      R"({"status":{"containerStatuses":[{"name":"c","state":{"running":{}}}]}})", "status"));
+                   R"({"status":{"containerStatuses":[{"name":"c","state":{"running":{}}}]}})",
+                   "status"));
   EXPECT_EQ(status("message"), "waiting for pod/w-0 to end");
   images();
   EXPECT_EQ(status("message"), "waiting for node a");
@@ -103,15 +107,20 @@ TEST_F(Reverts, AReplacementWithANodeNameEndsOnlyIfItRuns) {
 
 TEST_F(Reverts, FailsAfterARestore) {
   start();
-  must(w.api.patch("namespaces", "", "kube-system",
+  must(w.api.patch(
+      "namespaces", "", "kube-system",
       R"({"metadata":{"annotations":{"kubus.io/restored-at":"2026-01-01T00:00:00Z"}}})"));
   EXPECT_EQ(status("phase"), "Failed");
 }
 
 TEST_F(Reverts, FailsWithoutItsNode) {
   start();
+  must(w.api.create("localsnapshots", "default",
+                    R"({"metadata":{"name":"h"},"spec":{"claim":"data","reason":"Hourly"}})"));
   must(w.api.remove("nodes", "", "a"));
   EXPECT_EQ(status("phase"), "Failed");
+  w.run(std::chrono::minutes(1));
+  EXPECT_EQ(w.names("localsnapshots", "default"), Names{"s"});
 }
 
 TEST_F(Reverts, FailsWithoutItsClaim) {
