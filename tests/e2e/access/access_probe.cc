@@ -28,7 +28,8 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
       "create tokenreviews", "create subjectaccessreviews", "apply lastoutputs", "get csidrivers",
       "list pushedimages", "list networkpolicies",
       // It may learn that one doesn't exist, and this cluster has none.
-      "get volumeattachments", "get volumemoves"}},
+      "get volumeattachments", "get volumemoves", "get localsnapshots", "create localsnapshots",
+      "delete localsnapshots", "get volumereverts"}},
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
       "follow loadbalanceraddresses"}},
