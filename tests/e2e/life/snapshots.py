@@ -157,7 +157,7 @@ def full_pool(c: Cluster) -> None:
     c.lab.note(f"the pool of {machine.name} is full")
     c.writer.error = ""
     wait_for("the database doesn't notice the full pool, so the step tests too little", lambda: c.writer.error, 60)
-    wait_for("outcome 8: a full pool has no Problem", lambda: "NodeFull" in c.kubus("get problems -A", quiet=True).out, 90)
+    wait_for("outcome 8: a full pool has no Problem", lambda: "NodeFull" in c.kubus("get clusterproblems", quiet=True).out, 90)
     c.observers.watch(NOTICE_SECONDS)
     file.unlink()
     host("sync", "--file-system", machine.pool)

@@ -35,6 +35,11 @@ volume=$(k get pvc data -o 'jsonpath={.spec.volumeName}')
 plain=$work/a/kubelet/volumes/$volume pooled=$work/a/kubelet/pool/volumes/$volume
 head -c 3M /dev/urandom | tee "$work/table" >"$plain/table"
 runs() { k exec db-0 -- cat /data/runs; }
+# read_in_pod CLAIM: a Pod of that name prints the runs.
+read_in_pod() {
+  k apply -f - >/dev/null <<<"{apiVersion: v1, kind: Pod, metadata: {name: $1}, spec: {restartPolicy: Never, volumes: [{name: v, persistentVolumeClaim: {claimName: $1}}],
+    containers: [{name: c, image: 'kubus.local/web:1', command: [cat, /v/runs], volumeMounts: [{name: v, mountPath: /v}]}]}}"
+}
 
 say "what can't work is refused"
 refuse "there is no StorageClass fast" k volume move data --class fast
@@ -43,21 +48,21 @@ refuse "raise its request first" k volume move data --class snapshots
 apply_claim 16Mi >/dev/null
 eventually 10 16Mi k get pv
 
-say "the Pod can restart during the copy, and a cancelled conversion leaves nothing"
+say "a Pod can start during the copy, and a cancelled conversion leaves nothing"
 k apply -f - >/dev/null <<<'{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: db}, spec: {minAvailable: 1, selector: {matchLabels: {app: db}}}}'
-move=$(k volume move data --class snapshots --no-wait | cut -d ' ' -f 1)
+move=$(k volume move data --class snapshots --force --no-wait | cut -d ' ' -f 1)
 eventually 20 "disruption budget db" k get "$move"
-k delete pod db-0 >/dev/null
-eventually 20 "()(" runs
-k delete "$move" pdb/db >/dev/null
+read_in_pod data
+eventually 20 "(" k logs data
+k delete "$move" pdb/db pod/data >/dev/null
 eventually_gone 20 on a ls "$pooled"
 
 say "the claim gets a subvolume with a quota, and its old files stay"
 k backup "$work/before.kubus" >/dev/null
 expect "now has the class snapshots" k volume move data --class snapshots
-eventually 10 "()()(" runs
+eventually 10 "()(" runs
 on a cmp "$work/table" "$pooled/table"
-equal "()()" cat "$work"/a/kubelet/volumes/moved-*/runs
+equal "()" cat "$work"/a/kubelet/volumes/moved-*/runs
 refuse "quota exceeded" on a fallocate -l 40M "$pooled/large"
 equal "snapshots pvc-${volume#pvc-}" k get pvc data -o 'jsonpath={.spec.storageClassName} pvc-{.metadata.uid}'
 apply_claim 16Mi >/dev/null
@@ -73,7 +78,7 @@ eventually 60 "were moved to another class" k get pod db-0 -o yaml
 # shellcheck disable=SC2016 # the command is between backticks
 repair=$({ k doctor 2>&1 || true; } | grep -o '`rsync[^`]*' | tr -d '`')
 on a sh -c "$repair"
-eventually 60 "()()()(" runs
+eventually 60 "()()(" runs
 refuse "move it away first" k volume move data --class snapshots
 on a rm -r "$pooled"
 k volume move data --class snapshots >/dev/null
@@ -81,7 +86,7 @@ k volume move data --class snapshots >/dev/null
 say "a drain moves it from pool to pool, and its snapshot stays behind"
 k volume snapshot data >/dev/null
 snapshot=$(k get localsnapshots -o 'jsonpath={.items[?(@.spec.reason=="Manual")].metadata.name}')
-k up --address 10.77.0.1 >/dev/null
+k up --restart --address 10.77.0.1 >/dev/null
 read -ra join < <(k token create)
 on b "${join[@]}" --pool 1Gi >/dev/null
 expect "snapshots stay in the pool of a" k drain a --volumes --timeout 90s
@@ -98,6 +103,5 @@ equal "" on b ls "$work/b/kubelet/pool/volumes"
 
 say "the snapshot can still be cloned"
 k volume clone data past --at "$snapshot" >/dev/null
-k apply -f - >/dev/null <<<'{apiVersion: v1, kind: Pod, metadata: {name: reader}, spec: {restartPolicy: Never, volumes: [{name: v, persistentVolumeClaim: {claimName: past}}],
-  containers: [{name: c, image: "kubus.local/web:1", command: [cat, /v/runs], volumeMounts: [{name: v, mountPath: /v}]}]}}'
-eventually 30 "()()()(" k logs reader
+read_in_pod past
+eventually 30 "()()(" k logs past
