@@ -10,7 +10,7 @@
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
-#include "agents/kubelet/pool/pool_watch.h"
+#include "agents/kubelet/reclaim/pool_watch.h"
 #include "agents/kubelet/snapshots/snapshot_keeper.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/web/access.h"

@@ -59,8 +59,7 @@ eventually 20 "would need 270Mi" kubus describe pvc data
 
 say "overwrites fit in the quota, and file sizes cause a warning"
 write "$data/table" 38
-write "$data/table" 30 seek=1
-write "$data/table" 38
+write "$data/table" 20 seek=1
 write "$data/more" 6
 sync -f "$pool"
 eventually 20 "files exceed its size" said why pvc/data
@@ -97,11 +96,18 @@ touch "$pool/volumes/$second/inner/file"
 btrfs -q subvolume snapshot -r "$pool/volumes/$second"/inner{,/frozen}
 eventually 20 "contains a btrfs subvolume" said why pvc/second
 lacks AtRisk kubus get pvc data -o json
+write "$pool/volumes/$second/table" 10
+mkdir "$pool/snapshots/left"
+# The node leaves a snapshot alone if it can't read its record.
+echo "{" >"$pool/snapshots/left/record.json"
+btrfs -q subvolume snapshot -r "$pool/volumes/$second" "$pool/snapshots/left/$second"
 kubus delete pod/second pvc/second >/dev/null 2>&1
 eventually 20 Released kubus get pv "$second"
 equal start cat "$pool/volumes/$second/starts"
 kubus delete pv "$second" >/dev/null 2>&1
 eventually_gone 20 ls "$pool/volumes/$second"
+eventually 20 $((758 << 20)) kubus describe node "$node"
+lacks PoolProblem kubus describe node "$node"
 
 say "without its pool, a claim's Pod waits, and the others run"
 mkdir "$work/held"
@@ -121,6 +127,16 @@ mv "$pool.img.away" "$pool.img"
 started data 2
 equal 1 devices "$pool.img"
 umount "$work/held"
+
+say "a lost subvolume starts empty only on request"
+kubus delete pod data >/dev/null
+mv "$data" "$data.away"
+pod data
+eventually 20 "mkdir -m 777 $data" kubus describe pod data
+expect "$volume has lost its directory" said doctor
+mkdir -m 777 "$data"
+started data 1
+equal 256 stat -c %i "$data"
 rests
 kubus down --force >/dev/null
 eventually 10 0 devices "$pool.img"

@@ -49,7 +49,7 @@ ConditionWords words_of_pressure(const Pressure& pressure, const std::string& cr
   return {nodes::kShortageEnded, nodes::kRoomAgain + crossed};
 }
 
-json::object disk_condition(const Pressure& p, const PoolReport& pool, const std::string& now) {
+json::object disk_condition(const Pressure& p, const std::string& now) {
   std::vector<std::string> others = p.full_volume_disks;
   ConditionWords words{"KubeletHasNoDiskPressure", "kubelet has no disk pressure"};
   if (!p.disk.empty()) {
@@ -58,8 +58,6 @@ json::object disk_condition(const Pressure& p, const PoolReport& pool, const std
                               {kNodeDisk, kNodeInodes, kImageDisk, kImageInodes});
   } else if (!p.disk_soon.empty()) {
     words = {nodes::kDiskNearlyFull, "Pods will be evicted at " + p.disk_soon};
-  } else if (!pool.reason.empty()) {
-    words = {pool.reason.c_str(), pool.message};
   } else if (!others.empty()) {
     words = {nodes::kVolumeDiskNearlyFull, "the disk at " + others.front() + " is nearly full"};
     others.erase(others.begin());
@@ -81,9 +79,12 @@ json::array conditions_of(const NodeReport& r, const std::string& now) {
   json::array out{
       pressed("MemoryPressure", Signal::kMemory, r.pressure.memory, "KubeletHasSufficientMemory",
               "kubelet has sufficient memory available", "KubeletHasInsufficientMemory"),
-      disk_condition(r.pressure, r.pool.value_or(PoolReport()), now),
+      disk_condition(r.pressure, now),
       pressed("PIDPressure", Signal::kPids, r.pressure.pids, "KubeletHasSufficientPID",
               "kubelet has sufficient PID available", "KubeletHasInsufficientPID")};
+  if (r.pool && !r.pool->reason.empty())
+    out.push_back(
+        condition(nodes::kPoolCondition, "True", r.pool->reason.c_str(), r.pool->message, now));
   out.push_back(r.ready
                     ? condition("Ready", "True", "KubeletReady", "kubelet is ready for Pods", now)
                     : condition("Ready", "False", "KubeletNotReady", r.why_not, now));
@@ -226,6 +227,14 @@ bool merge_conditions(const json::object& old, json::array* conditions) {
   return news;
 }
 
+// Returns whether the status had it.
+bool drop_condition(const char* type, json::object* status) {
+  if (!old_condition(*status, type)) return false;
+  json::array& all = status->at("conditions").as_array();
+  all.erase(std::ranges::find_if(all, [&](const json::value& c) { return c.at("type") == type; }));
+  return true;
+}
+
 // Keeps the conditions and addresses whose types others report.
 void keep_foreign_types(const json::object& old, const char* field, json::object* status) {
   const json::value* list = old.if_contains(field);
@@ -342,6 +351,7 @@ std::string node_status_patch(const Object& node, const NodeReport& r, int64_t n
   json::object old = before.is_object() ? std::move(before.as_object()) : json::object();
   json::object status = status_of(r, now);
   bool news = merge_conditions(old, &status["conditions"].as_array());
+  if (r.pool && r.pool->reason.empty()) news |= drop_condition(nodes::kPoolCondition, &old);
   for (const char* field : {"conditions", "addresses"}) keep_foreign_types(old, field, &status);
   keep_foreign_resources(old, &status);
   bool has_handlers = r.handlers && (!r.handlers->empty() || old.contains("runtimeHandlers"));

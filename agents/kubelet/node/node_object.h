@@ -17,7 +17,7 @@ namespace kubus::kubelet {
 
 struct PoolReport {
   int64_t bytes = 0;                      // 0: the node has no usable pool
-  std::string reason = {}, message = {};  // of DiskPressure; "": nothing is wrong
+  std::string reason = {}, message = {};  // of kPoolCondition; "": nothing is wrong
   bool operator==(const PoolReport&) const = default;
 };
 

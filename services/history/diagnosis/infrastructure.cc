@@ -120,6 +120,13 @@ Verdict check_room(const Object& node) {
       return found(*c, "The node's disk is full, so it gets no new Pods");
     }
   }
+  if (const auto* pool = condition_in(status, nodes::kPoolCondition, "True")) {
+    if (text_of(pool->reason()) == nodes::kPoolNearlyFull)
+      return found(*pool, "The node's pool is nearly full, so its claims' writes may fail");
+    Finding out = found(*pool, "The node can't use its pool");
+    out.reason = Reason::kVolumeMissing;
+    return out;
+  }
   if (ended) {
     Finding out = found(*ended, "");
     out.impact = out.summary =
@@ -128,20 +135,12 @@ Verdict check_room(const Object& node) {
   }
   const auto* disk = condition_in(status, "DiskPressure", "False");
   std::string_view reason = disk ? text_of(disk->reason()) : "";
-  for (auto [known, impact] :
-       {std::pair(nodes::kDiskNearlyFull, "The node's disk is nearly full, so it may evict Pods"),
-        std::pair(nodes::kVolumeDiskNearlyFull,
-                  "A disk with volumes is nearly full, so their writes may fail"),
-        std::pair(nodes::kPoolNearlyFull,
-                  "The node's pool is nearly full, so its claims' writes may fail"),
-        std::pair(nodes::kPoolUnusable, "The node can't use its pool")}) {
-    if (reason != known) continue;
-    Finding out = found(*disk, impact);
-    if (reason == nodes::kPoolUnusable) out.reason = Reason::kVolumeMissing;
-    out.start = disk->last_heartbeat_time().value_or(out.start);  // the status hasn't changed
-    return out;
-  }
-  return {};
+  if (reason != nodes::kDiskNearlyFull && reason != nodes::kVolumeDiskNearlyFull) return {};
+  Finding out = found(*disk, reason == nodes::kDiskNearlyFull
+                                 ? "The node's disk is nearly full, so it may evict Pods"
+                                 : "A disk with volumes is nearly full, so their writes may fail");
+  out.start = disk->last_heartbeat_time().value_or(out.start);  // the status hasn't changed
+  return out;
 }
 
 Verdict check_risk(const Object& claim) {

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "schemas/lib/base/json_fields.h"
+#include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/storage.h"
 #include "services/store/state/formats.h"
 
 namespace kubus::store {
@@ -42,6 +44,13 @@ bool is_move_with_pools(const Draft& draft) {
          std::ranges::any_of(array_in(object_in(draft.now, "status"), "volumes"), is_pooled);
 }
 
+// The controllers of an older member would give its claims plain directories.
+bool is_class_with_pools(const Draft& draft) {
+  return draft.type != ChangeType::kDeleted && draft.kind->builtin_resource() == "storageclasses" &&
+         text_in(draft.now, "provisioner") == storage::kLocalProvisioner &&
+         text_in(object_in(draft.now, "parameters"), storage::kSnapshotsParameter) == "true";
+}
+
 // Returns the members whose release may be too old for the format.
 std::vector<std::string> members_too_old(const Environment& env, uint32_t format) {
   if (!env.members_outdated) return {};
@@ -74,10 +83,11 @@ bool members_write_selections(const Environment& env) {
 Step check_members_know(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
   bool limited = is_user_with_limits(*draft);
-  if (kind.number < kFirstNewKind && !limited) return {};
+  const bool of_pools = is_move_with_pools(*draft) || is_class_with_pools(*draft);
+  if (kind.number < kFirstNewKind && !limited && !of_pools) return {};
   uint32_t format = std::max(kKindsFormat, format_of_kind(kind.number));
   if (limited) format = kCredentialsFormat;
-  if (is_move_with_pools(*draft)) format = kSnapshotsFormat;
+  if (of_pools) format = kSnapshotsFormat;
   std::vector<std::string> names = members_too_old(s.env, format);
   if (names.empty()) return {};
   Error wait(Code::kUnavailable,

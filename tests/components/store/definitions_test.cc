@@ -295,6 +295,9 @@ TEST(OlderMembers, GetNoRecordsOfNewKinds) {
   EXPECT_THAT(w.call(r).message(), HasSubstr("waiting for b"));
   EXPECT_THAT(w.create("problems", "default", R"({"metadata":{"name":"p"}})").message(),
               HasSubstr("waiting for b"));
+  const char* pooled = R"({"metadata":{"name":"c"},"provisioner":"kubus.io/local",
+                           "parameters":{"snapshots":"true"}})";
+  EXPECT_THAT(w.create("storageclasses", "", pooled).message(), HasSubstr("waiting for b"));
   EXPECT_TRUE(w.create_pod("a"));
   older.clear();
   EXPECT_TRUE(w.create_pod("b"));

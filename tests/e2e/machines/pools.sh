@@ -28,6 +28,7 @@ admin up >/dev/null
 say "a trial creates a pool of its own"
 expect "its Pods are starting" admin restore "$work/backups" --trial --keys "$work/a/pki" --image "$bin/../images/web.tar" --state "$work/trial"
 expect start on a cat "$work/trial/kubelet/pool/volumes/$volume/starts"
+equal 256 on a stat -c %i "$work/trial/kubelet/pool/volumes/$volume"
 admin down --state "$work/trial" >/dev/null
 eventually 10 0 devices "$work/trial/kubelet/pool.img"
 

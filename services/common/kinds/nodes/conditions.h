@@ -7,6 +7,8 @@ namespace kubus::nodes {
 // Reasons of DiskPressure, while that is false.
 inline constexpr const char* kDiskNearlyFull = "KubeletDiskNearlyFull";
 inline constexpr const char* kVolumeDiskNearlyFull = "KubeletVolumeDiskNearlyFull";
+// A condition that a Node has only while it is true, and its reasons.
+inline constexpr const char* kPoolCondition = "PoolProblem";
 inline constexpr const char* kPoolNearlyFull = "KubeletPoolNearlyFull";
 inline constexpr const char* kPoolUnusable = "KubeletPoolUnusable";
 // Begins the message of kPoolNearlyFull.

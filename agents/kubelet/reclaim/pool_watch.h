@@ -41,7 +41,7 @@ class PoolWatch {
   Edges edges_;
   std::string state_dir_;
   std::map<std::string, Measured> measured_;  // by the name of the volume
-  bool usable_ = false, measuring_ = false;
+  bool usable_ = false, has_warned_ = false, measuring_ = false;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

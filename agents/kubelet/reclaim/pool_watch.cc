@@ -1,10 +1,11 @@
-#include "agents/kubelet/pool/pool_watch.h"
+#include "agents/kubelet/reclaim/pool_watch.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include "agents/kubelet/pool/btrfs.h"
 #include "agents/kubelet/volumes/disk_use.h"
+#include "agents/kubelet/volumes/quota.h"
 #include "bus/full_second.h"
 #include "bus/ports/lanes.h"
 #include "services/common/host/node/pool.h"
@@ -14,7 +15,34 @@
 namespace kubus::kubelet {
 namespace {
 
-PoolReport maintain_pool(const std::string& state_dir) {
+// The warning comes before snapshots are pruned, and the pruning alone doesn't end it.
+constexpr int64_t kPoolWarningPercent = storage::kTightPercent - 5,
+                  kPoolCalmPercent = storage::kTightPercent - 10;
+
+// Returns the space that the snapshots of volumes take which are gone, and so have no share any
+// more. Snapshots have extents in common, so those of a volume count up to its former share.
+int64_t bytes_without_share(const std::string& pool, const std::set<std::string>& volumes) {
+  std::map<std::string, int64_t> by_volume;
+  std::error_code code;
+  for (std::filesystem::recursive_directory_iterator at(pool + "/snapshots", code), end;
+       !code && at != end; at.increment(code)) {
+    if (at.depth() == 0) continue;
+    at.disable_recursion_pending();
+    const std::string name = at->path().filename();
+    if (volumes.contains(name) || exists(pool + "/volumes/" + name)) continue;
+    const auto quota = btrfs::quota_of(at->path());  // a snapshot inherits it
+    if (!quota) continue;
+    const int64_t share = quota->total / storage::kQuotaFactor * storage::kShareFactor;
+    int64_t& bytes = by_volume[name];
+    bytes = std::max(bytes, std::min(bytes + quota->total - quota->available, share));
+  }
+  int64_t mib = 0;
+  for (const auto& [name, bytes] : by_volume) mib += bytes >> 20;
+  return mib << 20;
+}
+
+PoolReport maintain_pool(const std::string& state_dir, const std::set<std::string>& volumes,
+                         bool has_warned) {
   const std::string pool = agents::pool_mount_point(state_dir);
   Status s = agents::mount_pool(state_dir);
   // btrfs becomes read-only after an error of its disk.
@@ -22,10 +50,11 @@ PoolReport maintain_pool(const std::string& state_dir) {
   if (s) s = btrfs::enforce_quotas(pool);
   Result<btrfs::Space> space = s ? btrfs::space_of(pool) : s.error();
   if (!space) return {0, nodes::kPoolUnusable, space.error().message};
-  if (space->total - space->available < space->total / 100 * storage::kTightPercent)
-    return {space->total};
-  return {space->total, nodes::kPoolNearlyFull,
-          fmt::format("{}{} %", nodes::kPoolUsedTo, storage::kTightPercent)};
+  const int64_t bytes = std::max<int64_t>(space->total - bytes_without_share(pool, volumes), 1);
+  const int64_t percent = has_warned ? kPoolCalmPercent : kPoolWarningPercent;
+  if (space->total - space->available < space->total / 100 * percent) return {bytes};
+  return {bytes, nodes::kPoolNearlyFull,
+          fmt::format("{}{} %", nodes::kPoolUsedTo, kPoolWarningPercent)};
 }
 
 }  // namespace
@@ -37,10 +66,14 @@ PoolWatch::PoolWatch(bus::Ports ports, Edges edges, std::string state_dir)
 
 void PoolWatch::check() {
   if (!agents::has_pool(state_dir_)) return on_report({});
+  std::set<std::string> volumes;
+  for (const auto& [name, one] : measured_) volumes.insert(name);
   auto report = std::make_shared<PoolReport>();
   ports_.workers.run(
       bus::hanging_lane("state of the pool"),
-      [report, state_dir = state_dir_] { *report = maintain_pool(state_dir); },
+      [report, volumes, state_dir = state_dir_, warned = has_warned_] {
+        *report = maintain_pool(state_dir, volumes, warned);
+      },
       lifetime_.bind([this, report] { on_report(*report); }));
 }
 
@@ -49,6 +82,7 @@ void PoolWatch::on_report(const PoolReport& report) {
   timer_ =
       ports_.clock.after(bus::to_full_second(ports_.clock, kCheckPoolEvery), [this] { check(); });
   edges_.node.set_pool(report);
+  has_warned_ = report.reason == nodes::kPoolNearlyFull;
   const bool was_usable = std::exchange(usable_, report.bytes > 0);
   if (usable_ && !was_usable) edges_.on_usable();
   if (usable_ && !measuring_) measure_volumes();
@@ -82,6 +116,9 @@ void PoolWatch::measure_volumes() {
 // only after some time or a clear change.
 void PoolWatch::Measured::update(bus::Instant now) {
   constexpr std::chrono::minutes kCountEvery{5};
+  // An expansion may have come while the pool was full or missing.
+  if (auto quota = btrfs::quota_of(directory); quota && quota->total != pool_quota(capacity))
+    limit_size(directory, capacity);
   auto extents = btrfs::referenced_bytes(directory);
   use.extent_bytes = extents ? *extents : 0;
   Status flat = btrfs::check_not_nested(directory);
