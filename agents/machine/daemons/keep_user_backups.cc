@@ -35,12 +35,16 @@ class UserStreams {
             [this](const bus::Message& message) { on_command(message.payload.view()); })) {}
 
  private:
-  static constexpr size_t kMaxWorkers = 8, kMaxOfNamespace = 2;
   static constexpr std::chrono::seconds kTicketTime{30}, kMaxLife = std::chrono::hours(4);
 
   struct Worker {
     std::unique_ptr<stream::Bridge> bridge;
     std::unique_ptr<bus::Timer> end;
+  };
+
+  struct Workers {
+    size_t max, max_of_namespace;
+    std::multimap<std::string, Worker> running = {};  // by namespace
   };
 
   void on_command(ByteView message) {
@@ -49,17 +53,23 @@ class UserStreams {
     if (!verifier.VerifyBuffer<wire::StreamCommand>(nullptr)) return;
     const auto& c = *flatbuffers::GetRoot<wire::StreamCommand>(bytes.data());
     if (c.connect() == nullptr) return;
+    auto parsed =
+        backups::UserOrder::parse(string_of(c.name()), strings_of(c.connect()->command()));
+    if (!parsed) return;
+    Workers* workers = parsed->action == backups::UserOrder::Action::kSave ? &saves_ : &reads_;
     const std::string ns = string_of(c.namespace_()), user = string_of(c.user());
     const std::string order = fmt::format("{}/{}/{}/{}", ns, text_of(c.uid()), text_of(c.name()),
-                                          fmt::join(strings_of(c.connect()->command()), "/"));
+                                          fmt::join(parsed->words(), "/"));
     // If it has too many tickets, it refuses the client.
-    (void)host_.expect({string_of(c.ticket()), string_of(c.client_key())}, kTicketTime,
-                       [=, this](auto client) { serve(ns, user, order, std::move(client)); });
+    (void)host_.expect(
+        {string_of(c.ticket()), string_of(c.client_key())}, kTicketTime,
+        [=, this](auto client) { serve(workers, ns, user, order, std::move(client)); });
   }
 
-  void serve(const std::string& ns, const std::string& user, const std::string& order,
-             std::unique_ptr<stream::Stream> client) {
-    if (workers_.size() >= kMaxWorkers || workers_.count(ns) >= kMaxOfNamespace) {
+  void serve(Workers* workers, const std::string& ns, const std::string& user,
+             const std::string& order, std::unique_ptr<stream::Stream> client) {
+    if (workers->running.size() >= workers->max ||
+        workers->running.count(ns) >= workers->max_of_namespace) {
       return client->end(
           {Error(Code::kTooManyRequests, "too many commands use backups now; try again later")});
     }
@@ -75,16 +85,18 @@ class UserStreams {
                                  .reads_all = true});
     if (!program) return client->end({program.error()});
     client->open();
-    auto at = workers_.emplace(ns, Worker());
-    at->second.end = clock_.after(kMaxLife, [this, at] { workers_.erase(at); });
+    auto at = workers->running.emplace(ns, Worker());
+    at->second.end = clock_.after(kMaxLife, [=] { workers->running.erase(at); });
     at->second.bridge = std::make_unique<stream::Bridge>(
-        std::move(client), *std::move(program), [this, at](const auto&) { workers_.erase(at); });
+        std::move(client), *std::move(program), [=](const auto&) { workers->running.erase(at); });
   }
 
   Session& session_;
   stream::StreamHost& host_;
   bus::Clock& clock_;
-  std::multimap<std::string, Worker> workers_;  // by namespace
+  // Saves wait for their turn, and must not lock out reads. The check of a namespace's rate relies
+  // on its single save.
+  Workers saves_{4, 1}, reads_{8, 2};
   std::unique_ptr<bus::Subscription> commands_;
 };
 

@@ -6,6 +6,7 @@
 #include "agents/machine/user_backups/rules.h"
 #include "agents/machine/user_backups/worker.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/replaced.h"
 #include "schemas/lib/base/strings.h"
 
 namespace kubus::machine {
@@ -130,6 +131,8 @@ Status read_for_user(const UserTask& task) {
     answer.backup->claim = one.saved.name;
     answer.backup->time = time_of_backup(one.backup).value_or(0);
     answer.backup->by_user = one.destination == &task.own;
+    const std::string warning = backups::warning_of(one.saved.consistency);
+    answer.backup->warning = trimmed(replaced(warning, "WARNING: ", ""), "; ");
     task.send(answer);
   }
   return {};

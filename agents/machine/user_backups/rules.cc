@@ -6,11 +6,11 @@
 #include <ctime>
 #include <set>
 
-#include ""
 #include "agents/machine/backups/names.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/quantity.h"
 
 namespace kubus::machine {
 namespace {
@@ -73,7 +73,11 @@ std::vector<std::string> surplus_backups(BackupManifests all, const std::string&
   std::set<std::string> seen;
   auto has_further_claims = [&](const BackupManifest& manifest) {
     const size_t before = seen.size();
-    for (const SavedClaim& claim : manifest.claims) seen.insert(claim.name);
+    for (const SavedClaim& claim : manifest.claims) {
+      seen.insert(claim.name);
+      // A copy of changing files doesn't replace a consistent one.
+      if (claim.consistency.reading != backups::Reading::kChanged) seen.insert(claim.name + "/");
+    }
     return seen.size() > before;
   };
   // It counts as the newest even if the clock was set back.

@@ -67,6 +67,10 @@ TEST(UserBackups, KeepTheLastBackupOfAClaimLongest) {
   EXPECT_THAT(surplus_backups(all, "4", 3), UnorderedElementsAre("2"));
   EXPECT_THAT(surplus_backups(all, "4", 1), UnorderedElementsAre("1", "2", "3"));
   EXPECT_THAT(surplus_backups(all, "2", 2), UnorderedElementsAre("3", "4"));
+  BackupManifest torn = db;
+  torn.claims[0].consistency.reading = backups::Reading::kChanged;
+  EXPECT_THAT(surplus_backups({{"1", db}, {"2", torn}, {"3", torn}}, "3", 2),
+              UnorderedElementsAre("2"));
 }
 
 TEST(UserBackups, OrdersStayWithinTheClaim) {

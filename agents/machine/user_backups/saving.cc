@@ -4,12 +4,15 @@
 #include <boost/json/parse.hpp>
 
 #include "agents/machine/backups/names.h"
+#include "agents/machine/backups/retention_plan.h"
 #include "agents/machine/backups/upload.h"
 #include "agents/machine/user_backups/rules.h"
 #include "agents/machine/user_backups/worker.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/replaced.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/os/file_system.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/backups/user_names.h"
@@ -30,9 +33,9 @@ class UserBackup {
         stamp_(fmt::format("{}/{}", user_backups_directory(session_.layout()), task.ns.uid())) {}
 
   Status run() {
-    if (Status s = wait_for_turn(); !s) return s;
     const std::string previous = read_or_empty(stamp_);
     if (Status s = check_rate(previous); !s) return s;
+    if (Status s = wait_for_turn(); !s) return s;
     name_ = backup_name(backups::kUserSeries, clock_.wall_seconds());
     name_.erase(name_.rfind('.'));
     auto all = manifests_at(task_.own);
@@ -60,7 +63,7 @@ class UserBackup {
   void say(const std::string& line, const std::string& output = "") const {
     fmt::print(stderr, "{}\n", line);
     wire::BackupAnswerT answer;
-    answer.line = without_destination(line);
+    answer.line = replaced(without_destination(line), "--claim-timeout", "the namespace's timeout");
     answer.output = output;
     task_.send(answer);
   }
@@ -105,7 +108,15 @@ class UserBackup {
   }
 
   Status delete_surplus(const BackupManifests& all, const std::string& newest) const {
+    auto system = session_.get(backups::system_namespace());
+    if (!system) return system.error();
+    const auto restored =
+        split_text(system->annotation(backups::kFilesRestoredFrom).value_or(""), '/');
+    const bool holds =
+        clock_.wall_seconds() <
+        backups::restored_at(*system, backups::kFilesRestoredAt) + kHoldAfterRestoreSeconds;
     for (const std::string& old : surplus_backups(all, newest, limits_.keep)) {
+      if (holds && std::ranges::count(restored, old) > 0) continue;
       auto done = task_.own.run({"deletefile", task_.own.path(manifest_name(old))});
       if (done) done = task_.own.run({"purge", task_.own.path(repositories_folder(old))});
       if (!done) return Error(done.error().code, old + " remains: " + done.error().message);
@@ -212,6 +223,9 @@ Status save_for_user(const UserTask& task) {
   if (!system) return system.error();
   auto limits = user_limits_of({*system, task.ns});
   if (!limits) return limits.error();
+  // The commands in Pods can outlast this backup, while a scheduled one waits for their node.
+  if (auto schedule = read_backup_schedule(task.session.layout()))
+    limits->timeout = std::min(limits->timeout, schedule->claim_timeout / 3);
   if (limits->keep > 0) return UserBackup(task, *limits).run();
   return Error(Code::kForbidden, "an administrator allows this namespace no backups of its own");
 }

@@ -68,8 +68,9 @@ equal "" find "$work" -maxdepth 1 -name note -o -name '*partial*'
 
 say "a later namespace with that name has no backups, also if they lack its uid, as in 0.3.0"
 older=${scheduled%-*}-20200101T000000Z
-jq 'del(.claims[].namespaceUID)' "$to/$scheduled.volumes.json" >"$to/$older.volumes.json"
-expect monday as ann fetch data note --backup "$older" --to -
+jq 'del(.claims[].namespaceUID) | .claims[].reading = "changed"' "$to/$scheduled.volumes.json" >"$to/$older.volumes.json"
+equal monday cat < <(as ann fetch data note --backup "$older" --to - 2>"$work/error")
+expect "files changed while they were copied" cat "$work/error"
 on a kubus delete pvc data -n shop >/dev/null
 expect "$scheduled" as ann backups data
 on a kubus delete namespace shop >/dev/null

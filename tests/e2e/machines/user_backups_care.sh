@@ -10,7 +10,7 @@ make_lan a b c user
 on a kubus up --address 10.77.0.1 --ingress off >/dev/null
 on a kubus image import "$bin/../images/web.tar" >/dev/null
 read -ra join < <(on a kubus token create --control-plane)
-for host in b c; do on $host "${join[@]}" --no-node >/dev/null; done
+for host in b c; do on $host "${join[@]}" >/dev/null; done
 make_shop
 make_user ann edit shop
 limit interval=0s
@@ -61,6 +61,13 @@ eventually_gone 30 test -e "$volume/frozen"
 equal 3 count '*'
 expect "saved user-" as ann backup data
 equal 4 count '*'
+
+say "a backup from which root restores stays"
+oldest=("$to"/users/shop_*/*.volumes)
+refuse "in use" on b kubus restore "${oldest[0]%.volumes}" --claim data -n shop --replace
+limit interval=0s,keep=1
+expect "deleted user-" as ann backup data
+[[ -e ${oldest[0]} ]]
 
 say "another member takes over, and keeps room for root's backups"
 on b kubus down --force >/dev/null
