@@ -163,6 +163,8 @@ e2e_test(e2e_compose_commands ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose_commands.s
 e2e_test(e2e_compose_volumes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose_volumes.sh SKIP)
 e2e_test(e2e_releases ${CMAKE_CURRENT_SOURCE_DIR}/e2e/releases.sh SKIP)
 e2e_test(e2e_releases_compose ${CMAKE_CURRENT_SOURCE_DIR}/e2e/releases_compose.sh SKIP)
+e2e_test(e2e_undo_with_data_short "${CMAKE_CURRENT_SOURCE_DIR}/e2e/undo_with_data.sh;short" SKIP)
+e2e_test(e2e_undo_with_data ${CMAKE_CURRENT_SOURCE_DIR}/e2e/undo_with_data.sh SKIP)
 e2e_test(e2e_compose_release ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose_release.sh SKIP)
 e2e_test(e2e_compose_updates ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose_updates.sh SKIP)
 e2e_test(e2e_builds ${CMAKE_CURRENT_SOURCE_DIR}/e2e/builds.sh SKIP)

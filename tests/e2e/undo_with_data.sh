@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # The way back from a harmful migration, for a person with the role `edit` on a laptop. Needs root and btrfs.
+# With the argument `short`, it ends after the first undo and its undo.
 web=${KUBUS_BIN:?}/../images/web.tar
 [[ $EUID == 0 && -e $web ]] && command -v mkfs.btrfs >/dev/null || exit 77
-[[ ${1:-} == inside ]] || exec unshare --net --mount "$0" inside
+[[ ${1:-} == inside ]] || exec unshare --net --mount "$0" inside "$@"
 source "$(dirname "$0")/lib.sh"
 make_own_network
 start_node --name wayback --pool 1Gi
@@ -62,7 +63,7 @@ api() {
     template: {metadata: {labels: {app: api}}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: c, image: 'kubus.local/web:1',
     envFrom: [{secretRef: {name: api}}], args: [-c, 'while :; do echo $1 | nc -w 1 \$DB 5000; sleep 0.2; done']}]}}}}"
 }
-ledger() { ann exec ledger-0 -- sort -u /data/rows; }
+ledger() { ann exec ledger-0 -- cat /data/rows | sort -u; }
 ann apply -f ledger.yaml >/dev/null
 api good >/dev/null
 up >/dev/null
@@ -88,9 +89,10 @@ ann undo last --with-data --yes
 equal one rows
 expect "has its revert already" ann undo "$(grep -oP 'kubus undo \K\d+' out)" --with-data --yes
 refuse "was reverted at" ann volume revert data --to 0s
-equal /one ann compose exec -T web pwd </dev/null
+equal /one ann compose exec -T web sh -c pwd </dev/null
 ann undo last --with-data --yes
 equal "one two" rows
+[[ ${2:-} != short ]] || exit 0
 
 say "a migration that hangs halfway ends before the files return"
 ROW=half THEN="sleep 600" refuse "--with-data" ann compose up --timeout 3
@@ -104,7 +106,7 @@ ROW=bad MEMORY=9000g refuse "--with-data\` reverts them" up --guard 30s
 equal "one two bad" rows
 ann undo last --with-data --yes
 equal "one two" rows
-equal /two ann compose exec -T web pwd </dev/null
+equal /two ann compose exec -T web sh -c pwd </dev/null
 
 say "a guarded command finds a database that it doesn't touch, and its Pods never see the reverted files"
 lacks pvc/ api good --guard 1s
@@ -134,7 +136,8 @@ say "a clone has the past rows"
 expect "localsnapshot/$first" ann volume clone data past --at "$first"
 echo 'services: {look: {image: "kubus.local/web:1", volumes: ["past:/data"]}}
 volumes: {past: {external: true}}' >look.yaml
-expect one ann compose -p look -f look.yaml run --rm --no-snapshot look -c 'tail -1 /data/rows' </dev/null
+ann compose -p look -f look.yaml run --rm look -c 'cat /data/rows' </dev/null >out
+equal one cat out
 
 say "without its snapshot, a command changes nothing"
 kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, namespace: team}, spec: {hard: {count/localsnapshots.kubus.io: "0"}}}'

@@ -110,6 +110,8 @@ def deploy(w: World) -> None:
             page.through(6)
     w.await_page(NOTES, "<li>first")
     first_month(w)
+    with Page("guides/undo-a-migration", w.named) as page:
+        page.through(5)
     w.check_rest(m1)
 
 
