@@ -54,6 +54,7 @@ expect READYTOUSE k get volumesnapshots
 run_on data 'echo second >file'
 
 say "a deletion ends, and its undo brings back the files"
+expect "volumesnapshot/before in shop: its files" planned delete volumesnapshot before
 content=$(content_of before)
 k delete volumesnapshot before short-typo --timeout 30s
 eventually_gone 10 kubus get volumesnapshotcontent "$content"

@@ -14,7 +14,6 @@ equal second run_on twin 'cat file'
 
 say "a deletion names the files, and its undo brings them back"
 loss="volumesnapshot/early in shop: its files on"
-planned() { as ann kubus plan "$@" -n shop || true; }
 expect "$loss" planned delete volumesnapshot early
 expect "Data: $loss" as ann kubus delete volumesnapshot early -n shop
 eventually 10 '<>' k get localsnapshots -o 'jsonpath=<{.items[?(@.spec.reason=="Manual")]}>'
@@ -29,3 +28,8 @@ kubus undo namespace/shop --yes
 becomes_ready early
 equal first file_in early again
 equal second run_on twin 'cat file'
+
+say "the scheduler chooses no node for a clone"
+{ claim lost kubus.io LocalSnapshot typo && pod lost true; } | k create -f - >/dev/null
+eventually 10 "unbound immediate" kubus get pod lost -n shop -o yaml
+eventually 10 "localsnapshot/typo doesn't exist" kubus get events -n shop

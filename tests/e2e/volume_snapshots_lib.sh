@@ -6,6 +6,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 # as USER COMMAND…: runs a program with nothing but that user's kubeconfig.
 as() { env -u KUBUS_STATE PATH="$bin:$PATH" HOME="$work" KUBECONFIG="$work/$1.yaml" "${@:2}"; }
 k() { as ann kubectl -n shop "$@"; }
+planned() { as ann kubus plan "$@" -n shop || true; }
 
 # start_shop: starts a node with a pool, and writes "first" to the claim data.
 start_shop() {

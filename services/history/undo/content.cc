@@ -67,6 +67,7 @@ Result<std::vector<Object>> content_of(Source& source, const std::string& ns, Re
       all.insert(all.end(), objects->begin(), objects->end());
       continue;
     }
+    if (objects.error().code == Code::kNotFound) continue;  // an older store lacks the kind
     auto lost = lost_or_error({kind, ns, "*"}, objects.error());
     if (!lost) return lost.error();
     unreadable->push_back(*std::move(lost));

@@ -35,6 +35,8 @@ Result<std::vector<Object>> owned_objects(Source& source, const std::set<std::st
       // All Pods of a cluster are too many to read, and their controllers replace them.
       if (ns.empty() ? kind->builtin_resource() == "pods" : !kind->namespaced) continue;
       auto objects = read_objects(source, {kind, ns, {}}, "", "", at);
+      // An older store lacks some kinds.
+      if (!objects && objects.error().code == Code::kNotFound) continue;
       if (objects) {
         std::ranges::copy_if(*objects, std::back_inserter(out), [](const Object& o) {
           return o.meta().owner_references() != nullptr && !o.terminating();

@@ -12,6 +12,7 @@
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/storage.h"
+#include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/data_loss.h"
 #include "services/history/inquiry/object_reads.h"
@@ -76,6 +77,15 @@ void note_exposed_data(Trial& trial) {
     if (span->is_removed())
       note(
           inquiry::loss_of_snapshot(span->first, trial.written.contains(span->first.key()), kinds));
+  }
+  // No fork removes the finalizers of Kubernetes' snapshot controller.
+  for (const auto& [id, span] : trial.record.spans) {
+    if (id.first.kind->group != snapshots::kApiGroup || !span.is_removed() || span.deleted)
+      continue;
+    for (const Object& snapshot : trial.list(snapshots::kind(), id.first.ns)) {
+      if (storage::is_owned_by(snapshot, span.last))
+        note(inquiry::loss_of_snapshot(snapshot, false, kinds));
+    }
   }
   for (const Span* span : trial.record.of(schema::builtin_kind("", "nodes"))) {
     if (!span->is_removed() || !trial.written.contains(span->first.key())) continue;
