@@ -55,6 +55,7 @@ struct BackupService::Source {
   ClaimHooks hooks;
   FoundDatabases databases = {};
   std::string sqlite_copies = {};  // a folder; "": there is none
+  size_t unreadable = 0;           // files that only start like a SQLite database
   std::chrono::nanoseconds start = {};
   backups::Consistency consistency = {};
 };
@@ -214,13 +215,16 @@ void BackupService::hold(const TaskPtr& task) {
 }
 
 void BackupService::take_snapshot(const TaskPtr& task) {
+  // From now on, a client that leaves releases the Pods, even if the pool hangs.
+  task->holds = true;
   auto on_taken = [this, task](const Result<BackupSnapshot>& taken) {
-    if (!taken)
+    if (task->released) return;
+    if (!taken) {
+      task->released = true;
       return release(task,
                      HookRunner::Failure{"its snapshot has failed: " + taken.error().message});
-    if (task->released) return release(task, std::nullopt);
+    }
     snapshot_ = *taken;
-    task->holds = true;
     task->send({.held = true});
   };
   if (!edges_.take_snapshot) return on_taken(BackupSnapshot());
@@ -262,7 +266,9 @@ void BackupService::save(const TaskPtr& task) {
     return end(task, Error(Code::kInvalid, "its directory " + task->directory +
                                                " is missing, or not completely restored"));
   task->source = std::make_shared<Source>(Source{task->directory, *std::move(hooks)});
-  if (snapshot_ && snapshot_->contains(claim)) {
+  // A claim that was created again has another volume.
+  if (snapshot_ && snapshot_->contains(claim) &&
+      snapshot_->at(claim).ends_with("/" + task->job->volume)) {
     task->snapshot = snapshot_;
     task->source->directory = std::filesystem::weakly_canonical(snapshot_->at(claim), code);
   } else if (task->job->own && storage::is_pool_path(task->directory)) {
@@ -294,7 +300,7 @@ void BackupService::copy_sqlite(const TaskPtr& task) {
   auto program =
       edges_.start_program({.argv = std::move(words),
                             .without_links = source.directory,
-                            .writes_there = true,
+
                             .on_line = [raw](std::string_view line) { raw->failure = line; }});
   if (!program) return end(task, program.error());
   task->sqlite = *std::move(program);
@@ -329,6 +335,10 @@ void BackupService::save_files(const TaskPtr& task) {
     for (const char* suffix : {"-wal", "-shm", "-journal"})
       words.push_back("--exclude=" + literal_pattern(root + path) + suffix);
   }
+  if (!source.sqlite_copies.empty()) {
+    source.unreadable = number - source.databases.sqlite.size();
+    if (source.databases.sqlite.empty()) source.databases.kinds.erase(backups::Database::kSqlite);
+  }
   // From its parent, so that the snapshot has the directory's own mode and owners.
   const std::filesystem::path directory = root;
   words.insert(words.end(), {"--", directory.filename().string()});
@@ -357,6 +367,8 @@ void BackupService::end_save(const TaskPtr& task, const Status& status) {
     if (task->snapshot) summary += ", from a snapshot";
     for (backups::Database database : source.databases.kinds)
       summary += fmt::format(", with a consistent copy of {}", backups::name_of(database));
+    if (source.unreadable > 0)
+      summary += fmt::format(", damaged SQLite files saved as they are: {}", source.unreadable);
     if (!source.hooks.excluded.empty())
       summary += fmt::format(", without ./{}", fmt::join(source.hooks.excluded, ", ./"));
     end(task, judged,

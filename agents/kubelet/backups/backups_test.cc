@@ -305,7 +305,26 @@ TEST_F(NodeBackups, ReportsFilesThatChangeAndTheirDatabase) {
 TEST_F(NodeBackups, ADatabaseWithoutItsCopyFailsTheClaim) {
   fs::create_directories(volume_ + "/pgsql_tmp.kubus-backup/of-an-earlier-backup");
   pods_ = {pod_with("db", R"("backup.kubus.io/database":"postgres")")};
-  EXPECT_THAT(save_while_writing(""), HasSubstr("no claim of Pod db has a postgres database"));
+  EXPECT_THAT(save_while_writing(""),
+              HasSubstr("no local claim of Pod db has a postgres database"));
+}
+
+TEST_F(NodeBackups, ACopyIsSavedEntirelyAndHidesNoOtherDatabase) {
+  fs::create_directories(volume_ + "/data/work/copy/log");
+  ClaimHooks hooks{{"cache"}, {{"copy", backups::Database::kRedis}}};
+  EXPECT_EQ(find_databases(volume_, hooks)->copies.at("/data"), "/data/work/copy");
+  EXPECT_FALSE(find_databases(volume_, {{"*/log"}, hooks.copy_names}));
+  ASSERT_TRUE(write_file(volume_ + "/data/work/copy/log/PG_VERSION", ""));
+  EXPECT_FALSE(find_databases(volume_, hooks));
+}
+
+TEST_F(NodeBackups, AfterRunsWhenTheClientLeavesDuringTheSnapshot) {
+  pods_ = {pod_with("db", kBoth)};
+  take_snapshot_ = [](const auto&, const auto&, const auto&) {};
+  start();
+  send(Job::Action::kHold);
+  pass();
+  EXPECT_THAT(commands(), ElementsAre("freeze", "thaw"));
 }
 
 TEST_F(NodeBackups, ASnapshotFollowsBeforeAndLastsUntilAfter) {

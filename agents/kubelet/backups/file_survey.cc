@@ -23,6 +23,16 @@ struct VolumeEntry {
   struct stat info = {};
 };
 
+Error nested_databases() {
+  return {Code::kInvalid, "one of its databases is in the data directory of another"};
+}
+
+bool is_excluded(const std::string& path, const std::vector<std::string>& patterns) {
+  return std::ranges::any_of(patterns, [&](const std::string& pattern) {
+    return ::fnmatch(("/" + pattern).c_str(), path.c_str(), FNM_PATHNAME) == 0;
+  });
+}
+
 // `visit` returns whether to enter a directory. Entries may vanish meanwhile.
 Status walk_volume(VolumeEntry entry, const std::vector<std::string>& excluded,
                    const std::function<bool(const VolumeEntry&)>& visit) {
@@ -30,10 +40,7 @@ Status walk_volume(VolumeEntry entry, const std::vector<std::string>& excluded,
     if (errno == ENOENT || errno == ENOTDIR) return Status();
     return Status(errno_error("its files can't be listed"));
   };
-  auto matches = [&](const std::string& pattern) {
-    return ::fnmatch(("/" + pattern).c_str(), entry.path.c_str(), FNM_PATHNAME) == 0;
-  };
-  if (entry.path.size() > PATH_MAX || std::ranges::any_of(excluded, matches)) return {};
+  if (entry.path.size() > PATH_MAX || is_excluded(entry.path, excluded)) return {};
   const char* name = entry.name.c_str();
   if (::fstatat(entry.parent, name, &entry.info, AT_SYMLINK_NOFOLLOW) != 0) return failure();
   if (!visit(entry) || !S_ISDIR(entry.info.st_mode)) return {};
@@ -65,7 +72,8 @@ uint64_t sqlite_inode(int parent, const std::string& name) {
 // Returns the database that a file belongs to, unless it was copied.
 Database database_of_file(const VolumeEntry& file, const FoundDatabases& copied) {
   if (!S_ISREG(file.info.st_mode)) return Database::kNone;
-  if (file.name.ends_with(".aof") || file.name == "dump.rdb") return Database::kRedis;
+  // Redis replaces its dump in one step.
+  if (file.name.ends_with(".aof")) return Database::kRedis;
   auto without_wal = [](const std::string& name) {
     return name.ends_with("-wal") ? name.substr(0, name.rfind('-')) : name;
   };
@@ -86,6 +94,23 @@ Database database_of_file(const VolumeEntry& file, const FoundDatabases& copied)
   return Database::kNone;
 }
 
+// Checks that the backup gets all of a server's copy, and no live files of another database in it.
+Status check_copy(const VolumeEntry& copy, const std::string& data, Database database,
+                  const std::vector<std::string>& excluded) {
+  Status out;
+  Status walked = walk_volume({copy.parent, copy.name, data}, {}, [&](const VolumeEntry& entry) {
+    if (is_excluded(entry.path, excluded))
+      out = Error(Code::kInvalid, "backup.kubus.io/exclude names files of its database");
+    // Redis often shares its folder with an application.
+    if (database == Database::kRedis) {
+      Database other = database_of_file(entry, {});
+      if (other != Database::kNone && other != database) out = nested_databases();
+    }
+    return out.ok();
+  });
+  return out ? walked : out;
+}
+
 std::chrono::nanoseconds since_epoch(const timespec& time) {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
@@ -97,6 +122,7 @@ Result<FoundDatabases> find_databases(const std::string& volume, const ClaimHook
   FoundDatabases out;
   if (hooks.copy_names.empty() && !hooks.has_sqlite) return out;
   std::vector<std::string> places;
+  Status checked;
   Status walked =
       walk_volume({AT_FDCWD, volume, ""}, hooks.excluded, [&](const VolumeEntry& entry) {
         if (places.size() > kMaxDatabases) return false;
@@ -104,6 +130,7 @@ Result<FoundDatabases> find_databases(const std::string& volume, const ClaimHook
           std::string work = entry.path.substr(0, entry.path.rfind('/'));
           out.copies[places.emplace_back(work.substr(0, work.rfind('/')))] = entry.path;
           out.kinds.insert(copy->second);
+          if (checked) checked = check_copy(entry, places.back(), copy->second, hooks.excluded);
           return false;
         }
         if (uint64_t inode = hooks.has_sqlite ? sqlite_inode(entry.parent, entry.name) : 0) {
@@ -113,12 +140,12 @@ Result<FoundDatabases> find_databases(const std::string& volume, const ClaimHook
         return true;
       });
   if (!walked) return walked.error();
+  if (!checked) return checked.error();
   if (places.size() > kMaxDatabases)
     return Error(Code::kInvalid, "it has over 1,000 databases; use the StorageClass snapshots");
   for (const auto& copy : out.copies) {
     auto is_inside = [&](const std::string& place) { return place.starts_with(copy.first + "/"); };
-    if (std::ranges::any_of(places, is_inside))
-      return Error(Code::kInvalid, "one of its databases is in the data directory of another");
+    if (std::ranges::any_of(places, is_inside)) return nested_databases();
   }
   return out;
 }
@@ -132,7 +159,7 @@ std::chrono::nanoseconds file_clock_now() {
 backups::Consistency judge_reading(const std::string& volume, const ClaimHooks& hooks,
                                    const FoundDatabases& copied, std::chrono::nanoseconds start) {
   using backups::Reading;
-  if (hooks.has_command) return {Reading::kCommand};
+  if (hooks.has_command && !hooks.has_sqlite) return {Reading::kCommand};
   backups::Consistency out{Reading::kUnchanged};
   Status walked =
       walk_volume({AT_FDCWD, volume, ""}, hooks.excluded, [&](const VolumeEntry& entry) {
@@ -143,6 +170,7 @@ backups::Consistency judge_reading(const std::string& volume, const ClaimHooks& 
           out = {Reading::kChanged, database_of_file(entry, copied)};
         return true;
       });
+  if (hooks.has_command && out.database != Database::kSqlite) return {Reading::kCommand};
   if (out.database != Database::kNone) return out;
   if (!walked) return {};
   if (!copied.kinds.empty()) return {Reading::kDatabase, *copied.kinds.begin()};

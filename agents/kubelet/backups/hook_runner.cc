@@ -34,6 +34,17 @@ bool has_commands(const backups::Hooks& hooks) {
   return !hooks.before.empty() || !hooks.after.empty() || has_database_server(hooks);
 }
 
+// Fails once each of the Pod's claims among `saved` is known to lack its database.
+Status check_database_found(const Object& pod, backups::Database database,
+                            const std::set<std::string>& lacking, std::vector<std::string> saved) {
+  std::erase_if(saved, [&](const std::string& claim) { return lacking.contains(claim); });
+  if (uses_any_claim(pod, saved)) return {};
+  return Error(Code::kInvalid,
+               fmt::format("no local claim of Pod {} has a {} database; check its mounts and "
+                           "backup.kubus.io/exclude",
+                           pod.name(), backups::name_of(database)));
+}
+
 HookRunner::Failure hook_failure(std::string_view hook, std::string_view pod,
                                  std::string_view reason) {
   return {fmt::format("the command \"{}\" of Pod {} {}", hook, pod, reason)};
@@ -165,18 +176,18 @@ Status HookRunner::note_databases(const std::string& claim, const FoundDatabases
     const backups::Database database = held.hooks.database;
     if (database == backups::Database::kNone || found.kinds.contains(database)) continue;
     held.lacking.insert(claim);
-    auto lacks = [&](const storage::PodClaim& used) { return held.lacking.contains(used.name); };
-    if (!std::ranges::all_of(storage::claims_of(held.pod), lacks)) continue;
-    return Error(Code::kInvalid,
-                 fmt::format("no claim of Pod {} has a {} database; check its mounts and "
-                             "backup.kubus.io/exclude",
-                             held.pod.name(), backups::name_of(database)));
+    if (Status s = check_database_found(held.pod, database, held.lacking, claims_); !s) return s;
   }
   return {};
 }
 
 void HookRunner::finish(std::optional<Failure> failure, Done done) {
   if (holds_) failure = both_failures(std::move(failure), disturbance());
+  // This also fails the claims that were saved before the last one.
+  for (const Held& held : held_) {
+    Status found = check_database_found(held.pod, held.hooks.database, held.lacking, claims_);
+    if (!found && !failure) failure = Failure{found.error().message};
+  }
   holds_ = false;
   run_after(owed_.size(), std::move(failure), std::move(done));
 }

@@ -55,12 +55,15 @@ begin_copy() {
     if [ -d "$mount" ]; then case $PWD/ in "$(cd -P "$mount" && pwd)"/*) echo "$mount" ;; esac fi
   done)
   [ -n "$claim" ] || fail "its data directory $PWD isn't on a claim"
+  # After a restore, such a mount would hide a part of the copy.
+  inner=$(echo "$mounts" | while read -r mount; do case $mount in "$PWD"/?*) echo "$mount" ;; esac done)
+  [ -z "$inner" ] || fail "a claim is mounted inside its data directory; use the StorageClass snapshots instead"
   rm -rf "$work"
-  check_room .
   mkdir "$work" || fail "the container's user can't write to $PWD"
   # The server lists its data directory.
   chmod 755 "$work"
   umask 077
+  check_room "$work"
 }
 
 # check_room FOLDER: a copy that fills the disk would stop the database.
@@ -68,6 +71,11 @@ check_room() {
   needed=$(du -sk . 2>/dev/null | cut -f 1)
   free=$(($(stat -f -c '%a * %S / 1024' "$1")))
   [ "$free" -gt $((needed + needed / 10)) ] || fail "its copy needs $((needed / 1024)) MiB, and only $((free / 1024)) MiB are free"
+  # On btrfs, only an allocation shows the room in a quota.
+  if [ "$1" = "$work" ] && [ "$(stat -f -c %t .)" = 9123683e ] && command -v fallocate >/dev/null; then
+    fallocate -l $((needed * 1024 * 11 / 10)) "$work/room" || fail "its copy needs $((needed / 1024)) MiB; enlarge the claim"
+    rm "$work/room"
+  fi
 }
 
 # keep ENTRY…: adds those entries of the data directory that the copy lacks.

@@ -27,7 +27,7 @@ copy_mysql() {
   rm -rf "$clone"
   check_room "${TMPDIR:-/tmp}"
   sql "CLONE LOCAL DATA DIRECTORY = '$clone'" || fail "MySQL can't clone itself into $clone; TMPDIR names another folder"
-  check_room .
+  check_room "$work"
   mv "$clone" "$copy"
 }
 

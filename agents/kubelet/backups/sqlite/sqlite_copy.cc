@@ -4,6 +4,7 @@
 #include <grp.h>
 #include <linux/capability.h>
 #include <sqlite3.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -82,6 +83,12 @@ int copy_sqlite_databases(const std::string& volume, const std::string& folder,
                           const std::vector<std::string>& paths) {
   namespace fs = std::filesystem;
   std::error_code ignored;
+  // The kubelet has given this process a read-only view, but SQLite's readers write to -shm files.
+  constexpr auto kFlags = MS_REMOUNT | MS_BIND | MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_NOSYMFOLLOW;
+  if (::mount(nullptr, volume.c_str(), nullptr, kFlags, nullptr) != 0) {
+    std::perror("the volume can't be mounted for writing");
+    return 1;
+  }
   (void)make_directories(folder, 0700);
   uintmax_t room = fs::space(folder, ignored).available / 2;
   for (size_t i = 0; i < paths.size(); ++i) {

@@ -126,8 +126,8 @@ std::string advice_for(const Case& problem) {
     case Reason::kBackupFailed:
       return "remove the cause, then run the same `kubus backup` again or wait for the schedule";
     case Reason::kBackupInconsistent:
-      return "add that annotation to the Pod, or that label to the Compose service, and take a "
-             "backup";
+      return "add that annotation to the Pod, or that label to the Compose service; the cluster's "
+             "next backup then ends the Problem";
     case Reason::kBackupOverdue:
       return fmt::format(
           "read logs/backups.log on its machine; if that has no schedule any more, set one or run "
