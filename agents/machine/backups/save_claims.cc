@@ -43,7 +43,8 @@ class ClaimSaver {
       if (!held && entry.error.empty()) entry.error = held.error().message;
       if (!entry.error.empty()) entry.snapshot.clear();
       report(entry, summaries[i], i + 1 == entries.size() ? output : "");
-      if (entry.error.empty())
+      // A user's backup says nothing about the cluster's.
+      if (entry.error.empty() && options_.ns.empty())
         report_consistency(session_.layout(), group.claims[i].claim, entry.consistency);
       manifest->claims.push_back(std::move(entry));
     }

@@ -102,6 +102,10 @@ class UserStreams {
 
 }  // namespace
 
+Status serve_user_order(const Layout& layout, const std::string& order) {
+  return run_user_worker(layout, order);
+}
+
 Status keep_user_backups(const Layout& layout) {
   constexpr uint16_t kUsualPort = 4229;
   constexpr std::chrono::seconds kCheckEvery{10};

@@ -5,7 +5,6 @@
 #include <filesystem>
 
 #include "agents/machine/backups/names.h"
-#include "agents/machine/daemons/daemons.h"
 #include "agents/machine/settings/local_settings.h"
 #include "agents/machine/user_backups/rules.h"
 #include "schemas/lib/base/error_codes.h"
@@ -66,7 +65,7 @@ Result<BackupManifests> manifests_at(const BackupDestination& destination) {
   return out;
 }
 
-Status serve_user_order(const Layout& layout, const std::string& order) {
+Status run_user_worker(const Layout& layout, const std::string& order) {
   ::fcntl(kAnswerDescriptor, F_SETFD, FD_CLOEXEC);
   wire::BackupAnswerT answer;
   // The first answer shows that the machine was reached.

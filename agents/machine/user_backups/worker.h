@@ -25,6 +25,8 @@ Result<Object> same_namespace(Session& session, std::string_view name, std::stri
 // Returns those that are well-formed, by the backup's name without ".kubus".
 Result<BackupManifests> manifests_at(const BackupDestination& destination);
 
+// Executes the order, and sends its result. See serve_user_order().
+Status run_user_worker(const Layout& layout, const std::string& order);
 Status save_for_user(const UserTask& task);
 // Executes all other orders.
 Status read_for_user(const UserTask& task);
