@@ -19,6 +19,8 @@ ROOT = HERE.parents[2]
 CLAIM, POD, WORKLOAD, NODE_PORT = "orders", "postgres-0", "statefulset/postgres", 30432
 IMAGE = "kubus.local/postgres:1"
 READ_ROWS = "select id from orders"
+# Each machine and each trial unpacks the image, and these are most of its files.
+UNUSED = " ".join(f"--exclude={name}" for name in ("bitcode", "gconv", "man", "perl5", "zoneinfo/right", "zoneinfo/posix", "zoneinfo/A*", "zoneinfo/Europe"))
 
 
 def build_image() -> Path:
@@ -26,7 +28,7 @@ def build_image() -> Path:
     start = (ROOT / "compose/examples/vote/start-postgres").read_text()
     start = start.replace("scram-sha-256", "trust").replace("initdb ", "initdb --wal-segsize 1 ")
     cache = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "kubus-life")
-    archive = cache / f"postgres-{hashlib.sha256(start.encode()).hexdigest()[:12]}.tar"
+    archive = cache / f"postgres-{hashlib.sha256((start + UNUSED).encode()).hexdigest()[:12]}.tar"
     if not archive.exists():
         cache.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=cache) as folder:
@@ -35,7 +37,7 @@ def build_image() -> Path:
             script.chmod(0o755)
             without = [word for name in ("libllvm*", "libz3*", "perl*", "libperl*", "locales") for word in ("--without", name)]
             subprocess.run([ROOT / "compose/images/from-packages", *without, "postgresql", "dash", "coreutils", "base-files", "--",
-                            "--name", IMAGE, "--add", f"{script}=/start", "--entrypoint", "/start", "-o", built], check=True)
+                            "--name", IMAGE, "--add", f"{script}=/start", "--entrypoint", "/start", "-o", built], check=True, env={**os.environ, "TAR_OPTIONS": UNUSED})
             built.rename(archive)
     return archive
 

@@ -31,14 +31,18 @@ def check_runs_on(c: Cluster, machine: Machine) -> None:
         raise Failure(f"outcome 4: the database runs on {c.volume[1]}, not on {machine.name}")
 
 
+def free_shares(c: Cluster) -> None:
+    if c.has_pools and len(old := [name for name in c.names("pv") if name.startswith("moved-")]) > 2:
+        c.kubus(f"delete pv {' '.join(old)}")  # they keep their shares of the pools
+
+
 def move(c: Cluster) -> None:
     move_to(c, machines.other_than(c, restores.volume_machine(c)))
 
 
 def move_to(c: Cluster, target: Machine, storage_class: str = "") -> None:
     c.allow_pods_on(target)
-    if c.has_pools and len(old := [name for name in c.names("pv") if name.startswith("moved-")]) > 2:
-        c.kubus(f"delete pv {' '.join(old)}")  # they keep their shares of the pools
+    free_shares(c)
     command = f"volume move {CLAIM} -n shop --to {target.name}" + (f" --class {storage_class}" if storage_class else "")
     # A restore can have left a directory there, which a move must not overwrite.
     if "move it away first" in c.kubus(command, check=not directory(c, target, storage_class).exists()).text:

@@ -1,10 +1,13 @@
 """The steps for a database in the class `snapshots`, and the judgement of outcome 8."""
 import contextlib
 import itertools
+import json
 import os
 import signal
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
+from pathlib import Path
 from typing import Any
 
 import moves
@@ -105,7 +108,7 @@ def stop_at_change(process: int, read: Callable[[], object], before: object) -> 
     deadline = time.monotonic() + 90
     while read() == before:
         if time.monotonic() > deadline:
-            raise Failure("outcome 8: the revert doesn't reach the files")
+            raise Failure("outcome 4: the moment for the power cut doesn't come")
         time.sleep(0.0005)
     os.kill(process, signal.SIGSTOP)
 
@@ -172,3 +175,23 @@ def convert(c: Cluster) -> None:
         if c.get(f"pvc {CLAIM} -n shop")["spec"]["storageClassName"] != name:
             raise Failure(f"outcome 4: the claim lacks the class {name}")
     c.apply(manifests(c.has_pools), "--dry-run=server")
+
+
+def convert_with_power_cut(c: Cluster) -> None:
+    """In both directions, the power fails when the old files are fenced, or when the copy is verified."""
+    machine = restores.volume_machine(c)
+    for name, prefix, verified in zip(("local", "snapshots"), ("pool@", ""), c.random.sample([False, True], 2)):
+        moves.free_shares(c)
+        host("rm", "-rf", moves.directory(c, machine, name))  # a restore can have left it
+        mark, kubelet = machine.state / f"kubelet/volumes/{prefix}{c.volume[0]}.kubus-mark", machine.process_of("kubelet")
+        move = c.kubus(f"volume move {CLAIM} -n shop --class {name} --no-wait").out.split()[0]
+        stop_at_change(kubelet, partial(has_mark, mark, verified), False)
+        print(f"    the power fails in the phase {c.get(f'{move} -n shop')['status']['phase']}", flush=True)
+        cut_power(c, machine)
+        c.kubus(f"wait {move} -n shop --for jsonpath={{.status.phase}}=Succeeded --timeout 3m")
+        c.check_rows()
+
+
+def has_mark(file: Path, verified: bool) -> bool:
+    mark = json.loads(file.read_text()) if file.exists() else {}
+    return mark.get("state") == "fenced" and (mark["verified"] or not verified)

@@ -136,6 +136,7 @@ STEPS = {
     "neighbour-fills-quota": Step(neighbour.fill_quota, pooled, 6),
     # A scheduled backup of the plain claim would lack the recipe.
     "convert": Step(snapshots.convert, lambda c: pooled(c) and not c.scheduled, 10, stops=DATABASE),
+    "convert-cut": Step(snapshots.convert_with_power_cut, lambda c: pooled(c) and not c.scheduled, 3, stops=DATABASE),
 }
 REQUIRED_WITH_POOLS = ("backup", "revert-cut", "full-pool")
 STEPS_WITH_DAYS = ("days", "go-back-days-later")
