@@ -10,8 +10,8 @@
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/moves.h"
-#include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/volume_snapshots.h"
 
 namespace kubus::scheduler {
