@@ -122,7 +122,13 @@ first=$(ann volume snapshots data | awk '/Release/ && !n++ {print $1}')
 refuse "no ready snapshot as old as" ann volume revert data --to -24h
 refuse "has no --dry-run" ann volume clone data copy --dry-run
 expect "nothing was changed" ann volume revert data --to "$first" --dry-run
+old=$(ann get pods -o name | grep /db-)
+kill -STOP "$(pid_of kubelet)"
+trap 'kill -CONT "$(pid_of kubelet)"' ERR
 ann volume revert data --to "$first" --no-wait
+why() { ann why "$1" || true; }
+(eventually 10 "waiting for $old to end" why pvc/data && eventually 10 volumerevert/data- why deployment/db)
+kill -CONT "$(pid_of kubelet)"
 expect "the Pods are ready" ann volume revert data
 equal one rows
 expect "only \`kubus undo --with-data\` reverts files" ann undo last --yes
