@@ -86,9 +86,7 @@ class StopListener {
 
 }  // namespace
 
-int main(int argc, char** argv) {
-  if (argc > 4 && std::string_view(argv[1]) == kubelet::kCopySqliteOption)
-    return kubelet::copy_sqlite_databases(argv[2], argv[3], {argv + 4, argv + argc});
+static int run_kubelet(int argc, char** argv) {
   bus::HostProgram program("kubus-kubelet", "Runs the Pods of a node");
   kubelet::declare_options(&program.options);
   program.options.flag("check", "As the first option: only check the others");
@@ -156,4 +154,10 @@ int main(int argc, char** argv) {
       bus::Subjects(settings.client.cluster).heartbeat("node", settings.node.name),
       bus::encode_node_heartbeat(/*starting=*/true, /*stopping=*/true));
   return exit_code;
+}
+
+int main(int argc, char** argv) {
+  if (argc > 4 && std::string_view(argv[1]) == kubelet::kCopySqliteOption)
+    return kubelet::copy_sqlite_databases(argv[2], argv[3], {argv + 4, argv + argc});
+  return run_kubelet(argc, argv);
 }

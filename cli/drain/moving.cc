@@ -164,7 +164,8 @@ Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
   auto request = kit::create_request(moves::kind(), claim.ns, body, {});
   auto answer = request ? call_in_command(session, *std::move(request)) : request.error();
   // Release 0.3.0 drops spec.convert, and then misses a target.
-  if (!answer && !new_class.empty() && answer.error().message.find("spec.to") != std::string::npos)
+  if (!answer && !new_class.empty() &&
+      std::ranges::count(answer.error().causes, "spec.to", &kubus::Cause::field) > 0)
     return outdated;
   if (!answer) return answer.error();
   auto created = inquiry::object_in(*answer, moves::kind(), answer->outcome().object());

@@ -111,7 +111,8 @@ Status Freezer::while_frozen(const std::set<std::string>& containers,
   if (watchdog < 0) result = errno_error("can't start the process that thaws containers");
   if (result && freeze_until(deadline, cgroups, files)) result = work();
   if (result && FreezerClock::now() >= deadline)
-    result = Error(Code::kTimeout, "the disk is too slow: the Pods would pause for over 10 seconds");
+    result =
+        Error(Code::kTimeout, "the disk is too slow: the Pods would pause for over 10 seconds");
   thaw_listed();
   for (const int fd : alive) ::close(fd);
   if (watchdog > 0) ::waitpid(watchdog, nullptr, 0);

@@ -38,7 +38,8 @@ TEST_F(Retention, KeepsADayOfHoursAndAWeekOfDays) {
   for (int hours = 0; hours < 500; ++hours) add(std::to_string(hours), Reason::kHourly, hours);
   prune_all();
   EXPECT_EQ(records.size(), 30);
-  for (const char* kept : {"0", "23", "24", "48", "144"}) EXPECT_TRUE(records.contains(kept)) << kept;
+  for (const char* kept : {"0", "23", "24", "48", "144"})
+    EXPECT_TRUE(records.contains(kept)) << kept;
 }
 
 TEST_F(Retention, AnIdleVolumeKeepsItsOldSnapshotUntilItIsGone) {
@@ -70,7 +71,8 @@ TEST_F(Retention, DeletedFilesStayForADay) {
 }
 
 TEST_F(Retention, HoldsAreBounded) {
-  for (int i = 0; i < 20; ++i) add(std::to_string(i), Reason::kRelease, i).held_until = kNow + 99 - i;
+  for (int i = 0; i < 20; ++i)
+    add(std::to_string(i), Reason::kRelease, i).held_until = kNow + 99 - i;
   pool.is_tight = true;
   prune_all();
   EXPECT_EQ(records.size(), kKeptHeld);

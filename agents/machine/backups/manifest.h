@@ -22,7 +22,7 @@ struct SavedClaim {
   // Exactly one of these is set.
   std::string snapshot = {}, error = {}, left_out = {};
   backups::Consistency consistency = {};  // of the snapshot
-  std::string ns_uid = {};  // 0.3.0 has recorded none
+  std::string ns_uid = {};                // 0.3.0 has recorded none
 
   bool of_images() const { return name.empty(); }
   // "pvc/data in shop"

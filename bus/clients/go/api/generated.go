@@ -64,6 +64,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "images", "Image", false, "image", (*Image)(nil)},
 	{"kubus.io", "v1", "lastoutputs", "LastOutput", true, "lastoutput", (*LastOutput)(nil)},
 	{"kubus.io", "v1", "loadbalanceraddresses", "LoadBalancerAddress", false, "loadbalanceraddress lba", (*LoadBalancerAddress)(nil)},
+	{"kubus.io", "v1", "localsnapshots", "LocalSnapshot", true, "localsnapshot", (*LocalSnapshot)(nil)},
 	{"kubus.io", "v1", "logins", "Login", false, "login", (*Login)(nil)},
 	{"kubus.io", "v1", "nodecredentials", "NodeCredential", false, "nodecredential", (*NodeCredential)(nil)},
 	{"kubus.io", "v1", "problems", "Problem", true, "problem", (*Problem)(nil)},
@@ -73,6 +74,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "subscriptions", "Subscription", true, "subscription", (*Subscription)(nil)},
 	{"kubus.io", "v1", "users", "User", false, "user", (*User)(nil)},
 	{"kubus.io", "v1", "volumemoves", "VolumeMove", true, "volumemove", (*VolumeMove)(nil)},
+	{"kubus.io", "v1", "volumereverts", "VolumeRevert", true, "volumerevert", (*VolumeRevert)(nil)},
 	{"metrics.k8s.io", "v1beta1", "nodes", "NodeMetrics", false, "nodemetrics", (*NodeMetrics)(nil)},
 	{"metrics.k8s.io", "v1beta1", "pods", "PodMetrics", true, "podmetrics", (*PodMetrics)(nil)},
 	{"networking.k8s.io", "v1", "ingressclasses", "IngressClass", false, "ingressclass", (*IngressClass)(nil)},
@@ -3582,10 +3584,18 @@ type CopyReport struct {
 }
 
 type MovedVolume struct {
-	Claim  string `json:"claim,omitempty" fb:"0"`
-	Name   string `json:"name,omitempty" fb:"1"`
-	UID    string `json:"uid,omitempty" fb:"2"`
-	KeptAs string `json:"keptAs,omitempty" fb:"3"`
+	Claim            string `json:"claim,omitempty" fb:"0"`
+	Name             string `json:"name,omitempty" fb:"1"`
+	UID              string `json:"uid,omitempty" fb:"2"`
+	KeptAs           string `json:"keptAs,omitempty" fb:"3"`
+	FromPool         bool   `json:"fromPool,omitempty" fb:"4"`
+	PoolBytes        int64  `json:"poolBytes,omitempty" fb:"5"`
+	StorageClassName string `json:"storageClassName,omitempty" fb:"6"`
+}
+
+type VolumeConversion struct {
+	StorageClassName string `json:"storageClassName,omitempty" fb:"0"`
+	Node             string `json:"node,omitempty" fb:"1"`
 }
 
 type VolumeMove struct {
@@ -3598,13 +3608,14 @@ type VolumeMove struct {
 func (o *VolumeMove) Meta() *ObjectMeta { return &o.Metadata }
 
 type VolumeMoveSpec struct {
-	Claim              string   `json:"claim,omitempty" fb:"0"`
-	To                 []string `json:"to,omitempty" fb:"1"`
-	Force              bool     `json:"force,omitempty" fb:"2"`
-	DeleteEmptyDirData bool     `json:"deleteEmptyDirData,omitempty" fb:"3"`
-	MaxPauseSeconds    int32    `json:"maxPauseSeconds,omitempty" fb:"4"`
-	GracePeriodSeconds *int32   `json:"gracePeriodSeconds,omitempty" fb:"5"`
-	Handled            bool     `json:"handled,omitempty" fb:"6"`
+	Claim              string            `json:"claim,omitempty" fb:"0"`
+	To                 []string          `json:"to,omitempty" fb:"1"`
+	Force              bool              `json:"force,omitempty" fb:"2"`
+	DeleteEmptyDirData bool              `json:"deleteEmptyDirData,omitempty" fb:"3"`
+	MaxPauseSeconds    int32             `json:"maxPauseSeconds,omitempty" fb:"4"`
+	GracePeriodSeconds *int32            `json:"gracePeriodSeconds,omitempty" fb:"5"`
+	Handled            bool              `json:"handled,omitempty" fb:"6"`
+	Convert            *VolumeConversion `json:"convert,omitempty" fb:"7"`
 }
 
 type VolumeMoveStatus struct {
@@ -4329,6 +4340,61 @@ type MachineSettings struct {
 	Message            string            `json:"message,omitempty" fb:"3"`
 	InForce            map[string]string `json:"inForce,omitempty" fb:"4"`
 	BackupDestination  string            `json:"backupDestination,omitempty" fb:"5"`
+}
+
+type LocalSnapshot struct {
+	TypeMeta
+	Metadata ObjectMeta          `json:"metadata" fb:"0"`
+	Spec     LocalSnapshotSpec   `json:"spec" fb:"1"`
+	Status   LocalSnapshotStatus `json:"status" fb:"2"`
+}
+
+func (o *LocalSnapshot) Meta() *ObjectMeta { return &o.Metadata }
+
+type LocalSnapshotSpec struct {
+	Claim     string     `json:"claim,omitempty" fb:"0"`
+	Reason    string     `json:"reason,omitempty" fb:"1"`
+	Note      string     `json:"note,omitempty" fb:"2"`
+	HeldUntil *time.Time `json:"heldUntil,omitempty" fb:"3"`
+	NodeName  string     `json:"nodeName,omitempty" fb:"4"`
+	ID        string     `json:"id,omitempty" fb:"5"`
+}
+
+type LocalSnapshotStatus struct {
+	Phase   string           `json:"phase,omitempty" fb:"0"`
+	Message string           `json:"message,omitempty" fb:"1"`
+	Time    *time.Time       `json:"time,omitempty" fb:"2"`
+	Volumes []SnapshotVolume `json:"volumes,omitempty" fb:"3"`
+}
+
+type SnapshotVolume struct {
+	Claim string `json:"claim,omitempty" fb:"0"`
+	Name  string `json:"name,omitempty" fb:"1"`
+	Bytes int64  `json:"bytes,omitempty" fb:"2"`
+}
+
+type VolumeRevert struct {
+	TypeMeta
+	Metadata ObjectMeta         `json:"metadata" fb:"0"`
+	Spec     VolumeRevertSpec   `json:"spec" fb:"1"`
+	Status   VolumeRevertStatus `json:"status" fb:"2"`
+}
+
+func (o *VolumeRevert) Meta() *ObjectMeta { return &o.Metadata }
+
+type VolumeRevertSpec struct {
+	Snapshot  string   `json:"snapshot,omitempty" fb:"0"`
+	Workloads []string `json:"workloads,omitempty" fb:"1"`
+	NodeName  string   `json:"nodeName,omitempty" fb:"2"`
+}
+
+type VolumeRevertStatus struct {
+	Phase      string           `json:"phase,omitempty" fb:"0"`
+	Message    string           `json:"message,omitempty" fb:"1"`
+	SnapshotID string           `json:"snapshotId,omitempty" fb:"2"`
+	Volumes    []SnapshotVolume `json:"volumes,omitempty" fb:"3"`
+	SetAside   string           `json:"setAside,omitempty" fb:"4"`
+	Restore    string           `json:"restore,omitempty" fb:"5"`
 }
 
 type CSIDriver struct {

@@ -37,7 +37,7 @@ struct ProgramOptions {
   bool private_files = false;  // only their owner can read the files that it creates
   // For paths in `without_links`: the file or directory that it sees there instead.
   std::map<std::string, std::string> substitutes = {};
-  bool reads_all = false;      // the stream ends only after all that the program has written to it
+  bool reads_all = false;  // the stream ends only after all that the program has written to it
 };
 
 using StartProgram = std::function<Result<std::unique_ptr<Stream>>(ProgramOptions)>;

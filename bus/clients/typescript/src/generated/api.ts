@@ -468,9 +468,10 @@ export interface ContainerMetrics { name: string; usage?: Record<string, string>
 export interface NodeMetrics { apiVersion: string; kind: string; metadata: ObjectMeta; timestamp?: string; window: string; usage?: Record<string, string> }
 export interface PodMetrics { apiVersion: string; kind: string; metadata: ObjectMeta; timestamp?: string; window: string; containers?: Array<ContainerMetrics> }
 export interface CopyReport { attempt?: number; state?: string; message?: string; bytes?: number; copiedBytes?: number }
-export interface MovedVolume { claim?: string; name?: string; uid?: string; keptAs?: string }
+export interface MovedVolume { claim?: string; name?: string; uid?: string; keptAs?: string; fromPool?: boolean; poolBytes?: number; storageClassName?: string }
+export interface VolumeConversion { storageClassName?: string; node?: string }
 export interface VolumeMove { apiVersion: string; kind: string; metadata: ObjectMeta; spec: VolumeMoveSpec; status: VolumeMoveStatus }
-export interface VolumeMoveSpec { claim?: string; to?: Array<string>; force?: boolean; deleteEmptyDirData?: boolean; maxPauseSeconds?: number; gracePeriodSeconds?: number; handled?: boolean }
+export interface VolumeMoveSpec { claim?: string; to?: Array<string>; force?: boolean; deleteEmptyDirData?: boolean; maxPauseSeconds?: number; gracePeriodSeconds?: number; handled?: boolean; convert?: VolumeConversion }
 export interface VolumeMoveStatus { phase?: string; reason?: string; message?: string; source?: string; target?: string; volumes?: Array<MovedVolume>; attempt?: number; restore?: string; stopTime?: string; phaseTime?: string; copy?: CopyReport }
 export interface HTTPIngressPath { path?: string; pathType?: string; backend: IngressBackend }
 export interface HTTPIngressRuleValue { paths?: Array<HTTPIngressPath> }
@@ -569,6 +570,13 @@ export interface ClusterSettings { apiVersion: string; kind: string; metadata: O
 export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string; acmeEmail?: string; acmeAgree?: boolean; acmeDomains?: Array<string>; acmeDirectory?: string; acmeCA?: string; acmeCheck?: boolean; acmeWeeklyLimit?: number; replacePodsEarly?: boolean; movePodsAtShutdown?: boolean; ingressAddress?: string; testRequests?: boolean; measureCalls?: boolean }
 export interface ClusterSettingsStatus { machines?: Array<MachineSettings> }
 export interface MachineSettings { name?: string; state?: string; observedGeneration?: number; message?: string; inForce?: Record<string, string>; backupDestination?: string }
+export interface LocalSnapshot { apiVersion: string; kind: string; metadata: ObjectMeta; spec: LocalSnapshotSpec; status: LocalSnapshotStatus }
+export interface LocalSnapshotSpec { claim?: string; reason?: string; note?: string; heldUntil?: string; nodeName?: string; id?: string }
+export interface LocalSnapshotStatus { phase?: string; message?: string; time?: string; volumes?: Array<SnapshotVolume> }
+export interface SnapshotVolume { claim?: string; name?: string; bytes?: number }
+export interface VolumeRevert { apiVersion: string; kind: string; metadata: ObjectMeta; spec: VolumeRevertSpec; status: VolumeRevertStatus }
+export interface VolumeRevertSpec { snapshot?: string; workloads?: Array<string>; nodeName?: string }
+export interface VolumeRevertStatus { phase?: string; message?: string; snapshotId?: string; volumes?: Array<SnapshotVolume>; setAside?: string; restore?: string }
 export interface CSIDriver { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSIDriverSpec }
 export interface CSIDriverSpec { attachRequired?: boolean; podInfoOnMount?: boolean; volumeLifecycleModes?: Array<string>; storageCapacity?: boolean; fsGroupPolicy?: string; tokenRequests?: Array<TokenRequest>; requiresRepublish?: boolean; seLinuxMount?: boolean; nodeAllocatableUpdatePeriodSeconds?: number; serviceAccountTokenInSecrets?: boolean; preventPodSchedulingIfMissing?: boolean }
 export interface CSINode { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSINodeSpec }
@@ -1063,9 +1071,10 @@ export const layouts = {
   NodeMetrics: '0:metadata:ObjectMeta:0 1:timestamp:time 2:window:string:0 3:usage:%string',
   PodMetrics: '0:metadata:ObjectMeta:0 1:timestamp:time 2:window:string:0 3:containers:*ContainerMetrics',
   CopyReport: '0:attempt:i32 1:state:string 2:message:string 3:bytes:i64 4:copiedBytes:i64',
-  MovedVolume: '0:claim:string 1:name:string 2:uid:string 3:keptAs:string',
+  MovedVolume: '0:claim:string 1:name:string 2:uid:string 3:keptAs:string 4:fromPool:bool 5:poolBytes:i64 6:storageClassName:string',
+  VolumeConversion: '0:storageClassName:string 1:node:string',
   VolumeMove: '0:metadata:ObjectMeta:0 1:spec:VolumeMoveSpec:0 2:status:VolumeMoveStatus:0',
-  VolumeMoveSpec: '0:claim:string 1:to:*string 2:force:bool 3:deleteEmptyDirData:bool 4:maxPauseSeconds:i32 5:gracePeriodSeconds:i32 6:handled:bool',
+  VolumeMoveSpec: '0:claim:string 1:to:*string 2:force:bool 3:deleteEmptyDirData:bool 4:maxPauseSeconds:i32 5:gracePeriodSeconds:i32 6:handled:bool 7:convert:VolumeConversion',
   VolumeMoveStatus: '0:phase:string 1:reason:string 2:message:string 3:source:string 4:target:string 5:volumes:*MovedVolume 6:attempt:i32 7:restore:string 8:stopTime:time 9:phaseTime:time 10:copy:CopyReport',
   HTTPIngressPath: '0:path:string 1:pathType:string 2:backend:IngressBackend:0',
   HTTPIngressRuleValue: '0:paths:*HTTPIngressPath',
@@ -1164,6 +1173,13 @@ export const layouts = {
   ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string 42:acmeEmail:string 43:acmeAgree:bool 44:acmeDomains:*string 45:acmeDirectory:string 46:acmeCA:string 47:acmeCheck:bool 48:acmeWeeklyLimit:i64 49:replacePodsEarly:bool 50:movePodsAtShutdown:bool 51:ingressAddress:string 52:testRequests:bool 53:measureCalls:bool',
   ClusterSettingsStatus: '0:machines:*MachineSettings',
   MachineSettings: '0:name:string 1:state:string 2:observedGeneration:i64 3:message:string 4:inForce:%string 5:backupDestination:string',
+  LocalSnapshot: '0:metadata:ObjectMeta:0 1:spec:LocalSnapshotSpec:0 2:status:LocalSnapshotStatus:0',
+  LocalSnapshotSpec: '0:claim:string 1:reason:string 2:note:string 3:heldUntil:time 4:nodeName:string 5:id:string',
+  LocalSnapshotStatus: '0:phase:string 1:message:string 2:time:time 3:volumes:*SnapshotVolume',
+  SnapshotVolume: '0:claim:string 1:name:string 2:bytes:i64',
+  VolumeRevert: '0:metadata:ObjectMeta:0 1:spec:VolumeRevertSpec:0 2:status:VolumeRevertStatus:0',
+  VolumeRevertSpec: '0:snapshot:string 1:workloads:*string 2:nodeName:string',
+  VolumeRevertStatus: '0:phase:string 1:message:string 2:snapshotId:string 3:volumes:*SnapshotVolume 4:setAside:string 5:restore:string',
   CSIDriver: '0:metadata:ObjectMeta:0 1:spec:CSIDriverSpec:0',
   CSIDriverSpec: '0:attachRequired:bool 1:podInfoOnMount:bool 2:volumeLifecycleModes:*string 3:storageCapacity:bool 4:fsGroupPolicy:string 5:tokenRequests:*TokenRequest 6:requiresRepublish:bool 7:seLinuxMount:bool 8:nodeAllocatableUpdatePeriodSeconds:i64 9:serviceAccountTokenInSecrets:bool 10:preventPodSchedulingIfMissing:bool',
   CSINode: '0:metadata:ObjectMeta:0 1:spec:CSINodeSpec:0',
@@ -1286,6 +1302,8 @@ export interface Resources {
   'lastoutputs.kubus.io': LastOutput;
   'loadbalanceraddresses': LoadBalancerAddress;
   'loadbalanceraddresses.kubus.io': LoadBalancerAddress;
+  'localsnapshots': LocalSnapshot;
+  'localsnapshots.kubus.io': LocalSnapshot;
   'logins': Login;
   'logins.kubus.io': Login;
   'nodecredentials': NodeCredential;
@@ -1304,6 +1322,8 @@ export interface Resources {
   'users.kubus.io': User;
   'volumemoves': VolumeMove;
   'volumemoves.kubus.io': VolumeMove;
+  'volumereverts': VolumeRevert;
+  'volumereverts.kubus.io': VolumeRevert;
   'nodes.metrics.k8s.io': NodeMetrics;
   'pods.metrics.k8s.io': PodMetrics;
   'ingressclasses': IngressClass;
@@ -1410,6 +1430,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "images", "Image", "kubus.io/v1", false, "Image", ["image"]],
   ["kubus.io", "lastoutputs", "LastOutput", "kubus.io/v1", true, "LastOutput", ["lastoutput"]],
   ["kubus.io", "loadbalanceraddresses", "LoadBalancerAddress", "kubus.io/v1", false, "LoadBalancerAddress", ["loadbalanceraddress", "lba"]],
+  ["kubus.io", "localsnapshots", "LocalSnapshot", "kubus.io/v1", true, "LocalSnapshot", ["localsnapshot"]],
   ["kubus.io", "logins", "Login", "kubus.io/v1", false, "Login", ["login"]],
   ["kubus.io", "nodecredentials", "NodeCredential", "kubus.io/v1", false, "NodeCredential", ["nodecredential"]],
   ["kubus.io", "problems", "Problem", "kubus.io/v1", true, "Problem", ["problem"]],
@@ -1419,6 +1440,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "subscriptions", "Subscription", "kubus.io/v1", true, "Subscription", ["subscription"]],
   ["kubus.io", "users", "User", "kubus.io/v1", false, "User", ["user"]],
   ["kubus.io", "volumemoves", "VolumeMove", "kubus.io/v1", true, "VolumeMove", ["volumemove"]],
+  ["kubus.io", "volumereverts", "VolumeRevert", "kubus.io/v1", true, "VolumeRevert", ["volumerevert"]],
   ["metrics.k8s.io", "nodes", "NodeMetrics", "metrics.k8s.io/v1beta1", false, "NodeMetrics", ["nodemetrics"]],
   ["metrics.k8s.io", "pods", "PodMetrics", "metrics.k8s.io/v1beta1", true, "PodMetrics", ["podmetrics"]],
   ["networking.k8s.io", "ingressclasses", "IngressClass", "networking.k8s.io/v1", false, "IngressClass", ["ingressclass"]],
