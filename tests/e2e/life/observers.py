@@ -62,6 +62,7 @@ class Observers:
     def __init__(self, lab: Lab, front: Callable[[], Front]):
         self.lab, self.front = lab, front
         self.stopped: frozenset[str] = frozenset()  # see Census
+        self.starved = ""  # the part in a full pool, whose process can live without working
         self.censuses: list[Census] = []
         self.visits: dict[Site, list[Visit]] = {site: [] for site in SITES}
         self.knocks: dict[tuple[str, str, str], Knock] = {}  # the latest by role, machine and target; a breach stays
@@ -91,7 +92,8 @@ class Observers:
 
     def count(self) -> None:
         front = self.front()
-        census = Census(self.lab.elapsed(), front.serving, front.entrances, running_pods(self.lab), self.stopped)
+        running = frozenset(pod for pod in running_pods(self.lab) if pod.part != self.starved)
+        census = Census(self.lab.elapsed(), front.serving, front.entrances, running, self.stopped)
         if not self.censuses or (census.serving, census.running) != (self.censuses[-1].serving, self.censuses[-1].running):
             self.lab.note(f"serving: {' '.join(sorted(census.serving))}; running: {', '.join(f'{pod.part} {pod.uid[:4]} on {pod.machine}' for pod in sorted(census.running))}")
         self.censuses.append(census)

@@ -158,13 +158,14 @@ def full_pool(c: Cluster) -> None:
                 while True:
                     os.posix_fallocate(ballast.fileno(), file.stat().st_size, size)
     c.lab.note(f"the pool of {machine.name} is full")
-    c.writer.error = ""
+    c.writer.error, c.observers.starved = "", "database"
     wait_for("the database doesn't notice the full pool, so the step tests too little", lambda: c.writer.error, 60)
     wait_for("outcome 8: a full pool has no Problem", lambda: "NodeFull" in c.kubus("get clusterproblems", quiet=True).out, 90)
     c.observers.watch(NOTICE_SECONDS)
     file.unlink()
     host("sync", "--file-system", machine.pool)
     c.lab.note(f"the pool of {machine.name} has room again")
+    c.observers.starved = ""
     check_kept(c)
 
 
