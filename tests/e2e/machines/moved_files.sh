@@ -49,6 +49,7 @@ on a mount -t tmpfs -o size=3M small "${on_a%/*}"
 refuse "room" k volume move data-db-0 --to a
 equal "" on a ls "${on_a%/*}"
 on a umount "${on_a%/*}"
+rm "$work"/a/kubelet.disks/* # or the node would wait for that disk
 mkdir "$on_a"
 refuse "already has the directory" k volume move data-db-0 --to a
 rmdir "$on_a"
