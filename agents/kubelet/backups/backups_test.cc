@@ -310,11 +310,11 @@ TEST_F(NodeBackups, ADatabaseWithoutItsCopyFailsTheClaim) {
 }
 
 TEST_F(NodeBackups, ACopyIsSavedEntirelyAndHidesNoOtherDatabase) {
-  fs::create_directories(volume_ + "/data/work/copy/log");
+  fs::create_directories(volume_ + "/data/scratch/copy/log");
   ClaimHooks hooks{{"cache"}, {{"copy", backups::Database::kRedis}}};
-  EXPECT_EQ(find_databases(volume_, hooks)->copies.at("/data"), "/data/work/copy");
+  EXPECT_EQ(find_databases(volume_, hooks)->copies.at("/data"), "/data/scratch/copy");
   EXPECT_FALSE(find_databases(volume_, {{"*/log"}, hooks.copy_names}));
-  ASSERT_TRUE(write_file(volume_ + "/data/work/copy/log/PG_VERSION", ""));
+  ASSERT_TRUE(write_file(volume_ + "/data/scratch/copy/log/PG_VERSION", ""));
   EXPECT_FALSE(find_databases(volume_, hooks));
 }
 
