@@ -47,7 +47,7 @@ def manifests(pooled: bool, release: str = "0", claim: str = CLAIM, crashes: boo
     recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/database-backups.md").read_text(), re.S | re.M)[0]
     size, more = "1Gi", ""
     if pooled:
-        recipe, size, more = "spec:\n  template:\n    metadata:\n    spec:\n", "96Mi", ", storageClassName: snapshots"
+        recipe, size, more = "spec:\n  template:\n    metadata:\n", "96Mi", ", storageClassName: snapshots"
     container = {
         "name": "postgres", "image": IMAGE, "imagePullPolicy": "Never", "command": ["false" if crashes else "/start"],
         "env": [{"name": "PGDATA", "value": "/data/postgres"}, {"name": "PGUSER", "value": "vote"}, {"name": "RELEASE", "value": release},
@@ -64,6 +64,7 @@ def manifests(pooled: bool, release: str = "0", claim: str = CLAIM, crashes: boo
     text += head("v1", "PersistentVolumeClaim", claim) + f"spec: {{accessModes: [ReadWriteOnce], resources: {{requests: {{storage: {size}}}}}{more}}}\n"
     text += head("apps/v1", "StatefulSet", "postgres") + recipe.replace("    metadata:\n", "    metadata:\n      labels: {app: postgres}\n")
     return text + f"""\
+    spec:
       terminationGracePeriodSeconds: 5
       securityContext: {{runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000}}
       containers: [{json.dumps(container)}]
