@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <net/if.h>
+#include <unistd.h>
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
@@ -148,6 +149,20 @@ void add_resolver(const Call& call) {
   }
 }
 
+// containerd caches the result for each sandbox in a file, which a power cut or a full disk can
+// tear. Older versions then fail each deletion before they call "bridge", but after they have
+// called "loopback". A deletion doesn't need the file.
+void remove_torn_result(const std::filesystem::path& containerd, const std::string& sandbox) {
+  boost::system::error_code code;
+  json::value network =
+      json::parse(read_or_empty(containerd / "cni/10-containerd-net.conflist"), code);
+  if (!network.is_object()) return;
+  std::string path = fmt::format("/var/lib/cni/results/{}-{}-eth0",
+                                 text_in(network.get_object(), "name"), sandbox);
+  auto cached = read_file(path);
+  if (cached && !json::parse(*cached, code).is_object()) ::unlink(path.c_str());
+}
+
 // Returns nullopt, before any change for this Pod, if the call needs the standard plugin.
 std::optional<Answer> try_call(const std::string& plugin, const Call& call) {
   if (plugin == "loopback" && !call.config.contains("prevResult")) return run_loopback(call);
@@ -192,9 +207,12 @@ int run_plugin(const std::filesystem::path& own) {
   json::value config = json::parse(input, code);
   if (config.is_object() && (command == "ADD" || command == "DEL")) {
     // This program is STATE/containerd/plugins/NAME.
+    const std::filesystem::path containerd = own.parent_path().parent_path();
     Call call{.adds = command == "ADD",
               .config = std::move(config.get_object()),
-              .kubelet_state = own.parent_path().parent_path().parent_path() / "kubelet"};
+              .kubelet_state = containerd.parent_path() / "kubelet"};
+    if (!call.adds && own.filename() == "loopback")
+      remove_torn_result(containerd, call.owner.sandbox);
     if (call.adds && own.filename() == "portmap") add_resolver(call);
     if (auto answer = try_call(own.filename(), call)) return print_answer(*answer);
   }

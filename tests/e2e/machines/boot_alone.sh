@@ -54,6 +54,8 @@ serves_as_before() {
   equal 6 reserved
 }
 
+mkdir -p /var/lib/cni
+mount -t tmpfs cni /var/lib/cni
 power_on m1 m2 m3
 state=$(on m1 printenv KUBUS_STATE)
 on m1 kubus up --schedulable --pod-cidr 10.244.0.0/16,fd44::/56 --service-cidr 10.96.0.0/16,fd96::/112 >/dev/null
@@ -91,9 +93,16 @@ equal "" alerted majority
 
 say "a power cut"
 power_cut m1 m2 m3
+# containerd doesn't sync its cached results: one is empty, one is cut, and one has only zeros. So have those of the loopback interfaces.
+results=(/var/lib/cni/results/kb*-eth0)
+truncate -s 0 "${results[0]}" "${results[2]}" /var/lib/cni/results/*-lo
+truncate -s 200 "${results[1]}" "${results[2]}" /var/lib/cni/results/*-lo
+foreign=("/var/lib/cni/results/other-${results[0]#*-}" "${results[0]%%-*}-other-eth0")
+touch "${foreign[@]}"
 # A reservation whose content wasn't synced.
 boot on m1 sh -c "cd $state/containerd/addresses/* && touch 10.244.0.99"
 serves_as_before
+for file in "${foreign[@]}"; do test -e "$file"; done
 eventually 30 all alerted "reaches no majority (NoMajority). It gets no answer from m2, m3."
 eventually 10 "10.77.0.3 is an address of one of the cluster's machines" on m1 grep "about the majority" "$state/logs/subscriptions.log"
 refuse "" on m1 grep -rq horse-staple "$state"/{store,control-plane,logs,run}
