@@ -365,6 +365,19 @@ TEST_F(KubeletLifeTest, NodeReadyIsReportedAsAnEvent) {
   EXPECT_TRUE(told("NodeReady"));
 }
 
+TEST_F(KubeletLifeTest, TheStatusNamesASandboxThatCannotBeStopped) {
+  create("a", kWeb);
+  ASSERT_TRUE(gets_ready("a"));
+  runtime_.break_sandbox();
+  auto is_named = [&] {
+    runtime_.fail_next("stop sandbox", Error(Code::kInternal, "busy"));
+    return json::serialize(status("a")).find("can't be stopped: busy") != std::string::npos;
+  };
+  ASSERT_TRUE(world_.run_until(is_named, seconds(60)));
+  EXPECT_TRUE(phase_is("a", "Running"));
+  EXPECT_TRUE(world_.run_until([&] { return ready("a"); }, seconds(90)));
+}
+
 // ---- containers in an unknown state ----
 
 TEST_F(KubeletLifeTest, AnUnknownStateNeverLeadsToTwoRuns) {

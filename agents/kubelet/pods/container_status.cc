@@ -62,12 +62,14 @@ std::string back_off(const DesiredPod& pod, const DesiredContainer& c, int64_t d
 
 // The state between two runs.
 json::object resting(const DesiredPod& pod, const DesiredContainer& c, const ContainerStatus& last,
-                     const ContainerMemory& m, const std::string& runtime, int64_t now) {
+                     const PodMemory& memory, const std::string& runtime, int64_t now) {
+  const ContainerMemory& m = memory.of(c.name);
   if (c.stopped || (ends_on_request(c, last) && m.reason.empty())) return terminated(last, runtime);
   int64_t delay = restart_due(last) - last.finished_at;
   if (delay > 0 && now < restart_due(last) && !image_changed(c, last))
     return waiting("CrashLoopBackOff", back_off(pod, c, delay));
   if (!m.reason.empty()) return waiting(m.reason, m.message);
+  if (!memory.sandbox_error.empty()) return not_started(pod, c, memory);
   return terminated(last, runtime);
 }
 
@@ -141,7 +143,7 @@ ContainerView view_of(const DesiredPod& pod, const DesiredContainer& c, const Ob
     bool winding_down = must_end(pod, memory, now) || all_done(pod, observed, memory);
     bool again = !winding_down && (outdated || runs_again(pod, c, *last, memory));
     state = again && !stays_completed(pod, c, observed, memory)
-                ? resting(pod, c, *last, memory.of(c.name), runtime, now)
+                ? resting(pod, c, *last, memory, runtime, now)
                 : terminated(*last, runtime);
     if (again && outdated && has(state, "terminated"))
       state = waiting("RestartingAllContainers", "");

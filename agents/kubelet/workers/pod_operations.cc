@@ -159,7 +159,14 @@ void PodWorkers::stop_sandbox(const std::string& uid, const Action& action) {
   };
   auto stopped = [this, uid, action, refreshed](const Status& status) {
     if (Worker* w = find(uid)) {
-      if (status) w->memory.stopped.insert(action.id);
+      auto observed = runtime_view_.of(uid);
+      const SandboxStatus* newest = observed->sandbox();
+      if (status) {
+        w->memory.stopped.insert(action.id);
+        if (w->memory.cleanup.id == action.id) w->memory.sandbox_error.clear();
+      } else if (newest && newest->id == action.id) {
+        w->memory.sandbox_error = "its earlier sandbox can't be stopped: " + status.error().message;
+      }
       finish_cleanup(uid, action, status, &w->memory.cleanup);
     }
     runtime_view_.refresh_sandbox(action.id, lifetime_.bind(refreshed));
