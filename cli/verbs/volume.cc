@@ -75,6 +75,14 @@ Status run(const Invocation& call) {
       claim.erase(0, claim.find('/') + 1);
     return command.run(call, claim);
   }
+  if (!call.words.empty() && call.words[0] == "restore") {
+    return Error(Code::kBadRequest,
+                 "there is no `volume restore`; use one of these:\n"
+                 "  for one file:    kubus volume fetch CLAIM PATH\n"
+                 "  from a snapshot: kubus volume revert CLAIM --to SNAPSHOT\n"
+                 "  from a backup, as root on the machine that has taken it:\n"
+                 "                   kubus restore BACKUP --claim CLAIM -n NAMESPACE --replace");
+  }
   return Error(Code::kBadRequest, fmt::format("usage: kubus {}", fmt::join(forms(), "\n  kubus ")));
 }
 

@@ -46,6 +46,16 @@ class Command {
 
   Status list() {
     if (Status s = find_backups(); !s) return s;
+    if (found_.empty() && !claim_.empty()) {
+      const std::string ns = call_.options.text("namespace");
+      auto claim = session_.get({&schema::builtin_kind("", "persistentvolumeclaims"), ns, claim_});
+      if (!claim && claim.error().code == Code::kNotFound) {
+        return Error(Code::kNotFound,
+                     fmt::format("pvc/{0} doesn't exist in {1}, and has no backup; `kubus volume "
+                                 "backups -n {1}` lists the backups of all claims",
+                                 claim_, ns));
+      }
+    }
     std::vector<std::vector<std::string>> rows{{"BACKUP", "CLAIM", "TIME", "BY", "WARNING"}};
     for (const auto& [key, found] : found_) {
       const wire::ClaimBackupT& b = found.backup;

@@ -18,6 +18,7 @@
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/system/distribution.h"
+#include "services/common/kinds/backups/in_use.h"
 #include "services/common/kinds/backups/user_names.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/pools.h"
@@ -385,7 +386,7 @@ Status BackupService::check_unused(const Task& task) const {
     return Error(Code::kConflict, fmt::format("it is in use by {}; stop that first", user));
   };
   std::vector<Object> users = edges_.pods.users_of(task.job->ns, task.job->claims);
-  if (!users.empty()) return used_by(fmt::format("Pod {}", users.front().name()));
+  if (!users.empty()) return backups::claim_in_use(users);
   // The containers of a Pod can outlive its object, and other volumes can have the same path.
   std::vector<Object> all = edges_.pods.all();
   std::error_code code;

@@ -22,6 +22,14 @@ TEST(Backups, DestinationsAreAbsoluteOrNamedRemotes) {
   EXPECT_EQ(path_at("/mnt/", "f"), "/mnt/f");
 }
 
+TEST(Backups, ListedFilesNameTheirBackup) {
+  for (const std::string end : {"", ".volumes", ".volumes/", ".volumes.json"})
+    EXPECT_EQ(backup_of_file("s3:a-b/user-1Z" + end), "s3:a-b/user-1Z");
+  EXPECT_EQ(backup_of_file("/c-1-1Z.volumes.json"), "/c-1-1Z.kubus");
+  for (const char* other : {"", "/", "/c-1.volumes/", "c-1-1Z.kubus"})
+    EXPECT_EQ(backup_of_file(other), other);
+}
+
 TEST(Backups, OnlyEarlierOnesOfTheSameClusterAreOutdated) {
   auto at = [](int64_t time) { return backup_name("c-1", time); };
   ASSERT_EQ(at(61), "c-1-19700101T000101Z.kubus");

@@ -9,6 +9,7 @@
 
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/backups/user_names.h"
 
 namespace kubus::machine {
 namespace {
@@ -95,6 +96,19 @@ bool is_repository_path(std::string_view path) {
 std::string manifest_name(std::string_view archive) {
   if (archive.ends_with(kArchiveSuffix)) archive.remove_suffix(kArchiveSuffix.size());
   return std::string(archive).append(kManifestSuffix);
+}
+
+std::string backup_of_file(std::string_view path) {
+  std::string out(path.substr(0, path.find_last_not_of('/') + 1));
+  const bool by_user = backups::is_user_backup(split_path(out).second);
+  if (out.ends_with(kManifestSuffix))
+    return out.erase(out.size() - kManifestSuffix.size()).append(by_user ? "" : kArchiveSuffix);
+  if (by_user && out.ends_with(kFolderSuffix)) return out.erase(out.size() - kFolderSuffix.size());
+  return std::string(path);
+}
+
+std::string users_folder(std::string_view ns, std::string_view uid) {
+  return std::string("users/").append(ns).append("_").append(uid);
 }
 
 BackupFiles sort_backup_files(const std::vector<std::string>& files, const std::string& saved) {

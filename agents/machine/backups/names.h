@@ -35,6 +35,11 @@ std::string repositories_folder(std::string cluster);
 bool is_repository_path(std::string_view path);
 // "CLUSTER-20261130T091500Z.volumes.json": the BackupManifest beside an archive.
 std::string manifest_name(std::string_view archive);
+// Returns the path of the backup to which a manifest or a user's folder belongs, and others as they
+// are.
+std::string backup_of_file(std::string_view path);
+// "users/NAMESPACE_UID": has the backups of the namespace's users.
+std::string users_folder(std::string_view ns, std::string_view uid);
 
 struct BackupFiles {
   std::vector<std::string> with_volumes;     // archives that have a manifest

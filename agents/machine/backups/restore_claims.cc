@@ -13,6 +13,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/backups/in_use.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/pools.h"
@@ -176,13 +177,8 @@ class ClaimRestorer {
   Status check_move(const LocalClaim& local, const std::string& present) const {
     if (local.volume.terminating()) return Error(Code::kConflict, "its volume is being deleted");
     if (!cluster_.check_node(present)) return {};
-    if (std::vector<Object> users = cluster_.users_of(local.claim); !users.empty()) {
-      std::string why =
-          fmt::format("it is in use by Pod {}; stop that first", users.front().name());
-      if (auto service = users.front().label("kubus.io/compose-service"))
-        why += fmt::format(", with `kubus compose down {}`", *service);
-      return Error(Code::kConflict, why);
-    }
+    if (std::vector<Object> users = cluster_.users_of(local.claim); !users.empty())
+      return backups::claim_in_use(users);
     if (options_.replace) return {};
     return Error(
         Code::kConflict,

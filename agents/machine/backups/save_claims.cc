@@ -43,7 +43,7 @@ class ClaimSaver {
       if (!held && entry.error.empty()) entry.error = held.error().message;
       if (!entry.error.empty()) entry.snapshot.clear();
       report(entry, summaries[i], i + 1 == entries.size() ? output : "");
-      // A user's backup says nothing about the cluster's.
+      // A user's backup opens no Problem, and ends one only once it is kept.
       if (entry.error.empty() && options_.ns.empty())
         report_consistency(session_.layout(), group.claims[i].claim, entry.consistency);
       manifest->claims.push_back(std::move(entry));

@@ -219,9 +219,12 @@ Status back_up(const Command& call, SaveArchive save) {
   if (options.given("define") &&
       (!to || !validation::check_dns1123_subdomain(options.text("define")).empty()))
     return Error(Code::kBadRequest, "--define needs --to, and a name such as offsite");
-  if (!to && options.flag("volumes"))
+  if (!to && options.flag("volumes")) {
+    std::string destination = own_destination(layout_of(options.text("state")));
+    if (destination.empty()) destination = "/backup";
     return Error(Code::kBadRequest,
-                 "--volumes needs --to, as in `kubus backup --volumes --to /backup`");
+                 "--volumes needs --to, as in `kubus backup --volumes --to " + destination + "`");
+  }
   if (options.given("claim-timeout") && !options.flag("volumes"))
     return Error(Code::kBadRequest, "--claim-timeout needs --volumes");
   if (call.words.size() != (to ? 0 : 1))

@@ -25,6 +25,7 @@
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
 #include "services/common/host/system/distribution.h"
+#include "services/common/kinds/backups/user_names.h"
 #include "services/history/inquiry/points.h"
 #include "services/history/records/file/file.h"
 
@@ -44,7 +45,7 @@ Result<RestoreOptions> claim_options(const Command& call) {
                  "files can be restored only as they were saved: leave out --to");
   if (options.given("claim") && options.text("claim").empty())
     return Error(Code::kBadRequest, "--claim needs a name");
-  RestoreOptions out{.backup = call.words.empty() ? "" : backup_path(call.words[0]),
+  RestoreOptions out{.backup = call.words.empty() ? "" : backup_of_file(backup_path(call.words[0])),
                      .ns = options.text("namespace"),
                      .claim = options.text("claim"),
                      .nodes = {},
@@ -115,6 +116,23 @@ Status restore_as_trial(const Command& call, ImportImages import_images) {
                     options.flag("replace"), print_line, import_images});
 }
 
+// A name without a folder, as `volume backups` lists it, is at this machine's destination, unless
+// the working directory has it.
+Status locate_backup(Session& session, const std::string& word, RestoreOptions* options) {
+  std::string folder = own_destination(session.layout());
+  if (folder.empty() || !split_path(word).first.empty() || exists(options->backup) ||
+      exists(manifest_name(options->backup)))
+    return {};
+  const std::string name = backup_of_file(manifest_name(backup_of_file(word)));
+  if (backups::is_user_backup(name)) {
+    auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", options->ns});
+    if (!ns) return ns.error();
+    folder = path_at(folder, users_folder(ns->name(), ns->uid()));
+  }
+  options->backup = path_at(folder, name);
+  return {};
+}
+
 Status restore_files(const Command& call) {
   auto options = claim_options(call);
   if (!options) return options.error();
@@ -128,14 +146,20 @@ Status restore_files(const Command& call) {
               "as root on the machine of the control plane that takes the backups");
     }
     return Error(Code::kUnavailable,
-                 "files are restored in the running cluster. On new machines, first run `kubus "
+                 "files are restored in the running cluster, and a kubeconfig isn't enough: run "
+                 "this as root on a machine of the control plane, or get one file with `kubus "
+                 "volume fetch CLAIM PATH`. On new machines, first run `kubus "
                  "restore BACKUP` and `kubus up`, and join the nodes");
   }
   if (Status s = take_keys(call, layout); !s) return s;
   options->trial = is_trial(layout);
   auto session = open_session(call);
-  if (session && !options->lost.empty()) return restore_lost_claims(**session, *options);
-  return session ? restore_claims(**session, *options) : session.error();
+  if (!session) return session.error();
+  if (!options->lost.empty()) return restore_lost_claims(**session, *options);
+  if (!options->claim.empty()) {
+    if (Status s = locate_backup(**session, call.words[0], &*options); !s) return s;
+  }
+  return restore_claims(**session, *options);
 }
 
 // Returns a path of the archive that stays valid for the program that replaces this one.

@@ -91,6 +91,11 @@ std::vector<std::string> surplus_backups(BackupManifests all, const std::string&
           by_worth.end()};
 }
 
+bool ensures_consistency(backups::Reading reading) {
+  using enum backups::Reading;
+  return reading == kCommand || reading == kDatabase || reading == kSnapshot;
+}
+
 std::optional<int64_t> time_of_backup(const std::string& name) {
   std::tm time{};
   if (::strptime(name.c_str() + (name.rfind('-') + 1), "%Y%m%dT%H%M%SZ", &time) == nullptr)

@@ -31,6 +31,10 @@ bool belongs_to(const SavedClaim& saved, const BackupKey& key, const Object& ns,
 std::vector<std::string> surplus_backups(BackupManifests all, const std::string& saved,
                                          int64_t keep);
 
+// Whether a copy that was read like this shows that later backups are consistent too. Files that
+// merely didn't change don't show that.
+bool ensures_consistency(backups::Reading reading);
+
 // Returns the Unix seconds in the name of a backup, or of its folder.
 std::optional<int64_t> time_of_backup(const std::string& name);
 

@@ -20,6 +20,12 @@ Object limited_namespace(const std::string& limits) {
                        R"("annotations":{"kubus.io/user-backups":")" + limits + "\"}");
 }
 
+TEST(UserBackups, OnlyAProtectedCopyEndsTheProblem) {
+  using enum backups::Reading;
+  for (auto reading : {kCommand, kDatabase, kSnapshot}) EXPECT_TRUE(ensures_consistency(reading));
+  for (auto reading : {kUnknown, kUnchanged, kChanged}) EXPECT_FALSE(ensures_consistency(reading));
+}
+
 TEST(UserBackups, TakeLimitsFromTheClusterAndThenFromTheNamespace) {
   auto limits = user_limits_of(
       {limited_namespace("keep=2, size=1Mi"), limited_namespace("keep=3,interval=0s")});

@@ -4,6 +4,7 @@
 #include <boost/json/parse.hpp>
 
 #include "agents/machine/backups/names.h"
+#include "agents/machine/backups/report.h"
 #include "agents/machine/backups/retention_plan.h"
 #include "agents/machine/backups/upload.h"
 #include "agents/machine/user_backups/rules.h"
@@ -50,6 +51,7 @@ class UserBackup {
       return stopped_.value_or(manifest.error());
     }
     if (Status s = publish(*manifest); !s) return s;
+    end_problems(*manifest);
     say("saved " + name_);
     (*all)[name_] = *manifest;
     return delete_surplus(*all, name_);
@@ -196,6 +198,15 @@ class UserBackup {
     if (!s) return s;
     auto copied = own.run({"copyto", own.scratch(file), own.path(file)}, /*private_files=*/true);
     return copied ? sync() : copied.error();
+  }
+
+  void end_problems(const BackupManifest& manifest) const {
+    const schema::KindInfo& claims = schema::builtin_kind("", "persistentvolumeclaims");
+    for (const SavedClaim& saved : manifest.claims) {
+      if (!ensures_consistency(saved.consistency.reading)) continue;
+      if (auto claim = session_.get({&claims, saved.ns, saved.name}))
+        report_consistency(session_.layout(), *claim, saved.consistency);
+    }
   }
 
   // An interrupted session runs no programs. If this fails too, the next backup deletes the rest.

@@ -31,7 +31,7 @@ Status execute_user_order(const Layout& layout, const std::string& text) {
   auto root = BackupDestination::open(
       **session, local->schedule ? local->schedule->destination : local->config.backup_destination);
   if (!root) return root.error();
-  auto own = BackupDestination::open(**session, root->path("users/" + name + "_" + uid));
+  auto own = BackupDestination::open(**session, root->path(users_folder(name, uid)));
   if (!own) return own.error();
   const UserTask task{**session, *order, *ns, *root, *own};
   if (order->action == backups::UserOrder::Action::kSave) return save_for_user(task);

@@ -33,12 +33,18 @@ refuse "within the claim" as ann fetch data ../note --to -
 refuse persistentvolumeclaims/backups as vic fetch data note --to -
 refuse persistentvolumeclaims/backups as bob backups -n shop
 equal "no backups" as bob backups
+refuse "kubus volume backups -n shop" as ann backups dta
+refuse "kubus restore BACKUP --claim" as ann restore data
+refuse "run this as root" on user kubus restore "$scheduled" --claim data
+refuse "--volumes --to $to" on a kubus backup --volumes
 
 say "their own backups are limited in rate, size and number, and leave root's alone"
 state_of_root() { find "$to" "$work/a/backup-ledger.json" -path "$to/users" -prune -o -type f -exec sha256sum {} + | sort; }
 state_of_root >"$work/before"
 refuse "no such claim" as ann backup typo
+on a kubus annotate pvc data -n shop kubus.io/backup-changed=postgres >/dev/null
 expect "saved user-" as ann backup data
+lacks backup-changed on a kubus get pvc data -n shop -o 'jsonpath={.metadata.annotations}'
 refuse "one backup every 5m" as ann backup data
 limit interval=0s,size=1Mi
 refuse "may store 1 MiB" as ann backup data
@@ -51,11 +57,15 @@ diff "$work/before" <(state_of_root)
 expect tuesday on a kubus volume fetch data note --to - -n shop
 
 say "root restores a claim from a user's backup"
+folder=$(echo "$to"/users/shop_*/*.volumes)
+on a kubus label pod web -n shop kubus.io/compose-project=p kubus.io/compose-service=web >/dev/null
+for name in "$folder.json" "$scheduled"; do
+  refuse "kubus compose down web -p p -n shop" on a kubus restore "$name" --claim data -n shop --replace
+done
 on a kubus delete pod web -n shop >/dev/null
 eventually_gone 60 compgen -G "$work/a/kubelet/pods/*"
 rm "$volume/note"
-folder=$(echo "$to"/users/shop_*/*.volumes)
-expect restored on a kubus restore "${folder%.volumes}" --claim data -n shop --replace
+expect restored on a kubus restore "$(basename "$folder" .volumes)" --claim data -n shop --replace
 equal tuesday cat "$volume/note"
 
 say "a failure leaves no file, and doesn't name the destination"

@@ -4,6 +4,8 @@
 
 #include "agents/machine/backups/names.h"
 #include "agents/machine/backups/saved_keys.h"
+#include "agents/machine/backups/schedule.h"
+#include "agents/machine/state/config.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::machine::commands {
@@ -17,6 +19,12 @@ std::string backup_path(const std::string& backup) {
   return is_at_remote(backup)
              ? backup
              : std::filesystem::absolute(backup, ignored).lexically_normal().string();
+}
+
+std::string own_destination(const Layout& layout) {
+  if (auto schedule = read_backup_schedule(layout)) return schedule->destination;
+  auto config = read_config(layout);
+  return config ? config->backup_destination : "";
 }
 
 Result<std::string> keys_option(const Command& call, const Layout& cluster) {
