@@ -1,5 +1,7 @@
 #include "cli/compose/invocation.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -12,7 +14,11 @@
 #include "cli/compose/release.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/surveying.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/nearest.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -27,6 +33,39 @@ Status create_namespace(const Invocation& call, Session& session, const Place& p
   if (const std::optional<ApplyStep>& missing = *step) {
     if (auto sent = send_step(session, *missing, false); !sent) return sent.error();
     std::printf("namespace/%s created\n", place.ns.c_str());
+  }
+  return {};
+}
+
+// The role `edit` can't read classes, so its names are only compared with the built-in ones.
+Status check_class(Session& session, const std::string& name) {
+  auto found = session.get({&schema::builtin_kind("storage.k8s.io", "storageclasses"), "", name});
+  if (found) return {};
+  const std::string similar = nearest_word(name, {"local", std::string(storage::kSnapshotClass)});
+  const bool is_mistyped = !similar.empty() && similar != name;
+  if (found.error().code == Code::kForbidden) {
+    if (!is_mistyped) return {};
+    return Error(Code::kInvalid, fmt::format("x-kubus-class: \"{}\" is no built-in class{} If the "
+                                             "cluster has that class, create the claim yourself",
+                                             name, did_you_mean(similar)));
+  }
+  if (found.error().code != Code::kNotFound) return found.error();
+  std::string remedy = "; `kubus get storageclasses` lists them";
+  if (is_mistyped) remedy = did_you_mean(similar);
+  if (name == storage::kSnapshotClass)
+    remedy = "; give a node a pool with `kubus up --restart --pool SIZE`";
+  return Error(Code::kInvalid,
+               fmt::format("x-kubus-class: the cluster has no class \"{}\"{}", name, remedy));
+}
+
+// A claim of an unknown class gets no volume, and its class can't be corrected.
+Status check_classes(Session& session, const Place& place, const Translation& draft) {
+  for (const boost::json::value& object : draft.shared) {
+    const std::string name = string_in(value_in(object, "spec"), "storageClassName");
+    if (name.empty()) continue;
+    auto claim = session.get(key_in(place, object.as_object()));
+    if (claim && storage::class_of_claim(*claim) == name) continue;
+    if (Status s = check_class(session, name); !s) return s;
   }
   return {};
 }
@@ -113,6 +152,7 @@ Result<Translation> prepare_release(const Invocation& call, Session& session,
   Translation draft = only(*std::move(all), services, !o.has("no-deps"));
   if (purpose != BuildOptions::Purpose::kConfig) {
     if (Status s = check_paths(session, place, draft); !s) return s.error();
+    if (Status s = check_classes(session, place, draft); !s) return s.error();
     PortSurroundings around{{}, {}, place.ns, place.project, o.flag("remove-orphans")};
     if (Status s = check_ports(session, draft, std::move(around)); !s) return s.error();
   }

@@ -86,6 +86,12 @@ Status fit_to_claim(const Object& claim, json::object* manifest) {
   const std::string present = storage::class_of_claim(claim).value_or("");
   if (wanted.empty() && !was_applied(claim, "/f:spec/f:storageClassName")) return {};
   if (!wanted.empty() && wanted != present) {
+    if (storage::volume_of(claim).empty()) {
+      return Error(Code::kConflict,
+                   fmt::format("pvc/{0} has the class \"{1}\", but no files yet; run `kubus delete "
+                               "pvc {0} -n {2}`, and repeat this command. Nothing was changed",
+                               claim.name(), present, claim.ns()));
+    }
     return Error(
         Code::kConflict,
         fmt::format("pvc/{0} has the class \"{1}\"; an administrator converts it with `kubus "
