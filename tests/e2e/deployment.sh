@@ -22,6 +22,8 @@ wait_for() {
 answers() { curl -s --max-time 3 "$1"; }
 
 say "three Pods serve behind one address"
+# With another PGDATA, PostgreSQL would not start on the volumes that this example created in 0.3.0.
+PASSWORD=x expect /var/lib/postgresql/data/files kubus compose config -f "$here/../../compose/examples/notes/compose.yaml"
 kubus apply -f "$here/../../compose/examples/shop.yaml" >/dev/null
 expect "successfully rolled out" kubus rollout status deployment/shop --timeout 60
 ip=$(field service/shop clusterIP)

@@ -16,6 +16,7 @@ services:
     image: postgres:15
     environment:
       POSTGRES_PASSWORD: ${PASSWORD}
+      PGDATA: /var/lib/postgresql/data/files # existing volumes have their data there
     volumes: ["data:/var/lib/postgresql/data"]
     labels:
       backup.kubus.io/database: postgres # backups then get a consistent copy
