@@ -101,12 +101,14 @@ class VolumeReverts final : public Controller {
     const Object object = find(reverts_, pass.key());
     if (!object) return;
     const snapshots::Revert revert(object);
+    if (revert.phase == RevertPhase::kSucceeded && replace_stranded(pass, object)) return;
     if (revert.has_ended()) return expire(pass, object);
     pass.again_after(kCheck);
     if (Status s = check(revert, object.ns()); !s)
       return pass.send(step_to(RevertPhase::kFailed, s.error().message, object));
     if (revert.phase == RevertPhase::kReverting) return;
-    const auto writers = find_writers(shared_.informers, object);
+    const auto writers =
+        find_writers(shared_.informers, object, shared_.ports.clock.wall_seconds());
     if (!writers) return pass.send(step_to(RevertPhase::kFailed, writers.error().message, object));
     if (writers->ending.empty()) {
       return pass.send(
@@ -115,6 +117,21 @@ class VolumeReverts final : public Controller {
     const Object& last = writers->ending.back();
     const auto message = fmt::format("waiting for {}/{} to end", last.kind().singular, last.name());
     pass.send(step_to(revert.phase, message, object, *writers));
+  }
+
+  // Returns false once the time for that is over.
+  bool replace_stranded(kit::Pass& pass, const Object& object) const {
+    constexpr int64_t kWatchSeconds = 300;
+    const snapshots::Revert revert(object);
+    int64_t reverted_at = object.meta().creation_timestamp().value_or(0);
+    if (const Object aside = snapshots_.find(object.ns(), revert.set_aside))
+      reverted_at = std::max(reverted_at, snapshots::Snapshot(aside).time);
+    const int64_t now = shared_.ports.clock.wall_seconds();
+    if (revert.workloads.empty() || now > reverted_at + kWatchSeconds) return false;
+    for (const Object& pod : find_stranded(shared_.informers, object, reverted_at, now))
+      pass.remove(pod.key(), pod.uid());
+    pass.again_after(std::chrono::seconds(1));
+    return true;
   }
 
   Status check(const snapshots::Revert& revert, std::string_view ns) const {

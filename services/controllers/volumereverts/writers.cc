@@ -8,6 +8,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/rollouts/progress.h"
@@ -34,12 +35,33 @@ bool has_started(const Object& pod) {
          std::ranges::any_of(array_in(status, "initContainerStatuses"), runs);
 }
 
+// Returns when the condition Ready of a Pod or Node last changed; 0 if it has none.
+int64_t readiness_changed_at(const Object& object) {
+  const json::object status = part_of(object, "status");
+  for (const json::value& one : array_in(status, "conditions")) {
+    if (text_in(one, "type") == "Ready")
+      return codec::parse_time(text_in(one, "lastTransitionTime")).value_or(0);
+  }
+  return 0;
+}
+
+bool runs_unready_since(const Object& pod, int64_t time) {
+  const json::object status = part_of(pod, "status");
+  auto hangs = [&](const json::value& one) {
+    const auto start =
+        codec::parse_time(text_in(object_in(object_in(one, "state"), "running"), "startedAt"));
+    return start && *start <= time && !flag_in(one, "ready");
+  };
+  return readiness_changed_at(pod) <= time &&
+         std::ranges::any_of(array_in(status, "containerStatuses"), hangs);
+}
+
 class Search {
  public:
   Search(Informers& informers, const Object& object)
       : informers_(informers), object_(object), revert_(object) {}
 
-  Result<Writers> run() {
+  Result<Writers> run(int64_t now) {
     if (is_stopping()) {
       if (Status s = add_owners(); !s) return s.error();
     }
@@ -48,6 +70,7 @@ class Search {
     for (const Object& pod : all("", "pods")) {
       if (pods::is_finished(pod)) continue;
       if (is_stopping() && is_outdated(pod)) {
+        if (Status s = check_delay(pod, now); !s) return s.error();
         out_.ending.push_back(pod);
         is_delayed |= is_on_silent_node(pod);
       } else if (uses_files(pod)) {
@@ -57,6 +80,27 @@ class Search {
     // Nothing proves that such a Pod has ended. Until its node does, the database keeps serving.
     if (!is_delayed) out_.ending.insert(out_.ending.end(), users.begin(), users.end());
     return out_;
+  }
+
+  std::vector<Object> stranded(int64_t reverted_at, int64_t now) const {
+    constexpr int64_t kRecoverySeconds = 10, kReplacementSeconds = 30;
+    std::vector<Object> out;
+    int64_t back = 0;  // when the last Pod with the files became ready
+    for (const Object& pod : all("", "pods")) {
+      if (!active(pod)) continue;
+      if (mounts_files(pod)) {
+        back = std::max(back, ready_since(pod).value_or(now));
+      } else if (is_of_named_server(pod)) {
+        out.push_back(pod);
+      }
+    }
+    if (now < back + kRecoverySeconds) return {};
+    // That spares their replacements, and the Pods of later releases.
+    const int64_t latest = std::min(back, reverted_at + kReplacementSeconds);
+    std::erase_if(out, [&](const Object& pod) {
+      return pod.meta().creation_timestamp().value_or(0) > latest || !runs_unready_since(pod, back);
+    });
+    return out;
   }
 
  private:
@@ -84,6 +128,27 @@ class Search {
   bool is_on_silent_node(const Object& pod) const {
     const Object node = informers_.of("", "nodes").find("", node_of(pod));
     return node && status_of_condition(node.as<core::v1::Node>()->status(), "Ready") != "True";
+  }
+
+  // Meanwhile the database serves, so a late revert would set aside writes that nobody has meant.
+  Status check_delay(const Object& pod, int64_t now) const {
+    constexpr int64_t kMaxDelaySeconds = 120;
+    if (node_of(pod) == revert_.node || !is_on_silent_node(pod)) return {};
+    const int64_t since =
+        std::max<int64_t>(object_.meta().creation_timestamp().value_or(0),
+                          readiness_changed_at(informers_.of("", "nodes").find("", node_of(pod))));
+    if (now < since + kMaxDelaySeconds) return {};
+    return Error(Code::kTimeout,
+                 fmt::format("the files stay, because pod/{0} may still run on node {1}, which "
+                             "isn't ready; repair that node, or run `kubus node remove {1} --lost`",
+                             pod.name(), node_of(pod)));
+  }
+
+  bool is_of_named_server(const Object& pod) const {
+    const OwnerRef ref = controller_of(pod);
+    if (ref.kind == "ReplicaSet")
+      return is_named("Deployment", ref.name.substr(0, ref.name.rfind('-')));
+    return (ref.kind == "StatefulSet" || ref.kind == "DaemonSet") && is_named(ref.kind, ref.name);
   }
 
   Status add_owners() {
@@ -147,12 +212,15 @@ class Search {
     return present == nullptr || (label != present->name() && label != present->hash());
   }
 
-  bool uses_files(const Object& pod) const {
+  bool mounts_files(const Object& pod) const {
     auto is_reverted = [&](const storage::PodClaim& used) {
       return snapshots::find_claim(revert_.volumes, used.name) != nullptr;
     };
-    if (node_of(pod) != revert_.node || std::ranges::none_of(storage::claims_of(pod), is_reverted))
-      return false;
+    return std::ranges::any_of(storage::claims_of(pod), is_reverted);
+  }
+
+  bool uses_files(const Object& pod) const {
+    if (node_of(pod) != revert_.node || !mounts_files(pod)) return false;
     if (!is_stopping()) return has_started(pod);
     // The store binds none, so a later Pod has come with its nodeName, and so would the next one.
     // It ends in Stopped, when the kubelet holds back its replacement.
@@ -176,8 +244,13 @@ std::vector<kit::Informer*> caches_of_writers(Informers& informers) {
   return out;
 }
 
-Result<Writers> find_writers(Informers& informers, const Object& revert) {
-  return Search(informers, revert).run();
+Result<Writers> find_writers(Informers& informers, const Object& revert, int64_t now) {
+  return Search(informers, revert).run(now);
+}
+
+std::vector<Object> find_stranded(Informers& informers, const Object& revert, int64_t reverted_at,
+                                  int64_t now) {
+  return Search(informers, revert).stranded(reverted_at, now);
 }
 
 }  // namespace kubus::controllers::volumereverts

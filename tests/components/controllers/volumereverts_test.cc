@@ -105,6 +105,25 @@ TEST_F(Reverts, AReplacementWithANodeNameEndsOnlyIfItRuns) {
   EXPECT_EQ(status("message"), "waiting for node a");
 }
 
+TEST_F(Reverts, FailsIfAnOutdatedPodStaysOnADeadNode) {
+  must(w.api.create("nodes", "", R"({"metadata":{"name":"b"}})"));
+  must(w.api.create("pods", "default", R"({"metadata":{"name":"w"},
+      "spec":{"nodeName":"b","containers":[{"name":"c","image":"bad"}]}})"));
+  start();
+  w.run(std::chrono::minutes(1));
+  EXPECT_EQ(status("phase"), "Stopping");
+  w.run(std::chrono::minutes(2));
+  EXPECT_EQ(status("phase"), "Failed");
+  EXPECT_NE(status("message").find("kubus node remove b --lost"), std::string::npos);
+}
+
+TEST_F(Reverts, WaitsForItsOwnNode) {
+  workload("deployments", "");
+  undo("deployments");
+  w.run(std::chrono::minutes(3));
+  EXPECT_EQ(status("phase"), "Stopping");
+}
+
 TEST_F(Reverts, FailsAfterARestore) {
   start();
   must(w.api.patch(
