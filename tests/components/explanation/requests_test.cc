@@ -233,6 +233,65 @@ TEST_F(WhyRequests, AJobIsBlamedOnlyIfItCanReachThePath) {
   EXPECT_EQ(ask().cause.value_or(Change()).revision, migration) << text_;
 }
 
+// A young site with few visitors gets a release with a harmful migration.
+class WhyMigration : public WhyRequests {
+ protected:
+  WhyMigration() {
+    gauges_.measured.figures.resize(10);
+    remove("ann", "pods", "api-old");
+    in_release(*kit::create_request(kind("jobs"), "default",
+                                    parse(R"({"metadata":{"name":"migrate"},
+        "spec":{"template":{"spec":{"restartPolicy":"Never",
+        "containers":[{"name":"c","image":"api:2"}]}}}})"),
+                                    {}));
+    release_ = in_release(kit::merge_patch_request(
+        key("replicasets", "api"),
+        R"({"spec":{"template":{"spec":{"containers":[{"name":"c","image":"api:2"}]}}}})", {}));
+    run_pod("api-new");
+    serve(20, {{"api-new", 500}});
+  }
+  uint64_t in_release(wire::RequestT request) {
+    request.id = kit::id_in_group("slow-up");
+    return done(w_.as("ann", std::move(request)));
+  }
+
+  uint64_t release_ = 0;
+};
+
+TEST_F(WhyMigration, TheFirstInstallationIsNoRival) {
+  // The path lacks the Pod that has answered well, as when calls date the onset after its end.
+  for (requests::Figures& one : gauges_.measured.figures) {
+    if (auto row = one.rows.extract(requests::Place{"*/", "api", "api-old"}))
+      one.rows[{"*/", "api", "api-gone"}] = row.mapped();
+  }
+  EXPECT_EQ(ask().cause.value_or(Change()).revision, release_) << text_;
+}
+
+TEST_F(WhyMigration, AnUndoneReleaseNeedsNoWayBack) {
+  undo("bob", release_);
+  run_pod("api-again");
+  serve(2, {{"api-again", 200}}, 2);
+  wait(30);
+  EXPECT_THAT(ask().way_back.advice, HasSubstr("none is needed"));
+  EXPECT_THAT(text_, HasSubstr("reverted      by bob"));
+}
+
+TEST_F(WhyRequests, ALackOfSpaceInAPooledClaimIsThePoolsFault) {
+  create("ann", "persistentvolumeclaims", R"({"metadata":{"name":"data"},"spec":{
+      "storageClassName":"snapshots","accessModes":["ReadWriteOnce"],
+      "resources":{"requests":{"storage":"1Gi"}}}})");
+  change("ann", "replicasets", "api", R"({"spec":{"template":{"spec":{
+      "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}],"containers":[
+      {"name":"c","image":"api:1","volumeMounts":[{"name":"v","mountPath":"/data"}]}]}}}})");
+  run_pod("api-new");
+  serve(200, {{"api-new", 200}});
+  serve(20, {{"api-new", 500}});
+  gauges_.new_lines = "error: /data/rows: No space left on device\n";
+  EXPECT_EQ(ask().full_volume, "the pool of persistentvolumeclaim/data") << text_;
+  crash("api-new", "error: /data/rows: No space left on device");
+  EXPECT_THAT(ask(key("pods", "api-new")).way_back.advice, HasSubstr("--pool SIZE")) << text_;
+}
+
 TEST_F(WhyRequests, FailuresThatHaveStoppedAreInThePast) {
   set_container("ann", "image", "api:2");
   run_pod("api-new");

@@ -374,6 +374,7 @@ void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
     return;
   find_way_back(reader, &problem, repair, out);
   if (out->way_back.undo != 0 && !repair.then.empty()) out->way_back.then = repair.then;
+  advise_on_migration(reader, repair, out);
 }
 
 Explanation headline_of(Reader& reader, const Finding& finding) {

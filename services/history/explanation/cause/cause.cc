@@ -13,6 +13,8 @@
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/kinds/settings/cluster_settings.h"
+#include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/cause/changed_settings.h"
 #include "services/history/explanation/cause/dependencies.h"
@@ -21,6 +23,7 @@
 #include "services/history/explanation/onset/alibis.h"
 #include "services/history/explanation/record/acts.h"
 #include "services/history/explanation/record/changes.h"
+#include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
 
@@ -428,6 +431,7 @@ class Investigation {
       out_.full_volume = name(*around.full_claim);
       out_.evidence = "The error reports that no space is left, and the data is on this volume.";
       repair_.by_hand = fmt::format("free space in {}, or enlarge its volume", out_.full_volume);
+      blame_pool(reader_, *around.full_claim, &out_, &repair_);
     } else if (clues_.symptom == Symptom::kMachine && pod) {
       std::string node = pod.field("spec.nodeName").value_or("");
       if (waits_for_range(node)) {
@@ -683,6 +687,20 @@ Repair find_cause(Reader& reader, const Case& problem, Explanation* out) {
                          problem.finding.reason) > 0)
     out->fault = Fault::kMachine;
   return {};
+}
+
+void blame_pool(Reader& reader, const ObjectKey& claim, Explanation* out, Repair* repair) {
+  const Object object = reader.get(claim);
+  if (!object) return;
+  // The role `edit` may not read volumes.
+  if (storage::class_of_claim(object).value_or("") != storage::kSnapshotClass) {
+    const auto volume = inquiry::read_object(
+        reader, {&schema::builtin_kind("", "persistentvolumes"), "", storage::volume_of(object)});
+    if (!volume || !storage::is_pooled(*volume)) return;
+  }
+  out->full_volume = "the pool of " + name_in(claim, out->subject.ns);
+  out->evidence = "No space is left. At its own limit, the claim would report an exceeded quota.";
+  repair->by_hand = "delete snapshots, or grow the pool with `kubus up --pool SIZE` on its machine";
 }
 
 Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out) {

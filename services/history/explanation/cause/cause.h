@@ -21,6 +21,7 @@ struct Repair {
   std::string by_hand;         // what to do instead of an undo
   std::string then;  // the command that must follow the undo, if it is about another workload
   std::optional<diagnosis::Finding> root;  // the problem of a dependency, which explains this one
+  bool is_over = false;  // the latest requests are good, although the Problem may be open
 };
 
 // Sets certainty, cause or fault, evidence, checked, trigger, others and notes, and corrects the
@@ -29,6 +30,9 @@ Repair find_cause(Reader& reader, const Case& problem, Explanation* out);
 
 // Sets the same for an object that is deleted or terminating.
 Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out);
+
+// For the error that a claim has no space left: blames its pool instead, if it is in one.
+void blame_pool(Reader& reader, const ObjectKey& claim, Explanation* out, Repair* repair);
 
 // Sets `way_back`. Without a cause, also sets `undo` and `advice` of the `others` without an alibi.
 // `problem`: null for a deletion.

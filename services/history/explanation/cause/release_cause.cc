@@ -4,8 +4,12 @@
 
 #include <algorithm>
 
+#include "schemas/bus/event_generated.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/history/explanation/record/changes.h"
-#include "services/history/releases/commands.h"
+#include "services/history/inquiry/object_reads.h"
+#include "services/history/releases/listing.h"
+#include "services/history/undo/release_snapshots.h"
 
 namespace kubus::explanation {
 namespace {
@@ -23,6 +27,66 @@ std::optional<releases::Command> release_of(Reader& reader, const Change& job) {
       return command;
   }
   return std::nullopt;
+}
+
+// What has become of a release, and of the data that its Job has changed.
+struct Aftermath {
+  enum class Data : uint8_t { kNoSnapshot, kCanReturn, kReturned };
+  uint64_t release = 0;
+  std::optional<Change> undo = {};
+  Data data = Data::kNoSnapshot;
+};
+
+// A missing right to snapshots hides no change, so the Reader must not record it.
+std::vector<Object> list_if_permitted(Reader& reader, const schema::KindInfo& kind,
+                                      const std::string& ns) {
+  auto all = inquiry::read_objects(reader, {&kind, ns, {}}, "", "", reader.options().at);
+  if (!all) return {};
+  return *std::move(all);
+}
+
+std::optional<Change> undo_in_force(Reader& reader, const std::string& ns, uint64_t release) {
+  inquiry::Notes notes;
+  const auto found = releases::list_releases(reader, {.ns = ns, .revision = release}, &notes);
+  if (!found || outcome_of(found->items.front()) != releases::Outcome::kUndone) return std::nullopt;
+  const uint64_t undo = found->items.front().undone_at;
+  if (reader.options().at && reader.options().at.value() < undo) return std::nullopt;
+  const auto events = reader.events({undo});
+  if (events.empty()) return std::nullopt;
+  return change_of(events.begin()->second);
+}
+
+Aftermath aftermath_of(Reader& reader, const std::string& ns, const releases::Command& release) {
+  Aftermath out{release.revision(), undo_in_force(reader, ns, release.revision())};
+  for (const Object& snapshot : list_if_permitted(reader, snapshots::kind(), ns)) {
+    if (!inquiry::precedes_request(snapshot, text_of(release.changes.front()->request_id())))
+      continue;
+    auto returns_to_it = [&](const Object& object) {
+      const snapshots::Revert revert(object);
+      return revert.snapshot == snapshot.name() && revert.phase != snapshots::RevertPhase::kFailed;
+    };
+    out.data = Aftermath::Data::kCanReturn;
+    if (!out.undo || std::ranges::none_of(list_if_permitted(reader, snapshots::revert_kind(), ns),
+                                          returns_to_it))
+      break;
+    out.data = Aftermath::Data::kReturned;
+  }
+  return out;
+}
+
+std::optional<Aftermath> migration_with(Reader& reader, const Change& change) {
+  if (change.revision == 0 || change.object.ns.empty()) return std::nullopt;
+  const auto release = release_of(reader, change);
+  auto of_job = [](const kit::EventView& one) { return one.builtin_resource() == "jobs"; };
+  if (!release || std::ranges::none_of(release->changes, of_job)) return std::nullopt;
+  return aftermath_of(reader, change.object.ns, *release);
+}
+
+std::string data_advice(const Aftermath& state) {
+  if (state.data == Aftermath::Data::kReturned)
+    return fmt::format("release {} was undone with its data", state.release);
+  return fmt::format("`kubus undo {} --with-data` also reverts what the Job did to the data.",
+                     state.release);
 }
 
 bool made_all_candidates(const releases::Command& release, const Explanation& answer) {
@@ -126,8 +190,11 @@ void blame_release(Reader& reader, const Case& problem, Explanation* out, Repair
   if (job == out->others.end()) return;
   auto release = release_of(reader, *job);
   if (!release) return;
-  job->evidence =
-      fmt::format("It is part of release {}. No undo reverts what it did.", release->revision());
+  const Aftermath state = aftermath_of(reader, job->object.ns, *release);
+  job->evidence = fmt::format("It is part of release {}.", state.release);
+  if (state.data == Aftermath::Data::kNoSnapshot) job->evidence += " No undo reverts what it did.";
+  // Nothing is left of the release that could explain a failure of the present.
+  if (state.data == Aftermath::Data::kReturned && !repair->is_over) return;
   if (!may_blame || !made_all_candidates(*release, *out)) return;
   auto blamed = std::ranges::find_if(
       out->others, [](const Change& other) { return !other.cleared && !other.act; });
@@ -143,6 +210,38 @@ void blame_release(Reader& reader, const Case& problem, Explanation* out, Repair
       "check what the Job did to the data; `kubus releases {}` shows how to revert the rest",
       release->revision());
   out->others.erase(blamed);
+}
+
+void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out) {
+  using enum Aftermath::Data;
+  if (!out->cause) {
+    for (Change& other : out->others) {
+      if (!other.act || other.advice.empty()) continue;
+      const auto state = migration_with(reader, other);
+      if (state && state->data != kNoSnapshot) other.advice = data_advice(*state);
+    }
+    return;
+  }
+  // Most answers need no search for the release.
+  if (!repair.is_over &&
+      list_if_permitted(reader, snapshots::kind(), out->cause->object.ns).empty())
+    return;
+  const auto state = migration_with(reader, *out->cause);
+  if (!state) return;
+  std::string& advice = out->way_back.advice;
+  if (state->undo && repair.is_over) {
+    out->reversal = state->undo;
+    out->evidence =
+        fmt::format("The past failures began with release {}, which is undone.", state->release);
+    out->way_back = {0, "", "none is needed; the Problem ends if requests stay good"};
+  } else if (out->cause->act && state->data != kNoSnapshot) {
+    advice = data_advice(*state);
+    return;
+  }
+  if (state->data != kCanReturn) return;
+  // The command comes first, because a long advice is cut.
+  if (!advice.empty()) advice.insert(0, out->way_back.undo == 0 ? " Otherwise, " : " ");
+  advice.insert(0, data_advice(*state));
 }
 
 }  // namespace kubus::explanation

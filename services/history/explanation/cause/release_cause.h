@@ -10,6 +10,10 @@ namespace kubus::explanation {
 // run a Job and made all other candidates. Otherwise only marks the Jobs of the cause's release.
 void blame_release(Reader& reader, const Case& problem, Explanation* out, Repair* repair);
 
+// Follows find_way_back(), for releases that ran a Job. Names the command that reverts their data,
+// or reports that they were undone.
+void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out);
+
 // Returns the change that stopped a workload's old Pods first, if requests failed only until a new
 // Pod was ready, or if that Pod is still starting.
 std::optional<Change> release_behind_gap(Reader& reader, const RequestPath& path,

@@ -426,10 +426,12 @@ class RequestInquiry {
     claims.erase("");
     out_.fault = Fault::kMachine;
     out_.full_volume = "a volume of " + name(tier->workload);
-    if (claims.size() == 1)
-      out_.full_volume = name({&schema::builtin_kind("", "persistentvolumeclaims"),
-                               tier->workload.ns, *claims.begin()});
     repair_.by_hand = "free space on that volume, or make it larger";
+    if (claims.size() != 1) return true;
+    const ObjectKey claim{&schema::builtin_kind("", "persistentvolumeclaims"), tier->workload.ns,
+                          *claims.begin()};
+    out_.full_volume = name(claim);
+    if (reported) blame_pool(reader_, claim, &out_, &repair_);
     return true;
   }
 
@@ -458,7 +460,8 @@ class RequestInquiry {
     if (best == Strength::kNone ? crowded_ : is_overloaded() && leads_.errors.empty())
       repair_.by_hand = "add Pods, or reduce the load";
     if (best < Strength::kDiffers) blame_nobody(best);
-    if (seems_over_ || (!rise_.lasts && rise_.after.total() > 0)) repair_.by_hand = kNoRepair;
+    repair_.is_over = seems_over_ || (!rise_.lasts && rise_.after.total() > 0);
+    if (repair_.is_over) repair_.by_hand = kNoRepair;
     if (best < Strength::kDiffers) return;
     if (auto reason = doubt()) {
       out_.evidence = *reason;

@@ -77,10 +77,18 @@ class Timing {
 
   // Returns whether the workload has joined a Service that worked, and has never answered well.
   bool is_newcomer(const ObjectKey& workload) const {
+    // The Pods that have answered well can be gone, if a release has replaced them.
+    auto replaces_pods = [&](const Change& change) {
+      return change.type == Change::Type::kChanged && change.time_ns / kSecond < rise_.start &&
+             std::ranges::any_of(change.fields, [](const inquiry::FieldChange& field) {
+               return !path_in_pod(field.path).empty();
+             });
+    };
     auto tier = std::ranges::find(path_.tiers, workload, &Tier::workload);
     return tier != path_.tiers.end() && tier->depth == 0 && !path_.rules.empty() &&
            rise_.before.total() > 0 && std::ranges::any_of(tier->pods, &SeenPod::fails) &&
-           std::ranges::none_of(tier->pods, [](const SeenPod& pod) { return pod.good > 0; });
+           std::ranges::none_of(tier->pods, [](const SeenPod& pod) { return pod.good > 0; }) &&
+           std::ranges::none_of(changes_of(reader_, workload), replaces_pods);
   }
 
   void add(Suspect one, Strength strength, std::string evidence) {
