@@ -71,6 +71,16 @@ Result<std::vector<test_requests::Target>> find_test_targets(
 }
 
 void warn_of_useless_paths(const test_requests::Plan& plan) {
+  auto gets_page = [](const auto& b) { return !b.target.is_service() && b.succeeded > 0; };
+  const auto refused = std::ranges::find_if(
+      plan.baselines, [](const auto& b) { return !b.target.is_service() && b.answered > 0; });
+  if (plan.paths.empty() && refused != plan.baselines.end() &&
+      std::ranges::none_of(plan.baselines, gets_page)) {
+    warn_of_tests(
+        fmt::format("no page is tested, because {}{} doesn't succeed before the change; name a "
+                    "working page with --test-path",
+                    refused->target.host, refused->target.path));
+  }
   for (const test_requests::Path& path : plan.paths) {
     auto has_succeeded = [&](const test_requests::Baseline& b) {
       return b.succeeded > 0 && b.target.path == path.path && b.target.text == path.text &&

@@ -226,6 +226,10 @@ class GuardFollower {
                                         .gauges = &gauges});
     if (answer && !stays) answer->way_back = {};
     if (!answer) return say("no explanation: " + answer.error().message);
+    // With few visitors, the Problem of an earlier release can outlast its undo.
+    if (answer->reversal &&
+        std::cmp_less(answer->reversal->revision, number_in(status, "firstRevision")))
+      return;
     if (answer->state != explanation::Explanation::State::kHealthy)
       say("\n" + to_text(*answer, key_.ns));
   }

@@ -132,8 +132,12 @@ Status send_plan(Session& session, Status (*send)(Source&, UndoPlan*), UndoPlan*
 Status await_reverts(Session& session, const UndoPlan& plan, FILE* out) {
   for (const UndoStep& step : plan.steps) {
     if (!plan.undone_at || step.key.kind->builtin_resource() != "volumereverts") continue;
-    if (Status s = await_revert(session, step.key, Deadline(session, {}), out); !s)
-      return Error(s.error().code, "the objects were undone; " + s.error().message);
+    Status s = await_revert(session, step.key, Deadline(session, {}), out);
+    if (s) continue;
+    if (s.error().code == Code::kConflict)
+      s.error().message +=
+          fmt::format("\n  To try again: kubus undo {} --with-data", plan.revision);
+    return Error(s.error().code, "the objects were undone; " + s.error().message);
   }
   return {};
 }
@@ -223,6 +227,7 @@ Status run(const Invocation& call) {
                     .now_ns = (*session)->now_ns()};
     if (!plan->files.empty() && !style.all) style.summary = compose::parts_of_changes;
     write_unescaped(stdout, undo_text(*plan, style));
+    fmt::print("{}", hint_at_data(**session, *plan));
     std::fflush(stdout);
   }
   if (yes) sent = send_plan(**session, execute_undo, &*plan);

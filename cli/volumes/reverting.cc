@@ -19,6 +19,7 @@
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/past.h"
+#include "services/history/undo/release_snapshots.h"
 #include "services/history/undo/undo.h"
 #include "services/history/verdict/watched.h"
 
@@ -74,8 +75,7 @@ Result<std::vector<Object>> snapshots_before(Session& session, const Events& com
     if (!all) return all.error();
     for (const Object& one : *all) {
       if (snapshots::Snapshot(one).phase != snapshots::Phase::kReady) continue;
-      const std::string_view mark = one.annotation(snapshots::kBeforeCommand).value_or("");
-      if (names.erase(std::string(one.name())) > 0 || (!mark.empty() && id.find(mark) != id.npos))
+      if (names.erase(std::string(one.name())) > 0 || inquiry::precedes_request(one, id))
         out.push_back(one);
     }
     if (names.empty()) continue;
@@ -319,6 +319,23 @@ Status add_reverts(Session& session, bool is_last, UndoPlan* plan) {
     }
   }
   return {};
+}
+
+std::string hint_at_data(Session& session, const UndoPlan& plan) {
+  if (!plan.files.empty() || plan.request.empty() || plan.scope == UndoScope::kAuthor) return "";
+  const auto found = snapshots_before(session, plan.request);
+  if (!found) return "";
+  std::string out;
+  for (const Object& object : *found) {
+    if (!has_steps(plan) && is_reverted_to(object, session)) continue;
+    const snapshots::Snapshot one(object);
+    for (const snapshots::Volume& volume : one.volumes) {
+      out += fmt::format(
+          "! The files stay. `kubus undo {} --with-data` also returns pvc/{} to {}.\n",
+          plan.revision, volume.claim, short_time(one.time * std::nano::den, session.now_ns()));
+    }
+  }
+  return out;
 }
 
 Status renew_steps(Session& session, UndoPlan* plan) {

@@ -24,6 +24,8 @@ Status await_revert(Session& session, const ObjectKey& key, const Deadline& dead
 Result<uint64_t> revision_behind_guard(Session& session, uint64_t revision);
 // Adds the reverts to the files from before the plan's command. kNotFound: no snapshot has them.
 Status add_reverts(Session& session, bool is_last, UndoPlan* plan);
+// For a plan without files, returns a line for each claim that --with-data would revert.
+std::string hint_at_data(Session& session, const UndoPlan& plan);
 // Plans the objects of such a plan again, and keeps its steps for files.
 Status renew_steps(Session& session, UndoPlan* plan);
 

@@ -123,6 +123,13 @@ void warn_of_jobs(const SnapshotCommand& c) {
 }
 
 Status run_revert(const SnapshotCommand& c) {
+  if (c.known.empty()) {
+    // The store's refusal of a snapshot names the conversion of a plain claim.
+    Status s = create_in_command(
+        c, snapshots::kind(), snapshots::new_snapshot(c.claim, snapshots::Reason::kManual), true);
+    if (!s && s.error().message.find(snapshots::kHasNoSnapshots) != std::string::npos)
+      return Error(Code::kNotFound, s.error().message.substr(s.error().message.rfind(": ") + 2));
+  }
   const OptionValues& o = c.call.options;
   if (!o.given("to")) {
     const auto latest = latest_revert(c.session, c.ns, c.claim);

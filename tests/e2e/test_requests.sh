@@ -95,6 +95,11 @@ equal "web/ 10/10, closed 0/3, web 3/3" baselines kubus apply -n shop
 equal "web/ 10/10, closed 0/3, web 3/3" baselines ann apply
 expect "web/?a 10/10" baselines ann apply --test-path 'web.example/?a by http'
 expect "doesn't succeed before the change" baselines ann apply --test-path '/ another text'
+site web web "" /absent | ann apply -f - >/dev/null
+eventually 20 "Answered 404 true web-" get web /absent
+expect "name a working page with --test-path" baselines ann apply
+site web web | ann apply -f - >/dev/null
+eventually 20 "Answered 200 true web-" get web
 equal "" baselines ann apply --test-requests off
 refuse "must start with /" ann apply --guard 1s --test-path cart -f - < <(web 200)
 kubus patch clustersettings cluster --type merge -p '{"spec": {"testRequests": false}}' >/dev/null

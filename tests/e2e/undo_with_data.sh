@@ -34,7 +34,7 @@ services:
     volumes: [uploads:/uploads]
     depends_on: {migrate: {condition: service_completed_successfully}}
 volumes:
-  data: {x-kubus-class: snapshots, x-kubus-size: 32m}
+  data: {x-kubus-class: "${CLASS:-snapshots}", x-kubus-size: 32m}
   uploads: {x-kubus-size: 32m}
 YAML
 # Another application in the namespace, without labels. Its API migrates when it starts.
@@ -64,6 +64,14 @@ api() {
     envFrom: [{secretRef: {name: api}}], args: [-c, 'while :; do echo $1 | nc -w 1 \$DB 5000; sleep 0.2; done']}]}}}}"
 }
 ledger() { ann exec ledger-0 -- cat /data/rows | sort -u; }
+CLASS=snapshot refuse 'did you mean "snapshots"' up
+CLASS=fast refuse 'has no class "fast"' kubus compose up --timeout 5
+lacks notes kubus get namespaces
+lacks data ann get pvc
+# The role edit can't check other names.
+CLASS=fast up db --wait=false >/dev/null
+refuse "kubus delete pvc data -n team" up
+ann delete pvc data -n team >/dev/null
 ann apply -f ledger.yaml >/dev/null
 api good >/dev/null
 up >/dev/null
@@ -77,6 +85,8 @@ ROW=two up >/dev/null
 equal 1 releases data
 equal 0 releases files-ledger-0
 lacks localsnapshot ann undo last
+expect "--with-data\` also returns pvc/data" ann undo last
+refuse "kubus volume move uploads --class snapshots" ann volume revert uploads --to -1m
 
 say "an undo with data, and its own undo"
 expect "has pvc/data" ann volume snapshot data --note mine
@@ -101,6 +111,13 @@ ann undo last --with-data --yes
 equal "one two" rows
 refuse "not found" ann get job migrate
 
+say "why names the way back from a migration"
+ROW=harm THEN=false refuse "--with-data" up
+eventually 20 "--with-data" ann why job/migrate
+ann why job/migrate | tee out
+ann undo "$(grep -oP 'kubus undo \K\d+(?= --with-data)' out)" --with-data --yes
+equal "one two" rows
+
 say "a guard reverts only the code, and names the command"
 ROW=bad MEMORY=9000g refuse "--with-data\` reverts them" up --guard 30s
 equal "one two bad" rows
@@ -115,6 +132,20 @@ api bad --guard 1s
 eventually 20 bad ledger
 ann undo last --with-data --yes | tee out
 lacks pvc/data cat out
+equal good ledger
+
+say "a Pod that hangs because it missed its database is replaced"
+# Like Django's runserver, it stays alive and never tries again.
+ann patch deployment api -p '{"spec": {"template": {"spec": {"containers": [{"name": "c",
+  "readinessProbe": {"exec": {"command": ["sh", "-c", "test ! -e /hangs"]}, "periodSeconds": 1, "failureThreshold": 1}}]}}}}'
+api worse --guard 1s
+ann undo last | tee out
+release=$(grep -oP 'kubus undo \K\d+(?= --yes)' out)
+ann undo "$release" --yes
+ann rollout status deployment/api --timeout 60
+ann exec deployment/api -- sh -c ': >/hangs'
+ann wait deployment/api --for condition=Available=false --timeout 20s
+expect "the Pods are ready" ann undo "$release" --with-data --yes
 equal good ledger
 
 say "a revert by hand can be followed again and undone"
