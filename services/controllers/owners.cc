@@ -4,6 +4,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "bus/kit/requests.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -112,8 +113,18 @@ Claims claim(const Object& owner, const selectors::LabelSelector& selector,
 }
 
 void send_claims(kit::Pass& pass, const Object& owner, const Claims& claims) {
-  for (const Object& o : claims.adopt)
-    pass.merge_patch(o.key(), adoption_patch(o, owner), "", o.uid(), o.revision());
+  for (const Object& o : claims.adopt) {
+    // The cache may still have an owner whose deletion has orphaned the object. Its adoption would
+    // hand the object to the garbage collector, so an empty patch checks the owner.
+    wire::RequestT check = kit::merge_patch_request(
+        owner.key(), "{}",
+        {.subresource = "status", .uid = std::string(owner.uid()), .revision = owner.revision()});
+    wire::RequestT request = kit::merge_patch_request(
+        o.key(), adoption_patch(o, owner), {.uid = std::string(o.uid()), .revision = o.revision()});
+    request.operations.push_back(std::move(check.operations.front()));
+    request.atomic = true;
+    pass.send(std::move(request));
+  }
   for (const Object& o : claims.release) {
     pass.merge_patch(o.key(), release_patch(o, {std::string(owner.uid())}), "", o.uid(),
                      o.revision());
