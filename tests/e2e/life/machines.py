@@ -82,9 +82,9 @@ def power_cut(c: Cluster) -> None:
 
 
 def power_cut_in_backup(c: Cluster) -> None:
-    """The power fails once the recipe has written its copy, or restic reads a snapshot. The next backup must work."""
+    """The power fails once PostgreSQL writes its copy, or restic reads a snapshot. The next backup must work."""
     machine = restores.volume_machine(c)
-    copy = machine.state / "kubelet/volumes" / c.volume[0] / "backup/backup_manifest"
+    copy = machine.state / "kubelet/volumes" / c.volume[0] / "postgres/pgsql_tmp.kubus-backup"
     with ThreadPoolExecutor() as pool:
         attempt = pool.submit(backups.take, c, check=False)
         wait_for("the backup doesn't begin", lambda: attempt.done() or copy.exists() or c.has_pools and not machine.run("pgrep", "-f", "[r]estic.* backup ", check=False, quiet=True).code)
