@@ -12,6 +12,8 @@
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/reclaim/pool_watch.h"
 #include "agents/kubelet/snapshots/snapshot_keeper.h"
+#include "agents/kubelet/standbys/standby_agent.h"
+#include "agents/kubelet/standbys/standby_images.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/web/access.h"
 #include "agents/kubelet/web/pages.h"
@@ -232,6 +234,11 @@ void Kubelet::start_mover() {
 
 void Kubelet::start_snapshots() {
   if (!options_.subvolumes || !mover_) return;
+  if (options_.fake_pool_bytes > 0) {
+    node_.set_pool({.bytes = options_.fake_pool_bytes});
+    volumes_.use_fake_pool();
+    workers_.mounts().use_fake_pool();
+  }
   auto containers_of = [this](const Object& pod) {
     std::vector<std::string> out;
     const PodWorkers::View view = workers_.view(pod);
@@ -257,7 +264,49 @@ void Kubelet::start_snapshots() {
           .is_in_use = is_in_use,
           .wake_pods = [this] { retry_volumes(); }},
       SnapshotFiles(options_.subvolumes, options_.state_dir + "/pool"), options_.node.name);
-  mover_->marks().other_fence = std::bind_front(&SnapshotKeeper::check_free, snapshots_.get());
+  start_standbys();
+  mover_->marks().other_fence = [this](const std::string& volume) {
+    const Status status = standbys_->check_free(volume);
+    return status ? snapshots_->check_free(volume) : status;
+  };
+}
+
+void Kubelet::start_standbys() {
+  auto containers_of = [this](const StandbyRecord& record) {
+    std::set<std::string> out;
+    for (const moves::Volume& one : record.volumes) {
+      const std::string path =
+          path_of_directory(options_.state_dir, directory_name(one.name, true));
+      out.merge(workers_.running_with(record.ns, one.claim, path));
+    }
+    return out;
+  };
+  auto kill = [this](const std::string& container) {
+    runtime_.stop_container(container, "", 0, [](const Status&) {});
+  };
+  auto is_restored = [this](std::string_view ns, const std::string& claim) {
+    return backups_ && backups_->restores(std::string(ns), claim);
+  };
+  standbys_ = std::make_unique<StandbyAgent>(StandbyEdges{.ports = ports_,
+                                                          .node = options_.node.name,
+                                                          .client = client_,
+                                                          .volumes = volumes_.informer(),
+                                                          .files = *options_.move_files,
+                                                          .mover = *mover_,
+                                                          .snapshots = *snapshots_,
+                                                          .containers_of = containers_of,
+                                                          .kill = kill,
+                                                          .is_restored = is_restored,
+                                                          .wake_pods = [this] { retry_volumes(); }},
+                                             options_.subvolumes, options_.state_dir);
+  standby_images_ = std::make_unique<StandbyImages>(
+      ports_, standbys_->informer(), workers_, options_.state_dir,
+      [this] { return reclaimer_ && !reclaimer_->pressure().disk.empty(); });
+  node_.encode_heartbeat = [this](bool starting) {
+    std::vector<standbys::Report> reports = standbys_->reports();
+    for (standbys::Report& one : reports) one.obstacle = standby_images_->obstacle(one.uid);
+    return standbys::encode_heartbeat(starting, reports);
+  };
 }
 
 void Kubelet::retry_volumes() {

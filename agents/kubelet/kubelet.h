@@ -38,6 +38,8 @@ class PoolWatch;
 class PressureMeter;
 class RuntimeTrial;
 class SnapshotKeeper;
+class StandbyAgent;
+class StandbyImages;
 class Subvolumes;
 class VolumeMover;
 struct TapEdge;
@@ -71,6 +73,7 @@ struct KubeletOptions {
   std::vector<int> reserved_ports = {};                  // see Identity
   std::shared_ptr<TapEdge> tap = {};                     // null: the node measures no calls
   std::shared_ptr<Subvolumes> subvolumes = {};           // null: no snapshots; needs `move_files`
+  int64_t fake_pool_bytes = 0;  // with FakeSubvolumes: the pool is a plain directory of this size
 };
 
 class WebAccess;
@@ -115,6 +118,7 @@ class Kubelet {
   void start_backups();
   void start_mover();
   void start_snapshots();
+  void start_standbys();
   void retry_volumes();
   void prepare_runtime();
   void find_pause_image();
@@ -165,6 +169,8 @@ class Kubelet {
   std::unique_ptr<BackupService> backups_;
   std::unique_ptr<VolumeMover> mover_;
   std::unique_ptr<SnapshotKeeper> snapshots_;
+  std::unique_ptr<StandbyAgent> standbys_;
+  std::unique_ptr<StandbyImages> standby_images_;
   std::unique_ptr<StreamService> streams_;
   std::unique_ptr<bus::Timer> prepare_timer_;
   std::unique_ptr<RuntimeTrial> trial_;

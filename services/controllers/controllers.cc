@@ -14,6 +14,7 @@
   X(endpointslice)           \
   X(endpoints)               \
   X(networkpolicy)           \
+  X(fencedpods)              \
   X(namespaces)              \
   X(clusterinfo)             \
   X(apiservices)             \
@@ -29,6 +30,7 @@
   X(volumemoves)             \
   X(volumereverts)           \
   X(volumesnapshots)         \
+  X(volumestandbys)          \
   X(autoscaler)              \
   X(tokens)                  \
   X(certificates)            \

@@ -32,7 +32,8 @@ MoveMark read_mark(const std::string& text) {
   MoveMark out{.attempt = number_in(value, "attempt"),
                .verified = flag_in(value, "verified"),
                .in_place = flag_in(value, "inPlace"),
-               .to_pool = flag_in(value, "toPool")};
+               .to_pool = flag_in(value, "toPool"),
+               .by_standby = flag_in(value, "byStandby")};
   for (const auto& [key, member] : kMarkTexts) out.*member = string_in(value, key);
   return out;
 }
@@ -41,7 +42,8 @@ std::string mark_text(const MoveMark& mark) {
   boost::json::object out{{"attempt", mark.attempt},
                           {"verified", mark.verified},
                           {"inPlace", mark.in_place},
-                          {"toPool", mark.to_pool}};
+                          {"toPool", mark.to_pool},
+                          {"byStandby", mark.by_standby}};
   for (const auto& [key, member] : kMarkTexts) out[key] = mark.*member;
   return boost::json::serialize(out);
 }
@@ -61,7 +63,8 @@ MoveMark new_mark(std::string_view state, const Object& move, const moves::Volum
           status.attempt,
           false,
           status.source == status.target,
-          volume.to_pool()};
+          volume.to_pool(),
+          !status.standby.empty()};
 }
 
 MoveMarks::MoveMarks(bus::Ports ports, Edges edges, std::string node)
@@ -202,6 +205,7 @@ void MoveMarks::decide(const std::string& directory, const MoveMark& mark,
   }
   if (!switched && own != own_volumes.end() && own->uid() == mark.volume_uid)
     return finish(directory, {}, "");
+  if (mark.by_standby && edges_.has_standby(volume_of_directory(directory))) return;
   MoveMark outdated = mark;
   outdated.state = kOutdatedMark;
   edges_.files.retire(directory, directory_name(mark.kept_as, directory.starts_with(kInPool)),

@@ -23,7 +23,7 @@ struct MoveMark {
   int64_t attempt = 0;
   bool verified = false;  // false: the switch can't have happened
   bool in_place = false;  // the source is the target
-  bool to_pool = false;
+  bool to_pool = false, by_standby = false;
   bool operator==(const MoveMark&) const = default;
 };
 
@@ -37,6 +37,8 @@ class MoveMarks {
     // Returns whether work in progress relies on the mark.
     std::function<bool(const std::string& directory, const MoveMark&)> is_needed;
     std::function<void()> on_settled;
+    // Returns whether the source of a standby will set the volume's old files aside.
+    std::function<bool(const std::string& volume)> has_standby;
   };
   MoveMarks(bus::Ports ports, Edges edges, std::string node);
 
@@ -55,7 +57,7 @@ class MoveMarks {
   // Finds out how the marks' moves have ended, and acts on it. Repeats while one is undecided.
   void settle(bus::Duration delay = {});
 
-  // check_free() asks it too, if it is set. Reverts keep the users of a directory out with it.
+  // check_free() asks it too, if it is set. Reverts and standbys keep users out with it.
   std::function<Status(const std::string& volume)> other_fence;
 
  private:

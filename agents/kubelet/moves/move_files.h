@@ -33,10 +33,17 @@ inline std::string path_of_directory(const std::string& state_dir, const std::st
          volume_of_directory(directory);
 }
 
+// Ends with a slash. It has only the volume's snapshots for a standby, by the names of their
+// rounds.
+inline std::string folder_of_rounds(const std::string& state_dir, const std::string& volume) {
+  return state_dir + "/pool/standby/" + volume + "/";
+}
+
 // What the target learns from the store's StreamCommand.
 struct CopyRequest {
   std::string ns, name, uid;  // of the move
   std::vector<std::string> words;
+  bool of_standby = false;  // those are of a VolumeStandby
 };
 
 // One run over the files of one volume.
@@ -44,6 +51,18 @@ struct CopyPass {
   std::string directory;
   bool last = false;        // compares all contents, and fails if a file vanishes
   int64_t quota_bytes = 0;  // of a copy in a pool
+  // With a round, `directory` is the name of a volume, and the pass copies that snapshot from one
+  // folder_of_rounds() to the other. Both nodes have `parent`; "": a full copy. Only a success
+  // leaves a complete and synced snapshot. The caller deletes whatever else is left there.
+  std::string round = {}, parent = {};
+};
+
+// What a standby says about the files of its source.
+enum class Confirmation : uint8_t {
+  kValid,
+  kUndecided,   // a switch may happen, or have happened
+  kSuperseded,  // by a switch
+  kUnknown      // the node has no such standby
 };
 
 class MoveFiles {
@@ -71,6 +90,15 @@ class MoveFiles {
   // Durable when it returns. "": removes the mark.
   virtual Status set_mark(const std::string& directory, const std::string& text) = 0;
   virtual bool has_directory(const std::string& directory) const = 0;
+
+  struct Peer {
+    std::string node, endpoint;  // as in its Node's stream::kEndpointAnnotation
+  };
+  // Gets the answer of the peer's `on_question` within three seconds, without the control plane.
+  // kTimeout: its machine is silent or can't be reached. Other errors prove that it runs.
+  virtual void ask(const Peer& peer, const std::string& standby_uid,
+                   std::function<void(const Result<Confirmation>&)> done) = 0;
+  std::function<Confirmation(const std::string& standby_uid)> on_question;
 
   // ---- the source ----
   // Finds the disk space of the files. kInvalid: the directory can't be moved.

@@ -42,8 +42,9 @@ class VolumeMover::Run {
     }
     next_ = 0;
     began_ = owner_.ports_.clock.now();
-    if (!is_last()) return measure();
+    if (!is_last() && move.standby.empty()) return measure();
     sizes_.resize(move.volumes.size());
+    if (!is_last()) return copy_next();
     if (fence(false)) await_users();
   }
 
@@ -102,12 +103,28 @@ class VolumeMover::Run {
 
   void copy_next() {
     if (next_ == move.volumes.size()) return end_round();
+    if (!move.standby.empty()) return flush_standby();
     const moves::Volume& volume = move.volumes[next_];
+    send(directory_name(volume.name, volume.to_pool()));
+  }
+
+  // One request then makes the target clone all volumes from the last round.
+  void flush_standby() {
+    if (owner_.standbys_ == nullptr) return fail({Code::kInvalid, "the node keeps no standbys"});
+    owner_.standbys_->flush(move.standby, lifetime_.bind([this](const Result<std::string>& round) {
+      if (!round) return fail(round.error());
+      if (!is_last()) return end_round();
+      next_ = move.volumes.size() - 1;
+      send(*round);
+    }));
+  }
+
+  void send(const std::string& directory_or_round) {
     CopyRequest request{std::string(object.ns()),
                         std::string(object.name()),
                         std::string(object.uid()),
-                        {directory_name(volume.name, volume.to_pool()), move.phase,
-                         std::to_string(move.attempt), std::to_string(bytes_from(next_))}};
+                        {directory_or_round, move.phase, std::to_string(move.attempt),
+                         std::to_string(bytes_from(next_))}};
     auto on_ticket = [this, request](const Result<kit::Answer>& answer) {
       Status s = answer ? kit::status_of(answer->outcome()) : Status(answer.error());
       auto ticket = s ? stream::ticket_of(answer->outcome()) : s.error();
@@ -188,7 +205,10 @@ VolumeMover::VolumeMover(bus::Ports ports, Edges edges, const std::string& node)
       edges_(std::move(edges)),
       marks_(ports,
              {edges_.client, edges_.files, std::bind_front(&VolumeMover::needs, this),
-              edges_.wake_pods},
+              edges_.wake_pods,
+              [this](const std::string& volume) {
+                return standbys_ != nullptr && standbys_->is_source_of(volume);
+              }},
              node),
       moves_(ports, edges_.client,
              {.kind = &moves::kind(), .field_selector = "status.source=" + node, .node = node}),
@@ -216,7 +236,7 @@ void VolumeMover::on_move(const kit::Informer::Change& change) {
       run->second->move.attempt == now.attempt)
     return reconciler_.add(uid);
   runs_.erase(uid);
-  if (now.is_active()) runs_[uid] = std::make_unique<Run>(*this, change.now);
+  if (now.is_active() && !now.failover) runs_[uid] = std::make_unique<Run>(*this, change.now);
 }
 
 void VolumeMover::report(kit::Pass& pass) {
@@ -228,7 +248,8 @@ void VolumeMover::report(kit::Pass& pass) {
 }
 
 bool VolumeMover::needs(const std::string& directory, const MoveMark& mark) const {
-  if (mark.state == kIncomingMark) return senders_.contains(directory);
+  if (mark.state == kIncomingMark)
+    return senders_.contains(directory) || promoting_.contains(mark.uid);
   return !moves_.synced() || (runs_.contains(mark.uid) && runs_.at(mark.uid)->is_last());
 }
 

@@ -20,6 +20,24 @@ class VolumeMover {
 
   MoveMarks& marks() { return marks_; }
 
+  using SenderPtr = std::shared_ptr<MoveFiles::Sender>;
+  using RoundDone = std::function<void(const Result<std::string>& round)>;
+  // What a move to a standby needs from it. Callbacks may come before the call has returned.
+  class Standbys {
+   public:
+    virtual ~Standbys() = default;
+    virtual bool is_source_of(const std::string& volume) const = 0;
+    // Finds a round that the standby has marked, with all writes from before this call.
+    virtual void flush(const std::string& uid, RoundDone done) = 0;
+    // Replaces the directories of the move's volumes by durable clones of a marked round.
+    virtual void clone(const moves::Move& move, const std::string& round, MoveFiles::Done done) = 0;
+    // Gets the senders of rounds. Returns why one is refused, or answers it by itself.
+    virtual Status admit(const CopyRequest& request, const SenderPtr& sender) = 0;
+  };
+  void use(Standbys* standbys) { standbys_ = standbys; }
+  // Makes a round of the move's standby its verified copy on this node.
+  void promote(const Object& object, const std::string& round, const MoveFiles::Done& done);
+
  private:
   class Run;
 
@@ -27,7 +45,8 @@ class VolumeMover {
   void report(kit::Pass& pass);
   bool needs(const std::string& directory, const MoveMark& mark) const;
   // ---- target.cc ----
-  using SenderPtr = std::shared_ptr<MoveFiles::Sender>;
+  // Returns whether the directory has the verified copy of this attempt already.
+  Result<bool> check_incoming(const Object& object, const std::string& directory) const;
   void on_sender(const CopyRequest& request, const SenderPtr& sender);
   Status admit(const CopyRequest& request, const Object& object, const SenderPtr& sender);
 
@@ -38,6 +57,8 @@ class VolumeMover {
   kit::Reconciler reconciler_;
   std::map<std::string, std::unique_ptr<Run>> runs_;  // by the move's uid
   std::map<std::string, SenderPtr> senders_;          // by directory
+  Standbys* standbys_ = nullptr;
+  std::set<std::string> promoting_;  // uids of moves
   Lifetime lifetime_;
 };
 

@@ -217,8 +217,10 @@ void NodeAgent::on_heartbeat_timeout() {
                          [this] { on_heartbeat_timeout(); });
   if (pods_checked_ && (pods_checked_() || ports_.clock.now() - started_ >= kMaxStarting))
     pods_checked_ = nullptr;
-  ports_.bus.publish(client_.subjects().heartbeat("node", report_.name),
-                     bus::encode_node_heartbeat(pods_checked_ != nullptr));
+  const bool starting = pods_checked_ != nullptr;
+  ports_.bus.publish(
+      client_.subjects().heartbeat("node", report_.name),
+      encode_heartbeat ? encode_heartbeat(starting) : bus::encode_node_heartbeat(starting));
 }
 
 void NodeAgent::on_lease_timeout() {

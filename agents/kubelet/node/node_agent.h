@@ -53,6 +53,8 @@ class NodeAgent {
   void set_measure_calls(const std::string& state);
   void announce(nodes::Shutdown step);
   void renew_lease();
+  // Returns each heartbeat, if it is set.
+  std::function<Buffer(bool starting)> encode_heartbeat;
   // Returns when the store last acknowledged a renewal.
   bus::Instant lease_renewed() const { return lease_renewed_; }
   // Records a warning about the node.

@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
 #include "services/common/host/os/file_system.h"
@@ -219,6 +220,26 @@ Status check_not_nested(const std::string& subvolume) {
   return Error(Code::kInvalid, "its folder " + clipped_to_bytes(printable(path), kMaxPathBytes) +
                                    " is a btrfs subvolume, which snapshots and the quota omit; "
                                    "copy its files to a plain folder, and delete it");
+}
+
+Status create_folder(const std::string& path) {
+  const std::filesystem::path folder = (std::filesystem::path(path) / "").parent_path();
+  if (is_subvolume(folder)) return {};
+  Status s = make_directories(folder.parent_path(), 0700);
+  if (s) s = create_subvolume(folder, 0);
+  if (!s) return Error(Code::kInternal, s.error().message);
+  return ::chmod(folder.c_str(), 0700) == 0 ? Status() : errno_error(path);
+}
+
+Status check_received(const std::string& path, std::string_view uuid, const std::string& parent) {
+  const auto copy = info_of(path);
+  const auto origin = parent.empty() ? btrfs_ioctl_get_subvol_info_args() : info_of(parent);
+  uint64_t flags = 0;
+  if (copy && origin && control(path, BTRFS_IOC_SUBVOL_GETFLAGS, &flags) &&
+      (flags & BTRFS_SUBVOL_RDONLY) != 0 && std::ranges::equal(copy->parent_uuid, origin->uuid) &&
+      std::ranges::equal(copy->received_uuid, as_bytes(uuid)))
+    return {};
+  return Error(Code::kInternal, "the snapshot that has arrived isn't the announced one");
 }
 
 Result<int64_t> referenced_bytes(const std::string& subvolume) {

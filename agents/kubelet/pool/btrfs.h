@@ -28,6 +28,13 @@ Status sync(const std::string& path);
 bool has_changed(const std::string& subvolume, const std::string& snapshot);
 // kInvalid names a subvolume in it, whose files a snapshot would lack.
 Status check_not_nested(const std::string& subvolume);
+// Creates a private folder for received snapshots, unless it exists. It is a subvolume, because
+// `btrfs receive` finds no parents in the mount of a plain directory.
+Status create_folder(const std::string& path);
+// Fails unless it is the finished copy of the snapshot `uuid`, and was made from `parent`, if any.
+Status check_received(const std::string& path, std::string_view uuid, const std::string& parent);
+// Reads all files at a low priority. A snapshot and its received copy have the same result.
+Result<std::string> digest(const std::string& snapshot);
 
 // Returns the size of the extents that the subvolume or snapshot refers to.
 Result<int64_t> referenced_bytes(const std::string& subvolume);

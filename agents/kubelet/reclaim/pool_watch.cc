@@ -90,7 +90,7 @@ void PoolWatch::on_report(const PoolReport& report) {
 
 void PoolWatch::measure_volumes() {
   auto all = std::make_shared<std::map<std::string, Measured>>();
-  for (const auto& [key, volume] : edges_.volumes.all()) {
+  for (const auto& [key, volume] : edges_.volumes.informer().all()) {
     if (!storage::is_pooled(volume)) continue;
     Measured& one = (*all)[key.second] = measured_[key.second];
     one.directory = own_directory(state_dir_, volume);

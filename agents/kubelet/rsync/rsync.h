@@ -1,6 +1,7 @@
-// A running rsync, and what both ends of a pass agree on. Loop thread only.
+// A running rsync or btrfs, and what both ends of a pass agree on. Loop thread only.
 #pragma once
 
+#include "agents/kubelet/moves/move_files.h"
 #include "services/common/net/bytestream/program.h"
 
 namespace kubus::kubelet {
@@ -10,16 +11,16 @@ inline constexpr const char* kMoveTicketHeader = "kubus-move-ticket";
 // Returns the options of both ends. `last`: see CopyPass.
 std::vector<std::string> rsync_options(bool last);
 
-class Rsync {
+class CopyProgram {
  public:
   // `options.argv` lacks the program. kInvalid: it isn't installed.
-  Status start(boost::asio::io_context& loop, stream::ProgramOptions options);
+  Status start(boost::asio::io_context& loop, const CopyPass& pass, stream::ProgramOptions options);
   // Null before start().
   stream::Stream* pipe() const { return pipe_.get(); }
   // Returns whether it has read or written anything since the last call.
   bool has_progressed();
   // Returns an error as MoveFiles defines them.
-  Status result(const stream::End& end, bool last) const;
+  Status result(const stream::End& end, const CopyPass& pass) const;
 
  private:
   int pid_ = 0;

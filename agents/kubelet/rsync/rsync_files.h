@@ -1,5 +1,8 @@
-// MoveFiles on the node's disk, with rsync. README.md describes the connections. Loop thread only.
+// MoveFiles on the node's disk, with rsync and btrfs. ../moves/README.md describes the connections.
+// Loop thread only.
 #pragma once
+
+#include <set>
 
 #include "agents/kubelet/moves/move_files.h"
 #include "agents/kubelet/node/thresholds.h"
@@ -17,12 +20,15 @@ class RsyncFiles final : public MoveFiles {
   RsyncFiles(boost::asio::io_context& loop, bus::Ports ports, Options options)
       : loop_(loop), ports_(ports), options_(std::move(options)) {}
 
-  // Takes a request to the kubelet's port if it has the ticket of a pass that waits for its bytes.
+  // Takes a request to the kubelet's port if it comes from ask(), or has the ticket of a pass that
+  // waits for its bytes.
   bool take(http::Exchange& exchange);
 
   std::map<std::string, std::string> marks() const override;
   Status set_mark(const std::string& directory, const std::string& text) override;
   bool has_directory(const std::string& directory) const override;
+  void ask(const Peer& peer, const std::string& standby_uid,
+           std::function<void(const Result<Confirmation>&)> done) override;
   void measure(const std::string& directory, std::function<void(Result<int64_t>)> done) override;
   Work send(const Destination& to, const CopyPass& pass, std::function<void(int64_t)> progress,
             Done done) override;
@@ -35,10 +41,20 @@ class RsyncFiles final : public MoveFiles {
  private:
   class Outgoing;
   class Incoming;
+  struct Question;
 
   std::string path_of(const std::string& name) const {
     return path_of_directory(options_.state_dir, name);
   }
+  std::string path_of(const CopyPass& pass) const {
+    if (pass.round.empty()) return path_of(pass.directory);
+    return folder_of_rounds(options_.state_dir, pass.directory);
+  }
+  // Sends a GET to a kubelet whose certificate is valid. Calls `done` when TCP has connected, or at
+  // once with an error.
+  void call_peer(const std::string& endpoint, const std::string& target, http::Headers headers,
+                 const stream::StreamHost::Dialed& done);
+  bool answer_question(http::Exchange& exchange) const;
   // The jobs of one directory run in order.
   void on_worker(const std::string& directory, std::function<Status()> job, Done done);
 
@@ -47,6 +63,9 @@ class RsyncFiles final : public MoveFiles {
   Options options_;
   std::unique_ptr<stream::StreamClient> dialer_;  // null until the first pass
   std::map<std::string, Incoming*> waiting_;      // by ticket
+  std::set<std::shared_ptr<Question>> questions_;
+  // The space for all rounds so far, and the part that is synced, so that the pool counts it.
+  int64_t streamed_bytes_ = 0, synced_bytes_ = 0;
 };
 
 }  // namespace kubus::kubelet

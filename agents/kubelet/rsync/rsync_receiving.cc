@@ -8,10 +8,12 @@
 #include <set>
 
 #include "agents/kubelet/pool/btrfs.h"
+#include "agents/kubelet/pool/send_stream.h"
 #include "agents/kubelet/rsync/rsync.h"
 #include "agents/kubelet/rsync/rsync_files.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/lib/base/lifetime.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/os/file_system.h"
 
 namespace kubus::kubelet {
@@ -47,6 +49,7 @@ Status drop_further_names(std::string path) {
 }
 
 Status prepare_copy(const CopyPass& pass, const std::string& path) {
+  if (!pass.round.empty()) return btrfs::create_folder(path);
   if (pass.directory.starts_with(kInPool)) {
     const auto prepare = btrfs::is_subvolume(path) ? btrfs::set_quota : btrfs::create_subvolume;
     if (Status s = prepare(path, pass.quota_bytes); !s) return s;
@@ -56,6 +59,20 @@ Status prepare_copy(const CopyPass& pass, const std::string& path) {
   // The files inherit the project of the quota. Its limit comes with the volume.
   limit_size(path, 0);
   return drop_further_names(path);
+}
+
+// A round has no limit in the kernel, which would count an overwritten block twice until a sync.
+Status sync_copy(const CopyPass& pass, const std::string& path) {
+  if (Status s = sync_file_system(path); !s || pass.round.empty()) return s;
+  const auto bytes = btrfs::referenced_bytes(path + pass.round);
+  if (!bytes || pass.quota_bytes == 0 || *bytes <= pass.quota_bytes) return {};
+  return Error(Code::kInternal, "the copy exceeds the claim's quota");
+}
+
+Status complete_copy(const CopyPass& pass, const std::string& uuid, const std::string& path) {
+  if (Status s = sync_copy(pass, path); !s || pass.round.empty()) return s;
+  return btrfs::check_received(path + pass.round, uuid,
+                               pass.parent.empty() ? "" : path + pass.parent);
 }
 
 // Each process of a pass holds the directory's lock.
@@ -84,6 +101,7 @@ class RsyncFiles::Incoming final : public Sender {
 
   void receive(const CopyPass& pass, Done done) override {
     pass_ = pass;
+    if (!pass.round.empty()) round_.emplace(pass.round, pass.quota_bytes);
     done_ = std::move(done);
     prepare();
   }
@@ -91,22 +109,25 @@ class RsyncFiles::Incoming final : public Sender {
   void connect(http::Exchange& exchange) {
     std::vector<std::string> words = rsync_options(pass_.last);
     if (exchange.request().query_flag("holes")) words.emplace_back("--sparse");
+    const auto bytes = leading_integer<int64_t>(exchange.request().query_value("bytes"));
     tunnel_ = exchange.switch_protocols({{"Connection", "Upgrade"}, {"Upgrade", "rsync"}});
     if (!tunnel_) return finish(Error(Code::kUnavailable, "the connection broke"));
+    if (round_) return start_btrfs(bytes);
     if (Status s = start_rsync(); !s) return finish(s);
     // What a client would send. The letters after -e are the abilities of rsync 3.2.
     words.insert(words.begin(), {"@RSYNCD: 31.0\nvolume\n--server", "-e.iLsfxCIv"});
     words.insert(words.end(), {".", "volume/", ""});
-    for (const std::string& word : words) rsync_.pipe()->write(Channel::kIn, word + '\0');
+    for (const std::string& word : words) program_.pipe()->write(Channel::kIn, word + '\0');
     forward();
   }
 
  private:
   using Channel = stream::Channel;
+  using DiskJob = std::function<Status(const std::string& path)>;
 
   // The source's limit for a stall bounds the wait.
   void prepare() {
-    if (has_earlier_pass(files_.path_of(pass_.directory))) {
+    if (has_earlier_pass(files_.path_of(pass_))) {
       timer_ = files_.ports_.clock.after(std::chrono::milliseconds(20), [this] { prepare(); });
       return;
     }
@@ -118,53 +139,108 @@ class RsyncFiles::Incoming final : public Sender {
   }
 
   Status start_rsync() {
-    std::string config = files_.options_.state_dir + "/rsyncd.conf",
-                path = files_.path_of(pass_.directory);
+    std::string config = files_.options_.state_dir + "/rsyncd.conf", path = files_.path_of(pass_);
     if (Status s = write_atomically(config, kRsyncDaemonConfig, {.mode = 0600}); !s) return s;
-    return rsync_.start(files_.loop_, {.argv = {"--server", "--daemon", "--config=" + config, "."},
-                                       .variables = {{"KUBUS_COPY", path}},
-                                       .without_links = path,
-                                       .writes_there = true});
+    return program_.start(files_.loop_, pass_,
+                          {.argv = {"--server", "--daemon", "--config=" + config, "."},
+                           .variables = {{"KUBUS_COPY", path}},
+                           .without_links = path,
+                           .writes_there = true});
+  }
+
+  // Its mount has only this volume's rounds, so it finds no other subvolume to clone from.
+  void start_btrfs(int64_t announced_bytes) {
+    if (Status s = check_room(announced_bytes); !s) return finish(s);
+    const std::string folder = files_.path_of(pass_);
+    const Status started = program_.start(files_.loop_, pass_,
+                                          {.argv = {"--quiet", "receive", "-e", "--chroot", folder},
+                                           .without_links = folder,
+                                           .writes_there = true});
+    started ? forward() : finish(started);
+  }
+
+  Status check_room(int64_t bytes) const {
+    if (!round_) return files_.check_room(pass_.directory, bytes);
+    Status s = files_.check_room(directory_name(pass_.directory, true), bytes);
+    if (s || s.error().code != Code::kInvalid) return s;
+    return Error(Code::kInvalid, "the standby's pool has no room for the copy");
+  }
+
+  // The pool's free space omits what isn't synced. If that may not fit, the stream waits for a
+  // sync.
+  Status admit(std::string_view bytes) {
+    constexpr int64_t kCheckEveryBytes = 1 << 20;
+    const auto space = round_->add(bytes);
+    if (!space) return space.error();
+    files_.streamed_bytes_ += *space;
+    if (awaits_sync_ || files_.streamed_bytes_ < next_check_) return {};
+    next_check_ = files_.streamed_bytes_ + kCheckEveryBytes;
+    awaits_sync_ = !check_room(files_.streamed_bytes_ - files_.synced_bytes_);
+    if (!awaits_sync_) return {};
+    sync(std::bind_front(sync_copy, pass_), [this] {
+      if (Status s = check_room(kCheckEveryBytes); !s) return finish(s);
+      awaits_sync_ = false;
+      pace();
+    });
+    return {};
+  }
+
+  void pace() { tunnel_->pause(awaits_sync_ || program_.pipe()->queued() >= stream::kRoomBytes); }
+
+  void sync(const DiskJob& job, const std::function<void()>& then) {
+    on_disk(job, [this, then, streamed = files_.streamed_bytes_] {
+      if (round_) files_.synced_bytes_ = std::max(files_.synced_bytes_, streamed);
+      then();
+    });
   }
 
   void forward() {
-    auto credit = [this] { rsync_.pipe()->consumed(std::exchange(owed_, 0)); };
+    auto credit = [this] { program_.pipe()->consumed(std::exchange(owed_, 0)); };
     stream::Stream::Handlers local;
     local.data = [this, credit](Channel, std::string_view bytes) {
       owed_ += bytes.size();
-      tunnel_->send(std::string(bytes));
+      if (!round_) tunnel_->send(std::string(bytes));
       if (tunnel_->queued_bytes() < http::kRoomBytes) credit();
     };
-    local.room = [this] { tunnel_->pause(false); };
+    local.room = [this] { pace(); };
     local.ended = [this](const stream::End& end) {
       tunnel_->close();
-      Status room = files_.check_room(pass_.directory, 0),
-             s = room ? rsync_.result(end, pass_.last) : room;
-      s ? on_disk(sync_file_system, [this] { finish({}); }) : finish(s);
+      Status s = check_room(0);
+      if (s) s = program_.result(end, pass_);
+      if (!s) return finish(s);
+      sync(std::bind_front(complete_copy, pass_, round_ ? round_->uuid() : ""),
+           [this] { finish({}); });
     };
-    rsync_.pipe()->listen(std::move(local));
+    program_.pipe()->listen(std::move(local));
     auto on_bytes = [this](std::string_view bytes, bool) {
-      rsync_.pipe()->write(Channel::kIn, bytes);
-      if (rsync_.pipe()->queued() >= stream::kRoomBytes) tunnel_->pause(true);
+      if (round_) {
+        if (Status s = admit(bytes); !s) return finish(s);
+      }
+      program_.pipe()->write(Channel::kIn, bytes);
+      pace();
     };
-    tunnel_->listen({on_bytes, credit, [this] { rsync_.pipe()->close(Channel::kIn); }});
+    auto on_gone = [this] {
+      if (round_ && !round_->is_complete())
+        return finish(Error(Code::kUnavailable, "the connection broke"));
+      program_.pipe()->close(Channel::kIn);
+    };
+    tunnel_->listen({on_bytes, credit, on_gone});
   }
 
   // The disk writes while the bytes arrive, so little is left for the last sync.
   void watch() {
     timer_ = files_.ports_.clock.after(std::chrono::seconds(1), [this] {
-      if (Status s = files_.check_room(pass_.directory, 0); !s) return finish(s);
-      bool progress = rsync_.has_progressed(), prepares = jobs_ > 0 && !tunnel_;
+      if (Status s = check_room(0); !s) return finish(s);
+      bool progress = program_.has_progressed(), prepares = jobs_ > 0 && !tunnel_;
       if (progress || prepares) control_->write(Channel::kErr, ".");
-      if (progress && jobs_ == 0) on_disk(sync_file_system, [] {});
+      if (progress && jobs_ == 0) sync(std::bind_front(sync_copy, pass_), [] {});
       watch();
     });
   }
 
-  void on_disk(const std::function<Status(const std::string&)>& job,
-               const std::function<void()>& then) {
+  void on_disk(const DiskJob& job, const std::function<void()>& then) {
     ++jobs_;
-    files_.on_worker(pass_.directory, std::bind_front(job, files_.path_of(pass_.directory)),
+    files_.on_worker(pass_.directory, std::bind_front(job, files_.path_of(pass_)),
                      lifetime_.bind([this, then](const Status& s) {
                        --jobs_;
                        s&& trouble_ ? then() : finish(s ? trouble_ : s);
@@ -172,6 +248,8 @@ class RsyncFiles::Incoming final : public Sender {
   }
 
   void finish(const Status& status) {
+    // A broken tunnel would reach the source before the reason does.
+    if (round_ && tunnel_) tunnel_->close();
     if (Done done = std::exchange(done_, nullptr)) done(status);
   }
 
@@ -181,8 +259,11 @@ class RsyncFiles::Incoming final : public Sender {
   CopyPass pass_;
   Done done_;
   Status trouble_;  // the source may go before receive()
-  Rsync rsync_;
+  CopyProgram program_;
   std::shared_ptr<http::WebSocket> tunnel_;
+  std::optional<btrfs::SendStream> round_;
+  int64_t next_check_ = 0;  // of the room, in streamed_bytes_
+  bool awaits_sync_ = false;
   size_t owed_ = 0;
   int jobs_ = 0;
   std::unique_ptr<bus::Timer> timer_;
@@ -197,7 +278,7 @@ void RsyncFiles::accept(const CopyRequest& request, const std::string& ticket,
 bool RsyncFiles::take(http::Exchange& exchange) {
   auto pass = waiting_.extract(exchange.request().header(kMoveTicketHeader));
   if (pass) pass.mapped()->connect(exchange);
-  return !pass.empty();
+  return !pass.empty() || answer_question(exchange);
 }
 
 }  // namespace kubus::kubelet

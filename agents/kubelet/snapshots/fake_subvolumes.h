@@ -44,6 +44,13 @@ class FakeSubvolumes : public Subvolumes {
   Result<btrfs::Space> space_of(const std::string& /*pool*/) override {
     return btrfs::Space{.total = INT64_MAX, .available = INT64_MAX};
   }
+  Result<std::string> digest(const std::string& snapshot) override {
+    if (!exists(snapshot)) return Error(Code::kInternal, snapshot + " is missing");
+    size_t sum = 0;
+    for (const auto& file : std::filesystem::directory_iterator(snapshot))
+      sum += std::hash<std::string>()(file.path().filename().string() + read_or_empty(file.path()));
+    return std::to_string(sum);
+  }
   Status while_frozen(const std::set<std::string>& /*containers*/,
                       const std::function<Status()>& work) override {
     return work();

@@ -10,6 +10,7 @@
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/backups/restores.h"
+#include "services/common/kinds/storage/standbys.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -108,11 +109,12 @@ void SnapshotKeeper::report_without_files(kit::Pass& pass, const Object& object)
 }
 
 // The namespace may be a new one with the same name, so only its claim proves who owns the files.
+// For a claim that has left this node, the store checks that.
 void SnapshotKeeper::create_object(kit::Pass& pass, SnapshotRecord record) {
   constexpr std::chrono::seconds kAwaitClaim{10};
   constexpr size_t kUniqueDigits = 8;
   const snapshots::Volume& first = record.volumes.front();
-  if (!has_bound_claim(record)) return pass.again_after(kAwaitClaim);
+  if (!has_bound_claim(record) && !record.has_left) return pass.again_after(kAwaitClaim);
   if (snapshots_.find(record.ns, record.name)) {
     record.name =
         snapshots::name_prefix(first.claim) + ports_.random.uuid().substr(0, kUniqueDigits);
@@ -120,6 +122,8 @@ void SnapshotKeeper::create_object(kit::Pass& pass, SnapshotRecord record) {
   }
   boost::json::object object = snapshots::new_snapshot(first.claim, record.reason);
   object["metadata"].emplace_object()["name"] = record.name;
+  if (record.has_left)
+    make_object(make_object(object, "metadata"), "annotations")[standbys::kFilesOf] = first.name;
   make_object(object, "spec")["id"] = record.id;
   make_object(object, "spec")["note"] = record.note;
   pass.create(snapshots::kind(), record.ns, object);

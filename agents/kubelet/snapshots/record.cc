@@ -28,6 +28,7 @@ bool SnapshotRecord::has_volume(std::string_view volume) const {
 
 std::string record_text(const SnapshotRecord& record) {
   boost::json::object out{{"reason", snapshots::name_of(record.reason)},
+                          {"hasLeft", record.has_left},
                           {"volumes", snapshots::value_of(record.volumes)}};
   for (const auto& [key, member] : kSnapshotTexts) out[key] = record.*member;
   for (const auto& [key, member] : kSnapshotNumbers) out[key] = record.*member;
@@ -37,7 +38,7 @@ std::string record_text(const SnapshotRecord& record) {
 std::optional<SnapshotRecord> read_record(std::string_view text) {
   boost::system::error_code ignored;
   const boost::json::value value = boost::json::parse(text, ignored);
-  SnapshotRecord out;
+  SnapshotRecord out{.has_left = flag_in(value, "hasLeft")};
   // A reason of a later release protects the snapshot.
   out.reason = snapshots::reason_named(text_in(value, "reason")).value_or(out.reason);
   for (const auto& [key, member] : kSnapshotTexts) out.*member = string_in(value, key);

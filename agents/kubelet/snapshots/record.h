@@ -18,6 +18,8 @@ struct SnapshotRecord {
   std::vector<snapshots::Volume> volumes = {};  // the first is that of spec.claim
   // Of files that are set aside: the id of the snapshot that is yet to replace them.
   std::string reverts_to = {};
+  bool has_left = false;  // the volumes are on another node
+  bool is_round = false;  // it is taken from the round `id` of their standby
 
   // ---- its LocalSnapshot, as the node last saw it ----
   std::string uid = {};  // "": the node must create it

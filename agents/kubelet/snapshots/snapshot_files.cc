@@ -49,6 +49,8 @@ Result<PoolSurvey> SnapshotFiles::survey() const {
   if (!exists(volume_path(""))) return Error(Code::kUnavailable, "the pool isn't mounted");
   auto volumes = subdirectories_of(volume_path(""));
   if (!volumes) return volumes.error();
+  // A volume can return to its standby, where its snapshots are then of use again.
+  if (auto copies = subdirectories_of(pool_ + "/standby")) volumes->merge(*copies);
   const auto space = subvolumes_->space_of(pool_);
   if (!space) return space.error();
   const int64_t used = space->total - space->available;
@@ -70,10 +72,20 @@ Status SnapshotFiles::take_into(const std::string& folder, const Volumes& volume
   });
 }
 
+Status SnapshotFiles::copy_round(const SnapshotRecord& record) const {
+  Status s = make_directories(folder_of(record.id), 0700);
+  for (const snapshots::Volume& volume : record.volumes) {
+    const std::string round = pool_ + "/standby/" + volume.name + "/" + record.id;
+    if (s) s = subvolumes_->create_snapshot(round, folder_of(record.id) + volume.name);
+  }
+  return s;
+}
+
 Status SnapshotFiles::take(const SnapshotRecord& record, const Containers& writers) const {
   if (exists(folder_of(record.id) + kSnapshotRecord))
     return Error(Code::kAlreadyExists, "the record in " + folder_of(record.id) + " is damaged");
-  Status taken = take_into(folder_of(record.id), record.volumes, writers);
+  Status taken = record.is_round ? copy_round(record)
+                                 : take_into(folder_of(record.id), record.volumes, writers);
   if (taken) taken = save(record);
   if (!taken) (void)remove(record.id, /*awaits_space=*/false);
   return taken;

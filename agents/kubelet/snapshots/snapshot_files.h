@@ -45,6 +45,7 @@ class SnapshotFiles {
   std::string folder_of(const std::string& id) const { return pool_ + "/snapshots/" + id + "/"; }
   Status take_into(const std::string& folder, const Volumes& volumes,
                    const Containers& writers) const;
+  Status copy_round(const SnapshotRecord& record) const;
   Status remove_folder(const std::string& folder) const;
 
   std::shared_ptr<Subvolumes> subvolumes_;

@@ -44,12 +44,17 @@ SnapshotKeeper::SnapshotKeeper(bus::Ports ports, Edges edges, SnapshotFiles file
   wake();
 }
 
-Status SnapshotKeeper::check_free(const std::string& volume) {
+Status SnapshotKeeper::check_not_reverted(const std::string& volume) {
   if (!loaded_ && exists(files_.volume_path(volume))) {
     wake();
     return Error(Code::kUnavailable, "the node hasn't read the snapshots of its pool yet");
   }
   if (is_reverted(volume)) return Error(Code::kUnavailable, volume + " is being reverted");
+  return {};
+}
+
+Status SnapshotKeeper::check_free(const std::string& volume) {
+  if (Status s = check_not_reverted(volume); !s) return s;
   if (std::ranges::count(locked_, volume, &snapshots::Volume::name) > 0)
     return Error(Code::kUnavailable, "the node is taking a snapshot of " + volume);
   return {};
@@ -73,9 +78,9 @@ void SnapshotKeeper::start_next() {
   wake(survey_at_ - ports_.clock.now());
   if (!edges_.volumes.synced() || !edges_.knows_containers()) return wake(std::chrono::seconds(1));
   if (start_revert() || start_requested()) return;
-  if (backup_jobs_.empty()) return start_hourly();
-  const std::function<void()> job = std::move(backup_jobs_.front());
-  backup_jobs_.pop_front();
+  if (ordered_jobs_.empty()) return start_hourly();
+  const std::function<void()> job = std::move(ordered_jobs_.front());
+  ordered_jobs_.pop_front();
   wake();
   job();
 }

@@ -31,6 +31,10 @@ class SnapshotKeeper {
 
   // Returns why nothing may begin to use, move or delete the volume's directory now.
   Status check_free(const std::string& volume);
+  Status check_not_reverted(const std::string& volume);
+  // Takes the snapshot of volumes that have left the node, unless it exists. kUnavailable:
+  // something still uses them.
+  void keep_old_files(const SnapshotRecord& record, std::function<void(const Status&)> done);
   // See TakeBackupSnapshot.
   using BackupDone = std::function<void(const Result<BackupSnapshot>&)>;
   void take_for_backup(const std::string& ns, const std::vector<std::string>& claims,
@@ -98,7 +102,7 @@ class SnapshotKeeper {
   std::map<std::string, std::string, std::less<>> failures_;  // by the object's uid
   Volumes locked_;                                            // by the running job
   std::set<std::string> backed_up_;                           // volumes with a BackupSnapshot
-  std::deque<std::function<void()>> backup_jobs_;
+  std::deque<std::function<void()>> ordered_jobs_;
   std::map<std::string, int64_t> checked_at_;  // when each volume was last checked for changes
   std::set<std::string> undeleted_;            // ids of pruned snapshots whose deletion has failed
   PoolSurvey pool_;

@@ -17,6 +17,7 @@ class BtrfsSubvolumes final : public Subvolumes {
                       int64_t quota_bytes) override {
     return btrfs::create_clone(snapshot, path, quota_bytes);
   }
+  Status create_folder(const std::string& path) override { return btrfs::create_folder(path); }
   Status remove(const std::string& subvolume) override {
     return btrfs::delete_subvolume(subvolume);
   }
@@ -29,6 +30,9 @@ class BtrfsSubvolumes final : public Subvolumes {
     return btrfs::referenced_bytes(subvolume);
   }
   Result<btrfs::Space> space_of(const std::string& pool) override { return btrfs::space_of(pool); }
+  Result<std::string> digest(const std::string& snapshot) override {
+    return btrfs::digest(snapshot);
+  }
   Status while_frozen(const std::set<std::string>& containers,
                       const std::function<Status()>& work) override {
     return freezer_.while_frozen(containers, work);

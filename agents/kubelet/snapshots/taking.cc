@@ -125,7 +125,7 @@ SnapshotFiles::Containers SnapshotKeeper::writers_of(const std::string& ns,
 }
 
 void SnapshotKeeper::take(SnapshotRecord record, Job condition, Done done) {
-  record.time = ports_.clock.wall_seconds();
+  if (record.time == 0) record.time = ports_.clock.wall_seconds();
   auto job = [record, condition = std::move(condition),
               writers = prepare_freeze(record.ns, record.volumes)](const SnapshotFiles& files) {
     if (condition) {
@@ -222,6 +222,28 @@ void SnapshotKeeper::start_hourly() {
   }
 }
 
+void SnapshotKeeper::keep_old_files(const SnapshotRecord& record, Done done) {
+  ordered_jobs_.emplace_back([this, record, done = std::move(done)] {
+    if (record.is_round && records_.contains(record.id)) return done({});
+    if (record.is_round) return take(record, nullptr, done);
+    for (const snapshots::Volume& one : record.volumes) {
+      if (is_reverted(one.name) ||
+          edges_.is_in_use(record.ns, one.claim, files_.volume_path(one.name)))
+        return done(Error(Code::kUnavailable, "pvc/" + one.claim + " is still in use"));
+    }
+    if (!records_.contains(record.id)) return take(record, nullptr, done);
+    auto check = [record](const SnapshotFiles& files) -> Status {
+      for (const snapshots::Volume& one : record.volumes) {
+        if (files.has_changed(one.name, record.id))
+          return Error(Code::kConflict, "localsnapshot/" + record.name + " has other files");
+      }
+      return {};
+    };
+    run(check, done);
+  });
+  wake();
+}
+
 void SnapshotKeeper::take_for_backup(const std::string& ns, const std::vector<std::string>& claims,
                                      BackupDone done) {
   // Plain claims must not depend on the pool's health.
@@ -231,7 +253,7 @@ void SnapshotKeeper::take_for_backup(const std::string& ns, const std::vector<st
   });
   if (!has_pooled) return done(hold_for_backup({}));
   if (!loaded_) return done(Error(Code::kUnavailable, "the node can't read its pool"));
-  backup_jobs_.emplace_back([this, ns, claims, done = std::move(done)] {
+  ordered_jobs_.emplace_back([this, ns, claims, done = std::move(done)] {
     Volumes volumes = bound_volumes(ns);
     std::erase_if(volumes, [&](const snapshots::Volume& volume) {
       return std::ranges::count(claims, volume.claim) == 0;
@@ -267,7 +289,7 @@ BackupSnapshot SnapshotKeeper::hold_for_backup(const Volumes& volumes) {
         });
   };
   auto release = lifetime_.bind([this, remove] {
-    backup_jobs_.emplace_front(remove);
+    ordered_jobs_.emplace_front(remove);
     wake();
   });
   return {paths.get(), [paths, release](const auto* /*same*/) { release(); }};

@@ -9,6 +9,7 @@
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/standbys.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -92,9 +93,10 @@ void StreamService::serve(const Command& command, Opened opened) {
   if (keeper_ && (command->operation == kept::kLog || command->operation == kept::kUsage ||
                   kept::is_about_traffic(command->operation)))
     return serve_kept(command, std::move(opened));
-  if (command->operation == moves::kStream && move_files_) {
-    CopyRequest request{command->namespace_, command->name, command->uid,
-                        command->connect->command};
+  const bool of_standby = command->operation == standbys::kStream;
+  if ((of_standby || command->operation == moves::kStream) && move_files_) {
+    CopyRequest request{command->namespace_, command->name, command->uid, command->connect->command,
+                        of_standby};
     return move_files_->accept(request, command->ticket, std::move(opened));
   }
   if (!has_listed_())

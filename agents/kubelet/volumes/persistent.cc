@@ -80,7 +80,7 @@ Status create_in_pool(const PersistentSource& source) {
 }
 
 Status create_own(const PersistentSource& source) {
-  if (storage::is_pool_path(source.path) && !btrfs::is_subvolume(source.path))
+  if (storage::is_pool_path(source.path) && !source.fake_pool && !btrfs::is_subvolume(source.path))
     return create_in_pool(source);
   std::error_code code;
   if (!fs::exists(source.path, code)) {
@@ -207,7 +207,7 @@ Status apply_group(const std::string& dir, const VolumeGroup& group, std::string
 
 Status check_disk_of(const PersistentSource& source) {
   bool is_directory = source.kind != Kind::kNfs && source.kind != Kind::kDevice;
-  if (!is_directory || source.state_dir.empty()) return {};
+  if (!is_directory || source.state_dir.empty() || source.fake_pool) return {};
   return check_disk_of(source.state_dir, source.path);
 }
 

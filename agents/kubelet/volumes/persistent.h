@@ -29,6 +29,7 @@ struct PersistentSource {
   bool created = false;        // kOwn: the directory has existed, and is never created again
   std::string state_dir = {};  // for check_disk_of(); "": the volume's disk isn't checked
   std::optional<std::string> cloned_from = {};  // kOwn: see storage::kClonedFrom
+  bool fake_pool = false;                       // see KubeletOptions
 };
 
 bool is_block(const Object& volume);

@@ -163,6 +163,7 @@ void VolumeKeeper::record_directory(kit::Pass& pass, const Object& volume) {
     return pass.again_after(kWaitForMove);
   auto source = source_of(volume, state_dir_, "");
   if (!source || source->kind != PersistentSource::Kind::kOwn) return;
+  source->fake_pool = fake_pool_;
   auto [at, fresh] = creations_.try_emplace(std::string(volume.uid()), false);
   if (fresh) return create(volume, *source);
   if (!at->second) return;

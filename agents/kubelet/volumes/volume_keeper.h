@@ -28,9 +28,9 @@ class VolumeKeeper {
                const std::string& node, std::string state_dir, const kit::Informer* pods = nullptr);
   // Before start(). Marked directories are neither created nor deleted.
   void obey(MoveMarks& marks) { marks_ = &marks; }
+  void use_fake_pool() { fake_pool_ = true; }
   void start();
   const kit::Informer& informer() const { return volumes_; }
-  const auto& all() const { return volumes_.all(); }
   // Records the reason of a storage::Risk on the volume; "": it has none.
   void set_risk(const std::string& volume, std::string_view reason);
   // Returns the volume whose directory has that name; empty if there is none.
@@ -61,6 +61,7 @@ class VolumeKeeper {
   std::string state_dir_;
   const kit::Informer* pods_;  // of this node; null: none has finished
   MoveMarks* marks_ = nullptr;
+  bool fake_pool_ = false;
   kit::Informer volumes_;
   kit::Reconciler reconciler_;
   std::map<std::string, Deletion> deletions_;  // by uid

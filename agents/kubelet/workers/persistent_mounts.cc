@@ -72,9 +72,9 @@ void PersistentMounts::mount(const Object& pod, std::function<void(Result<Paths>
   const std::optional<Mounted>& known = pods_[uid];
   if (!known) return from_the_start();
   // For a container that restarts, the runtime would create a missing directory, empty.
-  auto check = [directories = known->directories, state = identity_.state_dir] {
+  auto check = [directories = known->directories, state = identity_.state_dir, fake = fake_pool_] {
     auto is_there = [&](const std::string& dir) {
-      return exists(dir) && check_disk_of(state, dir);
+      return exists(dir) && (fake || check_disk_of(state, dir));
     };
     return std::ranges::all_of(directories, is_there) ? Status() : Error(Code::kNotFound, "gone");
   };
@@ -149,6 +149,7 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
     }
     auto source = source_of(found, identity_.state_dir, mount_point(request->pod, volume));
     if (!source) return about_volume(volume, source.error());
+    source->fake_pool = fake_pool_;
     request->sources.emplace_back(volume, *std::move(source));
   }
   const auto* volumes = request->pod.as<core::v1::Pod>()->spec()->volumes();

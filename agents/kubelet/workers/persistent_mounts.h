@@ -40,6 +40,7 @@ class PersistentMounts {
       : ports_(ports), references_(references), files_(files), csi_(csi), identity_(identity) {}
 
   void obey(const MoveMarks& marks) { marks_ = &marks; }
+  void use_fake_pool() { fake_pool_ = true; }
   // Returns why a move keeps the Pod from one of its claims, which must be in `references`.
   Status check_marks(const Object& pod) const;
   // The Pod's claims must be in `references`. Calls back at once or later; errors name the volume.
@@ -89,6 +90,7 @@ class PersistentMounts {
   ForeignFiles& files_;
   CsiVolumes* csi_;
   const MoveMarks* marks_ = nullptr;
+  bool fake_pool_ = false;
   const Identity& identity_;
   std::map<std::string, std::optional<Mounted>> pods_;  // by uid; nullopt: not all is mounted yet
   std::map<std::string, std::optional<Paths>> claim_paths_;  // by uid; nullopt: not found yet

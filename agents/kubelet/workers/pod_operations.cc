@@ -216,6 +216,7 @@ void PodWorkers::ensure_image(const std::string& uid, const std::string& contain
 
 bool PodWorkers::needs_image(const std::string& uid, const std::string& container,
                              const std::string& image) {
+  if (uid.empty()) return kept_images_.contains(image);
   const Worker* worker = find(uid);
   if (!worker || !worker->pod || worker->memory.ending_since > 0) return false;
   const auto* c = container_of(*worker->pod, container);

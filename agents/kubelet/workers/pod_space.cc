@@ -9,6 +9,7 @@ namespace kubus::kubelet {
 
 std::set<std::string> PodWorkers::images_in_use() const {
   std::set<std::string> out = runtime_view_.images();
+  out.insert(kept_images_.begin(), kept_images_.end());
   for (const auto& [uid, worker] : workers_) {
     if (!worker.pod) continue;
     if (worker.desired.finished) continue;

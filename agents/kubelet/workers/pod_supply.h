@@ -68,6 +68,9 @@ class PodSupply {
   // kInvalid: `image` is malformed.
   void pull(const Object& pod, const std::string& container, const std::string& image,
             std::function<void(Result<Image>)> done);
+  // Calls back with the image, after a pull if the policy requires one.
+  void find_image(const Object& pod, const std::string& image, const std::string& policy,
+                  std::function<void(Result<Image>)> done);
 
   // Calls back with whether the image is an imported or pushed one, which other nodes deliver.
   void find_import(const std::string& image, std::function<void(bool)> done);
@@ -110,9 +113,6 @@ class PodSupply {
   // ---- image volumes: image_volumes.cc ----
   // Creates the Pod's missing image volumes, one after the other.
   void unpack_images(const Object& pod, Supplies supplies, std::function<void(Supplies)> done);
-  // Calls back with the image, after a pull if the policy requires one.
-  void find_image(const Object& pod, const std::string& image, const std::string& policy,
-                  std::function<void(Result<Image>)> done);
   void unpack(const Image& image, const std::string& dir, std::function<void(Status)> done);
 
   // ---- pushed images: pushed_images.cc ----

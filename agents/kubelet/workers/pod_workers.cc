@@ -280,6 +280,24 @@ bool PodWorkers::may_use(std::string_view ns, const std::string& claim,
   });
 }
 
+std::set<std::string> PodWorkers::running_with(std::string_view ns, const std::string& claim,
+                                               const std::string& directory) const {
+  std::set<std::string> out;
+  for (const auto& [uid, worker] : workers_) {
+    bool uses =
+        !worker.pod && identity_.may_mount && has_view_of(identity_.pod_dir(uid), directory);
+    if (worker.pod && worker.pod->ns() == ns)
+      uses =
+          std::ranges::count(storage::claims_of(*worker.pod), claim, &storage::PodClaim::name) > 0;
+    if (!uses) continue;
+    const auto observed = runtime_view_.of(uid);
+    for (const ContainerStatus& run : observed->containers) {
+      if (run.state == ContainerState::kRunning) out.insert(run.id);
+    }
+  }
+  return out;
+}
+
 std::string PodWorkers::termination_message_of(const Object& pod,
                                                const ContainerStatus& run) const {
   if (!identity_.on_disk()) return "";

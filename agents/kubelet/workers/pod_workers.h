@@ -110,10 +110,16 @@ class PodWorkers {
   const Identity& identity() const { return identity_; }
   const Prober& prober() const { return prober_; }
   PersistentMounts& mounts() { return supply_.mounts(); }
+  PodSupply& supply() { return supply_; }
+  // These names and ids count as in use, and a Pod without a uid may pull them.
+  void keep_images(std::set<std::string> images) { kept_images_ = std::move(images); }
   // Returns whether an operation on the Pod is in progress, or waits for those of other Pods.
   bool is_busy(std::string_view uid) const;
   // Returns whether a container may run with the claim or its directory, now or later.
   bool may_use(std::string_view ns, const std::string& claim, const std::string& directory) const;
+  // Returns the ids of the running containers of the Pods with the claim or its directory.
+  std::set<std::string> running_with(std::string_view ns, const std::string& claim,
+                                     const std::string& directory) const;
   // Pods that run and have limits of ephemeral storage, without critical ones.
   std::vector<Object> with_disk_limits() const;
   // The logs of all running containers.
@@ -293,6 +299,7 @@ class PodWorkers {
   RuntimeView runtime_view_;
   ForeignFiles files_{ports_, [this](const std::string& uid, bool late) { on_files(uid, late); }};
   PodSupply supply_;
+  std::set<std::string> kept_images_;
   PublicLogs public_logs_{ports_.log, identity_.log_root};
   std::map<std::string, Worker, std::less<>> workers_;
   std::set<std::string> resizing_;     // uids of workers that may have `resized`

@@ -11,7 +11,8 @@ inline bool yields_to_custom_kinds(const KindInfo& kind) {
   std::string_view resource = kind.builtin_resource();
   return resource == "guards" || resource == "revocations" || resource == "logins" ||
          resource == "clustersettings" || resource == "pushedimages" || resource == "volumemoves" ||
-         resource == "localsnapshots" || resource == "volumereverts" || resource == "volumebackups";
+         resource == "localsnapshots" || resource == "volumereverts" ||
+         resource == "volumestandbys";
 }
 
 }  // namespace kubus::schema

@@ -11,6 +11,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "schemas/lib/table/rows.h"
+#include "schemas/moves/v1/moves_generated.h"
 #include "schemas/networking/v1/networking_generated.h"
 #include "schemas/resource/v1/resource_generated.h"
 #include "schemas/storage/v1/storage_generated.h"
@@ -145,6 +146,15 @@ void persistent_volume_claim_row(Row& row) {
   row.set("Access Modes", bound ? access_modes(modes) : "");
   row.set("StorageClass",
           class_name(row, get(spec, &PersistentVolumeClaimSpec::storage_class_name)));
+}
+
+void volume_standby_row(Row& row) {
+  using moves::v1::VolumeStandbyStatus;
+  const auto* status = row.object<moves::v1::VolumeStandby>().status();
+  if (text_of(get(status, &VolumeStandbyStatus::phase)) == "Current")
+    return row.set("Copy Age", "<30s");
+  const auto time = get(status, &VolumeStandbyStatus::copy_time);
+  row.set("Copy Age", time ? age(time, row.now()) : "<none>");
 }
 
 void storage_class_row(Row& row) {

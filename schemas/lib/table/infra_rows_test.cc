@@ -33,6 +33,15 @@ class Cells {
   json::array row_;
 };
 
+TEST(InfraRows, TheAgeOfAStandbysCopy) {
+  auto age_of = [](const char* text) {
+    return Cells("kubus.io", "volumestandbys", text)["Copy Age"];
+  };
+  EXPECT_EQ(age_of("{}"), "<none>");
+  EXPECT_EQ(age_of(R"({"status":{"phase":"Current"}})"), "<30s");
+  EXPECT_EQ(age_of(R"({"status":{"phase":"Behind","copyTime":"2027-01-15T07:58:45Z"}})"), "75s");
+}
+
 TEST(InfraRows, Volumes) {
   Cells volume("", "persistentvolumes", R"({"metadata":{"name":"v"},"spec":{
       "capacity":{"storage":"5Gi"},"accessModes":["ReadWriteMany","ReadWriteOnce","ReadOnlyMany"],

@@ -222,6 +222,7 @@ constexpr Computed kComputed[] = {
     {"kubus.core.v1.PersistentVolume", persistent_volume_row},
     {"kubus.core.v1.PersistentVolumeClaim", persistent_volume_claim_row},
     {"kubus.storage.v1.StorageClass", storage_class_row},
+    {"kubus.moves.v1.VolumeStandby", volume_standby_row},
     {"kubus.storage.v1.CSINode", csi_node_row},
     {"kubus.networking.v1.Ingress", ingress_row},
     {"kubus.networking.v1.IngressClass", ingress_class_row},

@@ -61,6 +61,7 @@ void pod_row(Row& row);
 void component_status_row(Row& row);
 void persistent_volume_row(Row& row);
 void persistent_volume_claim_row(Row& row);
+void volume_standby_row(Row& row);
 void storage_class_row(Row& row);
 void csi_node_row(Row& row);
 void ingress_row(Row& row);

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include "bus/kit/reconciler.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/fenced_pods.h"
 #include "services/common/kinds/policy/policy.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/networkpolicy/plan.h"
@@ -224,7 +225,7 @@ void NetworkPolicies::reconcile(kit::Pass& pass) {
   const auto& all = address_sets_.all();
   for (auto at = all.lower_bound({ns, name}); at != all.end(); ++at) {
     if (at->first.first != ns || base_name(at->first.second) != name) break;
-    parts.push_back(at->second);
+    if (!policy::read_fenced_set(at->second)) parts.push_back(at->second);
   }
   auto referred = referred_.find(pass.key());
   if (referred == referred_.end()) {

@@ -91,6 +91,7 @@ CachedView::CachedView(Shared& shared, OnDirty on_dirty)
     follow(informer, !kind->confidential);
   }
   follow(shared.informers.of("kubus.io", "guards"), true);
+  follow(shared.informers.of("kubus.io", "volumestandbys"), false);
   follow(shared.informers.of("discovery.k8s.io", "endpointslices"), false);
   follow(shared.informers.of("storage.k8s.io", "storageclasses"), false);
   follow(shared.informers.of("gateway.networking.k8s.io", "gatewayclasses"), false);

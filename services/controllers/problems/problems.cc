@@ -49,6 +49,7 @@ bool is_long_wait(const diagnosis::Finding& finding) {
     case kInitWaiting:
     case kRolloutStuck:
     case kDeletionStuck:
+    case kStandbyAtRisk:
       return true;
     case kCannotStart:
       return finding.message == diagnosis::kBeingCreated ||

@@ -79,6 +79,74 @@ TEST_F(ProblemsTest, WritesOnceForALoopOfCrashes) {
   EXPECT_EQ(writes(), 2U);
 }
 
+class StandbyProblems : public ProblemsTest {
+ protected:
+  StandbyProblems() {
+    set_source("True");
+    set_wanted("true");
+    pass(100);
+  }
+  void set_source(const char* ready) {
+    put("nodes", "a", R"("status":{)" + condition("Ready", ready) + "}");
+  }
+  void set_wanted(const char* wanted) {
+    put("persistentvolumeclaims", "data", R"("spec":{"volumeName":"v"},"status":{"phase":"Bound"})",
+        fmt::format(
+            R"("annotations":{{"pv.kubernetes.io/bind-completed":"yes","kubus.io/standby":"{}"}},)",
+            wanted));
+  }
+  void enter(const char* phase, const std::string& more = "") {
+    put("volumestandbys", "data",
+        fmt::format(
+            R"("spec":{{"source":"a","nodeName":"b"}},"status":{{"phase":"{}","phaseTime":{}{}}})",
+            phase, ago(0), more));
+  }
+};
+
+TEST_F(StandbyProblems, EachFaultHasItsTimeOfGrace) {
+  for (auto [phase, more, grace] :
+       {std::tuple("Behind", "", 60), std::tuple("Unplaced", "", 60),
+        std::tuple("Copying", "", 3600), std::tuple("Copying", R"(,"message":"full")", 60),
+        std::tuple("Current", R"(,"obstacle":"no room")", 300)}) {
+    enter(phase, more);
+    EXPECT_EQ(after(grace - 3), "") << phase;
+    EXPECT_TRUE(after(6).starts_with("persistentvolumeclaim.data StandbyAtRisk")) << phase;
+    enter("Current");
+    EXPECT_EQ(after(5), "");
+    EXPECT_EQ(ending(), "recovered");
+  }
+}
+
+TEST_F(StandbyProblems, ADifferenceLastsUntilAnEqualComparison) {
+  const std::string differed = R"(,"differedTime":)" + ago(0);
+  enter("Current", differed);
+  EXPECT_NE(after(900), "");
+  enter("Current", differed + R"(,"comparedTime":)" + ago(0));
+  EXPECT_EQ(after(5), "");
+}
+
+TEST_F(StandbyProblems, AReplacementIsNoProofOfHealth) {
+  enter("Behind");
+  ASSERT_NE(after(65), "");
+  c.store.erase(key("volumestandbys", "data"));
+  EXPECT_NE(after(30), "");
+  enter("Copying");
+  EXPECT_NE(after(300), "");
+  set_wanted("false");
+  c.store.erase(key("volumestandbys", "data"));
+  EXPECT_EQ(after(5), "");
+  EXPECT_EQ(ending(), "stopped");
+}
+
+TEST_F(StandbyProblems, ADeadSourceIsOneIncident) {
+  set_source("Unknown");
+  enter("Behind");
+  EXPECT_EQ(after(900), "node.a NodeLost: The node doesn't report, so its Pods don't serve;");
+  set_source("True");
+  EXPECT_EQ(after(50), "");
+  EXPECT_NE(after(15), "");
+}
+
 TEST_F(ProblemsTest, WritesFailingRequestsOnceAlsoAcrossARestart) {
   put("ingresses", "shop", R"("spec":{})");
   const char* failing = "ingress.shop RequestsFailing: Too many of its requests fail;";

@@ -13,6 +13,8 @@
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/values.h"
@@ -59,9 +61,10 @@ json::object switched_volume(const Object& volume, const moves::Volume& plan,
 }
 
 std::vector<kit::Informer*> Survey::caches(Informers& informers) {
-  std::vector<kit::Informer*> out{&informers.of("kubus.io", "volumemoves"),
-                                  &informers.of("apps", "replicasets"),
-                                  &informers.of("storage.k8s.io", "storageclasses")};
+  std::vector<kit::Informer*> out{
+      &informers.of("kubus.io", "volumemoves"), &informers.of("kubus.io", "volumereverts"),
+      &informers.of("kubus.io", "volumestandbys"), &informers.of("apps", "replicasets"),
+      &informers.of("storage.k8s.io", "storageclasses")};
   for (const char* name :
        {"pods", "nodes", "namespaces", "persistentvolumeclaims", "persistentvolumes"})
     out.push_back(&informers.of("", name));
@@ -74,11 +77,36 @@ Object Survey::find(std::string_view resource, std::string_view name) const {
   return cache.find(cache.options().kind->namespaced ? move_.ns() : "", name);
 }
 
-std::vector<Object> Survey::in_namespace(std::string_view group, std::string_view resource) const {
-  const auto& all = informers_.of(group, resource).all();
+std::vector<Object> objects_in(const kit::Informer& cache, std::string_view ns) {
   std::vector<Object> out;
-  auto at = all.lower_bound(std::pair(std::string(move_.ns()), std::string()));
-  for (; at != all.end() && at->first.first == move_.ns(); ++at) out.push_back(at->second);
+  auto at = cache.all().lower_bound(std::pair(std::string(ns), std::string()));
+  for (; at != cache.all().end() && at->first.first == ns; ++at) out.push_back(at->second);
+  return out;
+}
+
+std::vector<Object> Survey::in_namespace(std::string_view group, std::string_view resource) const {
+  return objects_in(informers_.of(group, resource), move_.ns());
+}
+
+Object Survey::standby_of(std::string_view claim) const {
+  for (const Object& object : in_namespace("kubus.io", "volumestandbys")) {
+    const standbys::Standby standby(object);
+    if (!standby.target.empty() && standby.has_claim(claim)) return object;
+  }
+  return {};
+}
+
+std::vector<Object> Survey::rivals_of(const moves::Move& move) const {
+  auto is_moved = [&](const auto& volume) { return move.has_claim(volume.claim); };
+  std::vector<Object> out;
+  for (const Object& object : in_namespace("kubus.io", "volumemoves")) {
+    const moves::Move other(object);
+    if (other.is_active() && std::ranges::any_of(other.volumes, is_moved)) out.push_back(object);
+  }
+  for (const Object& object : in_namespace("kubus.io", "volumereverts")) {
+    const snapshots::Revert revert(object);
+    if (!revert.has_ended() && std::ranges::any_of(revert.volumes, is_moved)) out.push_back(object);
+  }
   return out;
 }
 
@@ -118,6 +146,12 @@ std::vector<std::set<std::string>> Survey::claims_used_together() const {
     if (pods::is_finished(pod)) continue;
     out.emplace_back();
     for (const storage::PodClaim& used : storage::claims_of(pod)) out.back().insert(used.name);
+  }
+  for (const Object& object : in_namespace("kubus.io", "volumestandbys")) {
+    const standbys::Standby standby(object);
+    if (standby.target.empty()) continue;
+    out.emplace_back();
+    for (const moves::Volume& one : standby.volumes) out.back().insert(one.claim);
   }
   std::vector<Object> claims = in_namespace("", "persistentvolumeclaims");
   for (auto [group, resource] : kWorkloads) {
@@ -198,6 +232,11 @@ Status Survey::check_pool(const moves::Move& move) const {
     for (const moves::Volume& one : other.volumes) {
       if (one.to_pool()) wanted.emplace(one.name, one.pool_bytes);
     }
+  }
+  for (const auto& [key, object] : informers_.of("kubus.io", "volumestandbys").all()) {
+    const standbys::Standby standby(object);
+    if (standby.target != move.target) continue;
+    for (const moves::Volume& one : standby.volumes) wanted.emplace(one.name, one.pool_bytes);
   }
   return storage::check_pool_room(find("nodes", move.target),
                                   informers_.of("", "persistentvolumes").all(), wanted);
@@ -302,8 +341,29 @@ std::string Survey::check(const moves::Move& move) const {
   return why.empty() ? check_placement(move) : why;
 }
 
+std::string Survey::choose_failover(const std::string& claim, moves::Move* move) const {
+  if (move->source != move->failover->node)
+    return fmt::format("pvc/{} is on {}, not on {}", claim, move->source, move->failover->node);
+  const Object object = standby_of(claim);
+  if (!object) return "pvc/" + claim + " has no standby";
+  const standbys::Standby standby(object);
+  if (standby.source != move->source || !standby.state.has_copy())
+    return "the standby of pvc/" + claim + " has no copy yet";
+  std::erase_if(move->volumes, [&](const moves::Volume& one) {
+    return std::ranges::count(standby.volumes, one.uid, &moves::Volume::uid) == 0;
+  });
+  if (!move->has_claim(claim)) return "the standby has the files of an earlier pvc/" + claim;
+  move->target = standby.target;
+  move->standby = object.uid();
+  if (std::string why = check_node(move->target, *move); !why.empty()) return why;
+  if (move->failover->force) return "";
+  if (is_ready(move->source))
+    return "node " + move->source + " is ready, so `kubus volume move` switches without a loss";
+  const std::string why = check_placement(*move);
+  return why.empty() ? "" : why + "; --force switches anyway";
+}
+
 std::string Survey::choose(moves::Move* move) const {
-  constexpr size_t kMaxReasons = 3;
   json::object spec = part_of(move_, "spec");
   std::string claim = string_in(spec, "claim");
   if (!find("persistentvolumeclaims", claim)) return "there is no pvc/" + claim;
@@ -311,6 +371,7 @@ std::string Survey::choose(moves::Move* move) const {
   if (move->source.empty())
     return "pvc/" + claim + " has no volume of kubus.io/local, or only an ephemeral one";
   add_volumes(claim, move);
+  if (move->failover) return choose_failover(claim, move);
   const json::object& convert = object_in(spec, "convert");
   if (!convert.empty()) {
     if (Status s = plan_conversion(convert, move); !s) return s.error().message;
@@ -324,17 +385,34 @@ std::string Survey::choose(moves::Move* move) const {
     }
   }
   if (std::string why = check_evictions(*move); !why.empty()) return why;
-  std::vector<std::string> nodes, reasons;
+  std::vector<std::string> nodes;
   if (!convert.empty()) nodes.push_back(move->target);
   for (const json::value& name : array_in(spec, "to")) nodes.emplace_back(name.as_string());
+  return choose_target(std::move(nodes), !convert.empty(), move);
+}
+
+std::string Survey::choose_target(std::vector<std::string> nodes, bool converts,
+                                  moves::Move* move) const {
+  constexpr size_t kMaxReasons = 3;
   std::ranges::stable_partition(nodes, [&](const std::string& name) {
     Object node = find("nodes", name);
     return node && control_plane::effect_of_taint(node).empty();
   });
+  std::string standby_node;
+  const Object object = standby_of(move->volumes.front().claim);
+  if (object && !converts) {
+    const standbys::Standby standby(object);
+    const auto uid = &moves::Volume::uid;
+    if (std::ranges::is_permutation(standby.volumes, move->volumes, {}, uid, uid))
+      standby_node = standby.target;
+  }
+  std::ranges::stable_partition(nodes, [&](const auto& name) { return name == standby_node; });
+  std::vector<std::string> reasons;
   for (const std::string& node : nodes) {
     move->target = node;
+    move->standby = node == standby_node ? object.uid() : "";
     std::string why = check_node(node, *move);
-    if (node == move->source && convert.empty()) why = "it is on " + node + " already";
+    if (node == move->source && !converts) why = "it is on " + node + " already";
     if (why.empty()) why = check_placement(*move);
     if (why.empty()) return "";
     if (reasons.size() < kMaxReasons) reasons.push_back(why);

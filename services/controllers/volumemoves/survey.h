@@ -14,10 +14,13 @@ namespace kubus::controllers::volumemoves {
 boost::json::object switched_volume(const Object& volume, const moves::Volume& plan,
                                     const Object& target);
 
+std::vector<Object> objects_in(const kit::Informer& cache, std::string_view ns);
+
 class Survey {
  public:
   // Returns the caches that it reads.
   static std::vector<kit::Informer*> caches(Informers& informers);
+  // For a move that is only considered, `move` can be any object of its namespace.
   Survey(Informers& informers, Object move) : informers_(informers), move_(std::move(move)) {}
 
   // Returns an object of the core group, in the move's namespace if its kind has one.
@@ -31,17 +34,25 @@ class Survey {
   std::string choose(moves::Move* move) const;
   // Whether the Pods may be evicted, and can run on the target.
   std::string check(const moves::Move& move) const;
+  std::string check_placement(const moves::Move& move) const;
+  Status check_pool(const moves::Move& move) const;
+
+  Object volume_of(std::string_view claim) const;
+  // Returns the VolumeStandby that has the claim; empty if there is none.
+  Object standby_of(std::string_view claim) const;
+  // Adds the claim's volume, and those on the move's source that go with it.
+  void add_volumes(const std::string& claim, moves::Move* move) const;
+  // Returns the other moves and the reverts that are under way for the claims.
+  std::vector<Object> rivals_of(const moves::Move& move) const;
 
  private:
   std::vector<Object> in_namespace(std::string_view group, std::string_view resource) const;
-  Object volume_of(std::string_view claim) const;
+  std::string choose_failover(const std::string& claim, moves::Move* move) const;
+  std::string choose_target(std::vector<std::string> nodes, bool converts, moves::Move* move) const;
   std::vector<std::set<std::string>> claims_used_together() const;
-  void add_volumes(const std::string& claim, moves::Move* move) const;
   Status plan_conversion(const boost::json::object& convert, moves::Move* move) const;
   std::string check_node(const std::string& name, const moves::Move& move) const;
-  Status check_pool(const moves::Move& move) const;
   std::string check_evictions(const moves::Move& move) const;
-  std::string check_placement(const moves::Move& move) const;
 
   Informers& informers_;
   Object move_;

@@ -8,8 +8,11 @@
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/pods/eviction.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/fenced_pods.h"
 #include "services/common/kinds/storage/last_copy.h"
 #include "services/common/kinds/storage/provisioning.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/values.h"
@@ -37,6 +40,10 @@ struct Memory {
 std::string success_message(const moves::Move& move) {
   const moves::Volume& first = move.volumes.front();
   std::string out = fmt::format("moved from {} to {}", move.source, move.target);
+  if (move.failover) {
+    return fmt::format("failed over from {} to {}, whose copy has the writes until {}", move.source,
+                       move.target, time_text(move.copy.time));
+  }
   if (move.source == move.target) out = "converted on " + move.source;
   if (!first.new_class.empty())
     out += fmt::format("; pvc/{} now has the class {}", first.claim, first.new_class);
@@ -75,7 +82,7 @@ class MoveStep {
       return fail("Restored", "the cluster was restored, and no move from before that continues");
     if (object_.terminating()) return fail("Cancelled", "the move was deleted");
     if (!move_.is_active()) return begin();
-    if (!survey_.find("nodes", move_.source))
+    if (!move_.failover && !survey_.find("nodes", move_.source))
       return fail(
           moves::kSourceRemoved,
           fmt::format("node {} was removed; `kubus doctor` on {} names what had been copied",
@@ -83,6 +90,7 @@ class MoveStep {
     if (std::string gone = missing_object(); !gone.empty())
       return fail("Cancelled", gone + " was deleted or replaced");
     if (move_.copy.state == moves::kFailed) return fail("CopyFailed", move_.copy.message);
+    if (move_.failover) return await_promotion();
     move_.phase == moves::kCopying ? await_copy() : await_stop();
   }
 
@@ -96,8 +104,12 @@ class MoveStep {
           storage::claim_uid_of(volume) != claim.uid())
         return "the volume of pvc/" + one.claim;
     }
+    if (!move_.standby.empty() && (!standby() || standby().uid() != move_.standby))
+      return "the standby";
     return "";
   }
+
+  Object standby() const { return survey_.standby_of(move_.volumes.front().claim); }
 
   // ---- phases ----
 
@@ -107,9 +119,48 @@ class MoveStep {
     if (std::string why = survey_.choose(&move_); !why.empty()) return fail("Refused", why);
     json::array volumes;
     for (const moves::Volume& v : move_.volumes) volumes.push_back(moves::value_of(v));
-    enter(
-        moves::kCopying, "", "copying the files",
-        {{"source", move_.source}, {"target", move_.target}, {"volumes", volumes}, {"attempt", 1}});
+    json::object status{
+        {"source", move_.source}, {"target", move_.target}, {"volumes", volumes}, {"attempt", 1}};
+    if (!move_.standby.empty()) status["standby"] = move_.standby;
+    if (!move_.failover) return enter(moves::kCopying, "", "copying the files", std::move(status));
+    // They would wait for the source without end.
+    if (const std::vector<Object> rivals = survey_.rivals_of(move_); !rivals.empty()) {
+      const Object& rival = rivals.front();
+      if (rival.kind() == moves::kind() && moves::Move(rival).failover)
+        return fail("Refused", fmt::format("volumemove/{} fails over already", rival.name()));
+      return pass_.remove(rival.key(), rival.uid());
+    }
+    status["stopTime"] = time_text(now_);
+    enter(moves::kStopping, "", "preparing the standby's copy", std::move(status));
+  }
+
+  // The source's Pods go in the switch, so that a failover that fails changes nothing.
+  void await_promotion() {
+    constexpr int64_t kPatienceSeconds = 120;
+    if (held_) return fail("Refused", memory_.refusal);
+    if (!survey_.is_ready(move_.target))
+      return fail("CopyFailed", "node " + move_.target + " isn't ready");
+    if (move_.copy.state != moves::kVerified) {
+      if (now_ - move_.stop_time > kPatienceSeconds) return fail("CopyFailed", move_.message);
+      return wait("", with_report("preparing the standby's copy"));
+    }
+    json::object status;
+    for (const Object& pod : survey_.pods_of(move_)) {
+      if (node_of(pod) != move_.source) continue;
+      add(kit::delete_request(pod.key(), 0, {.uid = std::string(pod.uid())}));
+      json::array addresses;
+      for (ip::Family family : ip::kFamilies) {
+        const std::string address = pods::address_of(pod, family);
+        if (address.empty()) continue;
+        addresses.emplace_back(address);
+        make_array(status, "oldAddresses").emplace_back(address);
+      }
+      if (addresses.empty()) continue;
+      add(kit::create_request(schema::builtin_kind("kubus.io", "addresssets"),
+                              policy::kFencedNamespace,
+                              policy::new_fenced_set(pod, move_.standby, addresses), {}));
+    }
+    switch_over(std::move(status));
   }
 
   void await_copy() {
@@ -193,7 +244,7 @@ class MoveStep {
     return now_ - std::max(memory_.pods_ending_at, move_.phase_time) < kRetrySeconds;
   }
 
-  void switch_over() {
+  void switch_over(json::object status = {}) {
     Object target = survey_.find("nodes", move_.target);
     if (control_plane::has_own_taint(target)) {
       json::object body;
@@ -207,12 +258,17 @@ class MoveStep {
       make_object(leaves, "metadata")["finalizers"] = nullptr;
       patch(volume, leaves);
       add(kit::delete_request(volume.key(), std::nullopt, {}));
-      add(kit::create_request(
-          volume.kind(), "",
-          annotated(switched_volume(volume, one, target), moves::kMovedBy, object_.uid()), {}));
+      json::object moved =
+          annotated(switched_volume(volume, one, target), moves::kMovedBy, object_.uid());
+      if (!move_.standby.empty()) {
+        moved = annotated(std::move(moved), standbys::kLeft,
+                          standbys::left_after_switch(volume, move_.source, move_.standby));
+      }
+      add(kit::create_request(volume.kind(), "", moved, {}));
       patch(volume.key(), json::object{{"status", json::object{{"phase", "Bound"}}}},
             {.subresource = "status"});
-      add(kit::create_request(volume.kind(), "", kept_volume(volume, one.kept_as), {}));
+      if (move_.standby.empty())
+        add(kit::create_request(volume.kind(), "", kept_volume(volume, one.kept_as), {}));
       json::object claim = annotated({}, storage::kSelectedNode, move_.target);
       if (!one.new_class.empty()) {
         claim = annotated(std::move(claim), moves::kConvertedBy, object_.uid());
@@ -220,7 +276,9 @@ class MoveStep {
       }
       patch(survey_.find("persistentvolumeclaims", one.claim), claim);
     }
-    enter(moves::kSucceeded, "", success_message(move_));
+    if (!move_.standby.empty())
+      add(kit::delete_request(standby().key(), std::nullopt, {.uid = move_.standby}));
+    enter(moves::kSucceeded, "", success_message(move_), std::move(status));
     for (auto& operation : request_.operations) operation->field_manager = moves::kSwitchManager;
   }
 

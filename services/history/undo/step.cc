@@ -323,6 +323,7 @@ std::string handled_elsewhere(const kit::EventView& e, bool direct) {
   if (is_push(e)) return "a pushed image stays; `kubus image remove` removes it";
   if (resource == "revocations") return "a revocation is permanent";
   if (is_part_of_move(e)) return "no undo moves files; use `kubus volume move`";
+  if (resource == "volumestandbys") return "it follows the annotation of its claim";
   if (resource == "volumereverts") return "only `kubus undo --with-data` reverts files";
   if (resource == "localsnapshots" && e->type() == wire::EventType::Added &&
       author_of(e) == Author::kSystem)
@@ -384,7 +385,7 @@ bool is_record(std::string_view resource) {
          resource == "clusterproblems" || resource == "lastoutputs" || resource == "addresssets" ||
          resource == "loadbalanceraddresses" || resource == "customkinds" || resource == "guards" ||
          resource == "revocations" || resource == "logins" || resource == "volumemoves" ||
-         resource == "volumereverts";
+         resource == "volumereverts" || resource == "volumestandbys";
 }
 
 bool is_push(const kit::EventView& e) {

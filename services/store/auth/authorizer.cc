@@ -20,6 +20,7 @@
 #include "services/common/kinds/queues/names.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/store/auth/certificates.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/auth/outside.h"
@@ -232,6 +233,7 @@ class FixedRoles final : public Authorizer {
     if (r == "persistentvolumes") return may_volumes(a, node, view);
     if (r == "localsnapshots" || r == "volumereverts") return may_snapshots(a, node, view);
     if (r == "volumemoves") return may_moves(a, node, view);
+    if (r == "volumestandbys") return may_standbys(a, node, view);
     if (r == "nodes") {
       bool own = a.name == node || (a.verb == Verb::List && a.selected_node == node);
       return own && a.verb != Verb::Delete && a.verb != Verb::DeleteCollection &&
@@ -246,6 +248,7 @@ class FixedRoles final : public Authorizer {
     bool token = r == "serviceaccounts" && a.subresource == "token" && a.verb == Verb::Create;
     bool refers = a.verb == Verb::Get && a.subresource.empty() && is_among(kNodeReferences, r);
     if ((token || refers) && view.refers(node, *a.kind, a.ns, a.name)) return true;
+    if (refers && r == "secrets" && is_pull_secret_of_standby(a, node, view)) return true;
     return may_mount_csi(a, node, view);
   }
 
@@ -275,7 +278,27 @@ class FixedRoles final : public Authorizer {
     Stored stored = view.find(*a.kind, a.ns, a.name);
     if (!stored) return true;
     moves::Move move(stored.object(*a.kind));
-    return move.source == node || (move.target == node && !reports);
+    if (reports) return move.reporter() == node;
+    return move.source == node || move.target == node;
+  }
+
+  static bool may_standbys(const Access& a, std::string_view node, const View& view) {
+    if (a.verb == Verb::List) return a.selected_node == node;
+    if (a.name.empty() || a.verb != Verb::Get) return false;
+    Stored stored = view.find(*a.kind, a.ns, a.name);
+    if (!stored) return true;
+    const standbys::Standby standby(stored.object(*a.kind));
+    return standby.source == node || standby.target == node;
+  }
+
+  static bool is_pull_secret_of_standby(const Access& a, std::string_view node, const View& view) {
+    return std::ranges::any_of(view.on_node(node, SIZE_MAX), [&](const View::Name& one) {
+      if (one.kind != standbys::kind().number || one.ns != a.ns) return false;
+      const Stored stored = view.find(standbys::kind(), one.ns, one.name);
+      if (!stored) return false;
+      const standbys::Standby standby(stored.object(standbys::kind()));
+      return std::ranges::count(standby.pull_secrets, a.name) > 0;
+    });
   }
 
   // A node reports on its snapshots and reverts, and creates and prunes snapshots.

@@ -151,7 +151,7 @@ constexpr Rule kRules[] = {
      "gateways gateways/status httproutes httproutes/status referencegrants"},
     {"system:aggregate-to-view", kRead, "kubus.io", "guards problems queues queues/status subscriptions subscriptions/status"},
     {"system:aggregate-to-view", kRead, "kubus.io", "pushedimages pushedimages/status"},
-    {"system:aggregate-to-view", kRead, "kubus.io", "volumemoves volumemoves/status"},
+    {"system:aggregate-to-view", kRead, "kubus.io", "volumemoves volumemoves/status volumestandbys volumestandbys/status"},
     {"system:aggregate-to-view", kRead, "kubus.io", "localsnapshots localsnapshots/status volumereverts volumereverts/status"},
     {"system:aggregate-to-view", kRead, "metrics.k8s.io", "pods"},
     {"system:aggregate-to-view", kRead, "networking.k8s.io", "ingresses ingresses/status networkpolicies"},

@@ -10,6 +10,7 @@
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/store/kinds/kinds.h"
 
@@ -76,7 +77,12 @@ class LocalSnapshotRules final : public KindBehaviour {
     const auto volume = pooled_volume_of(ctx, claim);
     if (!volume) return forbidden(ctx.kind, object, volume.error().message);
     spec["nodeName"] = volume->label(storage::kHostname).value_or("");
-    if (has_files) return {};
+    if (has_files) {
+      const std::string_view node = ctx.actor.substr(ctx.actor.find(':') + 1);
+      const json::object& annotations = object_in(object_in(object, "metadata"), "annotations");
+      if (text_in(annotations, standbys::kFilesOf) == volume->name()) spec["nodeName"] = node;
+      return {};
+    }
     if (Status s = check_number(ctx, claim, text_in(spec, "reason")); !s)
       return forbidden(ctx.kind, object, s.error().message);
     spec["id"] = text_in(object_in(object, "metadata"), "uid");

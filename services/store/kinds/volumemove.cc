@@ -28,7 +28,12 @@ class VolumeMoveRules final : public KindBehaviour {
     };
     check("spec.claim", value_in(spec, "claim"));
     const json::array& nodes = array_in(spec, "to");
-    if (has(spec, "convert")) {
+    if (has(spec, "failover")) {
+      check("spec.failover.node", value_in(object_in(spec, "failover"), "node"));
+      if (!nodes.empty() || has(spec, "convert"))
+        errors->forbidden("spec.failover",
+                          "its target is the standby; omit spec.to and spec.convert");
+    } else if (has(spec, "convert")) {
       const json::object& convert = object_in(spec, "convert");
       check("spec.convert.storageClassName", value_in(convert, "storageClassName"));
       if (!text_in(convert, "node").empty()) check("spec.convert.node", value_in(convert, "node"));

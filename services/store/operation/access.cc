@@ -12,6 +12,7 @@
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/store/auth/credentials.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/provider_names.h"
@@ -185,8 +186,9 @@ bool connects_for_user_backup(const Scope& s) {
 }
 
 bool connects_for_move(const Scope& s) {
-  return s.op.verb() == Verb::Connect && schema::same_kind(s.kind, &moves::kind()) &&
-         s.subresource == moves::kStream;
+  if (s.op.verb() != Verb::Connect) return false;
+  if (schema::same_kind(s.kind, &standbys::kind())) return s.subresource == standbys::kStream;
+  return schema::same_kind(s.kind, &moves::kind()) && s.subresource == moves::kStream;
 }
 
 bool explainer_reads_figures(const Scope& s) {
@@ -237,9 +239,11 @@ Status authorize(const Scope& s) {
   // An actor's right to write claims doesn't extend to their files.
   if (connects_for_backup(s) || (connects_for_user_backup(s) && s.caller.identity == nullptr))
     return authorize_backup_stream(s);
-  if (connects_for_move(s))
+  if (connects_for_move(s)) {
+    const Verb verb = s.subresource == moves::kStream ? Verb::Patch : Verb::Get;
     return s.env.authorizer.authorize(
-        {s.caller.actor, s.caller.identity, Verb::Patch, s.kind, s.ns, s.name, "status"}, s.view());
+        {s.caller.actor, s.caller.identity, verb, s.kind, s.ns, s.name, "status"}, s.view());
+  }
   // These are checked for each event found.
   if (s.op.verb() == Verb::Trace || !filtered_lane(s.op).empty()) return {};
   const wire::Lane* lane = lane_in(s.op);

@@ -16,6 +16,7 @@
 #include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/net/bytestream/keys.h"
 #include "services/store/admission/phases.h"
 #include "services/store/errors/errors.h"
@@ -339,6 +340,12 @@ Step run_connect(Scope& s) {
     command.name = command.uid = s.name;
     command.connect = std::move(options);
     if (connects_for_backup(s)) return issue_ticket(s, s.name, std::move(command));
+    if (s.subresource == standbys::kStream) {
+      auto standby = standby_of_caller(s);
+      if (!standby) return standby.error();
+      command.uid = standby->uid();
+      return issue_ticket(s, standbys::Standby(*standby).target, std::move(command));
+    }
     auto move = move_of_caller(s);
     if (!move) return move.error();
     command.uid = move->uid();

@@ -4,6 +4,7 @@
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/store/errors/errors.h"
 #include "services/store/kinds/kinds.h"
@@ -88,7 +89,55 @@ std::string obstacle_to_phase(const Scope& s, const moves::Move& move, const jso
   return "";
 }
 
+bool is_from_controllers(const Scope& s) {
+  const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
+  return s.caller.identity == nullptr && actor != nullptr && actor->name == "controllers";
+}
+
+Status check_standby_volume(const Scope& s, std::string_view name, const std::string& volume,
+                            std::string_view uid) {
+  const Object found = find_for_move(s, "persistentvolumes", "", volume);
+  if (found && found.uid() == uid) return {};
+  return conflict(standbys::kind(), name, "its volume " + volume + " was moved or deleted");
+}
+
+// Its writer decides which node gets the files. Others can only label or delete it.
+Status check_standby(const Scope& s, const Draft& draft) {
+  if (draft.type == ChangeType::kDeleted) return {};
+  auto keeps = [&](const char* part) {
+    return object_in(draft.old, part) == object_in(draft.now, part);
+  };
+  const bool is_same = draft.before && keeps("spec") && keeps("status");
+  if (!is_same && !is_from_controllers(s)) {
+    return kinds::forbidden(*draft.kind, draft.name,
+                            "only the cluster writes it; give the claim the annotation " +
+                                std::string(standbys::kWanted) + "=true");
+  }
+  if (draft.before) return {};
+  for (const json::value& one : array_in(object_in(draft.now, "spec"), "volumes")) {
+    Status st = check_standby_volume(s, draft.name, string_in(one, "name"), text_in(one, "uid"));
+    if (!st) return st;
+  }
+  return {};
+}
+
 }  // namespace
+
+Result<Object> standby_of_caller(const Scope& s) {
+  const schema::KindInfo& kind = standbys::kind();
+  const bool has_key = s.name.size() <= kMaxName && s.ns.size() <= kMaxNs;
+  const Stored stored = has_key ? s.find(kind, s.ns, s.name) : Stored();
+  if (!stored) return not_found(kind, s.name);
+  const standbys::Standby standby(stored.object(kind));
+  if (s.caller.identity != nullptr || s.caller.actor != "kubelet:" + standby.source)
+    return kinds::forbidden(kind, s.name, "only the node of its claims sends copies");
+  if (Status st = check_preconditions(s, kind, s.name, stored, nullptr); !st) return st.error();
+  for (const moves::Volume& one : standby.volumes) {
+    if (Status st = check_standby_volume(s, s.name, one.name, one.uid); !st) return st.error();
+  }
+  if (standby.target.empty()) return conflict(kind, s.name, "it has no node yet");
+  return stored.object(kind);
+}
 
 Result<Object> move_of_caller(const Scope& s) {
   bool has_key = s.name.size() <= kMaxName && s.ns.size() <= kMaxNs;
@@ -96,7 +145,7 @@ Result<Object> move_of_caller(const Scope& s) {
   if (!stored) return not_found(moves::kind(), s.name);
   Object object = stored.object(moves::kind());
   moves::Move move(object);
-  if (s.caller.identity != nullptr || s.caller.actor != "kubelet:" + move.source)
+  if (s.caller.identity != nullptr || s.caller.actor != "kubelet:" + move.reporter())
     return kinds::forbidden(moves::kind(), s.name, "only the cluster carries out a move");
   if (Status st = check_preconditions(s, moves::kind(), s.name, stored, nullptr); !st)
     return st.error();
@@ -106,13 +155,12 @@ Result<Object> move_of_caller(const Scope& s) {
 }
 
 Step check_moves(Scope& s, Draft* draft) {
+  if (*draft->kind == standbys::kind()) return check_standby(s, *draft);
   if (!draft->before) return {};
   if (s.subresource == "binding" && draft->kind->builtin_resource() == "pods")
     return check_binding_in_move(s, *draft);
   if (*draft->kind != moves::kind() || s.subresource != "status") return {};
-  const bus::ActorInfo* actor = bus::find_actor(s.caller.actor);
-  if (s.caller.identity != nullptr || actor == nullptr || actor->name != "controllers")
-    return check_copy_report(s, *draft);
+  if (!is_from_controllers(s)) return check_copy_report(s, *draft);
   std::string why = obstacle_to_phase(s, moves::Move(draft->before.object(moves::kind())),
                                       object_in(draft->now, "status"));
   if (why.empty()) return {};

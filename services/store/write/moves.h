@@ -1,5 +1,5 @@
-// What the store guarantees for VolumeMoves (kinds/storage/moves.h), however old the caches of
-// their writers are.
+// What the store guarantees for VolumeMoves and VolumeStandbys (kinds/storage), however old the
+// caches of their writers are.
 #pragma once
 
 #include "services/store/operation/draft.h"
@@ -10,7 +10,10 @@ namespace kubus::store {
 // the writer's; kConflict: the state of a move doesn't allow the write.
 Step check_moves(Scope& s, Draft* draft);
 
-// Returns the move that the operation names, if it is active and the caller is its source.
+// Returns the move that the operation names, if it is active and the caller is its reporter.
 Result<Object> move_of_caller(const Scope& s);
+// Returns the VolumeStandby that the operation names, if the caller is the present node of its
+// volumes.
+Result<Object> standby_of_caller(const Scope& s);
 
 }  // namespace kubus::store

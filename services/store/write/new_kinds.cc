@@ -40,7 +40,8 @@ bool is_move_with_pools(const Draft& draft) {
   if (draft.type == ChangeType::kDeleted || draft.kind->builtin_resource() != "volumemoves")
     return false;
   auto is_pooled = [](const json::value& volume) { return flag_in(volume, "fromPool"); };
-  return object_in(draft.now, "spec").contains("convert") ||
+  const json::object& spec = object_in(draft.now, "spec");
+  return spec.contains("convert") || spec.contains("failover") ||
          std::ranges::any_of(array_in(object_in(draft.now, "status"), "volumes"), is_pooled);
 }
 

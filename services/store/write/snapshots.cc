@@ -91,7 +91,8 @@ Step check_snapshots(Scope& s, Draft* draft) {
     return kinds::forbidden(kind, draft->name, "only its node writes the status of a snapshot");
   if (kind != moves::kind()) return {};
   const json::object& status = object_in(draft->now, "status");
-  if (text_in(status, "phase") != moves::kCopying) return {};
+  const std::string_view phase = text_in(status, "phase");
+  if (phase != moves::kCopying && phase != moves::kStopping) return {};
   for (const json::value& volume : array_in(status, "volumes")) {
     if (Status st = check_not_reverted(s, *draft, text_in(volume, "claim")); !st) return st;
   }

@@ -29,7 +29,7 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
       "list pushedimages", "list networkpolicies",
       // It may learn that one doesn't exist, and this cluster has none.
       "get volumeattachments", "get volumemoves", "get localsnapshots", "create localsnapshots",
-      "delete localsnapshots", "get volumereverts"}},
+      "delete localsnapshots", "get volumereverts", "get volumestandbys"}},
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
       "follow loadbalanceraddresses"}},

@@ -13,6 +13,10 @@ std::string enforced_pods_file(const std::string& cluster_id) {
   return "/run/kubus-policies-" + cluster_id + ".json";
 }
 
+std::string fenced_pods_file(const std::string& cluster_id) {
+  return "/run/kubus-fenced-" + cluster_id + ".json";
+}
+
 std::string encode_addressed_pods(const AddressedPods& pods) {
   json::object out;
   for (const auto& [uid, pod] : pods) {

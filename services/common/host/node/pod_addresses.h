@@ -30,6 +30,8 @@ inline constexpr uintmax_t kMaxKeptPoliciesBytes = 256 << 20;
 // Returns the file in which the proxy lists the Pods that the kernel's rules of NetworkPolicies
 // know. The list is empty without policies. Like the rules, the file ends with a boot.
 std::string enforced_pods_file(const std::string& cluster_id);
+// Returns the file in which it lists the addresses of fenced Pods, which no new Pod may get.
+std::string fenced_pods_file(const std::string& cluster_id);
 
 // Returns one line of JSON.
 std::string encode_addressed_pods(const AddressedPods& pods);

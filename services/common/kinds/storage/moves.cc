@@ -10,6 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/moves/v1/moves_generated.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/storage/kept.h"
@@ -20,6 +21,12 @@ namespace kubus::moves {
 namespace json = boost::json;
 
 Move::Move(const Object& move) {
+  const auto* spec = move.as<v1::VolumeMove>()->spec();
+  if (const auto* given = spec ? spec->failover() : nullptr) {
+    failover = {.node = string_of(given->node()),
+                .not_before = given->not_before().value_or(0),
+                .force = given->force().value_or(false)};
+  }
   const auto* status = move.as<v1::VolumeMove>()->status();
   if (status == nullptr) return;
   phase = text_of(status->phase());
@@ -28,6 +35,8 @@ Move::Move(const Object& move) {
   source = text_of(status->source());
   target = text_of(status->target());
   restore = text_of(status->restore());
+  standby = text_of(status->standby());
+  old_addresses = strings_of(status->old_addresses());
   attempt = status->attempt().value_or(0);
   stop_time = status->stop_time().value_or(0);
   phase_time = status->phase_time().value_or(0);
@@ -37,7 +46,7 @@ Move::Move(const Object& move) {
                        v->pool_bytes().value_or(0), string_of(v->storage_class_name())});
   if (const auto* c = status->copy(); c != nullptr && c->attempt().value_or(0) == attempt)
     copy = {string_of(c->state()), string_of(c->message()), c->bytes().value_or(0),
-            c->copied_bytes().value_or(0)};
+            c->copied_bytes().value_or(0), c->time().value_or(0)};
 }
 
 bool Move::has_claim(std::string_view name) const {
@@ -85,6 +94,8 @@ wire::RequestT report_request(const Object& move, const Report& report) {
                    {"message", clipped_to_bytes(printable(report.message), kMaxMessageBytes)},
                    {"bytes", report.bytes},
                    {"copiedBytes", report.copied_bytes}};
+  if (report.time != 0)
+    make_object(make_object(patch, "status"), "copy")["time"] = codec::format_time(report.time);
   return kit::merge_patch_request(move.key(), json::serialize(patch),
                                   {.subresource = "status", .uid = std::string(move.uid())});
 }
@@ -111,6 +122,15 @@ json::object new_conversion(std::string_view claim, std::string_view storage_cla
   json::object out = new_move(claim, {});
   make_object(out, "spec")["convert"] =
       json::object{{"storageClassName", storage_class}, {"node", node}};
+  return out;
+}
+
+json::object new_failover(std::string_view claim, const Failover& failover) {
+  json::object out = new_move(claim, {});
+  json::object& given = make_object(make_object(out, "spec"), "failover");
+  given["node"] = failover.node;
+  given["force"] = failover.force;
+  if (failover.not_before != 0) given["notBefore"] = codec::format_time(failover.not_before);
   return out;
 }
 

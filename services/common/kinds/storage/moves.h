@@ -48,10 +48,13 @@
 // conversion also changes the class of one claim and its volume, in the switch. Its source can be
 // its target: that node then has both directories, each with its own mark. Release 0.3.0 takes no
 // part: its store refuses a spec without `to`, and its kubelet the name of a pool's directory.
+//
+// standbys.h says what differs if the target has a standby of the volumes.
 #pragma once
 
 #include <boost/json/object.hpp>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -111,18 +114,29 @@ struct Volume {
 struct Report {
   std::string state = {}, message = {};
   int64_t bytes = 0, copied_bytes = 0;  // each report is a write: one in five seconds is enough
+  int64_t time = 0;                     // of the copy in a failover
   bool operator==(const Report&) const = default;
 };
 
-// The status of a VolumeMove.
+struct Failover {
+  std::string node;
+  int64_t not_before = 0;
+  bool force = false;
+};
+
+// The status of a VolumeMove, and its spec.failover.
 struct Move {
+  Move() = default;
   explicit Move(const Object& move);
   bool is_active() const { return phase == kCopying || phase == kStopping; }
   bool has_ended() const { return phase == kSucceeded || phase == kFailed; }
   bool has_claim(std::string_view name) const;
   bool involves_pools() const;
+  const std::string& reporter() const { return failover ? target : source; }
 
-  std::string phase, reason, message, source, target, restore;
+  std::string phase, reason, message, source, target, restore, standby;
+  std::optional<Failover> failover;
+  std::vector<std::string> old_addresses;
   std::vector<Volume> volumes;
   int attempt = 0;
   int64_t stop_time = 0, phase_time = 0;
@@ -155,5 +169,6 @@ boost::json::object new_move(std::string_view claim, const std::vector<std::stri
 // Returns a new conversion. `node` "": the claim stays on its node.
 boost::json::object new_conversion(std::string_view claim, std::string_view storage_class,
                                    std::string_view node);
+boost::json::object new_failover(std::string_view claim, const Failover& failover);
 
 }  // namespace kubus::moves

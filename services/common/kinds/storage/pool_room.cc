@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "schemas/lib/base/numbers.h"
+#include "services/common/kinds/storage/standbys.h"
 
 namespace kubus::storage {
 namespace {
@@ -32,9 +33,9 @@ Status check_pool_room(const Object& node, const Objects& volumes, const PoolDem
   std::string released;
   for (const auto& [name, bytes] : wanted) needed += kShareFactor * static_cast<double>(bytes);
   for (const auto& [key, volume] : volumes) {
-    if (volume.label(kHostname) != node.name() || wanted.contains(volume.name()) ||
-        !is_pooled(volume))
-      continue;
+    const bool has_share = volume.label(kHostname) == node.name() ||
+                           volume.annotation(standbys::kNodeOnVolume) == node.name();
+    if (!has_share || wanted.contains(volume.name()) || !is_pooled(volume)) continue;
     needed += kShareFactor * static_cast<double>(capacity_of(volume).units());
     if (phase_of(volume) == "Released") released = ", or delete its Released PersistentVolumes";
   }

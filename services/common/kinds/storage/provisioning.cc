@@ -11,6 +11,7 @@
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::storage {
@@ -78,7 +79,8 @@ json::object moved_volume(const Object& volume, const Object& node, bool adopt) 
   if (auto directory = node.annotation(kVolumesDirectory); own && directory)
     make_object(spec, "local")["path"] = std::string(*directory).append("/").append(volume.name());
   if (is_pooled(volume)) {
-    for (std::string_view key : {kClonedFrom, kRiskAnnotation})
+    for (std::string_view key :
+         {kClonedFrom, kRiskAnnotation, standbys::kNameOnVolume, standbys::kNodeOnVolume})
       make_object(meta, "annotations").erase(key);
     if (!adopt || pool_bytes(node) > 0)
       make_object(spec, "local")["path"] = pool_path(node, volume.name());

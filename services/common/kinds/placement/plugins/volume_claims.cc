@@ -12,6 +12,7 @@
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/provisioning.h"
 #include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/volume_snapshots.h"
 
 namespace kubus::scheduler {
@@ -74,11 +75,17 @@ bool VolumeClaims::on_object(const Object& before, const Object& now) {
 }
 
 void VolumeClaims::index_pooled(const Object& before, const Object& now) {
-  auto pool_of = [&](const Object& volume) -> storage::Objects& {
-    return pooled_[std::string(volume.label(storage::kHostname).value_or(""))];
+  auto nodes_of = [](const Object& volume) {
+    std::vector<std::string> out;
+    if (!storage::is_pooled(volume)) return out;
+    for (auto node :
+         {volume.label(storage::kHostname), volume.annotation(standbys::kNodeOnVolume)}) {
+      if (node) out.emplace_back(*node);
+    }
+    return out;
   };
-  if (storage::is_pooled(before)) pool_of(before).erase({"", std::string(before.name())});
-  if (storage::is_pooled(now)) pool_of(now)[{"", std::string(now.name())}] = now;
+  for (const auto& node : nodes_of(before)) pooled_[node].erase({"", std::string(before.name())});
+  for (const auto& node : nodes_of(now)) pooled_[node][{"", std::string(now.name())}] = now;
 }
 
 // Only the users of claims for a single Pod matter, and Pods that come to or leave a node with

@@ -1,0 +1,33 @@
+// The Pods that a failover has deleted, and that may still run. Pure.
+//
+// The switch creates an AddressSet for each, which outlasts the move and the Pod's namespace.
+// Proxies reject all packets to its addresses, and kubus-cni gives them to no other Pod. The
+// controller `fencedpods` deletes the set.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "schemas/lib/base/ip.h"
+#include "schemas/lib/object.h"
+
+namespace kubus::policy {
+
+// It can't be deleted, and its lane is quiet because it usually has no NetworkPolicies.
+inline constexpr const char* kFencedNamespace = "kube-public";
+
+struct FencedPod {
+  std::string uid, node;
+  std::string standby;  // the uid of the VolumeStandby
+  std::vector<ip::Address> addresses;
+};
+
+// Returns the AddressSet.
+boost::json::object new_fenced_set(const Object& pod, std::string_view standby,
+                                   const boost::json::array& addresses);
+// Returns nullopt for any other AddressSet. Leaves malformed addresses out.
+std::optional<FencedPod> read_fenced_set(const Object& set);
+
+}  // namespace kubus::policy

@@ -1,0 +1,97 @@
+// VolumeStandbys: the contract between store, controllers and two kubelets. Pure.
+//
+// A VolumeStandby is one pair of a source and a target (spec.nodeName), with fixed volumes. Only
+// the controllers write it. The target follows it on its lane. The source finds it by
+// kNameOnVolume.
+//
+// Rounds     Each kRoundSeconds, the source takes a snapshot if a file has changed, and sends the
+//            difference with a ticket that only the volumes' present node gets. The target syncs
+//            it, then marks it, then answers. Both put the copy's time into their heartbeats, so a
+//            round writes nothing to the store.
+// Switch     A VolumeMove (moves.h) whose status.standby is this object's uid. In place of a copy
+//            by rsync, the target clones a marked round under the mark `incoming`. The switch
+//            deletes this object, and creates no kept volume: the source turns its directories
+//            into a LocalSnapshot whose id is that uid.
+// Planned    The source fences its files, and names a round that began after their last write.
+// Failover   The move goes from Pending to Stopping, and status.failover names it. Its source takes
+//            no part. The target checks the move's conditions, and reports Verified. The switch
+//            also deletes the source's Pods.
+//
+// Confirmation. The source records the pair durably before its first round. After a boot, it lets
+// nothing use the volumes until the store or the target has confirmed them. The target stops
+// confirming with its first mark `incoming`, and remembers a switch. The store's word isn't enough
+// after a restore of the cluster. A confirmation lasts until the next boot; as a lease that
+// expires, it would permit a failover without a person.
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/common/kinds/storage/moves.h"
+
+namespace kubus::standbys {
+
+// Of a claim: "true" gives it a standby.
+inline constexpr std::string_view kWanted = "kubus.io/standby";
+// Of a volume: its VolumeStandby, and the node in whose pool it has a second share.
+inline constexpr std::string_view kNameOnVolume = "kubus.io/standby-name",
+                                  kNodeOnVolume = "kubus.io/standby-node";
+// Of a volume: "NODE/UID" for each of its last switches to a standby, separated by commas.
+inline constexpr std::string_view kLeft = "kubus.io/left-nodes";
+// Of a LocalSnapshot on another node than its claim: the name of the volume, which proves that the
+// files are this claim's.
+inline constexpr std::string_view kFilesOf = "kubus.io/files-of";
+// The subresource of its byte streams, and the operation of their StreamCommands.
+inline constexpr std::string_view kStream = "standby";
+// In the status of a Pod whose files aren't confirmed, before the node's name.
+inline constexpr std::string_view kHowToOverrule = "To use the files on ";
+inline constexpr int64_t kRoundSeconds = 10, kCurrentSeconds = 30;
+
+enum class Phase : uint8_t { kUnplaced, kCopying, kCurrent, kBehind };
+std::string_view name_of(Phase phase);
+
+// The status of a VolumeStandby. Times are Unix seconds; 0: there is none.
+struct State {
+  Phase phase = Phase::kUnplaced;
+  std::string message = {}, obstacle = {}, failover = {};
+  int64_t phase_time = 0, copy_time = 0, compared_time = 0, differed_time = 0;
+
+  bool has_copy() const { return phase == Phase::kCurrent || phase == Phase::kBehind; }
+  bool operator==(const State&) const = default;
+};
+
+struct Standby {
+  explicit Standby(const Object& standby);
+  bool has_claim(std::string_view name) const;
+
+  std::string source, target, source_endpoint, target_endpoint;
+  std::vector<moves::Volume> volumes;  // `pool_bytes` is the capacity
+  std::vector<std::string> images, never_pulled, pull_secrets;
+  State state;
+};
+
+// What the heartbeat of either node says about a VolumeStandby.
+struct Report {
+  std::string uid = {}, error = {};
+  int64_t copy_time = 0, compared_time = 0, differed_time = 0;
+  std::string obstacle = {};  // to the start of the Pods, such as a missing image
+};
+Buffer encode_heartbeat(bool starting, const std::vector<Report>& reports);
+std::vector<Report> reports_in_heartbeat(ByteView bytes);
+
+const schema::KindInfo& kind();
+
+// Returns the source's request for a ticket to the target; see moves::copy_stream_request().
+wire::RequestT stream_request(const ObjectKey& standby, const std::string& uid,
+                              std::vector<std::string> words);
+
+// Returns kLeft for the volume after its switch from `node`.
+std::string left_after_switch(const Object& volume, std::string_view node, std::string_view uid);
+bool has_left(const Object& volume, std::string_view node, std::string_view uid);
+// Returns the node before the volume's last switch to a standby; "" if it had none.
+std::string_view last_left(const Object& volume);
+
+}  // namespace kubus::standbys

@@ -1,0 +1,229 @@
+// Maintains the VolumeStandbys (kinds/storage/standbys.h) of each namespace, and turns the reports
+// in the nodes' heartbeats into their status. Loop thread only.
+#include <algorithm>
+
+#include "bus/kit/reconciler.h"
+#include "bus/kit/requests.h"
+#include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/controllers/values.h"
+#include "services/controllers/volumemoves/survey.h"
+#include "services/controllers/volumestandbys/copy_state.h"
+#include "services/controllers/volumestandbys/pairing.h"
+
+namespace kubus::controllers::volumestandbys {
+namespace {
+
+namespace json = boost::json;
+
+// A pairing depends on all that the scheduler reads, so it is checked periodically.
+constexpr std::chrono::seconds kPairEvery{30}, kPlaceEvery{3}, kJudgeEvery{1};
+
+json::object state_value(const standbys::State& state) {
+  auto time = [](int64_t seconds) {
+    return seconds == 0 ? json::value() : json::value(time_text(seconds));
+  };
+  return {{"phase", name_of(state.phase)},
+          {"message", state.message},
+          {"obstacle", state.obstacle},
+          {"failover", state.failover},
+          {"phaseTime", time(state.phase_time)},
+          {"copyTime", time(state.copy_time)},
+          {"comparedTime", time(state.compared_time)},
+          {"differedTime", time(state.differed_time)}};
+}
+
+bool has_spec(const Object& standby, const json::object& body) {
+  auto bytes = codec::from_value(standby.kind(), body, nullptr);
+  if (!bytes) return false;
+  const Object wanted = Object::trusted(standby.kind(), Payload(*std::move(bytes)));
+  return part_of(wanted, "spec") == part_of(standby, "spec");
+}
+
+wire::RequestT deletion_of(const Object& standby) {
+  return kit::delete_request(standby.key(), std::nullopt,
+                             {.uid = std::string(standby.uid()), .revision = standby.revision()});
+}
+
+class VolumeStandbys final : public Controller {
+ public:
+  explicit VolumeStandbys(Shared& shared)
+      : shared_(shared),
+        standbys_(shared.informers.of("kubus.io", "volumestandbys")),
+        volumes_(shared.informers.of("", "persistentvolumes")),
+        pairings_(shared.ports, shared.client, {.name = "standbys", .backoff_most = kPlaceEvery},
+                  volumemoves::Survey::caches(shared.informers),
+                  [this](kit::Pass& pass) { pair(pass); }),
+        states_(shared.ports, shared.client, {.name = "copies", .backoff_most = kJudgeEvery},
+                volumemoves::Survey::caches(shared.informers),
+                [this](kit::Pass& pass) { judge(pass); }) {
+    standbys_.on_change([this](const kit::Informer::Change& c) { on_standby(c); });
+    shared.informers.of("", "persistentvolumeclaims").on_change([this](const auto& c) {
+      if (wants_standby(c.before) || wants_standby(c.now))
+        pairings_.add(std::string((c.now ? c.now : c.before).ns()), revision_of(c), kGather);
+    });
+    shared.informers.of("", "pods").on_change([this](const auto& c) {
+      if (c.before || !c.now || memories_.empty() || storage::claims_of(c.now).empty()) return;
+      pairings_.add(std::string(c.now.ns()), revision_of(c), kPlaceEvery);
+    });
+    volumes_.on_change([this](const auto& c) {
+      if (c.now && c.now.annotation(standbys::kNameOnVolume))
+        pairings_.add(namespace_of(c.now), revision_of(c), kGather);
+    });
+  }
+  void set_fence(std::optional<kit::Fence> fence) override {
+    pairings_.set_fence(fence);
+    states_.set_fence(fence);
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kGather{200};  // a switch changes several caches
+
+  struct Memory {
+    std::string source, target;
+    bus::Instant since;
+    Evidence evidence = {};
+    std::optional<std::string> obstacle = {};  // of the last pairing
+  };
+
+  static std::string namespace_of(const Object& volume) {
+    const std::string claim = storage::claim_key_of(volume);
+    return claim.substr(0, claim.find('/'));
+  }
+
+  void on_standby(const kit::Informer::Change& c) {
+    const Object& object = c.now ? c.now : c.before;
+    pairings_.add(std::string(object.ns()), revision_of(c), kGather);
+    if (c.before && (!c.now || c.now.uid() != c.before.uid()))
+      memories_.erase(std::string(c.before.uid()));
+    if (!c.now) return;
+    const standbys::Standby standby(c.now);
+    memories_.try_emplace(std::string(c.now.uid()),
+                          Memory{standby.source, standby.target, shared_.ports.clock.now()});
+    states_.add(key_of(c.now), revision_of(c));
+    if (heartbeats_) return;
+    heartbeats_ = shared_.ports.bus.subscribe(shared_.client.subjects().heartbeats("node"),
+                                              [this](const bus::Message& m) { on_heartbeat(m); });
+  }
+
+  void on_heartbeat(const bus::Message& message) {
+    const auto node = bus::unescape_token(message.subject.substr(message.subject.rfind('.') + 1));
+    for (const standbys::Report& report : standbys::reports_in_heartbeat(message.payload.view())) {
+      const auto at = memories_.find(report.uid);
+      if (at == memories_.end()) continue;
+      if (node == at->second.source) at->second.evidence.source = report;
+      if (node == at->second.target) at->second.evidence.target = report;
+    }
+  }
+
+  void pair(kit::Pass& pass) {
+    const std::string& ns = pass.key();
+    const auto wanted = plan_pairings(shared_.informers, ns, shared_.ports.clock.wall_seconds());
+    const bool waits = std::ranges::count(wanted, "", &Pairing::target) > 0;
+    if (!wanted.empty()) pass.again_after(waits ? kPlaceEvery : kPairEvery);
+    for (const Object& object : volumemoves::objects_in(standbys_, ns)) {
+      const bool stays = std::ranges::any_of(wanted, [&](const Pairing& pairing) {
+        const Object& own = pairing.existing ? pairing.existing : pairing.replaced;
+        return own && own.uid() == object.uid();
+      });
+      if (!stays) return pass.send(deletion_of(object));
+    }
+    annotate_volumes(pass, wanted);
+    for (const Pairing& pairing : wanted) {
+      json::object body;
+      body["spec"] = pairing.spec;
+      if (const Object& object = pairing.existing) {
+        memories_.at(std::string(object.uid())).obstacle = pairing.obstacle;
+        if (!has_spec(object, body))
+          pass.merge_patch(object.key(), json::serialize(body), "", object.uid());
+        continue;
+      }
+      make_object(body, "metadata")["name"] = pairing.name;
+      auto creation = kit::create_request(standbys::kind(), ns, body, {});
+      if (!creation) return shared_.ports.log.error(creation.error().message);
+      wire::RequestT request = pairing.replaced ? deletion_of(pairing.replaced) : wire::RequestT();
+      request.operations.push_back(std::move(creation->operations.front()));
+      request.atomic = true;
+      return pass.send(std::move(request));  // the next one must see its share
+    }
+  }
+
+  void annotate_volumes(kit::Pass& pass, const std::vector<Pairing>& wanted) const {
+    std::map<std::string_view, const Pairing*> by_uid;
+    for (const Pairing& pairing : wanted) {
+      if (!pairing.existing || pairing.target.empty()) continue;
+      for (const moves::Volume& one : pairing.volumes) by_uid[one.uid] = &pairing;
+    }
+    for (const auto& [key, volume] : volumes_.all()) {
+      const auto name = volume.annotation(standbys::kNameOnVolume);
+      json::object annotations{{standbys::kNameOnVolume, nullptr},
+                               {standbys::kNodeOnVolume, nullptr}};
+      if (const auto at = by_uid.find(volume.uid()); at != by_uid.end()) {
+        const Pairing& pairing = *at->second;
+        if (name == pairing.name && volume.annotation(standbys::kNodeOnVolume) == pairing.target)
+          continue;
+        annotations[standbys::kNameOnVolume] = pairing.name;
+        annotations[standbys::kNodeOnVolume] = pairing.target;
+      } else if (!name || namespace_of(volume) != pass.key()) {
+        continue;
+      }
+      json::object patch;
+      make_object(patch, "metadata")["annotations"] = std::move(annotations);
+      pass.merge_patch(volume.key(), json::serialize(patch), "", volume.uid());
+    }
+  }
+
+  // Returns the name of the move that the target must act on; "" if there is none.
+  std::string failover_of(const Object& standby) const {
+    const kit::Informer& cache = shared_.informers.of("kubus.io", "volumemoves");
+    for (const Object& object : volumemoves::objects_in(cache, standby.ns())) {
+      const moves::Move move(object);
+      if (move.failover && move.is_active() && move.standby == standby.uid())
+        return std::string(object.name());
+    }
+    return "";
+  }
+
+  void judge(kit::Pass& pass) {
+    constexpr std::chrono::seconds kFirstHeartbeat{3};
+    const Object object = find(standbys_, pass.key());
+    if (!object) return;
+    pass.again_after(kJudgeEvery);
+    Memory& memory = memories_.at(std::string(object.uid()));
+    const standbys::Standby standby(object);
+    const int64_t now = shared_.ports.clock.wall_seconds();
+    standbys::State state = standby.state;
+    if (standby.target.empty()) {
+      state.message = memory.obstacle.value_or(state.message);
+      if (state.phase_time == 0) state.phase_time = now;
+    } else if (memory.evidence.target ||
+               shared_.ports.clock.now() - memory.since > kFirstHeartbeat) {
+      const volumemoves::Survey survey(shared_.informers, object);
+      memory.evidence.is_source_ready = survey.is_ready(standby.source);
+      memory.evidence.is_target_ready = survey.is_ready(standby.target);
+      state = judge_copy(standby, memory.evidence, now);
+      state.obstacle = memory.obstacle.value_or(state.obstacle);
+      if (state.obstacle.empty() && memory.evidence.target)
+        state.obstacle = memory.evidence.target->obstacle;
+    }
+    state.failover = failover_of(object);
+    if (state == standby.state) return;
+    json::object patch;
+    patch["status"] = state_value(state);
+    pass.merge_patch(object.key(), json::serialize(patch), "status", object.uid());
+  }
+
+  Shared shared_;
+  kit::Informer &standbys_, &volumes_;
+  std::map<std::string, Memory> memories_;  // by uid
+  kit::Reconciler pairings_, states_;       // by namespace, by VolumeStandby
+  std::unique_ptr<bus::Subscription> heartbeats_;
+};
+
+}  // namespace
+
+std::unique_ptr<Controller> create(Shared& shared) {
+  return std::make_unique<VolumeStandbys>(shared);
+}
+
+}  // namespace kubus::controllers::volumestandbys
