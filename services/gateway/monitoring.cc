@@ -112,29 +112,26 @@ void Monitoring::answer(std::shared_ptr<Exchange> exchange) {
     return exchange->respond(200, kPrometheusText, metrics::text());
   if (actor.size() > kMaxActor)
     return answer_error(*exchange, Error(Code::kBadRequest, "component or node is too long"));
-  std::string_view guarded;
-  if (actor.starts_with("ingress")) guarded = "kubus_ingress_request";
-  if (actor.starts_with("kubelet")) guarded = "kubus_call_";
-  if (guarded.empty()) return scrape(actor, std::move(exchange), "");
-  // Every user may read metrics, but the series of requests and calls have names from all
-  // namespaces.
+  if (!actor.starts_with("ingress") && !actor.starts_with("kubelet"))
+    return scrape(actor, std::move(exchange), /*hides_names=*/false);
+  // Every user may read metrics, but some series have names from all namespaces.
   wire::RequestT check =
       kit::request_for(wire::Verb::Connect, {&schema::builtin_kind("", "pods"), "", ""});
   check.operations[0]->subresource = kept::kRequests;
   check.operations[0]->connect = std::make_unique<wire::ConnectT>();
   set_identity(exchange->request(), &check);
-  client_.call(std::move(check), lifetime_.bind([this, actor, exchange,
-                                                 guarded](Result<kit::Answer> answer) {
-    scrape(actor, exchange, answer && kit::status_of(answer->outcome()) ? "" : guarded);
-  }));
+  client_.call(std::move(check),
+               lifetime_.bind([this, actor, exchange](Result<kit::Answer> answer) {
+                 scrape(actor, exchange, !answer || !kit::status_of(answer->outcome()));
+               }));
 }
 
 void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exchange,
-                        std::string_view hidden) {
+                        bool hides_names) {
   constexpr std::chrono::seconds kPatience{5};
   auto scrape = scrapes_.emplace(scrapes_.end());
   // The server replies without a text if nobody has subscribed.
-  auto finish = [this, scrape, actor, exchange, hidden](std::string_view text) {
+  auto finish = [this, scrape, actor, exchange, hides_names](std::string_view text) {
     if (text.empty()) {
       answer_error(*exchange,
                    Error(Code::kUnavailable, "the component \"" + actor + "\" doesn't answer"));
@@ -142,7 +139,10 @@ void Monitoring::scrape(const std::string& actor, std::shared_ptr<Exchange> exch
       std::string shown;
       while (!text.empty()) {
         std::string_view line = take_until(&text, '\n');
-        if (hidden.empty() || !line.starts_with(hidden)) shown.append(line).append("\n");
+        const bool has_names = line.starts_with("kubus_ingress_request") ||
+                               line.starts_with("kubus_call_") ||
+                               line.starts_with("kubus_standby_");
+        if (!hides_names || !has_names) shown.append(line).append("\n");
       }
       exchange->respond(200, kPrometheusText, std::move(shown));
     }

@@ -39,9 +39,8 @@ class Monitoring {
     std::unique_ptr<bus::Subscription> reply;
     std::unique_ptr<bus::Timer> timeout;
   };
-  // Leaves out the series whose names start with the literal `hidden`, unless it is empty.
-  void scrape(const std::string& actor, std::shared_ptr<Exchange> exchange,
-              std::string_view hidden);
+  // `hides_names`: leaves out the series that name objects of all namespaces.
+  void scrape(const std::string& actor, std::shared_ptr<Exchange> exchange, bool hides_names);
 
   bus::Ports ports_;
   kit::Client& client_;

@@ -61,10 +61,10 @@ void Incidents::add(Message message, bus::Instant now, bus::Duration age) {
 
 bool Incidents::follows_loss(const Message& message, bus::Instant at) const {
   using enum diagnosis::Reason;
-  constexpr std::array kConsequences{kNodeLost,    kUnschedulable,   kVolumeMissing, kCannotStart,
-                                     kCrashing,    kProbeFailing,    kPodFailed,     kDeletionStuck,
-                                     kNoBackends,  kRequestsFailing, kRequestsSlow,  kNotReady,
-                                     kCallsFailing};
+  constexpr std::array kConsequences{
+      kNodeLost,     kUnschedulable, kVolumeMissing, kCannotStart,  kCrashing,
+      kProbeFailing, kPodFailed,     kDeletionStuck, kNoBackends,   kRequestsFailing,
+      kRequestsSlow, kNotReady,      kCallsFailing,  kStandbyAtRisk};
   auto has_reason = [&](auto reason) { return diagnosis::name_of(reason) == message.reason; };
   return loss_changed_ && at < *loss_changed_ + kAftermath && message.kind != "Node" &&
          std::ranges::any_of(kConsequences, has_reason);

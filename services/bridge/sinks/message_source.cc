@@ -11,6 +11,7 @@
 #include "services/bridge/sinks/links.h"
 #include "services/common/kinds/subscriptions/filter.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/standby_copies.h"
 
 namespace kubus::bridge {
 
@@ -45,6 +46,31 @@ bool has_severity(const kit::EventView& event, Severity least) {
   if (subscriptions::is_problem(event.kind()))
     return least == Severity::kWarning || !object || is_critical(*object);
   return least == Severity::kWarning && message_of(event, {}, "").warning;
+}
+
+bool reports_lost_node(const Message& m) {
+  return m.type == Message::Type::kOpened && m.kind == "Node" && m.reason == "NodeLost";
+}
+
+// Appends the command, and the ages of the copies. Claims of hidden namespaces get no name.
+void add_standbys(const std::vector<Object>& all, const TargetContext& context, Message* m) {
+  constexpr size_t kMaxCopies = 10;
+  const std::string command = "kubus node failover " + m->name;
+  size_t count = 0;
+  for (const Object& object : all) {
+    const standbys::Standby standby(object);
+    if (standby.source != m->name || !standby.state.has_copy() || ++count > kMaxCopies) continue;
+    if (count == 1) m->sentence.words(". If it stays down, run ").value(command);
+    m->sentence.words(count == 1 ? ". The standby of " : "; the standby of ");
+    if (context.sees_problems_in && context.sees_problems_in(object.ns())) {
+      m->sentence.value("pvc/" + object.key().name).words(" in ").value(object.ns());
+    } else {
+      m->sentence.words("a claim");
+    }
+    m->sentence.words(" is " + inquiry::age_of_copy(standby.state, context.ports.clock.wall_ns()));
+  }
+  if (count > kMaxCopies)
+    m->sentence.words("; and " + std::to_string(count - kMaxCopies) + " more");
 }
 
 }  // namespace
@@ -102,7 +128,9 @@ void MessageSource::read(const Items& items, size_t detailed, Done done) {
       gather([this, detailed, done = std::move(done)](Result<std::vector<Message>> messages) {
         if (!messages) return done(std::move(messages));
         auto then = [this, done](std::vector<Message> explained) {
-          name_applications(std::move(explained), done);
+          name_standbys(std::move(explained), [this, done](Result<std::vector<Message>> named) {
+            name_applications(*std::move(named), done);
+          });
         };
         if (!explainer_) return then(*std::move(messages));
         explainer_->explain(*std::move(messages), detailed, then);
@@ -125,14 +153,31 @@ void MessageSource::read(const Items& items, size_t detailed, Done done) {
   all->finish_one();
 }
 
+// If the standbys can't be read, the messages go without them.
+void MessageSource::name_standbys(std::vector<Message> messages, Done done) {
+  if (std::ranges::none_of(messages, reports_lost_node)) return done(std::move(messages));
+  auto all = std::make_shared<Gathering>(Gathering{std::move(done), std::move(messages), {}});
+  call(kit::request_for(wire::Verb::List, {&standbys::kind(), "", ""}),
+       [this, all](Result<kit::Answer> got) {
+         std::vector<Object> objects;
+         for (const auto* item : Elements(got ? got->outcome().items() : nullptr)) {
+           if (auto one = inquiry::object_in(*got, standbys::kind(), item->bytes()))
+             objects.push_back(*one);
+         }
+         for (Message& m : all->messages) {
+           if (reports_lost_node(m)) add_standbys(objects, context_, &m);
+         }
+         all->finish_one();
+       });
+}
+
 // If the Pods can't be read, the message goes without them.
 void MessageSource::name_applications(std::vector<Message> messages, Done done) {
   constexpr size_t kMaxNodes = 10;
   auto all = std::make_shared<Gathering>(Gathering{std::move(done), std::move(messages), {}});
   const schema::KindInfo& kind = schema::builtin_kind("", "pods");
   for (Message& m : all->messages) {
-    bool is_lost = m.type == Message::Type::kOpened && m.kind == "Node" && m.reason == "NodeLost";
-    if (!is_lost || !context_.sees_problems_in || all->pending > kMaxNodes) continue;
+    if (!reports_lost_node(m) || !context_.sees_problems_in || all->pending > kMaxNodes) continue;
     wire::RequestT request = kit::request_for(wire::Verb::List, {&kind, "", ""});
     request.operations[0]->field_selector = "spec.nodeName=" + m.name;
     request.operations[0]->revision = m.revision.value();
@@ -171,8 +216,9 @@ void MessageSource::read_before(const std::shared_ptr<Gathering>& all, size_t in
 
 void MessageSource::read_open_problems(Done done) {
   auto all = gather([this, done = std::move(done)](Result<std::vector<Message>> messages) {
-    if (messages && explainer_) explainer_->explain_again(&*messages);
-    done(std::move(messages));
+    if (!messages) return done(std::move(messages));
+    if (explainer_) explainer_->explain_again(&*messages);
+    name_standbys(*std::move(messages), done);
   });
   const kit::EventFilter& filter = context_.filter;
   for (const char* resource : {"problems", "clusterproblems"}) {

@@ -33,6 +33,7 @@ class MessageSource {
   struct Gathering;
   std::shared_ptr<Gathering> gather(Done done) const;
   void call(wire::RequestT request, kit::Client::Done<kit::Answer> done);
+  void name_standbys(std::vector<Message> messages, Done done);
   void name_applications(std::vector<Message> messages, Done done);
   void read_before(const std::shared_ptr<Gathering>& all, size_t index, kit::EventView event);
   void list_problems(const std::shared_ptr<Gathering>& all, const schema::KindInfo& kind,

@@ -325,6 +325,23 @@ TEST_F(TargetsTest, AnExplanationHasNamesAndNoValues) {
   }
 }
 
+TEST_F(TargetsTest, ALostNodeWithAStandbyNamesTheFailover) {
+  start(R"({"type":"Slack","url":"http://a.example"})");
+  c.store.put(kit::testing::kind("volumestandbys", "kubus.io"), "shop",
+              json::parse(R"({"metadata":{"name":"data"},"spec":{"source":"a","nodeName":"b"},
+                              "status":{"phase":"Current"}})"));
+  for (const char* node : {"a", "b"}) {
+    c.store.put(kit::testing::kind("clusterproblems", "kubus.io"), "",
+                json::parse(fmt::format(R"({{"metadata":{{"name":"node.{0}"}},"spec":{{
+      "reason":"NodeLost","subject":{{"apiVersion":"v1","kind":"Node","name":"{0}"}}}}}})",
+                                        node)));
+  }
+  c.world.run_for(seconds(10));
+  EXPECT_THAT(receiver.all(), HasSubstr("kubus node failover a"));
+  EXPECT_THAT(receiver.all(), HasSubstr("The standby of a claim is less than 30 seconds old"));
+  EXPECT_THAT(receiver.all(), Not(HasSubstr("failover b")));
+}
+
 TEST(Messages, OfAnAdviceOnlyARollbackOrARevertIsSent) {
   for (auto [advice, sent] :
        {std::pair("helm rollback web 2 -n shop; horse", "helm rollback web 2 -n shop"),

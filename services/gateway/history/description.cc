@@ -72,6 +72,7 @@ constexpr const char* kAnswerShapes = R"({
   "otherChanges": "[Change]", "notes": "[string]",
   "evidence?": "string", "checked?": "[string]", "fault?": "string",
   "where?": "string", "measured?": "[string]", "notChecked?": "[string]", "onlyCopies?": "[string]",
+  "standbys?": "[string]",
   "wayBack": "WayBack", "missingRights": "[string]"},
 "Overview": {"problems": "[Explanation]", "deletions": "[Explanation]",
   "checked?": "[string]", "notChecked?": "[string]",

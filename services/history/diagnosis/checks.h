@@ -42,6 +42,9 @@ Verdict check_node(View& view, const Object& node);
 Verdict check_store(View& view, const Object& ns);
 Verdict check_backups(View& view, const Object& report);
 Verdict check_claim_backup(const Object& claim);
+// For a VolumeStandby, or the claim with its name.
+Verdict check_standby(View& view, const Object& subject);
+Health health_of_standby(View& view, const Object& claim);
 Verdict check_settings(const Object& object);
 Verdict check_autoscaler(View& view, const Object& autoscaler);
 Verdict check_certificate(View& view, const Object& holder);

@@ -35,6 +35,7 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   }
   if (is_workload(subject.kind())) return check_workload(view, subject);
   if (is_custom(subject.kind())) return check_custom(view, subject);
+  if (kind == "VolumeStandby" && consequences) return check_standby(view, subject);
   if (std::ranges::count(subject_kinds(), subject.kind().number, &schema::KindInfo::number) == 0)
     return {};
   if (kind == "NetworkPolicy") return check_rules(view, subject);
@@ -46,6 +47,7 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
     return check_route(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") {
     Verdict of_volume = check_claim(view, subject);
+    if (!of_volume) of_volume = check_standby(view, subject);
     return of_volume ? of_volume : check_claim_backup(subject);
   }
   if (kind == "ClusterSettings") return check_settings(subject);
@@ -91,7 +93,8 @@ std::string_view name_of(Reason reason) {
       "ScalingFailed",      "NotReady",        "BackupFailed",      "BackupOverdue",
       "BackupInconsistent", "RequestsFailing", "PagesMissing",      "RequestsSlow",
       "NotServed",          "SettingRefused",  "CertificateFailed", "NotDelivering",
-      "CallsFailing",       "VolumeAtRisk",    "Reverted",          "GuardFailed"};
+      "CallsFailing",       "VolumeAtRisk",    "StandbyAtRisk",     "Reverted",
+      "GuardFailed"};
   static_assert(std::size(kNames) == static_cast<size_t>(Reason::kGuardFailed) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
@@ -255,6 +258,7 @@ std::vector<Finding> diagnose_all(View& view, std::string_view ns) {
   }
   view.list(schema::builtin_kind("discovery.k8s.io", "EndpointSlice"), ns);
   view.list(schema::builtin_kind("kubus.io", "Problem"), ns);
+  view.list(schema::builtin_kind("kubus.io", "VolumeStandby"), ns);
   std::ranges::move(view.custom_subjects(ns), std::back_inserter(subjects));
   std::vector<Finding> out;
   for (const Object& subject : subjects) {

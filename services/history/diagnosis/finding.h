@@ -51,6 +51,7 @@ enum class Reason : uint8_t {
   kNotDelivering,      // of a Subscription
   kCallsFailing,       // of the workload that makes the calls
   kVolumeAtRisk,       // of a claim in a pool
+  kStandbyAtRisk,      // of the claim whose name the VolumeStandby has
   kReverted,           // this and the next: of a Guard, only for the controller of Problems
   kGuardFailed,
 };

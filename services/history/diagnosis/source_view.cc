@@ -41,6 +41,8 @@ struct SourceView::Impl {
   void note(const schema::KindInfo& kind, const Error& error) {
     // Problems only make a start more exact, and older clusters have none.
     if (kind.builtin_name() == "Problem" || kind.builtin_name() == "ClusterProblem") return;
+    // Most claims have no standby, and older clusters and roles lack the kind.
+    if (kind.builtin_name() == "VolumeStandby") return;
     // A cluster of an earlier release lacks this kind.
     if (kind.builtin_name() == "ClusterSettings" && error.code == Code::kNotFound) return;
     // A definition may have been deleted, and a kind may have been pruned from the history.

@@ -103,9 +103,10 @@ struct Explanation {
   std::vector<std::string> measured;        // sentences about load, processor time and requests
   std::vector<std::string> unchecked;       // "requests that don't pass an Ingress"
   std::vector<std::string> only_copies;     // for each claim on the node, its last backup
-  std::vector<std::string> path;            // the callers from the symptom to the place, and that
-  std::optional<ObjectKey> place;           // the workload at which the failures begin
-  std::string local_fault;                  // without a cause: "a fault in postgres"
+  std::vector<std::string> standbys;   // for each standby that is involved, the age of its copy
+  std::vector<std::string> path;       // the callers from the symptom to the place, and that
+  std::optional<ObjectKey> place;      // the workload at which the failures begin
+  std::string local_fault;             // without a cause: "a fault in postgres"
   std::vector<std::string> unchanged;  // the ends of the failing call, if they have no candidate
   std::vector<Outage> outages;         // of the last hour if there are several, newest first
 };

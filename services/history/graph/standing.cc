@@ -57,6 +57,7 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Not delivering",
                                                 "Calls fail",
                                                 "At risk",
+                                                "Standby at risk",
                                                 "Reverted",
                                                 "Failed"};
   static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kGuardFailed) + 1);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 
@@ -21,6 +22,7 @@
 #include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/only_copies.h"
+#include "services/history/inquiry/standby_copies.h"
 
 namespace kubus::inquiry {
 namespace {
@@ -76,6 +78,7 @@ class LossFinder {
           add_snapshot(snapshot, cause);
       }
     }
+    check_standbys();
     if (!failure_) return failure_.error();
     std::vector<DataLoss> out;
     for (auto& [key, loss] : found_) out.push_back(std::move(loss));
@@ -125,6 +128,7 @@ class LossFinder {
     for (const OnlyCopy& copy : *copies) {
       add({copy.claim, DataFate::kStranded, "", node.name}, node);
       found_.at(copy.claim).backup = copy.sentence;
+      found_.at(copy.claim).standby = copy.standby;
     }
   }
 
@@ -192,6 +196,47 @@ class LossFinder {
       if (kind != nullptr && kind->qualified_resource() == key.name)
         add_contents({kind, "", {}}, key);
     }
+  }
+
+  // Runs last, because a standby also ends with the volume of one of its claims.
+  void check_standbys() {
+    std::set<std::string> namespaces;
+    for (const auto& [holder, loss] : found_) namespaces.insert(holder.ns);
+    for (const ProposedWrite& write : writes_) {
+      const std::string_view resource = write.key.kind->builtin_resource();
+      if (resource == "nodes" || resource == "volumestandbys") namespaces.insert(write.key.ns);
+    }
+    for (const std::string& ns : namespaces) {
+      for (const Object& object : list(standbys::kind(), ns)) check_standby(object);
+    }
+  }
+
+  void check_standby(const Object& object) {
+    const standbys::Standby standby(object);
+    if (!standby.state.has_copy()) return;
+    auto is_deleted = [this](const ObjectKey& key) {
+      return std::ranges::any_of(writes_,
+                                 [&](const auto& w) { return w.key == key && w.patch.is_null(); });
+    };
+    const ObjectKey source{&schema::builtin_kind("", "nodes"), "", standby.source};
+    std::vector<ObjectKey> causes{object.key(),
+                                  {source.kind, "", standby.target},
+                                  {&schema::builtin_kind("", "namespaces"), "", object.key().ns}};
+    std::erase_if(causes, std::not_fn(is_deleted));
+    for (const auto& [holder, loss] : found_) {
+      if (loss.fate < DataFate::kWaits ||
+          std::ranges::count(standby.volumes, loss.volume, &moves::Volume::name) == 0)
+        continue;
+      causes.insert(causes.end(), loss.causes.begin(), loss.causes.end());
+    }
+    std::erase(causes, source);
+    if (causes.empty()) return;
+    const Object node = get(source);
+    if (hidden_ && standby.state.phase == standbys::Phase::kCurrent) return;
+    DataLoss loss = loss_of_standby(object, is_deleted(source) ? Object() : node);
+    if (hidden_) loss.fate = DataFate::kUnknown;
+    if (!loss.destroys()) return;
+    for (const ObjectKey& cause : causes) add(loss, cause);
   }
 
   void check_patch(const ProposedWrite& write) {
@@ -309,6 +354,15 @@ std::string DataLoss::text() const {
   if (!former_claim.empty()) name += ", of the deleted claim " + former_claim;
   std::string files = node.empty() ? "its files" : "its files on " + node;
   if (resource == "queues") files = "its messages";
+  if (resource == "volumestandbys") {
+    const char* why = fate == DataFate::kUnknown ? "if" : "because";
+    return printable(fmt::format(
+        "{}: {} are the last copy {} its source is down, and no failover can use them afterwards",
+        name, files, why));
+  }
+  if (!standby.empty())
+    return printable(fmt::format("{}: {} leave the cluster with that machine. {}; {}", name, files,
+                                 standby, failover_advice(node)));
   if (fate == DataFate::kStranded && holder.kind->kind.ends_with("Snapshot"))
     return printable(fmt::format("{}: {} leave the cluster with that machine, and are in no backup",
                                  name, files));
@@ -376,6 +430,12 @@ DataLoss loss_with_node(const Object& snapshot, std::string_view node,
   DataLoss out = loss_of_snapshot(snapshot, false, kinds);
   out.fate = out.destroys() && out.node == node ? DataFate::kStranded : DataFate::kStays;
   return out;
+}
+
+DataLoss loss_of_standby(const Object& object, const Object& source) {
+  const standbys::Standby standby(object);
+  const bool is_last = standby.state.has_copy() && is_node_down(source);
+  return {object.key(), is_last ? DataFate::kDeleted : DataFate::kStays, "", standby.target};
 }
 
 Result<std::vector<DataLoss>> data_losses(Source& source,

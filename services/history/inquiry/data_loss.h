@@ -29,7 +29,7 @@ enum class DataFate : uint8_t {
 };
 
 struct DataLoss {
-  // A claim, a snapshot, a Queue, a volume without a claim, or an unreadable namespace.
+  // A claim, a snapshot, a standby, a Queue, a volume without a claim, or an unreadable namespace.
   ObjectKey holder;
   DataFate fate = DataFate::kUnknown;
   std::string volume = {}, node = {};    // "": there is none, or it isn't known
@@ -37,6 +37,7 @@ struct DataLoss {
   std::vector<ObjectKey> causes = {};    // of the proposed writes
   std::vector<std::string> limits = {};  // if the holder is the ClusterSettings: its lowered fields
   std::string backup = {};               // of a stranded claim: see OnlyCopy::sentence
+  std::string standby = {};              // of a stranded claim: see OnlyCopy::standby
 
   bool destroys() const { return fate != DataFate::kStays; }
   // "pvc/data in shop: its files on n2 are deleted at once"
@@ -46,7 +47,7 @@ struct DataLoss {
 // Returns an entry for each claim, volume, snapshot and Queue that the writes delete or expose:
 // directly, with a namespace, definition, owner or node, or by shrinking a StatefulSet. The claims
 // of ephemeral volumes are parts of their Pods, and don't count. An automatic snapshot counts only
-// if a write names it.
+// if a write names it, and a VolumeStandby only while its source is down.
 Result<std::vector<DataLoss>> data_losses(Source& source, const std::vector<ProposedWrite>& writes);
 
 // The parts of that decision for callers that have watched the writes, as a rehearsal does.
@@ -63,5 +64,7 @@ DataLoss loss_of_snapshot(const Object& snapshot, bool is_named, const schema::R
 // The same if that node leaves the cluster.
 DataLoss loss_with_node(const Object& snapshot, std::string_view node,
                         const schema::Registry& kinds);
+// Returns what the end of a VolumeStandby does. `source` is that Node; empty: it is gone.
+DataLoss loss_of_standby(const Object& object, const Object& source);
 
 }  // namespace kubus::inquiry

@@ -12,6 +12,7 @@
 #include "services/history/inquiry/data_loss.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/people.h"
+#include "services/history/inquiry/standby_copies.h"
 
 namespace kubus::inquiry {
 namespace {
@@ -78,6 +79,15 @@ Result<std::vector<OnlyCopy>> only_copies_on(Source& source, const std::string& 
     boost::json::value& known = best[std::string(item.key().substr(0, item.key().find('.')))];
     if (known.is_null() || rank(item.value()) > rank(known)) known = item.value();
   }
+  const auto pairs = read_standbys(source, "", at);
+  if (!pairs) return pairs.error();
+  std::map<std::string, std::string> copied;  // by the volume's uid
+  for (const Object& object : *pairs) {
+    const standbys::Standby standby(object);
+    if (!standby.state.has_copy()) continue;
+    for (const moves::Volume& one : standby.volumes)
+      copied[one.uid] = standby_sentence(standby, source.now_ns());
+  }
   std::vector<OnlyCopy> out;
   for (const Object& volume : *volumes) {
     if (volume.annotation(storage::kEphemeralVolume) || !is_only_on(volume, node, *nodes)) continue;
@@ -91,6 +101,7 @@ Result<std::vector<OnlyCopy>> only_copies_on(Source& source, const std::string& 
                                           : "Its last verified backup is from " +
                                                 time_ago(saved * kNs, source.now_ns());
     if (!rank(entry).first) copy.sentence += ", in a folder of the same machine";
+    copy.standby = copied[std::string(volume.uid())];
     out.push_back(std::move(copy));
   }
   std::sort(out.begin(), out.end(), [](const auto& a, const auto& b) { return a.claim < b.claim; });

@@ -22,6 +22,7 @@ struct OnlyCopy {
   std::string backup = {};    // the archive's path; "": none is on record, or it is hidden
   bool hidden = false;        // the reader may not read the record
   std::string sentence = {};  // "Its last verified backup is from 2 hours ago"
+  std::string standby = {};   // see standby_sentence(); "": no standby has a copy
 };
 // Returns the bound claims with files on that node, which may have been removed, except those of
 // ephemeral volumes. kForbidden: the reader may not list the volumes or nodes.

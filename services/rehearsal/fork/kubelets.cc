@@ -250,7 +250,7 @@ void Kubelets::on_volume(const Object& volume) {
 // A copy takes no time. The controller still waits for the Pods to end.
 void Kubelets::on_move(const Object& object) {
   moves::Move move(object);
-  Node* node = working_node(move.source);
+  Node* node = working_node(move.reporter());
   std::string state(move.phase == moves::kStopping ? moves::kVerified : moves::kCopied);
   if (node != nullptr && move.is_active() && move.copy.state != state)
     client_of(*node).call(moves::report_request(object, {state}),

@@ -11,6 +11,7 @@
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/history/diagnosis/checks.h"
@@ -30,6 +31,7 @@ bool is_derived(const Object& object) {
                                                     "customkinds",
                                                     "lastoutputs",
                                                     "localsnapshots",
+                                                    "volumestandbys",
                                                     "persistentvolumeclaims",
                                                     "persistentvolumes",
                                                     "volumeattachments",
@@ -78,6 +80,14 @@ void note_exposed_data(Trial& trial) {
       note(
           inquiry::loss_of_snapshot(span->first, trial.written.contains(span->first.key()), kinds));
   }
+  auto note_standby = [&](const Object& object) {
+    const standbys::Standby standby(object);
+    const ObjectKey source{&schema::builtin_kind("", "nodes"), "", standby.source};
+    if (standby.state.has_copy()) note(inquiry::loss_of_standby(object, trial.last_known(source)));
+  };
+  for (const Span* span : trial.record.of(standbys::kind())) {
+    if (span->is_removed() && trial.written.contains(span->first.key())) note_standby(span->first);
+  }
   // No fork removes the finalizers of Kubernetes' snapshot controller.
   for (const auto& [id, span] : trial.record.spans) {
     if (id.first.kind->group != snapshots::kApiGroup || !span.is_removed() || span.deleted)
@@ -95,6 +105,9 @@ void note_exposed_data(Trial& trial) {
     }
     for (const Object& snapshot : trial.list(snapshots::kind(), ""))
       note(inquiry::loss_with_node(snapshot, span->first.name(), kinds));
+    for (const Object& object : trial.list(standbys::kind(), "")) {
+      if (standbys::Standby(object).target == span->first.name()) note_standby(object);
+    }
   }
 }
 

@@ -11,8 +11,10 @@
 #include "services/common/kinds/pods/eviction.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/inquiry/data_loss.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/only_copies.h"
+#include "services/history/inquiry/standby_copies.h"
 #include "services/rehearsal/report/trial.h"
 
 namespace kubus::rehearsal {
@@ -181,11 +183,36 @@ Status note_claims_on(Trial& trial, const std::string& node) {
     return {};
   }
   for (const inquiry::OnlyCopy& copy : *copies) {
+    if (!copy.standby.empty()) {
+      trial.note("FailoverNeeded", Level::kWarning, copy.claim,
+                 fmt::format("{} is on {}. {}; {}.", trial.name(copy.claim), node, copy.standby,
+                             inquiry::failover_advice(node)));
+      continue;
+    }
     trial.note("OnlyCopyLost", Level::kWarning, copy.claim,
                fmt::format("{} has its only copy on {}. {}.", trial.name(copy.claim), node,
                            copy.sentence));
   }
   return {};
+}
+
+void note_standbys_on(Trial& trial, const std::string& node) {
+  for (const Object& object : trial.list(standbys::kind(), "")) {
+    const standbys::Standby standby(object);
+    if (standby.target != node || !standby.state.has_copy()) continue;
+    const auto loss =
+        inquiry::loss_of_standby(object, trial.last_known(key_of_node(standby.source)));
+    if (loss.destroys()) {
+      trial.note("OnlyCopyLost", Level::kWarning, object.key(), loss.text() + ".");
+      continue;
+    }
+    trial.note(
+        "StandbyLost", Level::kInfo, object.key(),
+        fmt::format(
+            "{} {} lose its copy, which is {}. `kubus node failover {}` needs a new standby then.",
+            trial.name(object.key()), kWould,
+            inquiry::age_of_copy(standby.state, trial.user().now_ns()), standby.source));
+  }
 }
 
 }  // namespace
@@ -224,6 +251,7 @@ Status lose_node(Trial& trial, const std::string& node) {
       return refuse_or_fail(trial, pod.key(), permitted.error());
   }
   note_control_plane(trial, node);
+  note_standbys_on(trial, node);
   if (Status noted = note_claims_on(trial, node); !noted) return noted;
   std::vector<Object> slices =
       trial.list(schema::builtin_kind("discovery.k8s.io", "endpointslices"), "");

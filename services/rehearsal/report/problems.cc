@@ -136,11 +136,12 @@ std::string lasting_text(Trial& trial, const Finding& finding) {
   return text;
 }
 
-// A fork has no Ingress agents, requests or calls, so it can't tell how these Problems would go.
-// note_routes() predicts what the agents would refuse.
-bool needs_ingress_agents(std::string_view reason) {
+// A fork has no Ingress agents, requests, calls or copies, so it can't tell how these Problems
+// would go. note_routes() predicts what the agents would refuse.
+bool needs_real_agents(std::string_view reason) {
   return reason == diagnosis::name_of(Reason::kNotServed) ||
          reason == diagnosis::name_of(Reason::kCallsFailing) ||
+         reason == diagnosis::name_of(Reason::kStandbyAtRisk) ||
          std::ranges::count(diagnosis::kRequestReasons, reason, diagnosis::name_of) > 0;
 }
 
@@ -156,7 +157,7 @@ class ProblemReader {
   void read(const ProblemHistory& history) {
     const Object& any = history.written.empty() ? history.before : history.written.back();
     const auto* named = get(diagnosis::spec_of(any), &ProblemSpec::subject);
-    if (named == nullptr || needs_ingress_agents(reason_of(any))) return;
+    if (named == nullptr || needs_real_agents(reason_of(any))) return;
     const schema::KindInfo* kind = kind_of_owner(
         trial_.fork.admin().kinds(), text_of(named->api_version()), text_of(named->kind()));
     if (kind == nullptr) return;
@@ -203,7 +204,7 @@ class ProblemReader {
     std::optional<Finding> finding =
         (fails || more_idle > 0) && !is_expected ? present_finding(subject) : std::nullopt;
     if (!finding && !trial_.written.contains(subject)) return;
-    if (needs_ingress_agents(reason_of(problem))) return;
+    if (needs_real_agents(reason_of(problem))) return;
     Note& note = trial_.note(
         "ProblemStays", finding ? Level::kProblem : Level::kWarning, subject,
         finding ? lasting_text(trial_, *finding) + " That is worse than its present Problem."

@@ -276,6 +276,103 @@ TEST_F(WhyMigration, AnUndoneReleaseNeedsNoWayBack) {
   EXPECT_THAT(text_, HasSubstr("reverted      by bob"));
 }
 
+TEST_F(WhyMigration, ThePodThatARevertStartsDoesNotHideTheRelease) {
+  remove("ann", "pods", "api-new");
+  set_container("bob", "image", "api:1");
+  add_pod("api-again", "n1");
+  EXPECT_EQ(ask().cause.value_or(Change()).revision, release_) << text_;
+  EXPECT_THAT(ask().remaining, HasSubstr("was reverted by bob at")) << text_;
+  crash("api-again");
+  wait(90);
+  EXPECT_EQ(ask().root, key("replicasets", "api")) << text_;
+}
+
+// Bob undoes that release, and Carl reverts its data.
+class WhyRevertedData : public WhyMigration {
+ protected:
+  WhyRevertedData() {
+    must(w_.create("persistentvolumeclaims", "default", R"({"metadata":{"name":"data","annotations":
+      {"pv.kubernetes.io/bind-completed":"yes"}},"spec":{"volumeName":"v",
+      "accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"1Gi"}}}})"));
+    must(w_.create("persistentvolumes", "", R"({"metadata":{"name":"v",
+      "labels":{"kubernetes.io/hostname":"n1"},
+      "annotations":{"pv.kubernetes.io/provisioned-by":"kubus.io/local"}},
+      "spec":{"capacity":{"storage":"1Gi"},"accessModes":["ReadWriteOnce"],
+      "local":{"path":"/pool/volumes/v"},"claimRef":{"namespace":"default","name":"data"},
+      "nodeAffinity":{"required":{"nodeSelectorTerms":[{"matchExpressions":[
+        {"key":"kubernetes.io/hostname","operator":"Exists"}]}]}}}})"));
+    must(w_.create("localsnapshots", "default", R"({"metadata":{"name":"s",
+      "annotations":{"kubus.io/snapshot-for":"slow-up"}},"spec":{"claim":"data"}})"));
+    must(w_.patch("localsnapshots", "default", "s",
+                  R"({"status":{"phase":"Ready","volumes":[{"claim":"data","name":"v"}]}})",
+                  "status", "kubelet:n1"));
+    undo("bob", release_);
+    create("carl", "volumereverts", R"({"metadata":{"name":"r"},"spec":{"snapshot":"s"}})");
+    enter("Stopped", "controllers");
+    enter("Reverting", "kubelet:n1");
+    run_pod("api-again");
+    serve(6, {{"api-again", 500}});
+    gauges_.new_lines = "FATAL: the database system is starting up\n";
+  }
+  static void must(const Got& got) { EXPECT_TRUE(got) << got.message(); }
+  void enter(const std::string& phase, const char* actor) {
+    must(w_.patch("volumereverts", "default", "r", R"({"status":{"phase":")" + phase + "\"}}",
+                  "status", actor));
+  }
+};
+
+TEST_F(WhyRevertedData, TheFailuresAroundTheRevertNeedNoWayBack) {
+  enter("Succeeded", "kubelet:n1");
+  serve(4, {{"api-again", 500}});
+  EXPECT_THAT(ask().way_back.advice, HasSubstr("ask again")) << text_;
+  serve(2, {{"api-again", 200}}, 2);
+  const Explanation answer = ask();
+  EXPECT_THAT(answer.summary, HasSubstr("failed with 500")) << text_;
+  EXPECT_THAT(answer.way_back.advice, HasSubstr("none is needed"));
+  EXPECT_THAT(text_, HasSubstr("was undone with its data at"));
+  EXPECT_THAT(text_, HasSubstr("stopped the Pods of pvc/data"));
+  EXPECT_THAT(text_, HasSubstr("reverted      by carl"));
+  EXPECT_THAT(text_, Not(HasSubstr("starting up")));
+}
+
+TEST_F(WhyRevertedData, AnUnfinishedRevertOrALastingFailureIsNotOver) {
+  EXPECT_THAT(ask().summary, HasSubstr("fail with 500")) << text_;
+  enter("Succeeded", "kubelet:n1");
+  serve(70, {{"api-again", 500}});
+  EXPECT_THAT(ask().summary, HasSubstr("fail with 500")) << text_;
+}
+
+TEST_F(WhyRevertedData, TheRevertDoesNotExcuseALaterRelease) {
+  enter("Succeeded", "kubelet:n1");
+  wait(1);
+  set_container("ann", "image", "api:3");
+  serve(4, {{"api-again", 500}});
+  EXPECT_THAT(ask().summary, HasSubstr("fail with 500")) << text_;
+}
+
+TEST_F(WhyRequests, TheReplacementOfAJobIsNoDeletion) {
+  constexpr const char* kJob = R"({"metadata":{"name":"migrate"},"spec":{"template":{"spec":{
+      "restartPolicy":"Never","containers":[{"name":"c","image":"tool"}]}}}})";
+  create("ann", "jobs", kJob);
+  serve(200, {{"api-old", 200}});
+  remove("ann", "jobs", "migrate");
+  if (w_.get("jobs", "default", "migrate"))
+    change("ann", "jobs", "migrate", R"({"metadata":{"finalizers":null}})");
+  create("ann", "jobs", kJob);
+  // As in Compose, a Service leads to the Job's Pod.
+  create("ann", "pods",
+         R"({"spec":{"nodeName":"n1","containers":[{"name":"c","image":"tool"}]},
+      "metadata":{"name":"migrate-1","labels":{"app":"api"},"ownerReferences":[{"controller":true,
+      "apiVersion":"batch/v1","kind":"Job","name":"migrate","uid":")" +
+             w_.get("jobs", "default", "migrate").text("metadata.uid") + "\"}]}}");
+  report("migrate-1", true,
+         fmt::format(R"("restartCount":0,"state":{{"running":{{"startedAt":"{}"}}}})", now()));
+  serve(20, {{"api-old", 500}});
+  ask();
+  EXPECT_THAT(text_, HasSubstr("created job/migrate"));
+  EXPECT_THAT(text_, Not(HasSubstr("deleted job/migrate")));
+}
+
 TEST_F(WhyRequests, ALackOfSpaceInAPooledClaimIsThePoolsFault) {
   create("ann", "persistentvolumeclaims", R"({"metadata":{"name":"data"},"spec":{
       "storageClassName":"snapshots","accessModes":["ReadWriteOnce"],

@@ -24,6 +24,7 @@
 #include "services/history/explanation/obstacles/lost_files.h"
 #include "services/history/explanation/obstacles/moves.h"
 #include "services/history/explanation/obstacles/operators.h"
+#include "services/history/explanation/obstacles/standby_notes.h"
 #include "services/history/explanation/obstacles/stuck.h"
 #include "services/history/explanation/obstacles/webhooks.h"
 #include "services/history/explanation/place/traffic.h"
@@ -269,6 +270,7 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (finding.reason == kNotReady) return find_custom_cause(reader, problem, out);
   if (finding.reason == kScalingLimited || finding.reason == kScalingFailed)
     return find_scaling_cause(reader, problem, out);
+  if (auto of_standby = find_standby_cause(finding, out)) return *of_standby;
   if (auto moving = find_move_cause(reader, problem, out)) return *moving;
   if (auto waiting = find_waiting_cause(reader, problem, out)) return *waiting;
   Repair repair = find_cause(reader, problem, out);
@@ -657,6 +659,7 @@ Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const
     out = of_healthy(reader, found->front());
   }
   if (key.kind->builtin_resource() == "nodes") note_only_copies(reader, key.name, &out);
+  note_standbys(reader, &out);
   if (auto cut = missing_majority(reader, key)) {
     // No failure could be recorded since the majority was lost.
     if (found && out.state == Explanation::State::kHealthy)
@@ -684,6 +687,7 @@ Result<Overview> explain_all(inquiry::Source& source, const std::string& ns,
                    std::ranges::count(out.problems, *finding.related, &Explanation::subject) > 0;
     bool explains = of_node || explained++ < options.max_explained;
     out.problems.push_back(explains ? of_problem(reader, finding) : headline_of(reader, finding));
+    if (explains && !of_node) note_standbys(reader, &out.problems.back());
   }
   out.unexplained = explained - std::min(explained, options.max_explained);
   if (!options.patient) add_wrong_ports(reader, ns, &out.problems);

@@ -285,7 +285,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   rows.push_back({kGrounds, "where", e.where, 3});
   if (e.root)
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
-  bool uncut = e.fault != Fault::kNone ||
+  bool uncut = e.fault != Fault::kNone || e.reason == name_of(diagnosis::Reason::kStandbyAtRisk) ||
                e.reason == name_of(diagnosis::Reason::kCertificateFailed) ||
                e.reason == name_of(diagnosis::Reason::kNotDelivering);
   if (diagnosis::is_custom(*e.root.value_or(e.subject).kind) ||
@@ -320,6 +320,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   rows.push_back({kGrounds, "not checked", fmt::format("{}", fmt::join(e.unchecked, "; ")), 4});
   for (const std::string& copy : e.only_copies)
     rows.push_back({kGrounds, "only copy", copy, SIZE_MAX});
+  for (const std::string& copy : e.standbys) rows.push_back({kGrounds, "standby", copy, SIZE_MAX});
   rows.push_back({2, "way back", way_back_text(e.way_back), 3, true});
   if (e.way_back.undo != 0) rows.push_back({5, " ", e.way_back.advice, 2, true});
   rows.push_back({6, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
@@ -504,6 +505,7 @@ json::object to_json(const Explanation& e) {
   if (!e.cause) put(out, "localFault", e.local_fault);
   if (!e.measured.empty()) out["measured"] = texts_json(e.measured);
   if (!e.only_copies.empty()) out["onlyCopies"] = texts_json(e.only_copies);
+  if (!e.standbys.empty()) out["standbys"] = texts_json(e.standbys);
   json::array outages;
   for (const Outage& outage : e.outages) {
     json::object times{{"start", codec::format_time(outage.start_ns / kSecond)}};

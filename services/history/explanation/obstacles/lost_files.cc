@@ -38,6 +38,7 @@ void describe_copies(Reader& reader, const std::string& node,
                      const std::vector<inquiry::OnlyCopy>& copies, Explanation* out) {
   out->only_copies.clear();
   for (const inquiry::OnlyCopy& copy : copies) {
+    if (!copy.standby.empty()) continue;
     out->only_copies.push_back(
         fmt::format("{} is on {}. {}.", name_in(copy.claim, out->subject.ns), node, copy.sentence));
   }

@@ -14,6 +14,15 @@ Repair blame_move(Reader& reader, const Object& object, Explanation* out) {
   moves::Move move(object);
   out->message = fmt::format("volumemove/{}: {}", object.name(), move.message);
   out->evidence = "The status of the move records it.";
+  if (move.failover && move.phase == moves::kSucceeded) {
+    return {.by_hand = fmt::format("none; when {} is back, `kubus get localsnapshots -n {}` lists "
+                                   "its files with the lost writes as SetAside",
+                                   move.source, object.ns())};
+  }
+  if (move.failover && move.has_ended())
+    return {.by_hand = fmt::format("remove the obstacle, and run `kubus node failover {}` again",
+                                   move.failover->node)};
+  if (move.failover) return {.by_hand = "wait until the standby has prepared its copy"};
   if (move.phase == moves::kSucceeded) return {.by_hand = "move the claim back to " + move.source};
   if (move.has_ended())
     return {.by_hand = "remove the obstacle, and run `kubus volume move` again"};
@@ -66,6 +75,9 @@ std::optional<Repair> describe_move(Reader& reader, const Object& object, Explan
                    : move.has_ended()    ? "The move has failed, and the files stay where they were"
                    : move.reason.empty() ? "The files are being moved"
                                          : "The move of the files is stuck";
+    if (move.failover && !move.has_ended()) out->summary = "The claims are failing over";
+    if (move.failover && move.phase == moves::kSucceeded)
+      out->summary = "The claims have failed over";
     return blame_move(reader, object, out);
   }
   // Most claims have no move, so a missing right isn't worth a line.

@@ -19,7 +19,7 @@ export interface Query<T> {
   reload(): void;
 }
 
-export interface QueryOptions {
+export interface QueryOptions<T = unknown> {
   /** Whether a live event can change the answer. Default: every event. Never called for Leases. */
   concerns?: (event: HistoryEvent) => boolean;
   /** The answer doesn't depend on the slider, and follows live events in the past too. */
@@ -34,13 +34,16 @@ export interface QueryOptions {
   background?: boolean;
   /** The read waits until the view is drawn and the slider rests, so that it delays neither. */
   detail?: boolean;
+  /** Whether a live answer states an age, so that it must be read again without an event. */
+  ages?: (data: T) => boolean;
 }
 
 type Read<T> = (at: number | undefined, signal: AbortSignal) => Promise<T>;
 type Answer<T> = { key?: string; data?: T; at?: number; error?: ApiError };
-type Request<T> = { key: string; read: Read<T>; options: QueryOptions };
+type Request<T> = { key: string; read: Read<T>; options: QueryOptions<T> };
 
 const MAX_RETRIES = 3;
+const AGING_MS = 5000;
 const DETAIL_REST_MS = 50;
 /** Details follow a slider that keeps moving at this interval. */
 const DETAIL_MAX_WAIT_MS = 600;
@@ -69,6 +72,7 @@ class Reading<T> {
   private lagging = false;
   private waitingSince: number | undefined;
   private timer: ReturnType<typeof setTimeout> | undefined;
+  private aging: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
     private readonly latest: () => Request<T>,
@@ -99,6 +103,7 @@ class Reading<T> {
   end(): void {
     for (const leave of this.leave) leave();
     clearTimeout(this.timer);
+    clearTimeout(this.aging);
     this.stop.abort();
     this.serial.stop();
     markBusy(this, false);
@@ -140,7 +145,7 @@ class Reading<T> {
   }
 
   private async read(): Promise<void> {
-    const { key, read } = this.latest();
+    const { key, read, options } = this.latest();
     const { at, moves, changes } = this;
     const { newest } = extent.get();
     let change: (last: Answer<T>) => Answer<T>;
@@ -149,6 +154,8 @@ class Reading<T> {
     try {
       const data = await read(at, this.stop.signal);
       this.failures = 0;
+      clearTimeout(this.aging);
+      if (at === undefined && options.ages?.(data)) this.aging = setTimeout(() => this.serial.soon(), AGING_MS);
       change = () => ({ key, data, at });
     } catch (thrown) {
       const error = toApiError(thrown);
@@ -171,7 +178,7 @@ class Reading<T> {
  * Calls `read` for the current moment, and again when `key` or the moment changes or a live event concerns it.
  * One call is in flight at a time. A null key reads nothing.
  */
-export function useRead<T>(key: string | null, read: Read<T>, options: QueryOptions = {}): Query<T> {
+export function useRead<T>(key: string | null, read: Read<T>, options: QueryOptions<T> = {}): Query<T> {
   const [answer, setAnswer] = useState<Answer<T>>({});
   const latest = useRef<Request<T>>({ key: key ?? '', read, options });
   if (key !== null) latest.current = { key, read, options };
@@ -199,7 +206,7 @@ export function useRead<T>(key: string | null, read: Read<T>, options: QueryOpti
 export function useQuery<T>(
   path: string | null,
   params: Params = {},
-  options: QueryOptions & { as?: 'at' | 'until' | 'to' } = {},
+  options: QueryOptions<T> & { as?: 'at' | 'until' | 'to' } = {},
 ): Query<T> {
   const read: Read<T> = (at, signal) => getHistory(path ?? '', { [options.as ?? 'at']: at, ...params }, signal);
   return useRead(path === null ? null : path + queryString(params), read, options);

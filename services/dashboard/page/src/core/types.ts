@@ -129,6 +129,7 @@ export interface Diagnosis {
   where?: string;
   measured?: string[];
   onlyCopies?: string[];
+  standbys?: string[];
   checked?: string[];
   notChecked?: string[];
   fault?: 'machine' | 'outside';

@@ -283,6 +283,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
         <Cause diagnosis={diagnosis} />
         <Stated label="Evidence" text={diagnosis.evidence} />
         <Stated label="Only copy" text={diagnosis.onlyCopies?.join(' ')} />
+        <Stated label="Standby" text={diagnosis.standbys?.join(' ')} />
         {!diagnosis.cause && <Listed label="Checked" items={diagnosis.checked} />}
         {reversal && (
           <Fact label="Reverted">
@@ -321,9 +322,12 @@ export function Checks({ namespace }: { namespace: string }) {
   );
 }
 
+export const hasStandby = ({ standbys }: Diagnosis) => standbys !== undefined;
+
 /** Reads the diagnosis of an object at the current moment. */
 export function useDiagnosis(object: Ref | undefined) {
   return useQuery<Diagnosis>(object ? '/diagnosis' : null, object && paramsOf(object), {
+    ages: hasStandby,
     concerns: (event) => !object?.namespace || !event.namespace || event.namespace === object.namespace,
   });
 }

@@ -32,8 +32,9 @@ import { RouteCharts } from './workload/requests';
 /** Each explanation and each route's charts take requests. */
 const MAX_DETAILS = 3;
 const MAX_WORKLOADS = 2000;
+const STANDBYS = 'volumestandbys.kubus.io';
 
-type Shown = Application & Standing & { unread: string[] };
+type Shown = Application & Standing & { unread: string[]; standbys: KubeObject[] };
 
 const named = ({ apiVersion, kind, metadata }: KubeObject) => ({ apiVersion, kind, ...metadata });
 const routesOf = ({ objects }: Application) => ofKind(objects, 'Ingress', 'HTTPRoute').map((one) => refOf(named(one)));
@@ -120,13 +121,29 @@ function jobRow(job: KubeObject) {
   );
 }
 
-function volumeRow(claim: KubeObject) {
+function CopyAge({ standby }: { standby: KubeObject }) {
+  const time = textAt(standby, 'status', 'copyTime');
+  if (textAt(standby, 'status', 'phase') === 'Current') return <span className="muted">Standby &lt;30s old</span>;
+  if (!time) return <span className="badge progressing">Standby has no copy</span>;
+  return (
+    <span className="badge problem">
+      Standby from <Age time={time} ago />
+    </span>
+  );
+}
+
+function volumeRow(claim: KubeObject, standbys: KubeObject[]) {
+  const { name } = claim.metadata;
+  const standby = standbys.find(
+    (one) => one.metadata.name === name || listAt(one, 'spec', 'volumes').some((v) => textAt(v, 'claim') === name),
+  );
   const saved = lastBackupOf(claim);
   const phase = textAt(claim, 'status', 'phase');
   return (
     <li key={claim.metadata.name}>
       <ObjectLink object={named(claim)} bare />
       {phase !== 'Bound' && <span className="badge">{safe(phase)}</span>}
+      {standby && <CopyAge standby={standby} />}
       {saved ? (
         <span className="muted">
           Backed up <Age time={saved} ago />
@@ -178,7 +195,7 @@ function Body({ shown }: { shown: Shown }) {
             {[...cronJobs.map(workloadRow), ...jobs.map(jobRow)]}
           </Rows>
           <Rows title="Volumes" noun="volume">
-            {ofKind(objects, 'PersistentVolumeClaim').map(volumeRow)}
+            {ofKind(objects, 'PersistentVolumeClaim').map((claim) => volumeRow(claim, shown.standbys))}
           </Rows>
         </div>
       </div>
@@ -195,10 +212,13 @@ export function ApplicationView({ name }: { name: ApplicationName }) {
     ]);
     const application = gather(name, objects);
     if (overview.hidden.includes('problems')) unread.push('Problem');
-    return { ...application, ...standingOf(application, overview), unread };
+    const wanted = objects.some((one) => textAt(one, 'metadata', 'annotations', 'kubus.io/standby'));
+    const standbys = wanted ? (await readObjects(namespace, [STANDBYS], at, signal)).objects : [];
+    return { ...application, ...standingOf(application, overview), unread, standbys };
   };
   const concerns = (event: HistoryEvent) =>
-    event.namespace === namespace && (isProblem(event) || RESOURCES.includes(resourceOf(event.group, event.resource)));
+    event.namespace === namespace &&
+    (isProblem(event) || [...RESOURCES, STANDBYS].includes(resourceOf(event.group, event.resource)));
   const query = useRead(JSON.stringify(name), read, { concerns, pauseMs: 1000 });
   return (
     <div className="page workload">

@@ -5,7 +5,7 @@ import { goTo, revisionOf, useMoment } from '../core/moment';
 import { useQuery, useRead } from '../core/query';
 import { useParam } from '../core/router';
 import type { Diagnosis, Ref } from '../core/types';
-import { ExplanationOf } from '../parts/explanation';
+import { ExplanationOf, hasStandby } from '../parts/explanation';
 import { ObjectLink } from '../parts/link';
 import { Empty, Failure, Loaded, Note } from '../parts/states';
 import { Tabs } from '../parts/tabs';
@@ -54,8 +54,8 @@ function Header({ object, stored, absent }: { object: Ref; stored?: Stored; abse
 
 export function Problem({ object }: { object: Ref }) {
   const concerns = ({ namespace }: { namespace: string }) => namespace === object.namespace || namespace === '';
-  const { data } = useQuery<Diagnosis>('/diagnosis', paramsOf(object), { concerns });
-  if (data?.state !== 'problem') return null;
+  const { data } = useQuery<Diagnosis>('/diagnosis', paramsOf(object), { concerns, ages: hasStandby });
+  if (data?.state !== 'problem') return data?.standbys ? <Note>{safe(data.standbys.join(' '))}</Note> : null;
   return (
     <section className="card card-body object-problem" aria-label="Problem">
       <ExplanationOf diagnosis={data} bare />

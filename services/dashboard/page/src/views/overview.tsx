@@ -13,7 +13,7 @@ import { isProblem, type Query, useQuery, useRead } from '../core/query';
 import { useNamespace, useParam } from '../core/router';
 import type { Diagnosis, HistoryEvent, State } from '../core/types';
 import { FieldChanges, SecretChanges } from '../parts/changes';
-import { Checks, ExplanationOf } from '../parts/explanation';
+import { Checks, ExplanationOf, hasStandby } from '../parts/explanation';
 import { type Health, HealthMark } from '../parts/health';
 import { Icon } from '../parts/icon';
 import { Link, ObjectLink } from '../parts/link';
@@ -174,6 +174,7 @@ function ProblemCard({
   const { namespace } = problem.subject;
   const moment = useMoment();
   const { data, at, error } = useQuery<Diagnosis>(open ? '/diagnosis' : null, paramsOf(refOf(problem.subject)), {
+    ages: hasStandby,
     concerns: (event) => !namespace || event.namespace === namespace || event.resource === 'nodes',
     pauseMs: EXPLANATION_PAUSE_MS,
     detail: true,

@@ -16,6 +16,7 @@ const LOSSES: Record<string, string> = {
   'customresourcedefinitions.apiextensions.k8s.io': 'All objects of this kind are deleted with it.',
   persistentvolumeclaims: "Its data can be deleted with it, depending on its volume's reclaim policy.",
   persistentvolumes: 'Its data can be deleted with it, depending on its reclaim policy.',
+  'volumestandbys.kubus.io': 'If its source is down, this is the last copy, and no failover can use it afterwards.',
   nodes: 'Its Pods are deleted without regard to disruption budgets. Drain it first.',
 };
 

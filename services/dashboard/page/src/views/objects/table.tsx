@@ -159,7 +159,8 @@ function useRows(kind: Kind, namespace: string, filter: string, sort: string, fi
     );
     return { ...table, offset: Math.min(offset, table.total ?? offset) };
   };
-  const query = useRead(queryString({ ...params, sort, offset }), read, { concerns, keep: true, leases: true });
+  const ages = ({ columns }: Rows) => columns.some(({ name }) => name === 'Copy Age');
+  const query = useRead(queryString({ ...params, sort, offset }), read, { concerns, ages, keep: true, leases: true });
   return { query, ...useTotal(params, query, concerns) };
 }
 

@@ -1,0 +1,22 @@
+// The copies of VolumeStandbys, as explanations, plans and alerts name them.
+#pragma once
+
+#include "services/common/kinds/storage/standbys.h"
+#include "services/history/inquiry/source.h"
+
+namespace kubus::inquiry {
+
+// `ns` "": all namespaces. Returns none if they are hidden, or the cluster lacks the kind.
+Result<std::vector<Object>> read_standbys(Source& source, const std::string& ns, Revision at = {});
+
+// Returns whether the node isn't ready, doesn't answer, or is empty because it was removed.
+bool is_node_down(const Object& node);
+
+// Returns "less than 30 seconds old" or "3 minutes old". There must be a copy.
+std::string age_of_copy(const standbys::State& state, int64_t now_ns);
+// Returns "Its standby on n2 has a copy that is 40 seconds old", or that there is none.
+std::string standby_sentence(const standbys::Standby& standby, int64_t now_ns);
+// Returns a sentence that begins with the command, without a final period.
+std::string failover_advice(std::string_view node);
+
+}  // namespace kubus::inquiry
