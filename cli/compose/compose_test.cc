@@ -578,6 +578,34 @@ TEST_F(ComposeTest, WhatTheImageDeclaresCountsOnlyForNewServices) {
   EXPECT_EQ(part_of("    healthcheck: {disable: true}\n", probe), "missing");
 }
 
+TEST_F(ComposeTest, AStandbyImpliesTheClassOfSnapshots) {
+  auto objects = [&](const std::string& fields) {
+    const std::string text = "name: p\nservices: {a: {image: i, volumes: ['v:/v']}}\nvolumes: ";
+    return json::serialize(translate_text(text + "{v: {" + fields + "}}").shared);
+  };
+  EXPECT_THAT(objects("x-kubus-standby: true"), HasSubstr(R"("kubus.io/standby":"true")"));
+  EXPECT_THAT(objects("x-kubus-standby: true"), HasSubstr(R"("storageClassName":"snapshots")"));
+  EXPECT_EQ(objects("x-kubus-standby: false"), objects(""));
+  for (const std::string bad : {"n2", "true, x-kubus-class: local"}) {
+    objects("x-kubus-standby: " + bad);
+    EXPECT_EQ(errors().size(), 1U) << bad;
+  }
+}
+
+TEST_F(ComposeTest, AMisspelledKeyOfAVolumeNamesWhatIsMissing) {
+  auto notes = [&](const std::string& fields) {
+    translate_text("name: p\nservices: {a: {image: i, volumes: ['v:/v']}}\nvolumes: {v: {" +
+                   fields + "}}");
+    return report_.notes();
+  };
+  EXPECT_THAT(notes("x-kubus-clas: snapshots"),
+              Contains(HasSubstr("no snapshots from it; did you mean \"x-kubus-class\"?")));
+  EXPECT_THAT(notes("x-kubus-standy: true"),
+              Contains(HasSubstr("no standby from it; did you mean \"x-kubus-standby\"?")));
+  for (const char* other : {"x-kubus-keep: a", "external: true, x-kubus-class: snapshots"})
+    EXPECT_THAT(notes(other), Contains(testing::EndsWith("has no effect on this volume")));
+}
+
 TEST_F(ComposeTest, AnUnknownImageKeepsTheVolumesOfTheRunningOne) {
   standing_.format = Format::kNewProject;
   standing_.workloads["a"] = only_workload("    x-kubus-keep: [/data]\n");

@@ -17,7 +17,7 @@ constexpr ShapeRule kShapeRules[] = {
     {"file", "s", "version name"},
     {"file", "m", "services volumes networks configs secrets models"},
     {"file.volumes", "mn", "*"},
-    {"file.volumes.*", "s", "name driver x-kubus-class x-kubus-size"},
+    {"file.volumes.*", "s", "name driver x-kubus-class x-kubus-size x-kubus-standby"},
     {"file.volumes.*", "sm", "external"},
     {"file.volumes.*", "M", "driver_opts"},
     {"file.volumes.*", "ML", "labels"},

@@ -9,10 +9,12 @@
 #include "cli/compose/values.h"
 #include "cli/objects/resources.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/nearest.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/node/pod_options.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/standbys.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -296,7 +298,8 @@ bool is_used(const Project& project, const FileKind& kind, const std::string& na
 void add_object(json::object object, const Node& at, Report* report, json::array* out) {
   const json::string& name = object.at("metadata").at("name").as_string();
   bool taken = std::any_of(out->begin(), out->end(), [&](const json::value& other) {
-    return other.at("kind") == object.at("kind") && other.at("metadata") == object.at("metadata");
+    return other.at("kind") == object.at("kind") &&
+           other.at("metadata").at("name").as_string() == name;
   });
   if (name.empty() || taken)
     return report->error(at, "the name becomes \"" + std::string(name) +
@@ -327,7 +330,12 @@ void add_files(const Project& project, const FileKind& kind, Report* report, jso
 }
 
 json::object named_claim(const std::string& name, const Node& definition, Report* report) {
-  const std::string_view class_name = definition.text_of("x-kubus-class");
+  std::string_view class_name = definition.text_of("x-kubus-class");
+  const Node* standby = definition.find("x-kubus-standby");
+  const bool has_standby = standby != nullptr && bool_of(*standby, report).value_or(false);
+  if (has_standby && class_name == "local")
+    report->error(*standby, "x-kubus-standby needs the class snapshots; remove x-kubus-class");
+  if (has_standby && class_name.empty()) class_name = storage::kSnapshotClass;
   // Such a claim reserves a multiple of its size in the pool.
   std::string size = class_name == storage::kSnapshotClass ? "1Gi" : kClaimSize;
   for (const Node* given :
@@ -336,16 +344,31 @@ json::object named_claim(const std::string& name, const Node& definition, Report
   }
   json::object out = claim_manifest(name, size);
   if (!class_name.empty()) make_object(out, "spec")["storageClassName"] = class_name;
+  if (has_standby)
+    make_object(make_object(out, "metadata"), "annotations")[standbys::kWanted] = "true";
   return out;
+}
+
+// Returns the end of the note about an unknown key: its consequence, and the key that is meant.
+std::string misspelling_text(const std::string& field, const Node& value) {
+  const std::string prefix = "x-kubus-";
+  const std::string meant = nearest_word(field.substr(prefix.size()), {"class", "size", "standby"});
+  if (meant.empty()) return "";
+  const bool of_snapshots = meant == "class" && value.text == storage::kSnapshotClass;
+  return ", which gets no " + (of_snapshots ? "snapshots" : meant) + " from it" +
+         did_you_mean(prefix + meant);
 }
 
 // A line without effect would leave a user without the snapshots that they rely on.
 void note_unused_extensions(const Node& definition, Report* report) {
   const bool gets_claim = !is_external(definition) && is_claim(definition);
   for (const auto& [field, value] : definition.members) {
-    const bool is_used = gets_claim && (field == "x-kubus-class" || field == "x-kubus-size");
-    if (field.starts_with("x-kubus-") && !is_used)
-      report->note(value, field + " has no effect on this volume");
+    const bool is_used = gets_claim && (field == "x-kubus-class" || field == "x-kubus-size" ||
+                                        field == "x-kubus-standby");
+    if (!field.starts_with("x-kubus-") || is_used) continue;
+    std::string text = field + " has no effect on this volume";
+    if (gets_claim) text += misspelling_text(field, value);
+    report->note(value, text);
   }
 }
 

@@ -19,8 +19,10 @@
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/net/bytestream/tickets.h"
+#include "services/history/inquiry/claim_standbys.h"
 #include "services/history/inquiry/object_reads.h"
 
 namespace kubus::cli {
@@ -140,6 +142,17 @@ void add_pause_option(Options* options) {
                 "10m");
 }
 
+Result<ObjectKey> create_move(Session& session, const std::string& ns,
+                              const boost::json::object& body) {
+  auto request = kit::create_request(moves::kind(), ns, body, {});
+  auto answer = request ? call_in_command(session, *std::move(request)) : request.error();
+  if (!answer) return answer.error();
+  auto created = inquiry::object_in(*answer, moves::kind(), answer->outcome().object());
+  if (!created) return created.error();
+  fmt::print("volumemove/{} created\n", created->name());
+  return created->key();
+}
+
 Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
                              const OptionValues& options, const std::string& new_class) {
   const Error outdated(Code::kUnavailable,
@@ -161,22 +174,23 @@ Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
   spec["maxPauseSeconds"] = *limit / std::chrono::seconds(1);
   if (int64_t grace = options.number("grace-period"); grace >= 0)
     spec["gracePeriodSeconds"] = grace;
-  auto request = kit::create_request(moves::kind(), claim.ns, body, {});
-  auto answer = request ? call_in_command(session, *std::move(request)) : request.error();
+  auto created = create_move(session, claim.ns, body);
   // Release 0.3.0 drops spec.convert, and then misses a target.
-  if (!answer && !new_class.empty() &&
-      std::ranges::count(answer.error().causes, "spec.to", &kubus::Cause::field) > 0)
+  if (!created && !new_class.empty() &&
+      std::ranges::count(created.error().causes, "spec.to", &kubus::Cause::field) > 0)
     return outdated;
-  if (!answer) return answer.error();
-  auto created = inquiry::object_in(*answer, moves::kind(), answer->outcome().object());
-  if (!created) return created.error();
-  fmt::print("volumemove/{} created\n", created->name());
-  return created->key();
+  return created;
 }
 
 Status await_move(Session& session, const ObjectKey& key, const Deadline& deadline) {
   auto before = session.list_all(schema::builtin_kind("", "pods"), key.ns, "", "");
   if (!before) return before.error();
+  const auto switched = await_switch(session, key, deadline);
+  if (!switched) return switched.error();
+  return await_moved_pods(session, *switched, deadline, *before);
+}
+
+Result<Object> await_switch(Session& session, const ObjectKey& key, const Deadline& deadline) {
   Object latest;
   std::optional<moves::Move> last;
   std::string shown;
@@ -194,10 +208,10 @@ Status await_move(Session& session, const ObjectKey& key, const Deadline& deadli
     s.error().message +=
         fmt::format("; the move continues, and `kubus delete volumemove/{} -n {}` cancels it",
                     key.name, key.ns);
-    return s;
+    return s.error();
   }
   if (!last || !last->has_ended()) return Error(Code::kConflict, "the move was deleted");
-  if (last->phase == moves::kSucceeded) return await_moved_pods(session, latest, deadline, *before);
+  if (last->phase == moves::kSucceeded) return latest;
   return Error(Code::kConflict, printable("the files stay where they are: " + last->message));
 }
 
@@ -210,15 +224,26 @@ Result<NodeClaims> measure_claims(Session& session, const std::string& node) {
       session.list_all(schema::builtin_kind("", "nodes"), "", "", "spec.unschedulable!=true");
   if (!nodes) return nodes.error();
   std::vector<std::string> targets, claims;
-  kept::Tickets tickets{disk_ticket(session, node, moves::kAskSizes)};
   for (const Object& other : nodes->items) {
     if (other.name() == node || !other.annotation(moves::kCanMove) ||
         targets.size() == moves::kMaxTargets)
       continue;
-    tickets.push_back(disk_ticket(session, targets.emplace_back(other.name()), moves::kAskRoom));
+    targets.emplace_back(other.name());
   }
   if (targets.empty())
     return Error(Code::kConflict, "no other node can take volumes: uncordon, upgrade or add one");
+  // The controller prefers a claim's standby, which needs no more room.
+  for (const auto& [claim, volume] : *volumes) {
+    const std::string_view standby = volume.annotation(standbys::kNodeOnVolume).value_or("");
+    if (std::ranges::count(targets, standby) == 0) continue;
+    out.standby_nodes[claim] = standby;
+    const size_t slash = claim.find('/');
+    out.moves.push_back({claim.substr(0, slash), claim.substr(slash + 1), targets});
+  }
+  if (out.moves.size() == volumes->size()) return out;
+  kept::Tickets tickets{disk_ticket(session, node, moves::kAskSizes)};
+  for (const std::string& name : targets)
+    tickets.push_back(disk_ticket(session, name, moves::kAskRoom));
   auto texts = fetch_for(session)(tickets);
   if (!texts) return texts.error();
   for (size_t i = 0; i < targets.size(); ++i) {
@@ -228,7 +253,7 @@ Result<NodeClaims> measure_claims(Session& session, const std::string& node) {
   }
   boost::json::value sizes = disk_report(texts->front());
   for (const auto& [claim, volume] : *volumes) {
-    claims.push_back(claim);
+    if (!out.standby_nodes.contains(claim)) claims.push_back(claim);
     if (storage::is_pooled(volume)) out.pooled.insert(claim);
     for (const boost::json::value& one : array_in(sizes, "volumes")) {
       if (text_in(one, "name") == volume.name()) out.bytes[claim] = number_in(one, "bytes");
@@ -264,9 +289,29 @@ Status move_claims(Session& session, const std::string& node, const OptionValues
   return {};
 }
 
+Status switch_to_standbys(Session& session, const std::string& node, const OptionValues& options,
+                          const Deadline& deadline) {
+  if (auto found = session.get({&schema::builtin_kind("", "nodes"), "", node}); !found)
+    return found.error();
+  const auto all = read_claim_standbys(session);
+  if (!all) return all.error();
+  for (const ClaimStandby& one : *all) {
+    if (one.source != node) continue;
+    if (one.target.empty())
+      return Error(Code::kConflict,
+                   one.title() + " has no standby: " + printable(one.state.message));
+    auto move = start_move(session, {one.key.ns, one.volumes.at(0).claim, {one.target}}, options);
+    if (!move) return move.error();
+    if (Status s = await_move(session, *move, deadline); !s) return s;
+  }
+  fmt::print("no claim with a standby is left on {}\n", node);
+  return {};
+}
+
 void add_sizes(NodeClaims claims, plan::Answer* answer) {
   for (plan::Consequence& c : answer->consequences) {
     if (c.type != "VolumeMoved") continue;
+    if (claims.standby_nodes[c.object.ns + "/" + c.object.name] == c.reason) continue;
     auto bytes = claims.bytes.find(c.object.ns + "/" + c.object.name),
          room = claims.room.find(c.reason);
     if (bytes == claims.bytes.end() || room == claims.room.end()) {

@@ -15,11 +15,15 @@ namespace kubus::cli {
 
 // Declares the options that start_move() reads, other than those of a drain.
 void add_pause_option(Options* options);
+Result<ObjectKey> create_move(Session& session, const std::string& ns,
+                              const boost::json::object& body);
 // Creates a VolumeMove, unless the claim is on its way to one of these nodes already. With a class
 // it is a conversion, whose one node may be "".
 Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
                              const OptionValues& options, const std::string& new_class = "");
-// Prints its progress until it ends. kConflict: it has failed.
+// Prints its progress until it ends, and returns it. kConflict: it has failed.
+Result<Object> await_switch(Session& session, const ObjectKey& move, const Deadline& deadline);
+// Also waits until the Pods that were ready are ready again.
 Status await_move(Session& session, const ObjectKey& move, const Deadline& deadline);
 
 // The claims on a node. A size that isn't known has no entry.
@@ -28,11 +32,15 @@ struct NodeClaims {
   std::map<std::string, int64_t> bytes;  // by "namespace/claim"
   std::map<std::string, int64_t> room;   // by node
   std::set<std::string> pooled;          // these need no such room, but a share of a pool
+  std::map<std::string, std::string> standby_nodes;  // by "namespace/claim"
 };
 Result<NodeClaims> measure_claims(Session& session, const std::string& node);
 // Moves them one after the other, and stops at the first failure.
 Status move_claims(Session& session, const std::string& node, const OptionValues& options,
                    const Deadline& deadline);
+// The same for only the claims with standbys. kConflict: a standby has no node.
+Status switch_to_standbys(Session& session, const std::string& node, const OptionValues& options,
+                          const Deadline& deadline);
 // Adds sizes and room to a plan's moves. A lack of room is a problem.
 void add_sizes(NodeClaims claims, plan::Answer* answer);
 

@@ -8,7 +8,8 @@ namespace {
 
 void declare(Options* options) {
   declare_drain_options(options);
-  options->flag("volumes", "First move the node's local claims to the nodes with the most room");
+  options->flag("volumes",
+                "First move the node's local claims to their standbys or the roomiest nodes");
   add_pause_option(options);
 }
 

@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <cstdio>
@@ -6,10 +8,13 @@
 #include "bus/kit/requests.h"
 #include "cli/command/verb.h"
 #include "cli/drain/draining.h"
+#include "cli/drain/failing_over.h"
+#include "cli/drain/moving.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/words.h"
+#include "services/history/inquiry/claim_standbys.h"
 #include "services/history/inquiry/only_copies.h"
 
 namespace kubus::cli::verb_node {
@@ -47,10 +52,18 @@ void withdraw_image_offers(Session& session, const std::string& name) {
 
 void print_restore_command(Session& session, const std::string& name, const Invocation& call) {
   auto copies = inquiry::only_copies_on(session, name);
-  if (!copies || copies->empty()) return;
-  bool none = std::ranges::all_of(*copies, [](const auto& copy) { return copy.backup.empty(); });
-  std::string state =
+  const auto spares = read_claim_standbys(session);
+  if (!copies || !spares) return;
+  const std::string state =
       call.options.given("state") ? " --state " + for_shell(session.layout().dir) : "";
+  for (const ClaimStandby& one : *spares) {
+    if (one.source != name || !one.state.has_copy()) continue;
+    fmt::print("to use the copy of {} on {}, run: kubus node failover {}{}\n", one.title(),
+               one.target, name, state);
+  }
+  std::erase_if(*copies, [&](auto& c) { return find_standby_copy(*spares, c.claim) != nullptr; });
+  if (copies->empty()) return;
+  bool none = std::ranges::all_of(*copies, [](const auto& copy) { return copy.backup.empty(); });
   std::printf("%s --lost %s%s\n",
               none ? "if you have a backup of its claims, run: kubus restore BACKUP"
                    : "to restore its claims on other machines, run: kubus restore",
@@ -59,6 +72,8 @@ void print_restore_command(Session& session, const std::string& name, const Invo
 
 Status remove(Session& session, const std::string& name, const Invocation& call) {
   if (Status s = check_can_leave(session.layout(), name); !s) return s;
+  if (Status s = review_standbys_for_removal(session, name, call.options.flag("lost")); !s)
+    return s;
   if (Status s = announce_data_losses(session, {{{&schema::builtin_kind("", "nodes"), "", name}}});
       !s)
     return s;
@@ -78,13 +93,38 @@ Status remove(Session& session, const std::string& name, const Invocation& call)
 
 void declare(Options* options) {
   options->flag("lost", "Don't drain it: the machine no longer works");
+  options->flag("yes,y", "failover: don't ask");
   declare_drain_options(options);
+  add_pause_option(options);
+}
+
+// `failover` and `switchover`, which work from anywhere.
+Status run_switch(const Invocation& call) {
+  const bool is_planned = call.words[0] == "switchover";
+  std::vector<std::string> unused{"lost", "ignore-daemonsets", "pod-selector"};
+  if (!is_planned)
+    unused.insert(unused.end(), {"delete-emptydir-data", "grace-period", "max-pause"});
+  for (const std::string& name : unused) {
+    if (call.options.given(name))
+      return Error(Code::kBadRequest, fmt::format("`node {}` has no --{}", call.words[0], name));
+  }
+  const auto timeout = timeout_of(call);
+  if (!timeout) return timeout.error();
+  auto session = open_session(call);
+  if (!session) return session.error();
+  std::string name = call.words[1];
+  if (name.starts_with("node/")) name.erase(0, name.find('/') + 1);
+  if (!is_planned) return fail_over_node(**session, name, call);
+  return switch_to_standbys(**session, name, call.options, Deadline(**session, *timeout));
 }
 
 Status run(const Invocation& call) {
+  if (call.words.size() == 2 && (call.words[0] == "failover" || call.words[0] == "switchover"))
+    return run_switch(call);
   if (call.words.size() < 2 || call.words[0] != "remove")
-    return Error(Code::kBadRequest, "usage: kubus node remove NAME…");
-  auto session = open_session(call);
+    return Error(Code::kBadRequest,
+                 "usage: kubus node remove NAME…\n  kubus node switchover|failover NAME");
+  auto session = open_machine_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
     if (Status s = remove(**session, call.words[i], call); !s) return s;
@@ -97,15 +137,26 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "node",
     .group = VerbGroup::kNodes,
-    .summary = "Remove machines from the cluster",
-    .usage = {"node remove NAME… [options]"},
+    .summary = "Remove machines from the cluster, or switch to their standbys",
+    .usage = {"node remove NAME… [options]", "node switchover NAME [options]",
+              "node failover NAME [--force] [--yes]"},
     .details =
-        "Drains the node, deletes it, and disconnects its machine from the cluster at once. A "
-        "machine of the control plane also loses its member.",
-    .examples = {{"kubus node remove n2 --ignore-daemonsets"}, {"kubus node remove n2 --lost"}},
+        "`remove` drains the node, deletes it, and disconnects its machine from the cluster at "
+        "once. A machine of the control plane also loses its member. Run it on the control "
+        "plane.\n\n"
+        "`switchover` moves the claims of a working node to their standbys, and loses nothing. "
+        "Its other claims and Pods stay.\n\n"
+        "`failover` starts the applications of a dead node on the standbys of their claims, and "
+        "loses all writes since the last copies. It shows their age, asks, and waits up to 10 "
+        "minutes for the Pods. With --force it also switches if the node still answers, or the "
+        "Pods don't "
+        "fit.",
+    .examples = {{"kubus node remove n2 --ignore-daemonsets"},
+                 {"kubus node remove n2 --lost"},
+                 {"kubus node switchover n2", "before a reboot"},
+                 {"kubus node failover n2"}},
     .declare = declare,
     .run = run,
-    .scope = VerbScope::kMachine,
 };
 
 }  // namespace kubus::cli::verb_node

@@ -160,6 +160,16 @@ bool is_reverted_to(const Object& snapshot, Session& session) {
   return revert.snapshot == snapshot.name() && revert.phase != snapshots::RevertPhase::kFailed;
 }
 
+Status check_not_lost(Session& session, const Object& snapshot) {
+  const auto lost = with_lost_writes(session, std::string(snapshot.ns()), {snapshot});
+  if (!lost) return lost.error();
+  if (lost->empty()) return {};
+  return Error(Code::kConflict,
+               fmt::format("localsnapshot/{} may have writes that a failover has lost, so nothing "
+                           "was undone; `kubus volume clone` and `revert` accept its name",
+                           snapshot.name()));
+}
+
 // `last` skips a one-off command, which may be the migration that the user means.
 Status check_no_later_run(Session& session, const Object& snapshot, uint64_t revision) {
   const auto all = list_snapshots(session, std::string(snapshot.ns()));
@@ -294,6 +304,7 @@ Status add_reverts(Session& session, bool is_last, UndoPlan* plan) {
     if (is_last) {
       if (Status s = check_no_later_run(session, snapshot, plan->revision); !s) return s;
     }
+    if (Status s = check_not_lost(session, snapshot); !s) return s;
     const snapshots::Snapshot fields(snapshot);
     for (const snapshots::Volume& volume : fields.volumes)
       data->claims.erase({&claims, std::string(snapshot.ns()), volume.claim});

@@ -57,18 +57,23 @@ Result<Object> chosen_snapshot(const SnapshotCommand& c, const std::string& opti
   const int64_t time_ns = point ? point->time_ns : 0;
   if (time_ns > c.session.now_ns())
     return Error(Code::kBadRequest, fmt::format("--{} {} is in the future", option, text));
+  const auto lost = with_lost_writes(c.session, c.ns, c.known);
   Object last;
   for (const Object& object : c.known) {
     const snapshots::Snapshot one(object);
     if (one.phase != snapshots::Phase::kReady || !find_claim(one.volumes, c.claim)) continue;
     if (object.name() == text) return object;
+    if (lost && lost->contains(std::string(object.name()))) continue;
     if (one.time <= time_ns / std::nano::den) last = object;
   }
+  if (last && !lost) return lost.error();
   // The claim had neither these files nor earlier ones at that time.
   if (last && snapshots::Snapshot(last).reason == snapshots::Reason::kSetAside) {
-    return Error(Code::kConflict, fmt::format("pvc/{} was reverted at {}, after its last snapshot "
-                                              "before that time; give a snapshot's name",
-                                              c.claim, c.time_of(snapshots::Snapshot(last))));
+    return Error(
+        Code::kConflict,
+        fmt::format("pvc/{} was reverted at {} or has failed over, after its last snapshot "
+                    "before that time; give a snapshot's name",
+                    c.claim, c.time_of(snapshots::Snapshot(last))));
   }
   if (last) return last;
   return Error(Code::kNotFound,

@@ -7,6 +7,7 @@
 #include "bus/kit/requests.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/dependent_steps.h"
+#include "cli/volumes/lost_writes.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
@@ -115,6 +116,19 @@ Result<std::vector<Object>> list_snapshots(Session& session, const std::string& 
     return std::pair(snapshots::Snapshot(one).time, one.revision().value());
   });
   return std::move(page->items);
+}
+
+Result<std::set<std::string>> with_lost_writes(Session& session, const std::string& ns,
+                                               const std::vector<Object>& all) {
+  const auto page = session.list_all(moves::kind(), ns, "", "");
+  if (!page) return page.error();
+  const std::vector<moves::Move> past(page->items.begin(), page->items.end());
+  std::set<std::string> out;
+  for (const Object& object : all) {
+    const snapshots::Snapshot one(object);
+    if (has_lost_writes(past, one.claim, one.node, one.time)) out.emplace(object.name());
+  }
+  return out;
 }
 
 bool can_have_snapshots(Session& session, const Object& claim) {

@@ -1,6 +1,7 @@
 // Takes LocalSnapshots: for a person, and before a command changes an application.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,10 @@ Result<Object> take_snapshot(Session& session, const std::string& ns,
 
 // Returns the namespace's snapshots, oldest first.
 Result<std::vector<Object>> list_snapshots(Session& session, const std::string& ns);
+
+// Returns the names of those that may have writes which a failover has lost.
+Result<std::set<std::string>> with_lost_writes(Session& session, const std::string& ns,
+                                               const std::vector<Object>& all);
 
 // Whether the claim is bound in a pool. A user who may not read volumes can find that out.
 bool can_have_snapshots(Session& session, const Object& claim);

@@ -20,6 +20,7 @@
 #include "services/common/kinds/storage/storage.h"
 #include "services/common/kinds/storage/volume_snapshots.h"
 #include "services/common/net/bytestream/client.h"
+#include "services/history/inquiry/claim_standbys.h"
 
 namespace kubus::machine {
 namespace {
@@ -46,6 +47,7 @@ class ClaimRestorer {
     std::string present = known ? *known : saved.node;
     if (known && !options_.lost.empty() && cluster_.nodes.contains(present))
       return Error(Code::kConflict, "it has its files on " + present + " by now");
+    if (Status s = check_no_standby_copy(*claim); !s) return s.error();
     // With a=b and b=c, a repeated command must not move the claims of a on to c.
     bool arrived = options_.nodes.contains(saved.node) && new_node_for(saved.node) == present;
     std::string node = arrived ? present : new_node_for(present);
@@ -119,6 +121,21 @@ class ClaimRestorer {
     Status s = cluster_.check_node(node);
     if (!s) s.error().message += fmt::format("; name another with --node {}=NEW", present);
     return s;
+  }
+
+  // Restored files replace the standby's copy, which may be the last one: the source is down, or
+  // has returned with an empty disk. A restored cluster also lists standbys on lost machines.
+  Status check_no_standby_copy(const Object& claim) {
+    if (options_.trial) return {};
+    const auto all = inquiry::read_claim_standbys(session_, std::string(claim.ns()));
+    if (!all) return all.error();
+    const inquiry::ClaimStandby* copy = inquiry::find_standby_copy(*all, claim.key());
+    if (copy == nullptr) return {};
+    const bool is_usable = cluster_.check_node(copy->target).ok();
+    if (!is_usable && options_.claim.empty()) return {};
+    const bool is_behind = is_usable && copy->state.phase == standbys::Phase::kBehind;
+    if (cluster_.check_node(copy->source) && !is_behind) return {};
+    return Error(Code::kConflict, copy->restore_advice());
   }
 
   // The node gets the repository's password, so a label of its own choice isn't enough.

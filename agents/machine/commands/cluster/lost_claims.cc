@@ -6,6 +6,7 @@
 #include "agents/machine/commands/cluster/claim_places.h"
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/printable.h"
+#include "services/history/inquiry/claim_standbys.h"
 #include "services/history/inquiry/only_copies.h"
 
 namespace kubus::machine::commands {
@@ -48,6 +49,17 @@ Status restore_lost_claims(Session& session, const RestoreOptions& options) {
   auto cluster = read_storage(session, "");
   auto copies = cluster ? inquiry::only_copies_on(session, options.lost) : cluster.error();
   if (!copies) return copies.error();
+  const auto spares = inquiry::read_claim_standbys(session);
+  if (!spares) return spares.error();
+  bool has_spares = false;
+  for (const inquiry::ClaimStandby& one : *spares) {
+    if (one.source != options.lost || !one.state.has_copy()) continue;
+    has_spares = true;
+    options.progress(one.title() + ": left alone: " + one.restore_advice(), "");
+  }
+  std::erase_if(*copies, [&](const inquiry::OnlyCopy& copy) {
+    return inquiry::find_standby_copy(*spares, copy.claim) != nullptr;
+  });
   if (cluster->nodes.contains(options.lost)) {
     return Error(
         Code::kConflict,
@@ -55,7 +67,7 @@ Status restore_lost_claims(Session& session, const RestoreOptions& options) {
                     "its machine is gone, first run `kubus node remove {0} --lost`",
                     options.lost));
   }
-  if (copies->empty()) {
+  if (copies->empty() && !has_spares) {
     return Error(Code::kNotFound, fmt::format("no claim has its files on a node named {}: check "
                                               "the name, unless its claims are restored already",
                                               printable(options.lost)));

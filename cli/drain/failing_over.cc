@@ -1,0 +1,270 @@
+#include "cli/drain/failing_over.h"
+
+#include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <iostream>
+
+#include "cli/drain/moving.h"
+#include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/printable.h"
+#include "schemas/lib/base/strings.h"
+#include "schemas/lib/object_meta.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/storage.h"
+#include "services/history/inquiry/claim_standbys.h"
+#include "services/history/inquiry/only_copies.h"
+#include "services/history/inquiry/people.h"
+#include "services/history/inquiry/standby_copies.h"
+
+namespace kubus::cli {
+namespace {
+
+bool node_answers(Session& session, const std::string& name) {
+  const auto node = session.get({&schema::builtin_kind("", "nodes"), "", name});
+  return node && !is_node_down(*node);
+}
+
+bool uses_volumes(const Object& pod, std::string_view ns, const std::vector<moves::Volume>& all) {
+  return pod.ns() == ns && !pods::is_finished(pod) &&
+         std::ranges::any_of(storage::claims_of(pod), [&](const storage::PodClaim& used) {
+           return std::ranges::count(all, used.name, &moves::Volume::claim) > 0;
+         });
+}
+
+class NodeFailover {
+ public:
+  NodeFailover(Session& session, const std::string& node, const OptionValues& options)
+      : session_(session), node_(node), options_(options) {}
+
+  Status run(std::optional<bus::Duration> timeout) {
+    if (Status s = read_copies(); !s) return s;
+    if (Status s = announce_other_claims(); !s) return s;
+    if (Status s = adopt_moves(); !s) return s;
+    if (copies_.empty() && moves_.empty()) return nothing_to_do();
+    auto all = session_.list_all(schema::builtin_kind("", "pods"), "", "", "");
+    if (!all) return all.error();
+    pods_ = std::move(all->items);
+    if (Status s = start_moves(); !s) return s;
+    return follow(Deadline(session_, timeout));
+  }
+
+ private:
+  static constexpr std::chrono::milliseconds kPoll{200};
+
+  // The cluster notices a dead machine within seconds. Only then does it record the copy's time.
+  Status read_copies() {
+    const Deadline patience(session_, std::chrono::seconds(10));
+    auto is_current = [](const auto& one) { return one.state.phase == standbys::Phase::kCurrent; };
+    do {
+      auto all = read_claim_standbys(session_);
+      if (!all) return all.error();
+      copies_ = *std::move(all);
+      std::erase_if(copies_, [&](auto& c) { return c.source != node_ || !c.state.has_copy(); });
+      if (copies_.empty() || options_.flag("force")) return {};
+      if (!node_answers(session_, node_) && std::ranges::none_of(copies_, is_current)) return {};
+    } while (pause(session_, kPoll, patience));
+    if (session_.interrupted()) return Error(Code::kTimeout, "interrupted");
+    if (!node_answers(session_, node_)) return {};
+    return Error(Code::kConflict,
+                 fmt::format("node {0} is ready, so `kubus node switchover {0}` switches without "
+                             "a loss; --force fails over anyway",
+                             node_));
+  }
+
+  Status announce_other_claims() {
+    auto others = only_copies_on(session_, node_);
+    if (!others) return others.error();
+    std::erase_if(*others, [&](auto& o) { return find_standby_copy(copies_, o.claim) != nullptr; });
+    if (others->empty()) return {};
+    for (const OnlyCopy& one : *others)
+      fmt::print("pvc/{} in {} has no copy. {}.\n", one.claim.name, one.claim.ns, one.sentence);
+    fmt::print(
+        "Claims without a copy wait for {0}. If it is gone for good, run on the control plane:\n"
+        "  kubus node remove {0} --lost\n  kubus restore --lost {0}\n\n",
+        node_);
+    return {};
+  }
+
+  // Takes the failovers that are under way. If no copy is left, also takes those that have brought
+  // a volume to where it is.
+  Status adopt_moves() {
+    const auto all = session_.list_all(moves::kind(), "", "", "");
+    if (!all) return all.error().code == Code::kNotFound ? Status() : Status(all.error());
+    const bool is_done = copies_.empty();
+    for (const Object& object : all->items) {
+      const moves::Move move(object);
+      if (!move.failover || move.failover->node != node_ || move.volumes.empty()) continue;
+      const moves::Volume& first = move.volumes.front();
+      if (move.has_ended()) {
+        auto now = session_.get({&schema::builtin_kind("", "persistentvolumes"), "", first.name});
+        if (!is_done || !now || now->annotation(moves::kMovedBy) != object.uid()) continue;
+      }
+      moves_.push_back(object.key());
+      std::erase_if(copies_, [&](const ClaimStandby& copy) {
+        return copy.key.ns == object.ns() && copy.has_claim(first.claim);
+      });
+    }
+    return {};
+  }
+
+  Error nothing_to_do() {
+    if (!session_.list_all(standbys::kind(), "", "", ""))
+      return {Code::kUnavailable, "the cluster runs an earlier release, which has no standbys"};
+    if (!session_.get({&schema::builtin_kind("", "nodes"), "", node_}))
+      return {Code::kNotFound, "there is no node " + printable(node_) + ", and no copy from one"};
+    return {Code::kConflict, "no claim on " + node_ + " has a copy on a standby"};
+  }
+
+  // Returns the time up to which it has promised the writes.
+  int64_t announce(const ClaimStandby& copy) {
+    const int64_t now = session_.now_ns();
+    const bool is_exact = copy.state.phase == standbys::Phase::kBehind;
+    const int64_t time =
+        is_exact ? copy.state.copy_time : now / std::nano::den - standbys::kCurrentSeconds;
+    fmt::print("{}: the copy on {} is from {} ({}){}\n", copy.title(), copy.target,
+               short_time(time * std::nano::den, now), time_ago(time * std::nano::den, now),
+               is_exact ? "" : " or later");
+    if (!copy.state.obstacle.empty()) fmt::print("! {}\n", printable(copy.state.obstacle));
+    for (const Object& pod : pods_) {
+      if (controller_reference(pod) == nullptr && pod.field("spec.nodeName") == node_ &&
+          uses_volumes(pod, copy.key.ns, copy.volumes))
+        fmt::print("! pod/{} is deleted, and no controller replaces it.\n", pod.name());
+    }
+    return time;
+  }
+
+  Status confirm() {
+    if (options_.flag("yes")) return {};
+    if (::isatty(STDIN_FILENO) != 1)
+      return Error(Code::kConflict, "nothing was changed; without a terminal, confirm with --yes");
+    std::cerr << "Fail over? [y/N] ";
+    // The loop must run, or the connection ends while the person thinks.
+    pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+    while (::poll(&input, 1, 0) <= 0) {
+      if (!session_.run_for(kPoll)) return Error(Code::kTimeout, "nothing was changed");
+    }
+    std::string answer;
+    std::getline(std::cin, answer);
+    answer = to_lower(trimmed(answer));
+    if (answer == "y" || answer == "yes") return {};
+    return Error(Code::kConflict, "not confirmed; nothing was changed");
+  }
+
+  Status start_moves() {
+    if (copies_.empty()) return {};
+    std::vector<boost::json::object> bodies;
+    for (const ClaimStandby& copy : copies_) {
+      bodies.push_back(moves::new_failover(
+          copy.volumes.at(0).claim,
+          {.node = node_, .not_before = announce(copy), .force = options_.flag("force")}));
+    }
+    fmt::print(
+        "! A failover loses all writes after the copy.\n! If {} is only cut off, its Pods still "
+        "run, and clients on its side can still write there. Switch it off if you can.\n",
+        node_);
+    std::fflush(stdout);
+    if (Status s = confirm(); !s) return s;
+    for (size_t i = 0; i < copies_.size(); ++i) {
+      const auto move = create_move(session_, copies_[i].key.ns, bodies[i]);
+      if (move) moves_.push_back(*move);
+      if (!move) failures_ += "\n  " + copies_[i].title() + ": " + printable(move.error().message);
+    }
+    return {};
+  }
+
+  Status await_pods(const std::string& ns, const moves::Move& move, const Deadline& deadline) {
+    auto is_application = [&](const Object& pod) {
+      const auto* owner = controller_reference(pod);
+      return owner != nullptr && text_of(owner->kind()) != "Job" &&
+             uses_volumes(pod, ns, move.volumes);
+    };
+    auto is_ready = [](const Object& pod) {
+      return status_of_condition(pod.as<core::v1::Pod>()->status(), "Ready") == "True";
+    };
+    if (std::ranges::none_of(pods_, is_application)) return {};
+    do {
+      std::fflush(stdout);
+      auto now = session_.list_all(schema::builtin_kind("", "pods"), ns, "", "");
+      if (!now) continue;
+      std::erase_if(now->items, [&](auto& p) { return p.terminating() || !is_application(p); });
+      if (now->items.empty() || !std::ranges::all_of(now->items, is_ready)) continue;
+      for (const Object& pod : now->items)
+        fmt::print("pod/{} in {} is ready on {}\n", pod.name(), ns, move.target);
+      return {};
+    } while (pause(session_, kPoll, deadline));
+    return Error(Code::kTimeout,
+                 fmt::format("pvc/{} is on {}, but its Pods aren't ready; see `kubus why -n {}`",
+                             move.volumes.at(0).claim, move.target, ns));
+  }
+
+  Status follow(const Deadline& deadline) {
+    std::multimap<std::string, moves::Move> switched;  // by namespace
+    for (const ObjectKey& key : moves_) {
+      const auto ended = await_switch(session_, key, deadline);
+      if (ended) {
+        switched.emplace(key.ns, moves::Move(*ended));
+        continue;
+      }
+      failures_ +=
+          fmt::format("\n  volumemove/{} in {}: {}", key.name, key.ns, ended.error().message);
+    }
+    if (!switched.empty()) {
+      fmt::print(
+          "If {} returns, `kubus volume snapshots` lists the old files, with the lost writes, as "
+          "CLAIM-aside-…; `kubus volume clone` opens them.\nwaiting for the Pods\n",
+          node_);
+    }
+    for (const auto& [ns, move] : switched) {
+      if (Status s = await_pods(ns, move, deadline); !s) failures_ += "\n  " + s.error().message;
+    }
+    if (!failures_.empty())
+      return Error(Code::kConflict, "the failover isn't complete; you can repeat it:" + failures_);
+    fmt::print("node/{} failed over\n", node_);
+    return {};
+  }
+
+  Session& session_;
+  const std::string& node_;
+  const OptionValues& options_;
+  std::vector<ClaimStandby> copies_;  // that need a move
+  std::vector<ObjectKey> moves_;
+  std::vector<Object> pods_;  // before the switches
+  std::string failures_;      // a line for each
+};
+
+}  // namespace
+
+Status fail_over_node(Session& session, const std::string& node, const Invocation& call) {
+  auto timeout = timeout_of(call);
+  if (!timeout) return timeout.error();
+  if (!call.options.given("timeout")) *timeout = std::chrono::minutes(10);
+  return NodeFailover(session, node, call.options).run(*timeout);
+}
+
+Status review_standbys_for_removal(Session& session, const std::string& node, bool is_lost) {
+  const auto all = read_claim_standbys(session);
+  if (!all) return all.error();
+  for (const ClaimStandby& one : *all) {
+    if (!one.state.has_copy()) continue;
+    if (one.source == node && !is_lost) {
+      return Error(Code::kConflict,
+                   fmt::format("{0} has a standby on {1}; first run `kubus node switchover {2}`, "
+                               "or `kubus node failover {2}` if the machine is dead",
+                               one.title(), one.target, node));
+    }
+    if (one.target != node || node_answers(session, one.source)) continue;
+    if (is_lost && !node_answers(session, node)) continue;
+    return Error(
+        Code::kConflict,
+        fmt::format(
+            "{0} has its only copy on {1} while {2} is down; first run `kubus node failover {2}`",
+            one.title(), node, one.source));
+  }
+  return {};
+}
+
+}  // namespace kubus::cli
