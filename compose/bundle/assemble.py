@@ -119,7 +119,8 @@ class Bundle:
         self.copy_from_debian(self.find_library("ld-linux-*"), self.folder / "lib/ld.so")
         self.copy_from_debian(root / "bin/busybox", helpers / "busybox")
         for path, folder in (("usr/sbin/haproxy", helpers), ("bin/ip", helpers), ("usr/bin/wg", helpers), ("usr/bin/rsync", helpers),
-                             ("usr/sbin/keepalived", helpers), ("sbin/mkfs.btrfs", helpers), ("usr/sbin/xtables-nft-multi", fallback)):
+                             ("usr/sbin/keepalived", helpers), ("sbin/mkfs.btrfs", helpers), ("bin/btrfs", helpers),
+                             ("usr/sbin/xtables-nft-multi", fallback)):
             self.add_program(root / path, self.origins.debian_part(root / path), folder)
         # Debian 13's keepalived doesn't start without this file. If /etc lacks it, it looks beside the path by which it was called.
         if (options := root / "etc/keepalived/keepalived.config-opts").exists():
