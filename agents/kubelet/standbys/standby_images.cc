@@ -22,6 +22,7 @@ namespace {
 Result<Object> pod_for_pulls(std::string_view ns, const std::vector<std::string>& secrets) {
   boost::json::object pod;
   make_object(pod, "metadata")["namespace"] = ns;
+  make_object(pod, "spec")["restartPolicy"] = "Never";  // an empty spec would be left out
   boost::json::array& names = make_array(make_object(pod, "spec"), "imagePullSecrets");
   for (const std::string& name : secrets) names.push_back(boost::json::object{{"name", name}});
   const schema::KindInfo& kind = schema::builtin_kind("", "pods");
