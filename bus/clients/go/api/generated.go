@@ -75,6 +75,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "users", "User", false, "user", (*User)(nil)},
 	{"kubus.io", "v1", "volumemoves", "VolumeMove", true, "volumemove", (*VolumeMove)(nil)},
 	{"kubus.io", "v1", "volumereverts", "VolumeRevert", true, "volumerevert", (*VolumeRevert)(nil)},
+	{"kubus.io", "v1", "volumestandbys", "VolumeStandby", true, "volumestandby", (*VolumeStandby)(nil)},
 	{"metrics.k8s.io", "v1beta1", "nodes", "NodeMetrics", false, "nodemetrics", (*NodeMetrics)(nil)},
 	{"metrics.k8s.io", "v1beta1", "pods", "PodMetrics", true, "podmetrics", (*PodMetrics)(nil)},
 	{"networking.k8s.io", "v1", "ingressclasses", "IngressClass", false, "ingressclass", (*IngressClass)(nil)},
@@ -3576,11 +3577,12 @@ type PodMetrics struct {
 func (o *PodMetrics) Meta() *ObjectMeta { return &o.Metadata }
 
 type CopyReport struct {
-	Attempt     int32  `json:"attempt,omitempty" fb:"0"`
-	State       string `json:"state,omitempty" fb:"1"`
-	Message     string `json:"message,omitempty" fb:"2"`
-	Bytes       int64  `json:"bytes,omitempty" fb:"3"`
-	CopiedBytes int64  `json:"copiedBytes,omitempty" fb:"4"`
+	Attempt     int32      `json:"attempt,omitempty" fb:"0"`
+	State       string     `json:"state,omitempty" fb:"1"`
+	Message     string     `json:"message,omitempty" fb:"2"`
+	Bytes       int64      `json:"bytes,omitempty" fb:"3"`
+	CopiedBytes int64      `json:"copiedBytes,omitempty" fb:"4"`
+	Time        *time.Time `json:"time,omitempty" fb:"5"`
 }
 
 type MovedVolume struct {
@@ -3596,6 +3598,12 @@ type MovedVolume struct {
 type VolumeConversion struct {
 	StorageClassName string `json:"storageClassName,omitempty" fb:"0"`
 	Node             string `json:"node,omitempty" fb:"1"`
+}
+
+type VolumeFailover struct {
+	Node      string     `json:"node,omitempty" fb:"0"`
+	NotBefore *time.Time `json:"notBefore,omitempty" fb:"1"`
+	Force     bool       `json:"force,omitempty" fb:"2"`
 }
 
 type VolumeMove struct {
@@ -3616,20 +3624,54 @@ type VolumeMoveSpec struct {
 	GracePeriodSeconds *int32            `json:"gracePeriodSeconds,omitempty" fb:"5"`
 	Handled            bool              `json:"handled,omitempty" fb:"6"`
 	Convert            *VolumeConversion `json:"convert,omitempty" fb:"7"`
+	Failover           *VolumeFailover   `json:"failover,omitempty" fb:"8"`
 }
 
 type VolumeMoveStatus struct {
-	Phase     string        `json:"phase,omitempty" fb:"0"`
-	Reason    string        `json:"reason,omitempty" fb:"1"`
-	Message   string        `json:"message,omitempty" fb:"2"`
-	Source    string        `json:"source,omitempty" fb:"3"`
-	Target    string        `json:"target,omitempty" fb:"4"`
-	Volumes   []MovedVolume `json:"volumes,omitempty" fb:"5"`
-	Attempt   int32         `json:"attempt,omitempty" fb:"6"`
-	Restore   string        `json:"restore,omitempty" fb:"7"`
-	StopTime  *time.Time    `json:"stopTime,omitempty" fb:"8"`
-	PhaseTime *time.Time    `json:"phaseTime,omitempty" fb:"9"`
-	Copy      *CopyReport   `json:"copy,omitempty" fb:"10"`
+	Phase        string        `json:"phase,omitempty" fb:"0"`
+	Reason       string        `json:"reason,omitempty" fb:"1"`
+	Message      string        `json:"message,omitempty" fb:"2"`
+	Source       string        `json:"source,omitempty" fb:"3"`
+	Target       string        `json:"target,omitempty" fb:"4"`
+	Volumes      []MovedVolume `json:"volumes,omitempty" fb:"5"`
+	Attempt      int32         `json:"attempt,omitempty" fb:"6"`
+	Restore      string        `json:"restore,omitempty" fb:"7"`
+	StopTime     *time.Time    `json:"stopTime,omitempty" fb:"8"`
+	PhaseTime    *time.Time    `json:"phaseTime,omitempty" fb:"9"`
+	Copy         *CopyReport   `json:"copy,omitempty" fb:"10"`
+	Standby      string        `json:"standby,omitempty" fb:"11"`
+	OldAddresses []string      `json:"oldAddresses,omitempty" fb:"12"`
+}
+
+type VolumeStandby struct {
+	TypeMeta
+	Metadata ObjectMeta          `json:"metadata" fb:"0"`
+	Spec     VolumeStandbySpec   `json:"spec" fb:"1"`
+	Status   VolumeStandbyStatus `json:"status" fb:"2"`
+}
+
+func (o *VolumeStandby) Meta() *ObjectMeta { return &o.Metadata }
+
+type VolumeStandbySpec struct {
+	Source           string        `json:"source,omitempty" fb:"0"`
+	NodeName         string        `json:"nodeName,omitempty" fb:"1"`
+	Volumes          []MovedVolume `json:"volumes,omitempty" fb:"2"`
+	Images           []string      `json:"images,omitempty" fb:"3"`
+	SourceEndpoint   string        `json:"sourceEndpoint,omitempty" fb:"4"`
+	Endpoint         string        `json:"endpoint,omitempty" fb:"5"`
+	ImagePullSecrets []string      `json:"imagePullSecrets,omitempty" fb:"6"`
+	NeverPulled      []string      `json:"neverPulled,omitempty" fb:"7"`
+}
+
+type VolumeStandbyStatus struct {
+	Phase        string     `json:"phase,omitempty" fb:"0"`
+	Message      string     `json:"message,omitempty" fb:"1"`
+	PhaseTime    *time.Time `json:"phaseTime,omitempty" fb:"2"`
+	CopyTime     *time.Time `json:"copyTime,omitempty" fb:"3"`
+	Obstacle     string     `json:"obstacle,omitempty" fb:"4"`
+	ComparedTime *time.Time `json:"comparedTime,omitempty" fb:"5"`
+	DifferedTime *time.Time `json:"differedTime,omitempty" fb:"6"`
+	Failover     string     `json:"failover,omitempty" fb:"7"`
 }
 
 type HTTPIngressPath struct {
