@@ -278,10 +278,11 @@ TEST_F(WhyMigration, AnUndoneReleaseNeedsNoWayBack) {
 
 TEST_F(WhyMigration, ThePodThatARevertStartsDoesNotHideTheRelease) {
   remove("ann", "pods", "api-new");
-  set_container("bob", "image", "api:1");
+  undo("bob", release_);
   add_pod("api-again", "n1");
-  EXPECT_EQ(ask().cause.value_or(Change()).revision, release_) << text_;
-  EXPECT_THAT(ask().remaining, HasSubstr("was reverted by bob at")) << text_;
+  const Explanation answer = ask();
+  EXPECT_EQ(answer.cause.value_or(Change()).revision, release_) << text_;
+  EXPECT_THAT(answer.remaining, HasSubstr("was reverted by bob at")) << text_;
   crash("api-again");
   wait(90);
   EXPECT_EQ(ask().root, key("replicasets", "api")) << text_;

@@ -8,6 +8,7 @@
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/history/explanation/record/changes.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/people.h"
 #include "services/history/releases/listing.h"
 #include "services/history/undo/release_snapshots.h"
 
@@ -35,6 +36,7 @@ struct Aftermath {
   uint64_t release = 0;
   std::optional<Change> undo = {};
   Data data = Data::kNoSnapshot;
+  Object revert = Object();  // the newest VolumeRevert, if the data has returned
 };
 
 // A missing right to snapshots hides no change, so the Reader must not record it.
@@ -66,10 +68,13 @@ Aftermath aftermath_of(Reader& reader, const std::string& ns, const releases::Co
       return revert.snapshot == snapshot.name() && revert.phase != snapshots::RevertPhase::kFailed;
     };
     out.data = Aftermath::Data::kCanReturn;
-    if (!out.undo || std::ranges::none_of(list_if_permitted(reader, snapshots::revert_kind(), ns),
-                                          returns_to_it))
-      break;
-    out.data = Aftermath::Data::kReturned;
+    if (!out.undo) break;
+    for (const Object& revert : list_if_permitted(reader, snapshots::revert_kind(), ns)) {
+      if (!returns_to_it(revert)) continue;
+      out.data = Aftermath::Data::kReturned;
+      if (!out.revert || out.revert.revision() < revert.revision()) out.revert = revert;
+    }
+    if (out.data != Aftermath::Data::kReturned) break;
   }
   return out;
 }
@@ -87,6 +92,68 @@ std::string data_advice(const Aftermath& state) {
     return fmt::format("release {} was undone with its data", state.release);
   return fmt::format("`kubus undo {} --with-data` also reverts what the Job did to the data.",
                      state.release);
+}
+
+// Returns the starts of the last intervals with a bad and with a good request.
+auto last_requests_in(const std::vector<requests::Figures>& figures, const requests::Rise& rise) {
+  struct {
+    int64_t bad = 0, good = 0;
+  } last;
+  for (const requests::Figures& one : figures) {
+    for (const auto& [place, tally] : one.rows) {
+      if (!rise.covers(place)) continue;
+      if (rise.bad_of(tally) > 0) last.bad = one.start;
+      if (rise.judged_of(tally) > rise.bad_of(tally)) last.good = one.start;
+    }
+  }
+  return last;
+}
+
+// A revert of data stops the database, so requests fail until that has started again. Returns
+// whether the suspect's release and its revert explain all bad requests, and then sets the answer.
+bool report_returned_data(Reader& reader, Change suspect, const Aftermath& state,
+                          Explanation* out) {
+  constexpr int64_t kStartSeconds = 60;
+  if (state.data != Aftermath::Data::kReturned || out->root || out->fault != Fault::kNone)
+    return false;
+  const snapshots::Revert revert(state.revert);
+  const Object subject = reader.get(out->subject);
+  if (!revert.has_ended() || revert.volumes.empty() || !subject || out->where.empty()) return false;
+  const Traffic traffic = traffic_of(reader, subject);
+  const std::vector<Change> writes = changes_of(reader, state.revert.key());
+  const inquiry::Events ending = reader.versions(state.revert.key(), 1, false);
+  if (!traffic.rise || writes.empty() || ending.empty()) return false;
+  const int64_t end_ns = ending[0]->time();
+  const auto last = last_requests_in(traffic.figures, *traffic.rise);
+  if (traffic.rise->start > end_ns / kSecond || last.bad > end_ns / kSecond + kStartSeconds ||
+      std::ranges::any_of(out->others, [&](const Change& one) { return one.time_ns > end_ns; }))
+    return false;
+
+  const Change& start = writes.back();
+  std::erase_if(out->others, [&](const Change& one) {
+    return one.cleared || one.revision < state.release || one.revision == suspect.revision;
+  });
+  out->cause = start;
+  if (traffic.rise->latest * kSecond <= start.time_ns) {
+    out->cause = std::move(suspect);
+    out->reversal = start;
+  }
+  out->certainty = Certainty::kInferred;
+  out->local_fault.clear();
+  out->summary = impact_of(*traffic.rise, true);
+  out->remaining = fmt::format("Release {} was undone with its data at {}", state.release,
+                               inquiry::short_time(start.time_ns, out->now_ns));
+  out->evidence = fmt::format(
+      "The revert stopped the Pods of pvc/{}. Requests that need them fail until they have "
+      "started.",
+      revert.volumes.front().claim);
+  out->way_back = {0, "", "none yet: the Pods may still be starting, so ask again in a moment"};
+  if (last.good <= last.bad) return true;
+  out->remaining += ", and the latest requests are answered well";
+  out->way_back.advice = "none is needed; the Problem ends if requests stay good";
+  out->where = out->error = "";
+  out->path = out->output = out->measured = {};
+  return true;
 }
 
 bool made_all_candidates(const releases::Command& release, const Explanation& answer) {
@@ -218,6 +285,7 @@ void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out)
     for (Change& other : out->others) {
       if (!other.act || other.advice.empty()) continue;
       const auto state = migration_with(reader, other);
+      if (state && report_returned_data(reader, other, *state, out)) return;
       if (state && state->data != kNoSnapshot) other.advice = data_advice(*state);
     }
     return;
@@ -227,7 +295,7 @@ void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out)
       list_if_permitted(reader, snapshots::kind(), out->cause->object.ns).empty())
     return;
   const auto state = migration_with(reader, *out->cause);
-  if (!state) return;
+  if (!state || report_returned_data(reader, *out->cause, *state, out)) return;
   std::string& advice = out->way_back.advice;
   if (state->undo && repair.is_over) {
     out->reversal = state->undo;

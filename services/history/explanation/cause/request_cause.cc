@@ -90,6 +90,7 @@ class RequestInquiry {
     const Strength best = rank_suspects(&suspects_);
     if (best < (path_.measured ? Strength::kFits : Strength::kSeparates))
       repair_.root = failing_backend();
+    if (repair_.root && note_fresh_revert(*repair_.root)) repair_.root.reset();
     if (repair_.root && !path_.measured) return repair_;
     conclude(best);
     if (!out_.cause) withhold_undos();
@@ -367,6 +368,24 @@ class RequestInquiry {
       if (fits(found) && std::ranges::any_of(tier.pods, served)) return found;
     }
     return std::nullopt;
+  }
+
+  // Returns whether the backend only awaits the Pods of a revert, which came after the failures.
+  bool note_fresh_revert(const diagnosis::Finding& backend) {
+    constexpr int64_t kStartSeconds = 60;
+    const int64_t since = std::max(rise_.latest, reader_.now_ns() / kSecond - kStartSeconds);
+    for (const Suspect& one : suspects_) {
+      const Change& revert = one.change;
+      auto is_reverted = [&](const Suspect& other) { return takes_back(revert, other.change); };
+      if (revert.object != backend.related || revert.time_ns / kSecond < since ||
+          std::ranges::none_of(suspects_, is_reverted) || reader_.diagnose(backend.subject, true))
+        continue;
+      out_.remaining = fmt::format("{} was reverted by {} at {}, and isn't ready yet",
+                                   name(revert.object), bus::shown_name(revert.author),
+                                   inquiry::short_time(revert.time_ns, reader_.now_ns()));
+      return true;
+    }
+    return false;
   }
 
   // Returns an address in the new errors that is none of the path.

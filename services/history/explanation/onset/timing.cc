@@ -67,6 +67,13 @@ class Timing {
     std::vector<Change> all = changes_after(reader_, {key}, 0), out;
     if (!all.empty() && std::ranges::count(checked_, key) == 0) checked_.push_back(key);
     for (Change& change : all) {
+      // A Job can't be changed, so a release replaces it. acts_between() has the new Job's run.
+      if (key.kind->builtin_resource() == "jobs" && change.type == Change::Type::kDeleted &&
+          !out.empty() && out.back().type == Change::Type::kCreated &&
+          out.back().author == change.author) {
+        out.pop_back();
+        continue;
+      }
       std::erase_if(change.fields,
                     [&](const auto& field) { return !can_touch_requests(key, field); });
       if (change.type != Change::Type::kChanged || !change.fields.empty())
