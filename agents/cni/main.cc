@@ -68,10 +68,12 @@ Answer run_loopback(const Call& call) {
 }
 
 Result<std::vector<ip::Address>> reserve(const Call& call, const AddressSettings& settings) {
-  auto recorded =
-      agents::decode_addressed_pods(read_or_empty(call.kubelet_state + agents::kPodAddressesFile));
-  return reserve_addresses(settings.folder, settings.subnets, call.owner,
-                           recorded.value_or(agents::AddressedPods()));
+  agents::AddressedPods recorded;
+  for (const std::string& file : {call.kubelet_state + agents::kPodAddressesFile,
+                                  agents::fenced_pods_file(string_in(call.config, "bridge"))}) {
+    if (auto listed = agents::decode_addressed_pods(read_or_empty(file))) recorded.merge(*listed);
+  }
+  return reserve_addresses(settings.folder, settings.subnets, call.owner, recorded);
 }
 
 json::object address_result(const ip::Address& address, const ip::Range& subnet) {

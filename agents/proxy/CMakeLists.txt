@@ -15,7 +15,7 @@ add_subdirectory(balancer)
 component(proxy_firewall SRCS firewall/filter.cc firewall/firewalld.cc firewall/openings.cc firewall/placement.cc firewall/pod_nat.cc
   DEPS kubus_os kubus_proxy_rules fmt::fmt)
 component(proxy
-  SRCS host.cc kept.cc mode.cc health/server.cc iptables/iptables.cc ipvs/draining.cc ipvs/ipvs.cc ipvs/messages.cc conntrack/flows.cc nft/localnet.cc nft/monitor.cc nft/nftables.cc policy/policies.cc
+  SRCS host.cc kept.cc mode.cc pod_fence.cc health/server.cc iptables/iptables.cc ipvs/draining.cc ipvs/ipvs.cc ipvs/messages.cc conntrack/flows.cc nft/localnet.cc nft/monitor.cc nft/nftables.cc policy/policies.cc
     firewall/kernel.cc firewall/upkeep.cc refused/dry_run.cc
   MAIN main.cc TESTS conformance_test.cc conntrack/resets_test.cc firewall/firewall_test.cc health/server_test.cc ipvs/ipvs_test.cc nft/nftables_test.cc testing/network.cc
   DEPS kubus_interface kubus_node kubus_proxy_balancer kubus_proxy_firewall kubus_proxy_policy kubus_proxy_rules kubus_bus_host kubus_image PkgConfig::LIBNL ${KUBUS_NFTABLES_LIBRARY}

@@ -14,6 +14,7 @@
 #include "agents/proxy/mode.h"
 #include "agents/proxy/nft/localnet.h"
 #include "agents/proxy/nft/table.h"
+#include "agents/proxy/pod_fence.h"
 #include "agents/proxy/policy/policies.h"
 #include "agents/proxy/proxy.h"
 #include "bus/host/program.h"
@@ -188,6 +189,7 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
        .state = state,
        .kubelet_state = given.text("kubelet-state"),
        .enforced_file = agents::enforced_pods_file(given.text("id"))});
+  proxy::PodFence fence(host, {client, name, given.text("id"), pods});
   proxy::Lan lan(proxy::balancer_interface(given.text("id")), proxy::Nftables::run);
   proxy::Announcer announcer(ports, lan, {.client = client, .node = given.text("node")});
   proxy::Upkeep upkeep(ports,
@@ -212,6 +214,7 @@ int remove(const bus::HostProgram& program) {
   };
   for (proxy::Mode mode : proxy::kModes) add(proxy::remove_rules(mode, name));
   add(proxy::remove_policies(name, agents::enforced_pods_file(given.text("id"))));
+  add(proxy::PodFence::remove(name, given.text("id")));
   add(proxy::remove_upkept_rules(name));
   add(proxy::hold_balancer_addresses(proxy::balancer_interface(given.text("id")), {},
                                      proxy::Nftables::run));

@@ -210,6 +210,18 @@ Result<int> end_stale_flows(const std::vector<Frontend>& frontends) {
   return removed;
 }
 
+Status reset_clients_of(const std::set<ip::Address>& servers) {
+  Tracker tracker;
+  auto open = tracker.list(IPPROTO_TCP, false, [&](const Tracked& t) {
+    return (t.established || t.mark == kDeadMark) && servers.contains(t.flow.served_by.address);
+  });
+  if (!open) return open.error();
+  for (const Tracked& connection : *open) {
+    if (Status s = prompt(tracker, connection, kDeadMark); !s) return s;
+  }
+  return {};
+}
+
 void ConnectionCheck::begin(const std::set<ip::Range>& machines) {
   for (const ip::Range& machine : machines) asked_[machine] = 0;
   if (!running_) next_round();

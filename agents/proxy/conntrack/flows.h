@@ -18,6 +18,9 @@ namespace kubus::proxy {
 // have one protocol; for TCP only unanswered attempts to connect are removed.
 Result<int> end_stale_flows(const std::vector<Frontend>& frontends);
 
+// Resets the TCP connections to these Pods, also if their clients only wait. See resets.h.
+Status reset_clients_of(const std::set<ip::Address>& servers);
+
 // Resets the TCP connections whose server doesn't answer for five seconds. See resets.h. Loop
 // thread only.
 class ConnectionCheck {

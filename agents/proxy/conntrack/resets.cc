@@ -56,6 +56,15 @@ std::string reset_chains(ip::Family family, const std::string& pods) {
   return out;
 }
 
+std::string early_reset_rules(ip::Family family, const std::string& table,
+                              const std::string& bridge) {
+  return fmt::format(
+      R"(add chain {0} {1} reset_early {{ type filter hook prerouting priority -140; }}
+add rule {0} {1} reset_early iifname "{2}" ct direction original ct mark {3} meta l4proto tcp reject with tcp reset
+)",
+      nft_family(family), table, bridge, kDeadMark);
+}
+
 // Only segments without data are changed: their length is that of the headers. A small step keeps
 // the number in the window that firewalls accept.
 std::string question_rules(ip::Family family, const std::string& table) {

@@ -30,5 +30,10 @@ std::string reset_chains(ip::Family family, const std::string& pods);
 // Returns the commands that add the rules which lower the sequence number. In a user namespace the
 // kernel may refuse them. Then only clients that send data are reset.
 std::string question_rules(ip::Family family, const std::string& table);
+// Returns the commands that add a chain which resets Pods before a Service's address is translated.
+// A later reset leaves the bridge untranslated, so the Pod ignores it. Old kernels refuse the
+// chain.
+std::string early_reset_rules(ip::Family family, const std::string& table,
+                              const std::string& bridge);
 
 }  // namespace kubus::proxy

@@ -108,8 +108,11 @@ class Upkeep::Check {
     if (written_ == pod_nat_ && !listed_.empty() && listed_ == listed_pod_nat()) return {};
     if (Status s = Nftables::run(pod_nat_); !s) return s;
     // These may fail, also for a family that has no table.
-    for (ip::Family family : ip::kFamilies)
-      (void)Nftables::run(question_rules(family, pod_nat_name(options.name)));
+    for (ip::Family family : ip::kFamilies) {
+      const std::string table = pod_nat_name(options.name);
+      (void)Nftables::run(question_rules(family, table));
+      (void)Nftables::run(early_reset_rules(family, table, options.traffic.bridge));
+    }
     written_ = pod_nat_;
     listed_ = listed_pod_nat();
     return {};

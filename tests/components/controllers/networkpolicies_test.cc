@@ -7,7 +7,7 @@ namespace {
 using std::chrono::seconds;
 
 struct PolicyWorld : World {
-  explicit PolicyWorld(uint64_t seed = 1) : World(seed, {"networkpolicy"}) {}
+  explicit PolicyWorld(uint64_t seed = 1) : World(seed, {"networkpolicy", "fencedpods"}) {}
 
   // Lets Pods with app=APP reach all Pods of the namespace.
   void policy(const std::string& name, const std::string& app) {
@@ -73,6 +73,32 @@ TEST(NetworkPolicies, RevertForeignChanges) {
   ASSERT_TRUE(w.api.create("addresssets", "default", R"({"metadata":{"name":"mine"}})"));
   w.run();
   EXPECT_EQ(w.sets(), "pods app=a: 10.0.0.1");
+}
+
+TEST(FencedPods, EndWithAnotherPodAtTheAddressOrWithTheNode) {
+  PolicyWorld w;
+  ASSERT_TRUE(w.api.create("nodes", "", R"({"metadata":{"name":"a"}})"));
+  w.pod(1, "old");
+  w.run();
+  auto fence = [&](const std::string& uid, const std::string& address) {
+    return w.api.create("addresssets", "kube-public",
+                        R"({"metadata":{"name":"fenced-)" + uid +
+                            R"(","annotations":{"kubus.io/fenced-node":"a"}},)"
+                            R"("spec":{"addresses":["no address",")" +
+                            address + "\"]}}");
+  };
+  auto count = [&] {
+    w.run();
+    return w.api.list("addresssets", "kube-public").items.size();
+  };
+  // A cache may still have the fenced Pod itself.
+  ASSERT_TRUE(fence(w.api.get("pods", "default", "p1").text("metadata.uid"), "10.0.0.1"));
+  ASSERT_TRUE(fence("gone", "10.0.0.2"));
+  EXPECT_EQ(count(), 2u);
+  w.pod(2, "new");
+  EXPECT_EQ(count(), 1u);
+  ASSERT_TRUE(w.api.remove("nodes", "", "a"));
+  EXPECT_EQ(count(), 0u);
 }
 
 TEST(NetworkPolicies, SurviveCrashesAndLostMessages) {

@@ -296,5 +296,22 @@ TEST_F(Moves, TheClaimsOfAWorkloadWithoutPodsStayTogether) {
   EXPECT_EQ(volumes_on_target(), 2u);
 }
 
+TEST_F(Moves, OnlyTheStandbyReadsOnlyItsPullSecrets) {
+  ASSERT_TRUE(w.api.create("secrets", "default", R"({"metadata":{"name":"login"}})"));
+  ASSERT_TRUE(w.api.create("secrets", "default", R"({"metadata":{"name":"other"}})"));
+  ASSERT_TRUE(w.api.create("secrets", "kube-system", R"({"metadata":{"name":"login"}})"));
+  EXPECT_FALSE(w.api.get("secrets", "default", "login", "kubelet:b"));
+  ASSERT_TRUE(w.api.create(
+      "volumestandbys", "default",
+      R"({"metadata":{"name":"s"},"spec":{"nodeName":"b","imagePullSecrets":["login"]}})",
+      "controllers"));
+  EXPECT_TRUE(w.api.get("secrets", "default", "login", "kubelet:b"));
+  EXPECT_FALSE(w.api.get("secrets", "default", "login", "kubelet:c"));
+  EXPECT_FALSE(w.api.get("secrets", "default", "other", "kubelet:b"));
+  EXPECT_FALSE(w.api.get("secrets", "kube-system", "login", "kubelet:b"));
+  ASSERT_TRUE(w.api.remove("volumestandbys", "default", "s"));
+  EXPECT_FALSE(w.api.get("secrets", "default", "login", "kubelet:b"));
+}
+
 }  // namespace
 }  // namespace kubus::controllers::testing
