@@ -5,7 +5,7 @@ from datetime import datetime
 from pathlib import Path
 
 from cluster import Cluster, Deletion
-from database import CLAIM, POD, READ_ROWS, WORKLOAD
+from database import CLAIM, POD, PRINT_ROWS, WORKLOAD
 from lab import Failure, Machine, Result, wait_for
 
 KEEP = 2
@@ -93,11 +93,10 @@ def try_out(c: Cluster, backup: Backup, machine: Machine) -> None:
     """Restores the backup as a trial, with the saved keys, and reads the rows from its PostgreSQL."""
     assert backup.rows is not None
     state = ("--state", c.lab.disk / "trial")
-    psql = f"exec /usr/lib/postgresql/*/bin/psql -At -h /tmp -U vote -c '{READ_ROWS}' postgres"
     try:
         machine.run("kubus", "restore", backup.path, "--trial", "--keys", c.safe, *(f"--image={image}" for image in c.images.values()), "--replace", *state)
         machine.run("kubus", "scale", WORKLOAD, "-n", "shop", "--replicas", 1, *state)  # the backup may have found it stopped
-        rows = wait_for("its database doesn't answer", lambda: machine.run("kubus", "exec", POD, "-n", "shop", *state, "--", "sh", "-c", psql, quiet=True))
+        rows = wait_for("its database doesn't answer", lambda: machine.run("kubus", "exec", POD, "-n", "shop", *state, "--", "sh", "-c", PRINT_ROWS, quiet=True))
     except Failure as failure:
         raise Failure(f"outcome 2: {backup.path.name} reported success, but its trial fails: {failure}") from None
     if missing := backup.rows - set(map(int, rows.out.split())):

@@ -29,6 +29,14 @@ class Shape(Enum):
     MEMBERS_AT_API_ADDRESS = 0  # three members; visitors use --api-address
 
 
+class Storage(Enum):
+    """Where the database has its files, with the option of `live`."""
+
+    PLAIN = ""
+    POOLS = " --pools"
+    STANDBYS = " --standbys"
+
+
 @dataclass(frozen=True)
 class Deletion:
     """The deletion of the database's claim, which hasn't been undone yet."""
@@ -50,9 +58,11 @@ class Snapshot:
 
 
 class Cluster:
-    def __init__(self, lab: Lab, image: Path, days: list[int], shape: Shape, has_pools: bool):
-        self.lab, self.shape, self.has_pools = lab, shape, has_pools
-        self.node_options = ["--ingress", "on", *(["--pool", "2Gi"] if has_pools else [])]
+    def __init__(self, lab: Lab, image: Path, days: list[int], shape: Shape, storage: Storage):
+        self.lab, self.shape = lab, shape
+        self.has_pools, self.has_standby = storage != Storage.PLAIN, storage == Storage.STANDBYS
+        self.has_restored = False
+        self.node_options = ["--ingress", "on", *(["--pool", "2Gi"] if self.has_pools else [])]
         self.snapshots: list[Snapshot] = []
         self.images = {IMAGE: image, sites.IMAGE: sites.build_image(lab.work, lab.programs)}
         self.is_replicated = shape in (Shape.MEMBERS, Shape.MEMBERS_AT_API_ADDRESS)
@@ -70,7 +80,7 @@ class Cluster:
         self.backups: list[Any] = []  # of backups.Backup, oldest first
         self.granted: dict[Any, Any] = {}  # the credentials.Credential that is in use, by the function that creates it
         self.ended: list[Any] = []  # of credentials.Credential
-        self.writer = Writer(lab.now, lambda: self.first.address)
+        self.writer = Writer(lab.now, lambda sql: query(self.first.address, sql))
         # Earlier releases lack some options. The test runs without them, to show that it finds the faults of such a release.
         self.help = "".join(self.kubus(f"{verb} --help", quiet=True).text for verb in ("backup", "restore", "subscribe", "up"))
         self.has_ingress_address = shape in (Shape.WITH_WORKER, Shape.MEMBERS) and "--ingress-address" in self.help
@@ -100,6 +110,7 @@ class Cluster:
     def kubus(self, line: str, **options: Any) -> Result:
         """Runs a command on the first machine. The administrator saves the keys when a command requests that."""
         result = self.first.run("kubus", *shlex.split(line), **options)
+        self.has_restored |= line.startswith("restore /")
         if "keys aren't saved" in result.text and "--help" not in line and "--save-keys" not in line:
             self.save_keys()
         return result
@@ -133,6 +144,11 @@ class Cluster:
         for namespace, text in {"shop": manifests(self.has_pools) + sites.shop(), "blog": sites.blog(), "street": sites.street()}.items():
             self.first.run("kubectl", "create", "namespace", namespace)
             self.kubus(f"apply -f - -n {namespace}", stdin=text)
+        if self.has_standby:
+            self.kubus(f"annotate pvc {CLAIM} -n shop kubus.io/standby=true")
+        if self.has_standby and not self.joined:
+            self.check_rows()
+            self.add_worker()
         self.save_keys()
 
     def import_images(self) -> None:

@@ -19,14 +19,15 @@ ROOT = HERE.parents[2]
 CLAIM, POD, WORKLOAD, NODE_PORT = "orders", "postgres-0", "statefulset/postgres", 30432
 IMAGE = "kubus.local/postgres:1"
 READ_ROWS = "select id from orders"
+PRINT_ROWS = f"exec /usr/lib/postgresql/*/bin/psql -At -h /tmp -U vote -c '{READ_ROWS}' postgres"  # for a shell in its container
 # Each machine and each trial unpacks the image, and these are most of its files.
 UNUSED = " ".join(f"--exclude={name}" for name in ("bitcode", "gconv", "man", "perl5", "zoneinfo/right", "zoneinfo/posix", "zoneinfo/A*", "zoneinfo/Europe"))
 
 
 def build_image() -> Path:
-    """Returns the archive of the example's PostgreSQL. It trusts all clients, which keeps `query` short, and has a small log."""
+    """Returns the archive of the example's PostgreSQL. It trusts all clients, which keeps `query` short, and has checksums and a small log."""
     start = (ROOT / "compose/examples/vote/start-postgres").read_text()
-    start = start.replace("scram-sha-256", "trust").replace("initdb ", "initdb --wal-segsize 1 ")
+    start = start.replace("scram-sha-256", "trust").replace("initdb ", "initdb --wal-segsize 1 --data-checksums ")
     cache = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "kubus-life")
     archive = cache / f"postgres-{hashlib.sha256((start + UNUSED).encode()).hexdigest()[:12]}.tar"
     if not archive.exists():
@@ -98,8 +99,8 @@ def query(address: str, sql: str) -> list[str]:
 class Writer:
     """Inserts rows during the entire life, and computes which of them must exist."""
 
-    def __init__(self, now: Callable[[], float], address: Callable[[], str]):
-        self.now, self.address = now, address
+    def __init__(self, now: Callable[[], float], commit: Callable[[str], list[str]]):
+        self.now, self.commit = now, commit
         self.error = ""
         self.acknowledged: list[tuple[float, int]] = []
         self.lowest: dict[int, int] = {}  # by acknowledged row: the lowest one in the same files
@@ -109,7 +110,7 @@ class Writer:
     def write(self) -> None:
         for row in itertools.count():
             try:
-                lowest = query(self.address(), f"create table if not exists orders (id int); insert into orders values ({row}); select min(id) from orders")
+                lowest = self.commit(f"create table if not exists orders (id int); insert into orders values ({row}); select min(id) from orders")
                 self.lowest[row] = int(lowest[0])
                 self.acknowledged.append((self.now(), row))
             except (Failure, OSError) as error:

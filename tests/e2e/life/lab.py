@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable
@@ -15,6 +16,7 @@ from typing import TypeVar
 from disk import Disk
 
 HERE = Path(__file__).resolve().parent
+PROGRAMS = Path(os.environ.get("KUBUS_BIN", HERE.parents[2] / "build/release/bin")).resolve()
 DAY = 86400
 SWITCH = "10.77.0.254"  # the test's own address
 IN_OWN_NAMESPACES = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--kill-child", "--mount-proc"]
@@ -61,6 +63,14 @@ def remove_cgroups(name: str) -> None:
     for top in cgroups(name).values():
         for folder, _, _ in os.walk(top, topdown=False):
             wait_for(f"{folder} isn't empty", lambda folder=folder: not os.rmdir(folder), 30)  # type: ignore[misc, func-returns-value]
+
+
+def run_again_inside() -> int:
+    """Runs this program in namespaces of its own, with `--inside FOLDER` before its arguments."""
+    with tempfile.TemporaryDirectory(prefix="lab-") as work:
+        code = subprocess.call([*IN_OWN_NAMESPACES, sys.executable, sys.argv[0], "--inside", work, *sys.argv[1:]])
+        remove_cgroups(Path(work).name)
+    return code
 
 
 @dataclass
@@ -160,6 +170,10 @@ class Machine:
              "peer", "name", "eth0", "address", f"02:00:00:00:00:{self.number:02x}", "netns", self.init)
         self.run("sh", "-ec", f"ip address add {self.address}/24 dev eth0; ip link set eth0 up; ip route add default via {SWITCH}", quiet=True)
         self.is_on = True
+
+    def set_cable(self, state: str) -> None:
+        self.lab.note(f"the cable of {self.name} is {state}")
+        host("ip", "link", "set", self.name, state)
 
     def power_off(self, synced: bool = False, last_write: Callable[[], object] = lambda: None) -> None:
         """Drops the writes that weren't synced, unless it is the end of a shutdown. The cable goes first, so other machines get no last packets."""

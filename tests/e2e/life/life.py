@@ -7,20 +7,23 @@ from pathlib import Path
 
 import backups
 import credentials
-from cluster import Cluster, Shape
+import standbys
+from cluster import Cluster, Shape, Storage
 from lab import Failure, Lab, Machine
 from observers import ObservedFault
 from sites import BLOG, SITES
-from steps import REQUIRED_WITH_POOLS, STEPS, STEPS_WITH_DAYS
+from steps import STEPS, STEPS_WITH_DAYS, required_steps, stopped_parts
 from verdict import long_outages
 
 
 def judge(c: Cluster) -> None:
-    began = c.lab.elapsed()
+    began, now = c.lab.elapsed(), c.lab.now()
     c.observers.check()
     if not c.deletion:
         c.check_rows()
         c.lab.note("the database has its rows")
+    if c.has_standby and c.joined and not c.deletion:
+        standbys.await_copy(c, now)
     c.check_rest()
     c.observers.settle((BLOG,) if c.deletion else SITES, began)
     c.check_heartbeat(began)
@@ -43,11 +46,11 @@ def live(c: Cluster, seed: int, count: int, names: list[str], done: list[str]) -
         c.create()
         c.granted = {create: create(c) for create in (credentials.user, credentials.join_token)}
     picker = random.Random(seed)
-    required = REQUIRED_WITH_POOLS if c.has_pools and not names else ()
+    required = () if names else required_steps(c, seed)
     while (owed := [name for name in required if name not in done]) or len(done) < count or c.deletion:
         possible = {name: step.weight for name, step in STEPS.items() if step.possible(c)}
         if owed and not c.deletion and picker.random() * (count - len(done)) < len(owed):
-            name = picker.choice(owed)
+            name = picker.choice([name for name in owed if name in possible] or ["backup" if c.joined else "join"])
         elif len(done) >= count:
             name = "undo-deletion"
         else:
@@ -56,7 +59,7 @@ def live(c: Cluster, seed: int, count: int, names: list[str], done: list[str]) -
         if name not in possible:
             raise Failure(f"{name} isn't possible here; see its row in steps.py")
         c.random.seed(f"{seed} {len(done)}")  # so a list of the same steps repeats their choices
-        c.observers.stopped = STEPS[name].stops
+        c.observers.stopped = stopped_parts(c, name)
         with stage(f"{len(done)}: {name}"):
             STEPS[name].run(c)
     c.observers.stopped = frozenset()
@@ -72,7 +75,7 @@ def note_state(c: Cluster) -> None:
     c.lab.command_seconds = 20
     for machine in c.machines:
         if machine.is_on:
-            machine.run("sh", "-c", "ip -brief address; kubus status; kubus get pods -A -o wide; kubus why -A", check=False)
+            machine.run("sh", "-c", "ip -brief address; kubus status; kubus get pods -A -o wide; kubus get volumestandbys -A; kubus why -A", check=False)
 
 
 def save_logs(machine: Machine, folder: Path, suffix: str = "") -> None:
@@ -81,7 +84,7 @@ def save_logs(machine: Machine, folder: Path, suffix: str = "") -> None:
             shutil.copytree(logs, folder / f"{machine.name}-{logs.parent.name}{suffix}", dirs_exist_ok=True)
 
 
-def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: list[str], logs: Path, has_pools: bool) -> int:
+def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: list[str], logs: Path, storage: Storage) -> int:
     # Two days end the keeping of deleted claims' files, and eight days the protection of backups after a restore.
     days = random.Random(f"{seed} days").choices([2, 2, 8], k=sum(name in STEPS_WITH_DAYS for name in names) if names else 3)
     shutil.rmtree(logs, ignore_errors=True)
@@ -89,7 +92,7 @@ def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: 
     lab = Lab(work, programs, sum(days), logs / "commands.log")
     # A power cut drops the logs' last lines too.
     lab.before_power_off = lambda machine: save_logs(machine, logs, f"-until-{lab.elapsed():.0f}s")
-    c = Cluster(lab, image, days, Shape(seed % 4), has_pools)
+    c = Cluster(lab, image, days, Shape(seed % 4), storage)
     done: list[str] = []
     try:
         live(c, seed, len(names) or count, names, done)
@@ -97,7 +100,7 @@ def main(work: Path, programs: Path, image: Path, seed: int, count: int, names: 
         lab.note(f"FAILED: {error}")
         faults = "\n".join([str(error), *([] if isinstance(error, ObservedFault) else c.observers.faults())])
         note_state(c)
-        print(f"seed {seed} FAILED: {faults}\nlogs: {logs}\nrepeat it: tests/e2e/life/live{' --pools' * has_pools} --seed {seed} --do {','.join(done) or 'backup'}", flush=True)
+        print(f"seed {seed} FAILED: {faults}\nlogs: {logs}\nrepeat it: tests/e2e/life/live{storage.value} --seed {seed} --do {','.join(done) or 'backup'}", flush=True)
         if not isinstance(error, Failure):
             raise
         return 1

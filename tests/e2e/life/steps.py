@@ -13,6 +13,7 @@ import neighbour
 import outages
 import restores
 import snapshots
+import standbys
 from cluster import Cluster
 from sites import ALL_PARTS, SHOP
 
@@ -49,6 +50,10 @@ def on_worker(c: Cluster) -> bool:
 
 def pooled(c: Cluster) -> bool:
     return c.has_pools and serving(c)
+
+
+def copied(c: Cluster) -> bool:
+    return c.has_standby and serving(c) and bool(c.joined)
 
 
 def replicated(c: Cluster) -> bool:
@@ -137,6 +142,28 @@ STEPS = {
     # A scheduled backup of the plain claim would lack the recipe.
     "convert": Step(snapshots.convert, lambda c: pooled(c) and not c.scheduled, 10, stops=DATABASE),
     "convert-cut": Step(snapshots.convert_with_power_cut, lambda c: pooled(c) and not c.scheduled, 3, stops=DATABASE),
+    "switch": Step(standbys.switch, copied, 6, stops=DATABASE),
+    "switch-and-reboot": Step(standbys.switch_and_reboot, copied, 6, stops=DATABASE),
+    "dead-standby": Step(standbys.dead_standby, copied, 4, stops=DATABASE),
+    "failover": Step(standbys.failover, copied, 6, stops=DATABASE),
+    "failover-cut-off": Step(standbys.failover_cut_off, copied, 6, stops=DATABASE),
+    "failover-and-replace": Step(standbys.failover_and_replace, copied, 4, stops=DATABASE),
+    # After a restore, the other members join again as new machines.
+    "failover-and-go-back": Step(standbys.failover_and_go_back, lambda c: copied(c) and not replicated(c), 4, stops=ALL_PARTS),
 }
 REQUIRED_WITH_POOLS = ("backup", "revert-cut", "full-pool")
+REQUIRED_WITH_STANDBYS = (("failover-and-replace", "revert-cut"), ("failover", "full-pool"), ("failover-cut-off", "go-back"),
+                          ("failover", "switch-and-reboot"), ("failover-cut-off", "dead-standby"))
+STEPS_WITH_LONE_BOOTS = ("boot-in-any-order", "reboot-without-majority")
 STEPS_WITH_DAYS = ("days", "go-back-days-later")
+
+
+def required_steps(c: Cluster, seed: int) -> tuple[str, ...]:
+    if c.has_standby:
+        return REQUIRED_WITH_STANDBYS[seed % len(REQUIRED_WITH_STANDBYS)]
+    return REQUIRED_WITH_POOLS if c.has_pools else ()
+
+
+def stopped_parts(c: Cluster, name: str) -> frozenset[str]:
+    """After a boot, a database with a standby waits until another machine confirms its files."""
+    return DATABASE if c.has_standby and name in STEPS_WITH_LONE_BOOTS else STEPS[name].stops
