@@ -172,13 +172,30 @@ def replacement(w: World) -> None:
     w.check_rest(m1)
 
 
+def await_standby(machine: Machine, namespace: str) -> None:
+    wait_for("the standby isn't current", lambda: "Current" in sh(machine, f"kubus get volumestandbys -n {namespace}"))
+
+
 def death(w: World) -> None:
     m1, m2, *_ = production(w)
+    psql = "kubus exec -n shop deployment/db -- sh -c 'PGPASSWORD=$POSTGRES_PASSWORD psql -h 127.0.0.1 -U postgres -c \"{}\"'"
+    with Page("guides/standby", w.named) as page:
+        page.through(1)
+        sh(m1, "kubus cordon m1 m3")
+        page.through(2)
+        sh(m1, psql.format("create table orders as select 4711"))
+        sh(m1, "kubus uncordon m1 m3")
+        await_standby(m1, "shop")
+        page.through(4)
+    copy(m1, "ops.yaml", w.install(w.named["laptop"]))
     m2.destroy()
     wait_for("the chat has no alert", lambda: "node/m2" in (w.work / "internet/requests.log").read_text(), 180)
     with Page("guides/dead-machine", w.named) as page:
-        page.through(3)
+        page.through(2)
+        check("4711" in sh(m1, psql.format("table orders")), "the standby lacks the order")
+        page.through(4)
     w.await_page(NOTES, "<li>saved")
+    await_standby(m1, "shop")
     w.check_rest(m1)
 
 
@@ -277,23 +294,31 @@ def upgrade(w: World) -> None:
 
 def reboot(w: World) -> None:
     m1, *others = machines = [w.install(w.machine()) for _ in range(3)]
-    sh(m1, "kubus up --schedulable --ingress-address 10.77.0.101")
+    sh(m1, "kubus up --schedulable --ingress-address 10.77.0.101 --pool 256Mi")
     join = sh(m1, "kubus token create --control-plane")
     for machine in others:
-        sh(machine, join)
+        sh(machine, f"{join.strip()} --pool 256Mi")
     sh(m1, f"kubus image import /opt/kubus/images/web.tar; kubus apply -f {w.work}/examples/shop.yaml; kubus scale deployment/shop --replicas 1")
     sh(m1, "kubus apply -f -", "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop}, "
                                "spec: {defaultBackend: {service: {name: shop, port: {number: 80}}}}}")
+    sh(m1, "cat >compose.yaml; kubus compose up",
+       "{name: rows, volumes: {data: {x-kubus-standby: true, x-kubus-size: 16m}}, "
+       "services: {db: {image: 'kubus.local/web:1', init: true, command: [-c, 'exec sleep 1000'], volumes: ['data:/data']}}}")
+    await_standby(m1, "rows")
+    in_database = "kubus exec -n rows deployment/db --"
     w.await_page(url := "http://10.77.0.101", "hello", seconds=120)
     with w.visitors(url) as failures:
         for machine in machines:
             with Page("guides/reboot", {"m1": machine}) as page:
+                sh(machine, f"{in_database} sh -c 'echo {machine.name} >>/data/rows'")
                 page.through(2)
                 machine.power_off(synced=True)
+                check(machine.name in sh(others[0] if machine is m1 else m1, f"{in_database} cat /data/rows"), "the database lacks its last row")
                 machine.power_on()
                 w.mount_disk(machine)
                 sh(machine, "kubus up --wait 0")
                 wait_for(f"{machine.name} isn't back", functools.partial(sh, machine, "kubus doctor"))
+                await_standby(machine, "rows")
                 page.through(3)
     check(not failures, f"the reboots have failed requests: {failures}")
     w.check_rest(m1)
