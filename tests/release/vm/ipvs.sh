@@ -41,6 +41,24 @@ expect web-1 ask 192.0.2.10 30080
 expect web-1 ask 192.0.2.10 30080 ip netns exec outside
 refuse "Connection refused" ask "$ip" 81
 
+say "the clients of a fenced Pod are reset"
+# hold NAME ADDRESS/PORT [COMMAND…]
+hold() {
+  "${@:3}" bash -c "exec <>/dev/tcp/$2; echo >&0; LC_ALL=C timeout 60 cat" >"$work/held.$1" 2>&1 &
+  eventually 10 web-1 cat "$work/held.$1"
+}
+hold node "$ip/80"
+hold pod "$ip/80" nsenter -n -t "$(pgrep -nf 'sleep 1000')"
+hold outside 192.0.2.10/30080 ip netns exec outside
+fenced=fenced-$(value pod/web-1 .metadata.uid)
+kubus apply -f - >/dev/null <<<"{apiVersion: kubus.io/v1, kind: AddressSet, spec: {addresses: [$first]},
+  metadata: {name: $fenced, namespace: kube-public, annotations: {kubus.io/fenced-node: $(value pod/web-1 .spec.nodeName)}}}"
+for held in "$work"/held.*; do eventually 10 "reset by peer" cat "$held"; done
+refuse "" ask "$ip" 80
+refuse "" from_pod client
+kubus delete addressset "$fenced" -n kube-public >/dev/null
+eventually 20 web-1 ask "$ip" 80
+
 say "a connection outlives a restart of the proxy"
 exec {connection}<>"/dev/tcp/$ip/80"
 expect web-1 on_connection
