@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "services/common/kinds/storage/storage.h"
+#include "services/history/inquiry/claim_standbys.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/only_copies.h"
 
@@ -73,6 +74,8 @@ bool blame_lost_files(Reader& reader, const Object& pod_or_claim, Explanation* o
     if (!claim || !storage::is_bound(claim->front())) continue;
     auto volume = read_quietly(reader, "persistentvolumes", "", storage::volume_of(claim->front()));
     if (!volume && volume.error().code == Code::kForbidden && is_pod) {
+      const auto pairs = inquiry::read_claim_standbys(reader.source(), claim->front().key().ns);
+      if (pairs && inquiry::find_standby_copy(*pairs, claim->front().key())) continue;
       out->only_copies.push_back(
           fmt::format("You may not read where {} is, or whether it has a backup.",
                       name_in(claim->front().key(), out->subject.ns)));

@@ -35,7 +35,7 @@ void advise_failover(const std::string& node, Explanation* out) {
   if (out->state == Explanation::State::kHealthy) {
     out->state = Explanation::State::kProblem;
     out->reason = name_of(diagnosis::Reason::kNodeLost);
-    out->summary = fmt::format("Its files are on {}, which is down", node);
+    out->summary = fmt::format("The claim's node {} is down", node);
     out->fault = Fault::kMachine;
     out->last_change.reset();
   }

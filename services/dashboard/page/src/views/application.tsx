@@ -140,7 +140,7 @@ function volumeRow(claim: KubeObject, standbys: KubeObject[]) {
   const saved = lastBackupOf(claim);
   const phase = textAt(claim, 'status', 'phase');
   return (
-    <li key={claim.metadata.name}>
+    <li key={name} className="application-volume">
       <ObjectLink object={named(claim)} bare />
       {phase !== 'Bound' && <span className="badge">{safe(phase)}</span>}
       {standby && <CopyAge standby={standby} />}
