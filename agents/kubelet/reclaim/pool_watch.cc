@@ -30,6 +30,9 @@ int64_t bytes_without_share(const std::string& pool, const std::set<std::string>
     at.disable_recursion_pending();
     const std::string name = at->path().filename();
     if (volumes.contains(name) || exists(pool + "/volumes/" + name)) continue;
+    // With rounds, the node has the share of a standby, or is about to get it after a switch.
+    std::error_code absent;
+    if (!std::filesystem::is_empty(pool + "/standby/" + name, absent) && !absent) continue;
     const auto quota = btrfs::quota_of(at->path());  // a snapshot inherits it
     if (!quota) continue;
     const int64_t share = quota->total / storage::kQuotaFactor * storage::kShareFactor;
