@@ -13,7 +13,7 @@ metrics() { on a kubectl --kubeconfig "$work/$1" --cache-dir "$work/cache" get -
 # age_is NODE CONDITION
 age_is() { metrics vic "$1" | awk '/^kubus_standby_copy_age_seconds/ { print $2 }' | jq ". $2"; }
 
-on phone ntfy serve --listen-http 10.77.0.3:80 --visitor-request-limit-burst 100000 >"$work/ntfy.log" 2>&1 &
+nsenter --net="$lab/phone.net" ntfy serve --listen-http 10.77.0.3:80 --visitor-request-limit-burst 100000 >"$work/ntfy.log" 2>&1 &
 admin up --address 10.77.0.1 --pool 512Mi --allow-subscription-addresses 10.77.0.3/32 >/dev/null
 read -ra join < <(admin token create)
 on b "${join[@]}" --pool 512Mi >/dev/null
