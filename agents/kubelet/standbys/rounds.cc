@@ -6,6 +6,11 @@
 #include "services/common/net/bytestream/tickets.h"
 
 namespace kubus::kubelet {
+namespace {
+
+constexpr int64_t kCompareEverySeconds = 86'400, kCompareAgainSeconds = 3600;
+
+}  // namespace
 
 void RoundSender::send(StandbyShelf::Done done) {
   done_ = std::move(done);
@@ -75,6 +80,11 @@ void RoundSender::on_sent(size_t index, const std::string& parent, const Status&
 }
 
 void RoundSender::on_acknowledged() {
+  // The standby may have refused its parent for a difference, and only a comparison proves the
+  // repair.
+  if (!missing_.empty())
+    record_.compared_at =
+        std::min(record_.compared_at, time_ + kCompareAgainSeconds - kCompareEverySeconds);
   missing_.clear();
   failed_streams_ = 0;
   free_at_ = edges_.ports.clock.now();
@@ -95,7 +105,6 @@ void RoundSender::on_acknowledged() {
 
 // The rounds go on meanwhile, and tell the standby to keep the one that is compared.
 void RoundSender::compare() {
-  constexpr int64_t kCompareEverySeconds = 86'400;
   if (compared_ || std::abs(time_ - record_.compared_at) < kCompareEverySeconds) return;
   compared_ = round_;
   shelf_.digest(record_, compared_, lifetime_.bind([this](const Result<std::string>& digest) {

@@ -217,14 +217,15 @@ void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
   constexpr size_t kUniqueDigits = 8;
   supersede();
   if (!shelf_.has_pool()) return retry({Code::kUnavailable, "the pool isn't mounted"}, kRoundEvery);
-  SnapshotRecord snapshot{
-      .id = record_.uid,
-      .ns = record_.ns,
-      .name = fmt::format("{}aside-{}", snapshots::name_prefix(left.front().claim),
-                          record_.uid.substr(0, kUniqueDigits)),
-      .note = "before the switch to " + record_.peer,
-      .reason = snapshots::Reason::kRelease,
-      .has_left = true};
+  auto named = [&](const char* word) {
+    return snapshots::name_prefix(left.front().claim) + word + record_.uid.substr(0, kUniqueDigits);
+  };
+  SnapshotRecord snapshot{.id = record_.uid,
+                          .ns = record_.ns,
+                          .name = named("switched-"),
+                          .note = "before the switch to " + record_.peer,
+                          .reason = snapshots::Reason::kRelease,
+                          .has_left = true};
   for (const moves::Volume& one : left) {
     const std::string directory = directory_name(one.name, true);
     if (!edges_.files.has_directory(directory)) continue;
@@ -233,6 +234,7 @@ void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
     if (is_fenced && !mark->by_standby)
       return retry({Code::kUnavailable, "volumemove/" + mark->move + " has the old files"});
     if (!is_fenced || !mark->verified) {
+      snapshot.name = named("aside-");
       snapshot.reason = snapshots::Reason::kSetAside;
       snapshot.note = "with the writes that the failover to " + record_.peer + " has lost";
     }

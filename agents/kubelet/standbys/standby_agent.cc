@@ -160,9 +160,10 @@ Status StandbyAgent::check_new_replica(const StandbyRecord& record) const {
     if (Status s = shelf_.check_readable(one.name); !s) return s;
     const std::string directory = directory_name(one.name, true);
     if (edges_.files.has_directory(directory)) {
-      return refusal(
-          fmt::format("has the directory {}, whose files may be newer; move it away first",
-                      path_of_directory("kubelet", directory)));
+      return refusal(fmt::format(
+          "may have the claim's newest files in {}, as after a restore of the cluster. Keep them "
+          "until the Pods run with the right data; `kubus doctor` on {} shows how to get them back",
+          path_of_directory("kubelet", directory), record.peer));
     }
   }
   if (answer(record.uid) != Confirmation::kSuperseded) return {};

@@ -122,7 +122,7 @@ class MoveStep {
     json::object status{
         {"source", move_.source}, {"target", move_.target}, {"volumes", volumes}, {"attempt", 1}};
     if (!move_.standby.empty()) status["standby"] = move_.standby;
-    if (!move_.failover) return enter(moves::kCopying, "", "copying the files", std::move(status));
+    if (!move_.failover) return enter(moves::kCopying, "", copying_text(), std::move(status));
     // They would wait for the source without end.
     if (const std::vector<Object> rivals = survey_.rivals_of(move_); !rivals.empty()) {
       const Object& rival = rivals.front();
@@ -169,7 +169,7 @@ class MoveStep {
       if (!survey_.is_ready(node)) return wait("NodeNotReady", "node " + node + " isn't ready");
     }
     if (move_.copy.state == moves::kInterrupted) return wait("CopyError", move_.copy.message);
-    if (move_.copy.state != moves::kCopied) return wait("", with_report("copying the files"));
+    if (move_.copy.state != moves::kCopied) return wait("", with_report(copying_text()));
     if (held_) return wait("Blocked", "the Pods can't be evicted: " + memory_.refusal);
     if (std::string why = survey_.check(move_); !why.empty()) return fail("Refused", why);
     enter(moves::kStopping, "", "stopping the Pods", json::object{{"stopTime", time_text(now_)}});
@@ -302,6 +302,9 @@ class MoveStep {
   static json::object annotated(json::object object, std::string_view key, std::string_view value) {
     make_object(make_object(object, "metadata"), "annotations")[key] = value;
     return object;
+  }
+  const char* copying_text() const {
+    return move_.standby.empty() ? "copying the files" : "updating the standby";
   }
   std::string with_report(const std::string& text) const {
     return move_.copy.message.empty() ? text : text + ": " + move_.copy.message;

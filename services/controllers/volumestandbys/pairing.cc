@@ -60,7 +60,8 @@ class Group {
 
   static std::string needs_pool(const std::string& claim) {
     return fmt::format(
-        "pvc/{0} isn't in a pool; convert it with `kubus volume move {0} --class snapshots`",
+        "pvc/{0} isn't in a pool; an administrator converts it with `kubus volume move {0} --class "
+        "snapshots`",
         claim);
   }
 
@@ -126,7 +127,8 @@ class Group {
     }
     move_.target.clear();
     if (reasons.empty())
-      return fmt::format("no other node is ready and has a pool; {}", storage::kHowToGetPool);
+      return fmt::format("no other node is ready and has a pool; start one that is down, or {}",
+                         storage::kHowToGetPool);
     return fmt::format("{}", fmt::join(reasons, "; "));
   }
 
