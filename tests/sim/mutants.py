@@ -107,6 +107,12 @@ MUTANTS = [
      "  if (same(before, after) || same(now, before)) return copy(now);\n    if (same(now, after)) return copy(before);",
      "  if (same(before, after) || same(now, before)) return copy(now);\n"
      "    if (same(now, after) || path == \"metadata.annotations\") return copy(before);"),
+    ("uses a claim after a boot without asking its standby", "agents/kubelet/standbys/source.cc", "standbys", 100,
+     "      is_confirmed_(!record_.is_paired),", "      is_confirmed_(true),"),
+    ("gives a standby two claims from different instants", "agents/kubelet/standbys/shelf.cc", "standbys", 20,
+     "    if (volumes.size() == 1) return", "    if (!volumes.empty()) return"),
+    ("dates a standby's copy by its arrival", "agents/kubelet/standbys/replica.cc", "standbys", 20,
+     "std::min(offer.time, ", "std::max(offer.time, "),
     ("approves a release while its Job runs", "services/history/verdict/object_rules.cc", "releases", 400,
      'Row{"JobRuns", kWaiting,', 'Row{"JobRuns", kGood,'),
     ("blames a release for a quota that its old Pods held", "services/history/releases/rollout.cc", "releases", 200,

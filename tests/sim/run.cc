@@ -180,8 +180,15 @@ class Run {
     resting_ = true;
     // A feed that has lost both the last event of a lane and its head asks again within a minute.
     if (stale_until_ != 0) cluster_.world.run_for(minutes(1));
-    check_rest(cluster_, chronicle_, story_);
+    if (checks_rest()) check_rest(cluster_, chronicle_, story_);
     expect();
+  }
+
+  bool checks_rest() {
+    const auto step = std::ranges::find(scenario_.expectations, "rest", &Step::word);
+    if (step == scenario_.expectations.end()) return true;
+    const int one_in = std::max(step->number("one-in", 1), 1);
+    return cluster_.world.random().below(static_cast<uint64_t>(one_in)) == 0;
   }
 
   bool level() const {

@@ -16,7 +16,8 @@ std::multimap<std::string, Running> running_pods(Cluster& cluster) {
     for (const auto& [id, sandbox] : machine->runtime->sandboxes()) {
       bool alive = false;
       for (const auto& [cid, c] : machine->runtime->containers())
-        alive |= c.sandbox_id == id && c.state == kubelet::ContainerState::kRunning;
+        alive |= c.sandbox_id == id && c.state == kubelet::ContainerState::kRunning &&
+                 !machine->superseded.contains(cid);
       if (alive)
         out.emplace(sandbox.ns + "/" + sandbox.name, Running{sandbox.uid, machine->name, id});
     }

@@ -201,6 +201,9 @@ void Cluster::power_off(Machine& machine) {
   machine.runtime.reset();
   machine.network.reset();
   machine.powered = false;
+  ++machine.power_offs;
+  machine.superseded.clear();
+  machine.pool.lose_power();
   equip(machine);
 }
 
@@ -284,6 +287,10 @@ std::shared_ptr<void> Cluster::make_kubelet(bus::Ports ports, Machine& machine) 
     options.node.state_dir = "/simulated";  // the real path differs between runs of one seed
     options.node.stream_endpoint = options.node.stream_key = machine.name;
     options.move_files = make_move_files(*this, machine, ports);
+  }
+  if (spec_.pools) {
+    options.subvolumes = make_subvolumes(*this, machine);
+    options.fake_pool_bytes = int64_t(100) << 30;
   }
   return std::make_shared<kubelet::Kubelet>(ports, *machine.runtime, *machine.network, options);
 }

@@ -9,6 +9,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "services/controllers/nodelifecycle/prober.h"
 #include "services/store/engine/memory.h"
 #include "services/store/journal/memory.h"
+#include "tests/sim/cluster/pool.h"
 #include "tests/sim/cluster/process.h"
 
 namespace kubus::kubelet {
@@ -51,6 +53,7 @@ struct ClusterSpec {
   int members = 0;  // of a replicated store; 0: a single one
   int cpus = 4;
   bool volumes = false;           // whether the machines can move volumes
+  bool pools = false;             // whether they also have pools
   std::vector<RouteSpec> routes;  // without any there is no bridge
   // If a `most` below is greater than its value, the seed chooses one up to it.
   // The store compacts revisions that exceed both limits.
@@ -83,6 +86,9 @@ struct Machine {
   int probe_filters = 0, isolations = 0;
   std::map<std::string, std::string> marks;      // of moves, on its disk
   std::weak_ptr<kubelet::MoveFiles> move_files;  // while its kubelet runs
+  Pool pool;
+  int power_offs = 0;
+  std::set<std::string> superseded;  // containers that a failover has left running
 
   bool works() const { return powered && plugged; }
 };
@@ -128,6 +134,11 @@ class Cluster {
   secrets::KeyRing keys;                  // the content of the store's key file
   int clock_jumps = 0, wrong_clocks = 0;  // so far, corrections included; at present
   std::function<void()> on_containers;    // see make_slow_runtime()
+  // Decides whether that fault of a pool or a stream happens now, about once in `one_in` calls.
+  std::function<bool(const char* fault, uint64_t one_in)> on_chance;
+  bool strikes(const char* fault, uint64_t one_in) const {
+    return on_chance && on_chance(fault, one_in);
+  }
 
  private:
   void choose_from_ranges();

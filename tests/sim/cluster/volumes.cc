@@ -5,12 +5,12 @@
 #include <list>
 #include <optional>
 
-#include "agents/kubelet/moves/move_files.h"
 #include "services/common/host/os/files.h"
 
 namespace kubus::sim {
 namespace {
 
+using kubelet::Confirmation;
 using kubelet::CopyPass;
 using kubelet::MoveFiles;
 
@@ -68,9 +68,11 @@ Status link_closed() {
 
 class SimSender : public MoveFiles::Sender {
  public:
-  SimSender(bus::Ports ports, std::shared_ptr<CopyLink> link) : end_(ports, std::move(link)) {}
+  SimSender(Cluster& cluster, bus::Ports ports, std::shared_ptr<CopyLink> link)
+      : cluster_(cluster), end_(ports, std::move(link)) {}
 
   void receive(const CopyPass& pass, MoveFiles::Done done) override {
+    if (!pass.round.empty()) return receive_round(pass, done);
     std::string directory = volume_path(end_.link->target, pass.directory);
     std::filesystem::create_directories(directory);
     (void)write_in_place(directory + kDataFile, "a part");
@@ -86,9 +88,34 @@ class SimSender : public MoveFiles::Sender {
     };
     end_.poll(step, done);
   }
-  void answer(Status status) override { end_.link->answer = std::move(status); }
+  void answer(Status status) override {
+    const bool is_lost = status && cluster_.strikes("lost acknowledgements", 15);
+    end_.link->answer = is_lost ? link_closed() : std::move(status);
+  }
 
  private:
+  void receive_round(const CopyPass& pass, const MoveFiles::Done& done) {
+    constexpr uint64_t kStepMs = 400;
+    const std::string from = kubelet::folder_of_rounds(end_.link->source.directory, pass.directory),
+                      to = kubelet::folder_of_rounds(end_.link->target.directory, pass.directory);
+    std::filesystem::create_directories(to + pass.round);
+    (void)write_in_place(to + pass.round + kDataFile, "a part");
+    auto arrive = [=, this] {
+      if (end_.link->closed || cluster_.strikes("broken streams", 15)) return done(link_closed());
+      if (!exists(from + pass.round) || !exists(from + pass.parent) || !exists(to + pass.parent))
+        return done(Error(Code::kInternal, "a snapshot of the stream is missing"));
+      const bool fits = rows_in(from + pass.parent) == rows_in(to + pass.parent);
+      end_.link->target.pool.write_unsynced(
+          to + pass.round, fits ? rows_in(from + pass.round) : "changes to other files");
+      end_.delays.add(kStepMs, [=, this] {
+        end_.link->target.pool.sync();
+        done({});
+      });
+    };
+    end_.delays.add(kStepMs, [=, this] { end_.poll([arrive] { return arrive(), true; }, done); });
+  }
+
+  Cluster& cluster_;
   LinkEnd end_;
 };
 
@@ -105,6 +132,17 @@ class SimMoveFiles : public MoveFiles {
   }
   bool has_directory(const std::string& volume) const override { return exists(path(volume)); }
   Status check_room(const std::string&, int64_t) const override { return {}; }
+
+  void ask(const Peer& peer, const std::string& standby_uid,
+           std::function<void(const Result<Confirmation>&)> done) override {
+    Machine* other = std::ranges::find(cluster_.machines(), peer.node, &Machine::name)->get();
+    delays_.add(100, [=, this] {
+      const Result<Confirmation> answer = answer_of(*other, standby_uid);
+      // A late answer can be outdated.
+      const bool is_late = !answer || cluster_.strikes("late answers", 10);
+      delays_.add(is_late ? 2900 : 100, [done, answer] { done(answer); });
+    });
+  }
 
   void measure(const std::string& volume, std::function<void(Result<int64_t>)> done) override {
     delays_.add(kDiskMs, [=, this] {
@@ -144,8 +182,14 @@ class SimMoveFiles : public MoveFiles {
   static constexpr uint64_t kDiskMs = 300;
 
   std::string path(const std::string& volume) const { return volume_path(machine_, volume); }
+  Result<Confirmation> answer_of(const Machine& other, const std::string& standby_uid) const {
+    if (!machine_.works() || !other.works()) return Error(Code::kTimeout, "it is silent");
+    const auto files = other.move_files.lock();
+    if (!files || !files->on_question) return link_closed().error();
+    return files->on_question(standby_uid);
+  }
   void admit(const kubelet::CopyRequest& request, const std::shared_ptr<CopyLink>& link) {
-    delays_.add(10, [this, request, sender = std::make_shared<SimSender>(ports_, link)] {
+    delays_.add(10, [this, request, sender = std::make_shared<SimSender>(cluster_, ports_, link)] {
       if (on_sender) on_sender(request, sender);
     });
   }
@@ -153,6 +197,7 @@ class SimMoveFiles : public MoveFiles {
   void on_disk(Done done, std::function<void()> change) {
     delays_.add(kDiskMs, [this, done = std::move(done), change = std::move(change)] {
       change();
+      machine_.pool.sync();
       delays_.add(kDiskMs, [done] { done({}); });
     });
   }

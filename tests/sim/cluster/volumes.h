@@ -4,18 +4,21 @@
 #include <memory>
 #include <string>
 
+#include "agents/kubelet/moves/move_files.h"
 #include "tests/sim/cluster/cluster.h"
 
 namespace kubus::sim {
 
 inline constexpr const char* kDataFile = "/rows";
 
-inline std::string volume_path(const Machine& machine, const std::string& volume) {
-  return machine.directory + "/volumes/" + volume;
+// `directory`: as MoveFiles names it.
+inline std::string volume_path(const Machine& machine, const std::string& directory) {
+  return kubelet::path_of_directory(machine.directory, directory);
 }
 
 // Returns the port for one run of the machine's kubelet, in place of rsync. A pass takes up to two
 // seconds, and needs the cables of both machines. Only a complete last pass leaves a usable file.
+// The streams of rounds can also break, and answers can be lost: see Cluster::strikes().
 std::shared_ptr<kubelet::MoveFiles> make_move_files(Cluster& cluster, Machine& machine,
                                                     bus::Ports ports);
 

@@ -31,6 +31,8 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"replace-early", {P::kSetup, {}, {}}},
       {"cronjob", {P::kSetup, {"deadline"}, {}}},
       {"databases", {P::kSetup, {"every"}, {}}},
+      {"standbys", {P::kSetup, {"every"}, {}}},
+      {"switches", {P::kWorkload, {"every"}, {}}},
       {"moves", {P::kWorkload, {"every"}, {}}},
       {"jobs", {P::kWorkload, {"every"}, {"completions", "parallelism"}}},
       {"label", {P::kWorkload, {"every"}, {}}},
@@ -79,6 +81,7 @@ const std::map<std::string, Word, std::less<>>& words() {
       {"double", {P::kFault, {}, {"permille"}}},
       {"slow", {P::kFault, {"for"}, {"permille"}}},
       {"endpoints", {P::kExpect, {"within"}, {}}},
+      {"rest", {P::kExpect, {}, {"one-in"}}},
       {"evictions", {P::kExpect, {}, {"most"}}},
   };
   return all;
@@ -253,7 +256,10 @@ Status take(Step step, Scenario* out) {
   if (Status s = check_step(step, found->second); !s) return s;
   if (step.word == "machines" && out->cluster.members < 2)
     return at(step.line, "machines needs a cluster with several members");
-  out->cluster.volumes |= step.word == "databases";
+  out->cluster.pools |= step.word == "standbys";
+  out->cluster.volumes |= step.word == "databases" || out->cluster.pools;
+  if (step.word == "switches" && (!out->cluster.pools || out->cluster.nodes < 2))
+    return at(step.line, "switches needs standbys and several nodes");
   if (step.word == "moves" && (!out->cluster.volumes || out->cluster.nodes < 2))
     return at(step.line, "moves needs databases and several nodes");
   auto is_subscribed = [&](const RouteSpec& r) {

@@ -7,7 +7,10 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/lookup.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
+#include "tests/sim/checkers/standby_rules.h"
 #include "tests/sim/checkers/volume_rules.h"
 
 namespace kubus::sim {
@@ -29,6 +32,7 @@ void mount_claims(json::value& pod, const std::vector<std::string>& claims) {
   container.erase("readinessProbe");
 }
 
+template <class Rules>
 class Databases : public User {
  public:
   Databases(Stage& stage, const Step& step)
@@ -55,14 +59,19 @@ class Databases : public User {
     };
     json::object spec{{"accessModes", json::array{"ReadWriteOnce"}},
                       {"resources", {{"requests", {{"storage", "1Gi"}}}}}};
-    for (const std::string& claim : claims)
-      create("", "persistentvolumeclaims", "default",
-             {{"metadata", {{"name", claim}}}, {"spec", spec}}, check);
+    const bool has_standby = stage_.cluster.spec().pools;
+    if (has_standby) spec["storageClassName"] = storage::kSnapshotClass;
+    for (const std::string& claim : claims) {
+      json::object meta{{"name", claim}};
+      if (has_standby && claim == claims.front())
+        meta["annotations"].emplace_object()[standbys::kWanted] = "true";
+      create("", "persistentvolumeclaims", "default", {{"metadata", meta}, {"spec", spec}}, check);
+    }
     mount_claims(workload.at("spec").at("template"), claims);
     create("apps", resource, "default", workload, check);
   }
 
-  VolumeRules rules_;
+  Rules rules_;
 };
 
 class MoveUser : public User {
@@ -196,7 +205,11 @@ class MoveUser : public User {
 }  // namespace
 
 std::unique_ptr<User> make_databases(Stage& stage, const Step& step) {
-  return std::make_unique<Databases>(stage, step);
+  return std::make_unique<Databases<VolumeRules>>(stage, step);
+}
+
+std::unique_ptr<User> make_databases_with_standbys(Stage& stage, const Step& step) {
+  return std::make_unique<Databases<StandbyRules>>(stage, step);
 }
 
 std::unique_ptr<User> make_mover(Stage& stage, const Step& step) {

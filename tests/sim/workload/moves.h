@@ -10,5 +10,10 @@ std::unique_ptr<User> make_databases(Stage& stage, const Step& step);
 // A user that moves their claims, and disturbs the moves. Each must end, and a last one after the
 // faults must succeed.
 std::unique_ptr<User> make_mover(Stage& stage, const Step& step);
+// The same workloads with standbys, and StandbyRules.
+std::unique_ptr<User> make_databases_with_standbys(Stage& stage, const Step& step);
+// A user that switches them, fails over and reverts them, while pools and streams fail. In the end,
+// each claim must have a Current standby.
+std::unique_ptr<User> make_switcher(Stage& stage, const Step& step);
 
 }  // namespace kubus::sim
