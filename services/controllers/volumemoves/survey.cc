@@ -219,6 +219,7 @@ Status Survey::plan_conversion(const json::object& convert, moves::Move* move) c
 }
 
 Status Survey::check_pool(const moves::Move& move) const {
+  if (!move.standby.empty()) return {};  // the standby has their shares
   storage::PoolDemands wanted;
   for (const moves::Volume& one : move.volumes) {
     // The claim may have grown since the move began.
