@@ -217,6 +217,9 @@ void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
   constexpr size_t kUniqueDigits = 8;
   supersede();
   if (!shelf_.has_pool()) return retry({Code::kUnavailable, "the pool isn't mounted"}, kRoundEvery);
+  // They write until the kill takes effect.
+  if (!edges_.containers_of(record_).empty())
+    return retry({Code::kUnavailable, "pvc/" + left.front().claim + " is still in use"});
   auto named = [&](const char* word) {
     return snapshots::name_prefix(left.front().claim) + word + record_.uid.substr(0, kUniqueDigits);
   };
