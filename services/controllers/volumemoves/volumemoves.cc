@@ -111,12 +111,21 @@ class MoveStep {
 
   Object standby() const { return survey_.standby_of(move_.volumes.front().claim); }
 
+  // The cluster notices a little late that a machine has booted.
+  bool awaits_standby() const {
+    constexpr int64_t kNoticeSeconds = 10;
+    return move_.failover && !move_.target.empty() && !survey_.is_ready(move_.target) &&
+           now_ - object_.meta().creation_timestamp().value_or(0) < kNoticeSeconds;
+  }
+
   // ---- phases ----
 
   void begin() {
     if (flag_in(spec_, "handled"))
       return fail("Refused", "it is a copy of an earlier move, as spec.handled shows");
-    if (std::string why = survey_.choose(&move_); !why.empty()) return fail("Refused", why);
+    const std::string why = survey_.choose(&move_);
+    if (awaits_standby()) return pass_.again_after(kCheckInPause);
+    if (!why.empty()) return fail("Refused", why);
     json::array volumes;
     for (const moves::Volume& v : move_.volumes) volumes.push_back(moves::value_of(v));
     json::object status{
@@ -138,6 +147,7 @@ class MoveStep {
   void await_promotion() {
     constexpr int64_t kPatienceSeconds = 120;
     if (held_) return fail("Refused", memory_.refusal);
+    if (awaits_standby()) return;
     if (!survey_.is_ready(move_.target))
       return fail("CopyFailed", "node " + move_.target + " isn't ready");
     if (move_.copy.state != moves::kVerified) {
