@@ -74,10 +74,10 @@ def manifests(pooled: bool, release: str = "0", claim: str = CLAIM, crashes: boo
 """
 
 
-def query(address: str, sql: str) -> list[str]:
+def query(address: str, sql: str, seconds: float = 5) -> list[str]:
     """Returns the first column of the result, once the server has committed the statements."""
     with socket.create_connection((address, NODE_PORT), timeout=1) as connection, connection.makefile("rb") as replies:
-        connection.settimeout(5)
+        connection.settimeout(seconds)
 
         def exchange(kind: bytes, body: bytes) -> list[str]:
             connection.sendall(kind + struct.pack("!I", len(body) + 4) + body)

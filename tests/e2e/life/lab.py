@@ -59,7 +59,16 @@ def cgroups(name: str) -> dict[Path, Path]:
     return found
 
 
+def thaw(name: str) -> None:
+    """With cgroups v1, a container that is frozen for a snapshot doesn't end at SIGKILL."""
+    if top := cgroups(name).get(Path("/sys/fs/cgroup/freezer")):
+        for folder, _, _ in os.walk(top):
+            with contextlib.suppress(OSError):
+                Path(folder, "freezer.state").write_text("THAWED")
+
+
 def remove_cgroups(name: str) -> None:
+    thaw(name)
     for top in cgroups(name).values():
         for folder, _, _ in os.walk(top, topdown=False):
             wait_for(f"{folder} isn't empty", lambda folder=folder: not os.rmdir(folder), 30)  # type: ignore[misc, func-returns-value]
@@ -185,7 +194,9 @@ class Machine:
         if not synced:
             self.drive.fail()  # before the processes end, because the end of a container's overlay syncs the disk
         os.kill(self.init, signal.SIGKILL)
-        self.holder.wait()
+        while self.holder.poll() is None:
+            time.sleep(0.05)
+            thaw(f"{self.lab.work.name}/{self.name}")
         self.drive.unmount()
         self.drive.mount()
 

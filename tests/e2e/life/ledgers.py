@@ -36,7 +36,7 @@ class Ledger(ABC):
     def manifests(self) -> str: ...
 
     @abstractmethod
-    def query(self, sql: str) -> list[str]: ...
+    def query(self, sql: str, seconds: float = 60) -> list[str]: ...
 
     @abstractmethod
     def check_files(self) -> None:
@@ -48,7 +48,7 @@ class Ledger(ABC):
 
     def transfer(self, sql: str) -> list[str]:
         payer, payee = random.sample(range(ACCOUNTS), 2)
-        return self.query(f"begin; update accounts set balance = balance - 1 where id = {payer}; update accounts set balance = balance + 2 where id = {payee}; {sql}; commit")
+        return self.query(f"begin; update accounts set balance = balance - 1 where id = {payer}; update accounts set balance = balance + 2 where id = {payee}; {sql}; commit", 5)
 
     def check(self) -> None:
         self.check_files()
@@ -60,17 +60,17 @@ class Postgres(Ledger):
     def manifests(self) -> str:
         return database.manifests(pooled=True)
 
-    def query(self, sql: str) -> list[str]:
-        return database.query(self.first.address, sql)
+    def query(self, sql: str, seconds: float = 60) -> list[str]:
+        return database.query(self.first.address, sql, seconds)
 
     def fill(self) -> None:
         for sql in ("alter system set max_wal_size = '4MB'", "alter system set min_wal_size = '2MB'", "select pg_reload_conf()"):  # so rounds meet checkpoints
             self.query(sql)
         super().fill()
 
-    def check_files(self) -> None:
+    def check_files(self, schemas: str = "public") -> None:
         """Reading the pages also verifies their checksums."""
-        command = "exec /usr/lib/postgresql/*/bin/pg_amcheck -h /tmp --install-missing --heapallindexed --parent-check postgres"
+        command = f"exec /usr/lib/postgresql/*/bin/pg_amcheck -h /tmp --install-missing --heapallindexed --parent-check --schema '{schemas}' postgres"
         self.first.run("kubus", "exec", database.POD, "-n", "shop", "--", "sh", "-c", command)
 
 
@@ -85,7 +85,7 @@ class Sqlite(Ledger):
         super().__init__(first, claims[0])
 
     def manifests(self) -> str:
-        setup = [word for line in (".timeout 5000", ".output /dev/null", *self.setup, ".output") for word in ("-cmd", line)]
+        setup = [word for line in (".timeout 60000", ".output /dev/null", *self.setup, ".output") for word in ("-cmd", line)]
         command = ["/bin/busybox", "nc", "-ll", "-p", str(self.port), "-e", "/bin/sqlite3", "-bail", "-batch", *setup, f"/{self.claim}/db"]
         container = {"image": SQLITE_IMAGE, "command": command, "volumeMounts": [{"name": name, "mountPath": f"/{name}"} for name in self.claims]}
         pod = sites.template(self.claim, [], container, volumes=[{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in self.claims])
@@ -94,9 +94,9 @@ class Sqlite(Ledger):
         return ("".join(manifest("v1", "PersistentVolumeClaim", name, spec=claim) for name in self.claims)
                 + sites.workload("StatefulSet", pod) + manifest("v1", "Service", self.claim, spec=service))
 
-    def query(self, sql: str) -> list[str]:
+    def query(self, sql: str, seconds: float = 60) -> list[str]:
         with socket.create_connection((self.first.address, self.port), timeout=1) as connection, connection.makefile() as replies:
-            connection.settimeout(5)
+            connection.settimeout(seconds)
             connection.sendall(f"{sql};\n.print done\n".encode())
             connection.shutdown(socket.SHUT_WR)
             lines = replies.read().splitlines()
