@@ -242,7 +242,9 @@ Status fail_over_node(Session& session, const std::string& node, const Invocatio
   auto timeout = timeout_of(call);
   if (!timeout) return timeout.error();
   if (!call.options.given("timeout")) *timeout = std::chrono::minutes(10);
-  return NodeFailover(session, node, call.options).run(*timeout);
+  Status status = NodeFailover(session, node, call.options).run(*timeout);
+  if (status || status.error().code != Code::kForbidden) return status;
+  return Error(Code::kForbidden, "only an administrator can fail over: " + status.error().message);
 }
 
 Status review_standbys_for_removal(Session& session, const std::string& node, bool is_lost) {

@@ -124,6 +124,7 @@ void StandbyAgent::begin_source(const Object& standby, const std::string& restor
   record.restore = restore;
   shelf_.inherit(&record);
   sources_[record.uid] = std::make_unique<StandbySource>(edges_, shelf_, record, /*is_new=*/true);
+  edges_.wake_pods();  // root may just have put the files back
 }
 
 bool StandbyAgent::is_source_of(const std::string& volume) const {

@@ -178,6 +178,11 @@ class MoveStep {
     for (const std::string& node : {move_.source, move_.target}) {
       if (!survey_.is_ready(node)) return wait("NodeNotReady", "node " + node + " isn't ready");
     }
+    if (!move_.standby.empty() && now_ - move_.phase_time > kRetrySeconds) {
+      const standbys::State state = standbys::Standby(standby()).state;
+      if (!state.has_copy() && !state.message.empty())
+        return fail("CopyFailed", "the standby has no copy: " + state.message);
+    }
     if (move_.copy.state == moves::kInterrupted) return wait("CopyError", move_.copy.message);
     if (move_.copy.state != moves::kCopied) return wait("", with_report(copying_text()));
     if (held_) return wait("Blocked", "the Pods can't be evicted: " + memory_.refusal);
