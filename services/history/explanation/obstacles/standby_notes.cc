@@ -80,7 +80,7 @@ void note_standbys(Reader& reader, Explanation* out) {
 std::optional<Repair> find_standby_cause(const diagnosis::Finding& finding, Explanation* out) {
   if (finding.reason == diagnosis::Reason::kStandbyAtRisk) {
     out->evidence = "The status of the VolumeStandby records it.";
-    return Repair{.by_hand = "remove the obstacle; the copies then continue by themselves"};
+    return Repair{.by_hand = "do what the message says; the copies then continue by themselves"};
   }
   if (finding.message.find(standbys::kHowToOverrule) == std::string::npos) return {};
   out->fault = Fault::kMachine;
