@@ -1,5 +1,6 @@
 """The steps for a database with a standby, and the judgement of outcome 9."""
 import contextlib
+import re
 from collections.abc import Iterator
 
 import backups
@@ -32,7 +33,7 @@ def await_copy(c: Cluster, since: float) -> None:
     def is_current() -> bool:
         pair = read_pair(c)
         message = pair["status"].get("message", "") if c.has_restored else ""
-        if "move it away first" in message:
+        if "newest files in" in message:
             c.lab.note(message)
             host("rm", "-rf", moves.directory(c, standby_machine(c)))
         if "kubus delete volumestandby" in message:
@@ -173,7 +174,7 @@ def failover_and_replace(c: Cluster) -> None:
 
 
 def failover_and_go_back(c: Cluster) -> None:
-    """Restores the objects from before a failover that the old machine has missed. Its database must wait, until the administrator restores the claim."""
+    """Restores the objects from before a failover that the old machine has missed. Its database must wait, until root overrules that as the message says."""
     one = Failover(c)
     backups.take(c)
     with one.after_accident():
@@ -182,6 +183,10 @@ def failover_and_go_back(c: Cluster) -> None:
     restores.restore_objects(c, c.backups[-1])
     one.source.power_on()
     c.start([one.source])
-    wait_for("outcome 9: nothing says that the standby has the newer files", lambda: "newer files" in c.kubus(f"get pod {POD} -n shop -o json", quiet=True).out, 60)
+    files = wait_for("outcome 9: nothing says that the standby has the newer files",
+                     lambda: re.findall(r"newer files.*?`touch (\S+)`", c.kubus(f"get pod {POD} -n shop -o json", quiet=True).out), 60)
     one.check_old_database_is_off(since)
+    one.source.run("touch", files[0])
+    c.writer.accept_loss(one.old_rows)  # root has chosen the old files
+    moves.check_runs_on(c, one.source)
     restores.claim_to(c, c.backups[-1], one.source)
