@@ -161,16 +161,17 @@ Status StandbyAgent::check_new_replica(const StandbyRecord& record) const {
     if (Status s = shelf_.check_readable(one.name); !s) return s;
     const std::string directory = directory_name(one.name, true);
     if (edges_.files.has_directory(directory)) {
-      return refusal(fmt::format(
-          "may have the claim's newest files in {}, as after a restore of the cluster. Keep them "
-          "until the Pods run with the right data; `kubus doctor` on {} shows how to get them back",
-          path_of_directory("kubelet", directory), record.peer));
+      return refusal(
+          fmt::format("may have the claim's newest files in {}, as after a restore of the cluster. "
+                      "`kubus doctor` on {} shows how to get them back. Delete them only once the "
+                      "Pods run with the right data",
+                      path_of_directory("kubelet", directory), record.peer));
     }
   }
   if (answer(record.uid) != Confirmation::kSuperseded) return {};
   return refusal(
-      fmt::format("had switched to this standby before the cluster was restored; "
-                  "`kubus delete volumestandby {} -n {}` makes a new one",
+      fmt::format("had switched to this standby before the cluster was restored; an administrator "
+                  "makes a new one with `kubus delete volumestandby {} -n {}`",
                   record.name, record.ns));
 }
 
