@@ -168,6 +168,11 @@ void Injector::afflict(const Step& step, bus::sim::Host& victim, std::function<b
     if (step.word == "pause") host->resume();
     if (step.word == "cut") host->cut(false);
     if (step.word == "disconnect") host->set_connected(true);
+    // A kubelet stays cut off while its machine is.
+    for (const auto& machine : cluster_.machines()) {
+      if (step.word == "cut" && host->name() == "kubelet-" + machine->name)
+        cluster_.rewire(*machine);
+    }
   });
 }
 
