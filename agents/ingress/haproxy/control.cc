@@ -16,6 +16,7 @@
 #include "agents/ingress/haproxy/main_file.h"
 #include "agents/ingress/haproxy/socket.h"
 #include "agents/ingress/haproxy/waiting.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/installation.h"
 #include "services/common/host/os/programs.h"
@@ -108,11 +109,12 @@ std::vector<std::string> command_of(int process) {
 
 // Whether any process has the arguments with which start() runs haproxy in the directory.
 bool has_daemon(const std::string& directory) {
-  const std::string arguments = std::string("-D") + '\0' + "-C" + '\0' + directory + '\0';
-  std::error_code code;
+  const std::vector<std::string> arguments{"-D", "-C", directory};
+  std::error_code code, ignored;
   for (fs::directory_iterator at("/proc", code), end; !code && at != end; at.increment(code)) {
-    if (read_or_empty((at->path() / "cmdline").string()).find(arguments) != std::string::npos)
-      return true;
+    if (!fs::exists(at->path() / "exe", ignored)) continue;  // a thread of the kernel
+    const auto words = command_of(leading_integer<int>(at->path().filename().string()));
+    if (!std::ranges::search(words, arguments).empty()) return true;
   }
   return false;
 }
