@@ -164,7 +164,12 @@ bool SnapshotKeeper::start_requested() {
                                 .listed_revision = static_cast<int64_t>(object.revision().value()),
                                 .held_until = wanted.held_until};
     if (!is_settled(record.volumes)) {
-      if (now - object.meta().creation_timestamp().value_or(0) > kPatienceSeconds)
+      auto is_its_volume = [&](const auto& one) {
+        return storage::claim_key_of(one.second) == record.ns + "/" + wanted.claim;
+      };
+      const bool has_left = edges_.volumes.position() >= object.revision() &&
+                            std::ranges::none_of(edges_.volumes.all(), is_its_volume);
+      if (has_left || now - object.meta().creation_timestamp().value_or(0) > kPatienceSeconds)
         fail(object, "pvc/" + wanted.claim + " has no files on this node, or is being reverted");
       continue;
     }
