@@ -162,6 +162,7 @@ const std::map<std::string, const char*> kExcluded = {
     {"pushedimages", "no undo reverts a push"},
     {"volumemoves", "no undo reverts or repeats a move"},
     {"volumereverts", "only --with-data reverts files"},
+    {"volumestandbys", "a controller derives them"},
     {"localsnapshots", "they need a claim in a pool"},
     {"logins", "gateways write them"},
     {"clustersettings", "machines create it; tests/e2e/machines/shared_settings.sh has its undo"},
