@@ -295,15 +295,20 @@ Status switch_to_standbys(Session& session, const std::string& node, const Optio
     return found.error();
   const auto all = read_claim_standbys(session);
   if (!all) return all.error();
+  // One namespace's fault must not keep the others' databases on the node.
+  std::string failures;
   for (const ClaimStandby& one : *all) {
     if (one.source != node) continue;
-    if (one.target.empty())
-      return Error(Code::kConflict,
-                   one.title() + " has no standby: " + printable(one.state.message));
+    if (one.target.empty()) {
+      failures += "\n  " + one.title() + " has no standby: " + printable(one.state.message);
+      continue;
+    }
     auto move = start_move(session, {one.key.ns, one.volumes.at(0).claim, {one.target}}, options);
-    if (!move) return move.error();
-    if (Status s = await_move(session, *move, deadline); !s) return s;
+    Status s = move ? await_move(session, *move, deadline) : Status(move.error());
+    if (!s && (session.interrupted() || s.error().code == Code::kTimeout)) return s;
+    if (!s) failures += "\n  " + one.title() + ": " + s.error().message;
   }
+  if (!failures.empty()) return Error(Code::kConflict, "the switch isn't complete:" + failures);
   fmt::print("no claim with a standby is left on {}\n", node);
   return {};
 }
