@@ -249,7 +249,8 @@ Status fail_over_node(Session& session, const std::string& node, const Invocatio
 
 Status review_standbys_for_removal(Session& session, const std::string& node, bool is_lost) {
   const auto all = read_claim_standbys(session);
-  if (!all) return all.error();
+  // Roles from earlier releases lack the kind.
+  if (!all) return all.error().code == Code::kForbidden ? Status() : Status(all.error());
   for (const ClaimStandby& one : *all) {
     if (!one.state.has_copy()) continue;
     if (one.source == node && !is_lost) {
