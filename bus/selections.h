@@ -9,6 +9,7 @@ namespace kubus::bus {
 
 inline constexpr const char* kDnsSelection = "~dns";
 inline constexpr const char* kNetworkSelection = "~network";
+inline constexpr const char* kAuthoritiesSelection = "~authorities";
 
 // `node`: as in LaneId.
 inline bool is_selection(std::string_view node) {

@@ -45,6 +45,10 @@ struct ClusterConfig {
   uint16_t ingress_http_port = 80, ingress_https_port = 443;
   bool ingress_on_all_addresses = false;
   std::string ingress_trusted_proxies;  // address ranges, separated by commas
+  std::string ingress_proxy_protocol;   // the same
+  bool ingress_ipv6 = false;
+  bool ingress_extended_annotations = false;
+  std::string ingress_default_certificate;  // a Secret, as NAMESPACE/NAME
   std::string runtime_endpoint;  // CRI socket of an existing runtime; "": a private containerd
   bool prefer_crun = false;      // that containerd then uses it in place of runc, if it can
   // Of this machine's node and the simulated ones. Each item has the form of the option's value.

@@ -23,7 +23,8 @@ inline constexpr uint32_t kCredentialsFormat = 10;
 // Any of them once it has the ClusterSettings, a PushedImage or a VolumeMove, which older programs
 // don't know.
 inline constexpr uint32_t kSettingsFormat = 11;
-// Any of them once it has a LocalSnapshot, a VolumeRevert or a VolumeStandby.
+// Any of them once it has a LocalSnapshot, a VolumeRevert, a VolumeStandby, a GRPCRoute or a
+// BackendTLSPolicy.
 inline constexpr uint32_t kSnapshotsFormat = 12;
 inline constexpr uint32_t kNewestFormat = kSnapshotsFormat;
 
@@ -31,8 +32,8 @@ inline constexpr uint32_t kNewestFormat = kSnapshotsFormat;
 constexpr uint32_t format_of_kind(uint16_t number) {
   constexpr uint16_t kFirstExtension = 170, kGuard = 191, kRevocation = 192, kLogin = 193,
                      kSettings = 194, kPushedImage = 195, kVolumeMove = 196, kLocalSnapshot = 197,
-                     kVolumeStandby = 199;
-  if (number >= kLocalSnapshot && number <= kVolumeStandby) return kSnapshotsFormat;
+                     kBackendTlsPolicy = 201;
+  if (number >= kLocalSnapshot && number <= kBackendTlsPolicy) return kSnapshotsFormat;
   if (number == kSettings || number == kPushedImage || number == kVolumeMove)
     return kSettingsFormat;
   if (number == kRevocation || number == kLogin) return kCredentialsFormat;
