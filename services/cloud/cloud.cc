@@ -14,13 +14,17 @@ constexpr std::string_view kClassPrefix = "kubus.io/", kOwnClass = "kubus.io/loc
 Cloud::Own::Own(Shared& shared, const Options& options)
     : addresses(shared.ports, shared.client,
                 {.kind = &schema::builtin_kind("kubus.io", "loadbalanceraddresses")}),
+      gateways(shared.ports, shared.client,
+               {.kind = &schema::builtin_kind("gateway.networking.k8s.io", "gateways")}),
       pool(shared, addresses, options.ranges),
       services(shared, pool, {.name = std::string(kOwnClass), .is_default = true}),
-      placement(shared, addresses, options.node) {
+      gateway_addresses(shared, pool, addresses, gateways),
+      placement(shared, addresses, gateways, options.node) {
   addresses.on_change([this](const kit::Informer::Change& c) {
     if (!c.now) services.refresh();
   });
   addresses.start();
+  gateways.start();
 }
 
 Cloud::Outside::Outside(Shared& shared, const Options& options)
@@ -80,6 +84,7 @@ void Cloud::set_fence(const std::optional<kit::Fence>& fence) {
   shared_.fence = fence;
   if (own_) {
     own_->services.set_fence(fence);
+    own_->gateway_addresses.set_fence(fence);
     own_->placement.set_fence(fence);
   }
   if (outside_) {

@@ -12,6 +12,7 @@
 #include "services/cloud/nodes/nodes.h"
 #include "services/cloud/nodes/routes.h"
 #include "services/cloud/on_nodes/on_nodes.h"
+#include "services/cloud/pool/gateway_addresses.h"
 #include "services/cloud/pool/placement.h"
 #include "services/cloud/pool/pool.h"
 #include "services/cloud/provider/balancers.h"
@@ -44,9 +45,10 @@ class Cloud {
   // The load balancers of this cluster.
   struct Own {
     Own(Shared& shared, const Options& options);
-    kit::Informer addresses;
+    kit::Informer addresses, gateways;
     Pool pool;
     Services services;
+    GatewayAddresses gateway_addresses;
     Placement placement;
   };
   struct Outside {

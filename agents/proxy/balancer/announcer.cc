@@ -22,6 +22,11 @@ std::string_view node_of(const Object& address) {
   return spec ? text_of(spec->node()) : std::string_view();
 }
 
+bool belongs_to_gateway(const Object& address) {
+  const auto* spec = address.as<addresses::v1::LoadBalancerAddress>()->spec();
+  return spec && !text_of(spec->gateway()).empty();
+}
+
 }  // namespace
 
 Announcer::Announcer(bus::Ports ports, Segment& segment, AnnouncerOptions options)
@@ -38,16 +43,18 @@ Announcer::Announcer(bus::Ports ports, Segment& segment, AnnouncerOptions option
 
 void Announcer::update() {
   if (!addresses_.synced()) return;
-  std::set<std::string> mine;
+  std::set<std::string> mine, of_gateways;
   for (const auto& [key, address] : addresses_.all()) {
     if (node_of(address) != options_.node) {
       yielded_.erase(key.second);
     } else if (!yielded_.contains(key.second)) {
       mine.insert(key.second);
+      if (belongs_to_gateway(address)) of_gateways.insert(key.second);
     }
   }
-  if (held_ != mine) {
-    if (Status s = segment_.hold(mine); !s) {
+  if (held_ != mine || of_gateways_ != of_gateways) {
+    of_gateways_ = std::move(of_gateways);
+    if (Status s = hold(mine); !s) {
       ports_.log.error(s.error().message);
       held_.reset();
       return arm(kIdle);
@@ -60,6 +67,15 @@ void Announcer::update() {
   }
   if (addresses_.all().empty()) return timer_.reset();
   if (!timer_) arm({});
+}
+
+// If the kernel refuses the rules of Gateways, Services still get their addresses.
+Status Announcer::hold(const std::set<std::string>& addresses) {
+  Status held = segment_.hold(addresses, of_gateways_);
+  if (held || of_gateways_.empty()) return held;
+  ports_.log.error("the addresses of Gateways need the kernel module nft_socket: " +
+                   held.error().message);
+  return segment_.hold(addresses, {});
 }
 
 void Announcer::arm(bus::Duration delay) {

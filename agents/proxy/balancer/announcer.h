@@ -27,6 +27,7 @@ class Announcer {
 
  private:
   void update();
+  Status hold(const std::set<std::string>& addresses);
   void arm(bus::Duration delay);
   void on_timeout();
   void send_heartbeat(bus::Duration next);
@@ -41,6 +42,7 @@ class Announcer {
   std::unique_ptr<kit::Client> impatient_;  // for questions that have no use after a moment
   kit::Informer addresses_;
   std::optional<std::set<std::string>> held_;  // nullopt: unknown
+  std::set<std::string> of_gateways_;          // among `held_`
   std::set<std::string> yielded_;             // assigned to this node, but another machine has them
   std::map<std::string, int> announcements_;  // that are left, by address
   int turns_ = 0;

@@ -12,7 +12,9 @@ namespace {
 constexpr const char* kAddress = "10.77.0.200";
 
 struct FakeSegment final : Segment {
-  Status hold(const std::set<std::string>& addresses) override {
+  Status hold(const std::set<std::string>& addresses,
+              const std::set<std::string>& of_gateways) override {
+    if (!of_gateways.empty()) return Error(Code::kUnavailable, "no such module");
     if (broken) return Error(Code::kUnavailable, "no interface");
     held = addresses;
     return {};
@@ -55,6 +57,14 @@ class AnnouncerTest : public testing::Test {
   FakeSegment segment_;
   std::unique_ptr<Announcer> announcer_;
 };
+
+TEST_F(AnnouncerTest, HoldsTheAddressOfAServiceIfTheKernelRefusesTheRulesOfGateways) {
+  c_.store.put(kind_, "", kit::testing::parse(R"({"metadata":{"name":"10.77.0.201"},
+      "spec":{"node":"n1","gateway":"d/g"}})"));
+  assign("n1");
+  start();
+  EXPECT_TRUE(segment_.held.contains(kAddress));
+}
 
 TEST_F(AnnouncerTest, HoldsTheAddressesOfItsNode) {
   start();

@@ -1,5 +1,6 @@
 #include "agents/proxy/balancer/lan.h"
 
+#include <fmt/format.h>
 #include <net/if.h>
 
 #include "agents/proxy/nft/family.h"
@@ -8,14 +9,38 @@
 namespace kubus::proxy {
 namespace {
 
-// After the translation of addresses, what still has one of these belongs to no Service.
-std::string rejecting_table(const std::string& name, ip::Family family,
-                            const std::set<std::string>& addresses) {
+std::string listed_addresses(ip::Family family, const std::set<std::string>& addresses) {
   std::string list;
   for (const std::string& text : addresses) {
     std::string address = ip::canonical(text, family);
     if (!address.empty()) list += (list.empty() ? "" : ", ") + address;
   }
+  return list;
+}
+
+// Admits connections by their socket, because a listener may name the port of another program, such
+// as sshd. Only haproxy binds these addresses transparently. The translation changes nothing, but
+// keeps NodePorts and hostPorts from taking the connection.
+std::string gateway_rules(const std::string& table, const std::set<std::string>& addresses) {
+  std::string list = listed_addresses(ip::Family::kV4, addresses);
+  if (list.empty()) return "";
+  return fmt::format(R"(add chain ip {0} gateways
+add rule ip {0} gateways ct state established,related accept
+add rule ip {0} gateways socket wildcard 1 return
+add rule ip {0} gateways socket transparent 1 accept
+insert rule ip {0} input ip daddr {{ {1} }} jump gateways
+add chain ip {0} prerouting {{ type nat hook prerouting priority -102; }}
+add rule ip {0} prerouting ip daddr {{ {1} }} dnat to ip daddr
+add chain ip {0} output {{ type nat hook output priority -102; }}
+add rule ip {0} output ip daddr {{ {1} }} dnat to ip daddr
+)",
+                     table, list);
+}
+
+// After the translation of addresses, what still has one of these belongs to no Service.
+std::string rejecting_table(const std::string& name, ip::Family family,
+                            const std::set<std::string>& addresses) {
+  std::string list = listed_addresses(family, addresses);
   if (list.empty()) return "";
   std::string unserved = "  " + nft_family(family) + " daddr { " + list + " } meta l4proto ";
   return "table " + nft_family(family) + " " + name +
@@ -31,17 +56,18 @@ std::string balancer_interface(const std::string& id) {
 }
 
 Status hold_balancer_addresses(const std::string& interface, const std::set<std::string>& addresses,
-                               const RunNftables& run) {
+                               const RunNftables& run, const std::set<std::string>& of_gateways) {
   if (addresses.empty() && ::if_nametoindex(interface.c_str()) == 0) return {};
   std::string table = "kubus-" + interface, rules = removal(table);
   for (ip::Family family : ip::kFamilies) rules += rejecting_table(table, family, addresses);
-  if (Status s = run(rules); !s) return s;
+  if (Status s = run(rules + gateway_rules(table, of_gateways)); !s) return s;
   return agents::hold_addresses(interface, addresses);
 }
 
-Status Lan::hold(const std::set<std::string>& addresses) {
-  if (Status s = hold_balancer_addresses(interface_, addresses, run_); !s) return s;
+Status Lan::hold(const std::set<std::string>& addresses, const std::set<std::string>& of_gateways) {
+  if (Status s = hold_balancer_addresses(interface_, addresses, run_, of_gateways); !s) return s;
   held_ = addresses;
+  of_gateways_ = of_gateways;
   std::set<ip::Family> families;
   for (const std::string& address : addresses) families.insert(ip::family_of(address));
   std::erase_if(sockets_, [&](const auto& socket) { return !families.contains(socket.first); });

@@ -12,7 +12,9 @@ class Segment {
  public:
   virtual ~Segment() = default;
   // Makes these the addresses of load balancers that this machine has. Its kernel answers for them.
-  virtual Status hold(const std::set<std::string>& addresses) = 0;
+  // `of_gateways`: those among them whose packets are for haproxy.
+  virtual Status hold(const std::set<std::string>& addresses,
+                      const std::set<std::string>& of_gateways) = 0;
   // Makes the neighbours send the address's packets to this machine.
   virtual void announce(const std::string& address) = 0;
   // Requests an answer from whoever else has the address.

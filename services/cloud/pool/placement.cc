@@ -5,9 +5,12 @@
 #include <tuple>
 #include <utility>
 
+#include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/cloud/pool/address.h"
 #include "services/cloud/shared/endpoints.h"
+#include "services/common/kinds/gateways/own_address.h"
+#include "services/common/kinds/requests/names.h"
 
 namespace kubus::cloud {
 namespace {
@@ -19,6 +22,15 @@ constexpr std::chrono::milliseconds kMaxTick{500};
 constexpr std::chrono::milliseconds kGatherHeartbeats{300};
 // For that time the control plane's node gets no new address while other nodes are unheard.
 constexpr std::chrono::seconds kAwaitOthers{5};
+
+// Returns the holder of an Ingress agent's Lease if it serves the addresses of Gateways, else "".
+std::string node_for_gateways(const Object& lease) {
+  if (!lease || !lease.name().starts_with(requests::kServingLeasePrefix) ||
+      lease.annotation(gateways::kOwnAddresses) != "true")
+    return "";
+  const auto* spec = lease.as<coordination::v1::Lease>()->spec();
+  return string_of(get(spec, &coordination::v1::LeaseSpec::holder_identity));
+}
 
 }  // namespace
 
@@ -34,17 +46,26 @@ std::string choose_announcer(const std::vector<Announcer>& nodes, const std::str
   return best ? best->node : "";
 }
 
-Placement::Placement(Shared& shared, kit::Informer& addresses, std::string own_node)
+Placement::Placement(Shared& shared, kit::Informer& addresses, kit::Informer& gateways,
+                     std::string own_node)
     : shared_(shared),
       addresses_(addresses),
+      gateways_(gateways),
       own_node_(std::move(own_node)),
       slices_(shared.ports, shared.client,
               {.kind = &schema::builtin_kind("discovery.k8s.io", "endpointslices")}),
+      leases_(
+          shared.ports, shared.client,
+          {.kind = &schema::builtin_kind("coordination.k8s.io", "leases"), .ns = "kube-system"}),
       reconciler_(shared.ports, shared.client, {.name = "announcers"}, {&addresses},
                   [this](kit::Pass& pass) { reconcile(pass); }) {
-  addresses_.on_change([this](const kit::Informer::Change& c) {
-    if (c.now) reconciler_.add(std::string(c.now.name()), revision_of(c));
-    if (!tick_timer_) on_tick_timeout();
+  addresses_.on_change([this](const kit::Informer::Change& c) { on_address(c); });
+  gateways_.on_change([this](const kit::Informer::Change& c) {
+    if (!c.now || !c.before || c.now.uid() != c.before.uid()) add_all(revision_of(c));
+  });
+  gateways_.on_synced([this] { add_all(); });
+  leases_.on_change([this](const kit::Informer::Change& c) {
+    if (node_for_gateways(c.before) != node_for_gateways(c.now)) add_all(revision_of(c));
   });
   slices_.on_change([this](const kit::Informer::Change& c) { on_slice(c); });
   slices_.on_synced([this] { add_all(); });
@@ -61,6 +82,15 @@ Placement::Placement(Shared& shared, kit::Informer& addresses, std::string own_n
 
 // ---- what happens ----
 
+void Placement::on_address(const kit::Informer::Change& change) {
+  if (change.now) reconciler_.add(std::string(change.now.name()), revision_of(change));
+  if (!tick_timer_) on_tick_timeout();
+  if (!change.now || !spec_of(change.now).of_gateway || std::exchange(follows_leases_, true))
+    return;
+  leases_.start();
+  first_tick_ = shared_.ports.clock.now();  // the nodes may start their haproxy only now
+}
+
 void Placement::on_slice(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
   std::string service = service_of_slice(any);
@@ -73,7 +103,7 @@ void Placement::on_slice(const kit::Informer::Change& change) {
   if (known.empty()) slices.erase(std::string(any.name()));
   if (slices.empty()) ready_.erase(service);
   for (const auto& [key, address] : addresses_.all()) {
-    if (spec_of(address).service == service) reconciler_.add(key.second, revision_of(change));
+    if (spec_of(address).owner == service) reconciler_.add(key.second, revision_of(change));
   }
 }
 
@@ -110,7 +140,13 @@ void Placement::add_all(Revision revision, bus::Duration delay) {
 
 // ---- what follows ----
 
-std::vector<Announcer> Placement::announcers_for(const Object& address, const Object& service) {
+std::set<std::string> Placement::nodes_for_gateways() const {
+  std::set<std::string> out;
+  for (const auto& [key, lease] : leases_.all()) out.insert(node_for_gateways(lease));
+  return out;
+}
+
+std::vector<Announcer> Placement::announcers_for(const Object& address, const Object& owner) {
   std::map<std::string, size_t> counts;
   for (const auto& [key, other] : addresses_.all()) {
     if (key.second == address.name()) continue;
@@ -118,17 +154,20 @@ std::vector<Announcer> Placement::announcers_for(const Object& address, const Ob
     ++counts[chosen == chosen_.end() ? std::string(spec_of(other).node) : chosen->second];
   }
   std::set<std::string> serving;
-  if (auto slices = ready_.find(key_of(service)); slices != ready_.end()) {
+  const bool of_gateway = spec_of(address).of_gateway;
+  if (of_gateway) {
+    serving = nodes_for_gateways();
+  } else if (auto slices = ready_.find(key_of(owner)); slices != ready_.end()) {
     for (const auto& [name, nodes] : slices->second) serving.insert(nodes.begin(), nodes.end());
   }
   ip::Address number = ip::parse_address(address.name()).value_or(ip::Address());
   std::vector<Announcer> out;
   for (const std::string& name : announcers_.present(shared_.ports.clock.now())) {
     Object node = shared_.nodes.find("", name);
-    if (!node || node.label(kExcluded)) continue;
+    if (!node || node.label(kExcluded) || (of_gateway && !serving.contains(name))) continue;
     out.push_back({.node = name,
                    .reaches = announcers_.reaches(name, number),
-                   .serves = !is_local(service) || serving.contains(name),
+                   .serves = of_gateway || !is_local(owner) || serving.contains(name),
                    .last_choice = name == own_node_,
                    .addresses = counts[name]});
   }
@@ -139,10 +178,11 @@ void Placement::reconcile(kit::Pass& pass) {
   chosen_.erase(pass.key());
   Object address = addresses_.find("", pass.key());
   if (!address || !slices_.synced()) return;
-  Object service = find(shared_.services, spec_of(address).service);
-  if (!service || service.uid() != spec_of(address).uid) return remove_orphan(address);
+  const kit::Informer& owners = spec_of(address).of_gateway ? gateways_ : shared_.services;
+  Object owner = find(owners, spec_of(address).owner);
+  if (!owner || owner.uid() != spec_of(address).uid) return remove_orphan(address, owners);
   std::string present(spec_of(address).node);
-  std::vector<Announcer> heard = announcers_for(address, service);
+  std::vector<Announcer> heard = announcers_for(address, owner);
   std::string node = choose_announcer(heard, present);
   if (node.empty() || node == present) return;
   if (present.empty() && node == own_node_) {
@@ -154,7 +194,7 @@ void Placement::reconcile(kit::Pass& pass) {
   }
   chosen_[pass.key()] = node;
   announcers_.expect(node, shared_.ports.clock.now());
-  shared_.recorder.normal(service, "NodeAssigned",
+  shared_.recorder.normal(owner, "NodeAssigned",
                           "Node " + node + " announces " + std::string(address.name()), "",
                           pass.cause());
   pass.merge_patch(address.key(),
@@ -162,12 +202,12 @@ void Placement::reconcile(kit::Pass& pass) {
                    address.uid());
 }
 
-// The cache of Services may be behind that of addresses, so the store decides.
-void Placement::remove_orphan(const Object& address) {
-  std::string_view key = spec_of(address).service;
+// The cache of owners may be behind that of addresses, so the store decides.
+void Placement::remove_orphan(const Object& address, const kit::Informer& owners) {
+  std::string_view key = spec_of(address).owner;
   size_t slash = std::min(key.find('/'), key.size() - 1);
   shared_.client.get(
-      {shared_.services.options().kind, std::string(key.substr(0, slash)),
+      {owners.options().kind, std::string(key.substr(0, slash)),
        std::string(key.substr(slash + 1))},
       lifetime_.bind([this, address](const Result<Object>& found) {
         bool gone =

@@ -1,5 +1,5 @@
-// Assigns each address of a load balancer to a node, and to another one within two seconds after
-// that node became silent. Loop thread only.
+// Assigns each address of a Service or Gateway to a node, and to another one within two seconds
+// after that node became silent. Loop thread only.
 #pragma once
 
 #include <map>
@@ -28,24 +28,30 @@ std::string choose_announcer(const std::vector<Announcer>& nodes, const std::str
 class Placement {
  public:
   // `own_node`: the control plane's; "" : it is none.
-  Placement(Shared& shared, kit::Informer& addresses, std::string own_node);
+  Placement(Shared& shared, kit::Informer& addresses, kit::Informer& gateways,
+            std::string own_node);
   Placement(const Placement&) = delete;
 
   void set_fence(const std::optional<kit::Fence>& fence) { reconciler_.set_fence(fence); }
 
  private:
+  void on_address(const kit::Informer::Change& change);
   void on_slice(const kit::Informer::Change& change);
   void on_heartbeat(const bus::Message& message);
   void on_tick_timeout();
   void add_all(Revision revision = {}, bus::Duration delay = {});
   void reconcile(kit::Pass& pass);
-  void remove_orphan(const Object& address);
-  std::vector<Announcer> announcers_for(const Object& address, const Object& service);
+  void remove_orphan(const Object& address, const kit::Informer& owners);
+  std::set<std::string> nodes_for_gateways() const;
+  std::vector<Announcer> announcers_for(const Object& address, const Object& owner);
 
   Shared& shared_;
   kit::Informer& addresses_;
+  kit::Informer& gateways_;
   std::string own_node_;
   kit::Informer slices_;
+  kit::Informer leases_;  // of kube-system, from the first address of a Gateway on
+  bool follows_leases_ = false;
   // Nodes with ready endpoints, by Service and slice.
   std::map<std::string, std::map<std::string, std::set<std::string>>> ready_;
   Announcers announcers_;

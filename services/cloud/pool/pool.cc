@@ -36,16 +36,33 @@ std::string earlier_address(const Object& service, ip::Family family) {
   return "";
 }
 
-bool has_address(const Object& node, const std::string& address) {
-  const auto* status = node.as<core::v1::Node>()->status();
-  if (!status || !status->addresses()) return false;
-  return std::any_of(status->addresses()->begin(), status->addresses()->end(),
-                     [&](const auto* a) { return text_of(a->address()) == address; });
+std::set<std::string> node_addresses(const kit::Informer& nodes) {
+  std::set<std::string> out;
+  for (const auto& [key, node] : nodes.all()) {
+    const auto* status = node.as<core::v1::Node>()->status();
+    for (const auto* entry : Elements(get(status, &core::v1::NodeStatus::addresses)))
+      out.insert(string_of(entry->address()));
+  }
+  return out;
 }
 
-Error not_available(const std::string& requested) {
-  return Error(Code::kInvalid, "spec.loadBalancerIP: " + requested +
+bool is_gateway(const Object& owner) {
+  return owner.kind().builtin_resource() == "gateways";
+}
+
+std::string field_of_request(const Object& owner) {
+  return is_gateway(owner) ? "spec.addresses: " : "spec.loadBalancerIP: ";
+}
+
+Error not_available(const Object& owner, const std::string& requested) {
+  return Error(Code::kInvalid, field_of_request(owner) + requested +
                                    " isn't available in the cluster's load balancer range");
+}
+
+std::string owner_in_words(const Object& address) {
+  if (!address) return "another Service or Gateway";
+  const AddressSpec spec = spec_of(address);
+  return (spec.of_gateway ? "Gateway " : "Service ") + std::string(spec.owner);
 }
 
 }  // namespace
@@ -77,7 +94,8 @@ std::vector<Pool::Slot> Pool::slots_of(const Object& service) const {
   std::vector<Slot> out;
   for (const std::string& name : names) {
     ip::Family family = ip::family_named(name);
-    if (std::ranges::count(ranges_, family, &ip::Range::family) > 0) out.push_back({family});
+    if (std::ranges::count(ranges_, family, &ip::Range::family) > 0)
+      out.push_back({family, requested_address(service, family), earlier_address(service, family)});
   }
   return out;
 }
@@ -98,10 +116,7 @@ bool Pool::is_usable(const ip::Address& address) const {
   auto last_byte = static_cast<uint8_t>(address.number);
   bool special = address.family == ip::Family::kV4 ? last_byte == 0 || last_byte == 0xFF
                                                    : static_cast<uint64_t>(address.number) == 0;
-  if (!in_range || special) return false;
-  std::string text = ip::text_of(address);
-  return std::none_of(shared_.nodes.all().begin(), shared_.nodes.all().end(),
-                      [&](const auto& node) { return has_address(node.second, text); });
+  return in_range && !special && !node_addresses(shared_.nodes).contains(ip::text_of(address));
 }
 
 bool Pool::is_free(const ip::Address& address) const {
@@ -109,21 +124,20 @@ bool Pool::is_free(const ip::Address& address) const {
   return !taken_.contains(text) && !addresses_.find("", text) && is_usable(address);
 }
 
-Result<std::string> Pool::choose(const Object& service, ip::Family family) const {
-  std::string wanted = requested_address(service, family);
+Result<std::string> Pool::choose(const Object& owner, const Slot& slot) const {
+  std::string wanted = slot.requested;
   if (!wanted.empty()) {
     auto address = ip::parse_address(wanted);
-    if (!address || !is_usable(*address)) return not_available(wanted);
+    if (!address || !is_usable(*address)) return not_available(owner, wanted);
     wanted = ip::text_of(*address);
     if (is_free(*address)) return wanted;
-    Object other = addresses_.find("", wanted);
-    return Error(Code::kConflict, "spec.loadBalancerIP: " + wanted + " belongs to Service " +
-                                      (other ? std::string(spec_of(other).service) : "another"));
+    return Error(Code::kConflict, field_of_request(owner) + wanted + " belongs to " +
+                                      owner_in_words(addresses_.find("", wanted)));
   }
-  auto earlier = ip::parse_address(earlier_address(service, family));
+  auto earlier = ip::parse_address(slot.earlier);
   if (earlier && is_free(*earlier)) return ip::text_of(*earlier);
   for (const ip::Range& range : ranges_) {
-    if (range.family() != family) continue;
+    if (range.family() != slot.family) continue;
     for (ip::Address address = range.first; range.contains(address); address = address + 1) {
       if (is_free(address)) return ip::text_of(address);
     }
@@ -131,55 +145,73 @@ Result<std::string> Pool::choose(const Object& service, ip::Family family) const
   return Error(Code::kUnavailable, "no address is left in the cluster's load balancer range");
 }
 
-void Pool::ensure(const Object& service, Ensured done) {
-  std::vector<Slot> slots = slots_of(service);
-  for (const std::string& address : addresses_of(service.uid())) {
+// Puts the owner's addresses into the slots, and releases those that fit none.
+void Pool::keep_fitting(const Object& owner, std::vector<Slot>* slots) {
+  for (const std::string& address : addresses_of(owner.uid())) {
     ip::Address held = ip::parse_address(address).value_or(ip::Address());
-    auto slot = std::ranges::find(slots, held.family, &Slot::family);
-    std::string wanted = requested_address(service, held.family);
-    bool fits = is_usable(held) && (wanted.empty() || ip::parse_address(wanted) == held);
-    if (fits && slot != slots.end() && slot->address.empty()) {
+    auto slot = std::ranges::find(*slots, held.family, &Slot::family);
+    bool fits = slot != slots->end() && is_usable(held) &&
+                (slot->requested.empty() || ip::parse_address(slot->requested) == held);
+    if (fits && slot->address.empty()) {
       slot->address = address;
     } else {
       remove(address, [](const Status&) {});  // if it fails, describe() still shows the address
     }
   }
+}
+
+gateways::AddressRange Pool::range() const {
+  return {ranges_, node_addresses(shared_.nodes)};
+}
+
+void Pool::ensure_for_gateway(const Object& gateway, Ensured done) {
+  std::vector<Slot> slots{{ip::Family::kV4, gateways::requested_address(gateway, range()), ""}};
+  const auto* status = gateway.as<gateway::v1::Gateway>()->status();
+  for (const auto* entry : Elements(get(status, &gateway::v1::GatewayStatus::addresses)))
+    slots[0].earlier = ip::canonical(text_of(entry->value()), ip::Family::kV4);
+  keep_fitting(gateway, &slots);
+  fill(gateway, std::move(slots), std::move(done));
+}
+
+void Pool::ensure(const Object& service, Ensured done) {
+  std::vector<Slot> slots = slots_of(service);
+  keep_fitting(service, &slots);
   if (slots.empty())
     return done(Error(
         Code::kUnavailable,
         "spec.ipFamilies: the cluster's load balancer range has no addresses of this family"));
   std::string wanted = requested_address(service);
   if (!wanted.empty() && std::ranges::count(slots, ip::family_of(wanted), &Slot::family) == 0)
-    return done(not_available(wanted));
+    return done(not_available(service, wanted));
   fill(service, std::move(slots), std::move(done));
 }
 
 // Creates the missing addresses, one after the other.
-void Pool::fill(const Object& service, std::vector<Slot> slots, Ensured done) {
+void Pool::fill(const Object& owner, std::vector<Slot> slots, Ensured done) {
   json::array ingress;
   size_t next = 0;
   for (; next < slots.size() && !slots[next].address.empty(); ++next)
     ingress.push_back(json::object{{"ip", slots[next].address}});
   if (next == slots.size()) return done(std::move(ingress));
-  auto address = choose(service, slots[next].family);
+  auto address = choose(owner, slots[next]);
   if (!address) return done(address.error());
-  taken_[*address] = service.uid();
+  taken_[*address] = owner.uid();
+  const std::string field = is_gateway(owner) ? "gateway" : "service";
   json::value object{{"metadata", {{"name", *address}}},
-                     {"spec", {{"service", key_of(service)}, {"serviceUID", service.uid()}}}};
+                     {"spec", {{field, key_of(owner)}, {field + "UID", owner.uid()}}}};
   shared_.client.create(
       *addresses_.options().kind, "", object, {.fence = shared_.fence},
-      lifetime_.bind([this, service, slots, next, address = *address,
+      lifetime_.bind([this, owner, slots, next, address = *address,
                       done = std::move(done)](const Result<Object>& created) mutable {
         if (created) {
           slots[next].address = address;
-          return fill(service, slots, done);
+          return fill(owner, slots, done);
         }
         bool exists = created.error().code == Code::kAlreadyExists;
         if (!exists) taken_.erase(address);
-        if (!exists || !requested_address(service, slots[next].family).empty())
-          return done(created.error());
+        if (!exists || !slots[next].requested.empty()) return done(created.error());
         taken_[address] = "";  // the cache will show whose it is
-        fill(service, slots, done);
+        fill(owner, slots, done);
       }));
 }
 

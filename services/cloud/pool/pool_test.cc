@@ -37,6 +37,60 @@ TEST_F(PoolTest, GivesEachServiceAnAddressAndANode) {
             "service.kubernetes.io/load-balancer-cleanup");
 }
 
+struct GatewayPoolTest : PoolTest {
+  GatewayPoolTest() { gateway_class("kubus.io/ingress", "false"); }
+  void gateway_class(const std::string& controller, const std::string& for_all) {
+    w.put("gatewayclasses", "gateway.networking.k8s.io", "",
+          R"({"metadata":{"name":"c","annotations":{"kubus.io/own-addresses":")" + for_all +
+              R"("}},"spec":{"controllerName":")" + controller + "\"}}");
+  }
+  void gateway(const std::string& name, const std::string& addresses) {
+    w.put("gateways", "gateway.networking.k8s.io", "d",
+          R"({"metadata":{"name":")" + name + R"("},"spec":{"gatewayClassName":"c","addresses":[)" +
+              addresses + "]}}");
+    w.run(seconds(6));
+  }
+  void lease(const std::string& node, const std::string& own_addresses) {
+    w.put("leases", "coordination.k8s.io", "kube-system",
+          R"({"metadata":{"name":"ingress-)" + node +
+              R"(","annotations":{"kubus.io/own-addresses":")" + own_addresses +
+              R"("}},"spec":{"holderIdentity":")" + node + "\"}}");
+    w.run();
+  }
+};
+
+TEST_F(GatewayPoolTest, PlacesTheAddressOnlyOnANodeThatServesIt) {
+  Node a(w, "a"), b(w, "b"), c(w, "c");
+  lease("b", "");
+  gateway("g", R"({"value":"10.77.0.200"})");
+  EXPECT_EQ(w.addresses(), "10.77.0.200 d/g ");
+  lease("c", "true");
+  lease("a", "true");
+  w.crash();
+  w.start();
+  w.run(seconds(30));
+  EXPECT_EQ(w.addresses(), "10.77.0.200 d/g c");
+  lease("c", "");
+  EXPECT_EQ(w.addresses(), "10.77.0.200 d/g a");
+}
+
+TEST_F(GatewayPoolTest, FollowsTheRequestsOfGatewaysAndTheirClass) {
+  w.node("d", "10.77.0.200");
+  gateway("all", R"({"type":"IPAddress"})");
+  gateway("node", R"({"value":"10.77.0.201"},{"value":"10.77.0.200"})");
+  gateway("fixed", R"({"value":"10.77.0.202"})");
+  EXPECT_TRUE(w.events().empty());
+  gateway("late", R"({"value":"10.77.0.202"})");
+  EXPECT_EQ(w.addresses(), "10.77.0.202 d/fixed ");
+  EXPECT_TRUE(w.events().contains("AddressNotAssigned"));
+  gateway_class("kubus.io/ingress", "true");
+  w.run();
+  EXPECT_EQ(w.addresses(), "10.77.0.201 d/all , 10.77.0.202 d/fixed ");
+  gateway_class("example.com/other", "true");
+  w.run();
+  EXPECT_EQ(w.addresses(), "");
+}
+
 TEST_F(PoolTest, WaitsForALateNodeBeforeItChoosesThatOfTheControlPlane) {
   Node a(w, "a");
   w.service("one");

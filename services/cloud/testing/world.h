@@ -93,7 +93,7 @@ class World {
     for (const auto& [key, object] : c.store.state().objects()) {
       if (key.kind->resource != "loadbalanceraddresses") continue;
       AddressSpec spec = spec_of(object);
-      out += (out.empty() ? "" : ", ") + key.name + " " + std::string(spec.service) + " " +
+      out += (out.empty() ? "" : ", ") + key.name + " " + std::string(spec.owner) + " " +
              std::string(spec.node);
     }
     return out;

@@ -102,7 +102,7 @@ class AnyRules final : public proxy::Dataplane {
 
 class EmptySegment final : public proxy::Segment {
  public:
-  Status hold(const std::set<std::string>&) override { return {}; }
+  Status hold(const std::set<std::string>&, const std::set<std::string>&) override { return {}; }
   void announce(const std::string&) override {}
   void probe(const std::string&) override {}
   std::set<std::string> take_conflicts(const std::set<std::string>&) override { return {}; }
