@@ -29,7 +29,7 @@ bool is_accepted(const Object& route) {
 
 void Demands::add(const Object& object) {
   constexpr size_t kMaxHosts = 100;  // in a certificate of Let's Encrypt
-  if (object.kind().builtin_name() != "HTTPRoute" || is_accepted(object)) add_server(object);
+  if (!object.kind().builtin_name().ends_with("Route") || is_accepted(object)) add_server(object);
   if (!requests_certificates(object)) return;
   std::vector<TlsEntry> entries = tls_entries_of(object);
   if (entries.empty())

@@ -19,12 +19,12 @@ class Demands {
  public:
   // `domains`: those that the administrator allows, with all names below them.
   explicit Demands(std::vector<std::string> domains) : domains_(std::move(domains)) {}
-  // Takes any Ingress, Gateway or HTTPRoute.
+  // Takes any Ingress, Gateway, HTTPRoute or GRPCRoute.
   void add(const Object& object);
 
   // An entry without a valid Secret is refused under the key of its Ingress or Gateway.
   const std::map<ObjectKey, Demand>& by_secret() const { return demands_; }
-  // Returns the namespaces whose objects name the host, also by a wildcard. Leaves out HTTPRoutes
+  // Returns the namespaces whose objects name the host, also by a wildcard. Leaves out routes
   // that are attached to one of `gateways`.
   std::set<std::string> namespaces_serving(const std::string& host,
                                            const std::set<ObjectKey>& gateways = {}) const;

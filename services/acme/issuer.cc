@@ -49,6 +49,7 @@ Issuer::Issuer(bus::Ports ports, kit::Client& client, const kit::Fence& fence,
       ingresses_(ports, client, {.kind = &schema::builtin_kind("networking.k8s.io", "ingresses")}),
       gateways_(ports, client, {.kind = &schema::builtin_kind(kGatewayGroup, "gateways")}),
       routes_(ports, client, {.kind = &schema::builtin_kind(kGatewayGroup, "httproutes")}),
+      grpc_routes_(ports, client, {.kind = &schema::builtin_kind(kGatewayGroup, "grpcroutes")}),
       leases_(ports, client, {.kind = challenges_.kind, .ns = kSystem}),
       own_secrets_(ports, client, {.kind = account_.kind, .label_selector = kMark}),
       all_secrets_(
@@ -72,7 +73,7 @@ Issuer::Issuer(bus::Ports ports, kit::Client& client, const kit::Fence& fence,
 }
 
 std::vector<kit::Informer*> Issuer::informers() {
-  return {&ingresses_, &gateways_, &routes_, &leases_, &own_secrets_, &all_secrets_};
+  return {&ingresses_, &gateways_, &routes_, &grpc_routes_, &leases_, &own_secrets_, &all_secrets_};
 }
 
 void Issuer::on_own_secret(const kit::Informer::Change& change) {
@@ -104,7 +105,7 @@ void Issuer::turn() {
   needed_orders_.clear();
   unordered_.clear();
   Demands demands(options_.domains);
-  for (kit::Informer* informer : {&ingresses_, &gateways_, &routes_}) {
+  for (kit::Informer* informer : {&ingresses_, &gateways_, &routes_, &grpc_routes_}) {
     for (const auto& [name, object] : informer->all()) demands.add(object);
   }
   std::erase_if(is_foreign_,

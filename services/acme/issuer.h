@@ -70,7 +70,7 @@ class Issuer {
   IssuerOptions options_;
   const std::string prefix_;  // of the orders at this CA
   const ObjectKey account_, challenges_;
-  kit::Informer ingresses_, gateways_, routes_, leases_, own_secrets_, all_secrets_;
+  kit::Informer ingresses_, gateways_, routes_, grpc_routes_, leases_, own_secrets_, all_secrets_;
   Writer writer_;
   kit::Recorder recorder_;
   std::string account_key_, thumbprint_;

@@ -145,6 +145,23 @@ TEST_F(IssuerTest, AHostStaysWithItsNamespaceUntilThatDropsIt) {
   EXPECT_EQ(failure("b"), "");
 }
 
+TEST_F(IssuerTest, AGrpcRouteServesItsHostsOnceItIsAccepted) {
+  auto route = [&](const char* ns, const char* accepted) {
+    c_.store.put(kit::testing::kind("grpcroutes", "gateway.networking.k8s.io"), ns,
+                 kit::testing::parse(fmt::format(
+                     R"({{"metadata":{{"name":"r"}},"spec":{{"hostnames":["{}.example.test"]}},)"
+                     R"("status":{{"parents":[{{"conditions":)"
+                     R"([{{"type":"Accepted","status":"{}"}}]}}]}}}})",
+                     ns, accepted)));
+  };
+  route("served", "True");
+  route("refused", "False");
+  request("a", "served.example.test");
+  EXPECT_THAT(failure("a"), StartsWith(fault::kHostTaken));
+  request("a", "refused.example.test");
+  EXPECT_EQ(failure("a"), "");
+}
+
 TEST_F(IssuerTest, OnlyANamespaceThatIsAloneReservesAHost) {
   request("old", "old.example.test");
   request("owner", "example.test");
@@ -180,11 +197,32 @@ TEST(NameCheck, RefusesLinkLocalAddressesInEverySpelling) {
 
 TEST(NameCheck, ToleratesASilentAddressButNoWrongAnswer) {
   Answers answers;
-  answers.emplace("2001:db8::1", Error(Code::kTimeout, "timed out"));
+  answers.emplace("2001:db8::1", Answer{Error(Code::kTimeout, "timed out")});
   EXPECT_EQ(judge_answers("h", answers, "t", {}).fault, fault::kUnreachable);
-  answers.emplace("192.0.2.1", http::ClientAnswer{200, {}, "kubus-check.t"});
+  answers.emplace("192.0.2.1", Answer{http::ClientAnswer{200, {}, "kubus-check.t"}});
   EXPECT_FALSE(judge_answers("h", answers, "t", {}));
-  answers.emplace("192.0.2.2", http::ClientAnswer{200, {}, "kubus-check.other"});
+  answers.emplace("192.0.2.2", Answer{http::ClientAnswer{200, {}, "kubus-check.other"}});
+  EXPECT_EQ(judge_answers("h", answers, "t", {}).fault, fault::kWrongAddress);
+}
+
+TEST(NameCheck, FollowsARedirectOnlyToPort443OfTheSameHost) {
+  const std::string path = "/.well-known/acme-challenge/kubus-check";
+  auto follows = [](int status, const std::string& location) {
+    return redirects_to_https("h.test", {status, {{"location", location}}, ""});
+  };
+  for (const char* origin : {"https://h.test", "HTTPS://H.test:443"})
+    EXPECT_TRUE(follows(308, origin + path)) << origin;
+  for (const char* origin : {"", "http://h.test:443", "https://h.test:6443", "https://h.test.a",
+                             "https://h.test@a", "https://192.0.2.1", "https://h.test/admin?"})
+    EXPECT_FALSE(follows(301, origin + path)) << origin;
+  EXPECT_FALSE(follows(200, "https://h.test" + path));
+}
+
+TEST(NameCheck, SilenceAfterARedirectFails) {
+  Answers answers;
+  answers.emplace("192.0.2.1", Answer{http::ClientAnswer{200, {}, "kubus-check.t"}, true});
+  EXPECT_FALSE(judge_answers("h", answers, "t", {}));
+  answers.emplace("192.0.2.2", Answer{Error(Code::kTimeout, "timed out"), true});
   EXPECT_EQ(judge_answers("h", answers, "t", {}).fault, fault::kWrongAddress);
 }
 

@@ -1,5 +1,6 @@
-// Fetches a challenge under each name and at each of its addresses, as the CA will. Follows no
-// redirect, uses no proxy, and reports nothing of an answer but its status. Loop thread only.
+// Fetches a challenge under each name and at each of its addresses, as the CA will. Follows one
+// redirect, to the same URL with HTTPS at the same address, and verifies no certificate. Uses no
+// proxy, and reports nothing of an answer but its status. Loop thread only.
 #pragma once
 
 #include <list>
@@ -13,7 +14,14 @@ namespace kubus::acme {
 // Returns kForbidden for an address to which no check may connect. Pure.
 Status check_destination(const std::string& address);
 
-using Answers = std::map<std::string, Result<http::ClientAnswer>>;  // by address
+// Returns whether the answer redirects to the check's own path on port 443 of `host`. Pure.
+bool redirects_to_https(const std::string& host, const http::ClientAnswer& answer);
+
+struct Answer {
+  Result<http::ClientAnswer> response;
+  bool tls = false;  // it comes from port 443, after a redirect
+};
+using Answers = std::map<std::string, Answer>;  // by address
 // A wrong answer fails. A silent address passes beside one that answers, because this machine may
 // lack a route that the CA has. `nodes`: the addresses that serve Ingresses. Pure.
 Failure judge_answers(const std::string& host, const Answers& answers,
@@ -30,7 +38,7 @@ class NameCheck {
  private:
   struct Run;
   void look_up(Run* run);
-  void fetch(Run* run, const Hosts& addresses);
+  void fetch(Run* run, const std::string& address, bool tls);
   void conclude(Run* run);
 
   boost::asio::io_context& loop_;

@@ -12,7 +12,8 @@ python3 -m http.server --bind $elsewhere --directory "$work/www" 80 >"$work/www.
 point shop.example.test $node
 point moved.example.test $elsewhere
 start_pebble $node 42
-start_node --address $node --ingress on "${acme_options[@]}"
+# The sites have no Pods, so a Guard would report their test requests.
+start_node --address $node --ingress on --test-requests off "${acme_options[@]}"
 expect edit kubus user create ann --role edit -n default --kubeconfig "$work/ann.yaml"
 explains() {
   eventually 60 "$2" why_of as ann why "$1"

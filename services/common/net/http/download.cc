@@ -283,7 +283,8 @@ void Transfer::connect() {
   connection_ = std::make_shared<ClientConnection>(owner_->loop, owner_->current_tls(), server());
   error_code is_name;
   asio::ip::make_address(request_.host, is_name);
-  if (is_name && options_.authority != Authority::kAny)
+  // A proxy at `via_host` may choose the site by this name, even if no certificate is verified.
+  if (is_name && (options_.authority != Authority::kAny || !request_.via_host.empty()))
     SSL_set_tlsext_host_name(connection_->stream.native_handle(), request_.host.c_str());
   resolve(dialled_host(), request_.port, options_.steps.resolve + " " + dialled_host(),
           &Transfer::connect_to);
