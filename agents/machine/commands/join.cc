@@ -87,16 +87,18 @@ Status prepare_wireguard(const Layout& layout, ClusterConfig* config) {
 }
 
 // Returns whether the previous node serves Ingresses. Its ports are in use until it ends.
-bool inherit_ingress(const Layout& layout, const RequestedIngress& requested,
-                     ClusterConfig* config) {
+bool inherit_ingress(const Command& call, const Layout& layout, ClusterConfig* config) {
   auto previous = read_config(layout);
   if (!previous || !previous->ingress) return false;
   config->ingress = true;
   config->ingress_http_port = previous->ingress_http_port;
   config->ingress_https_port = previous->ingress_https_port;
-  if (!requested.all_addresses && !previous->ingress_on_all_addresses)
+  if (!requested_ingress(call).all_addresses && !previous->ingress_on_all_addresses)
     config->ingress_on_all_addresses = false;
-  if (config->ingress_trusted_proxies.empty())
+  if (!call.options.given("ingress-ipv6")) config->ingress_ipv6 = previous->ingress_ipv6;
+  if (!call.options.given("ingress-proxy-protocol"))
+    config->ingress_proxy_protocol = previous->ingress_proxy_protocol;
+  if (!call.options.given("ingress-trusted-proxies"))
     config->ingress_trusted_proxies = previous->ingress_trusted_proxies;
   return true;
 }
@@ -194,7 +196,7 @@ Status run(const Command& call) {
   if (!config) return config.error();
   Claims claims;
   RequestedIngress ingress = requested_ingress(call);
-  bool inherited = ingress.on.value_or(true) && inherit_ingress(layout, ingress, &*config);
+  bool inherited = ingress.on.value_or(true) && inherit_ingress(call, layout, &*config);
   auto note = inherited ? std::string() : choose_ingress(ingress, &*config, &claims);
   if (!note) return note.error();
   if (!note->empty()) std::printf("  note       %s\n", note->c_str());

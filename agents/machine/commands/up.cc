@@ -263,6 +263,8 @@ Status create(const Command& call, const Layout& layout) {
       config->move_pods_at_shutdown = true;
     if (!has_history && !call.options.given("test-requests")) config->test_requests = true;
     if (!has_history && !call.options.given("measure-calls")) config->measure_calls = true;
+    if (!has_history && !call.options.given("ingress-extended-annotations"))
+      config->ingress_extended_annotations = true;
     if (!call.options.given("ingress-address")) leave_visitors_to_original(layout, &*config);
     Status s = take_back_api_address(layout, &*config, &claims);
     if (s) s = take_pool_option(call, *config, layout);

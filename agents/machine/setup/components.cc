@@ -390,6 +390,9 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
            std::to_string(c.ingress_https_port), "--requests", layout.kubelet() + requests::kFolder,
            "--keep-log-mib", std::to_string(c.keep_log_mib)}));
   if (c.ingress_on_all_addresses) out->back().argv.emplace_back("--all-addresses");
+  if (c.ingress_ipv6) out->back().argv.emplace_back("--ipv6");
+  if (!c.ingress_proxy_protocol.empty())
+    out->back().argv.insert(out->back().argv.end(), {"--proxy-protocol", c.ingress_proxy_protocol});
   if (!c.ingress_trusted_proxies.empty())
     out->back().argv.insert(out->back().argv.end(),
                             {"--trusted-proxies", c.ingress_trusted_proxies});

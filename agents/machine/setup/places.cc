@@ -1,6 +1,8 @@
 #include "agents/machine/setup/places.h"
 
+#include <netinet/in.h>
 #include <poll.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -220,6 +222,21 @@ Status take_ingress_port(const Port& port, ClusterConfig* config, Claims* claims
   return port_in_use(port, number, holder_of_port(port, number));
 }
 
+// Also returns false if the kernel has no IPv6.
+bool is_free_on_ipv6(uint16_t port) {
+  int fd = ::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) return false;
+  int on = 1;
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
+  sockaddr_in6 any{};
+  any.sin6_family = AF_INET6;
+  any.sin6_port = htons(port);
+  bool bound = ::bind(fd, reinterpret_cast<sockaddr*>(&any), sizeof any) == 0;
+  ::close(fd);
+  return bound;
+}
+
 }  // namespace
 
 Status choose_places(const RequestedPlaces& requested, ClusterConfig* config, Claims* claims) {
@@ -272,8 +289,10 @@ Result<std::string> keep_places(const RequestedPlaces& requested, ClusterConfig*
 
 std::string fit_ingress_addresses(const RequestedIngress& requested, ClusterConfig* config) {
   for (uint16_t port : {config->ingress_http_port, config->ingress_https_port}) {
+    if (!requested.decides_ipv6 && !is_free_on_ipv6(port)) config->ingress_ipv6 = false;
     if (!config->ingress_on_all_addresses || free_port("0.0.0.0", port) == port) continue;
     config->ingress_on_all_addresses = false;
+    if (!requested.decides_ipv6) config->ingress_ipv6 = false;
     if (requested.all_addresses)
       return "port " + std::to_string(port) + " is in use, so the Ingress answers only at " +
              config->address;
@@ -283,6 +302,7 @@ std::string fit_ingress_addresses(const RequestedIngress& requested, ClusterConf
 
 Result<std::string> choose_ingress(const RequestedIngress& requested, ClusterConfig* config,
                                    Claims* claims) {
+  if (!requested.decides_ipv6) config->ingress_ipv6 = config->ingress_on_all_addresses;
   bool wanted = requested.on.value_or(false);
   if (config->node.empty() || !requested.on.value_or(true)) return std::string();
   if (!wanted && find_program("haproxy").empty())

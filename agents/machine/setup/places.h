@@ -43,10 +43,12 @@ struct RequestedIngress {
   std::optional<bool> on;
   std::optional<uint16_t> http_port, https_port;
   bool all_addresses = false;
+  bool decides_ipv6 = false;  // the configuration has the requested value
 };
 
 // Keeps the Ingress to the node's address if a program has one of its ports at another one. Returns
-// a warning if all addresses were requested. Call it only while haproxy doesn't run.
+// a warning if all addresses were requested. Unless IPv6 was requested, it is turned off with them,
+// and if its own ports aren't free. Call it only while haproxy doesn't run.
 std::string fit_ingress_addresses(const RequestedIngress& requested, ClusterConfig* config);
 
 // Decides for a new cluster: as requested; else yes, if haproxy is installed and the ports are

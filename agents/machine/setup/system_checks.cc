@@ -116,6 +116,9 @@ SystemFindings check_kernel(const ClusterConfig& config, const std::string& root
     lacks.push_back(std::move(lack));
   if (std::string lack = uses_wireguard(config) ? wireguard_lack(config) : ""; !lack.empty())
     lacks.push_back({"this machine can't use WireGuard", lack, true});
+  if (config.ingress && config.ingress_ipv6 && !exists("/proc/net/if_inet6"))
+    lacks.push_back({"the kernel has no IPv6, which --ingress-ipv6 needs",
+                     "boot without ipv6.disable=1, or set `--ingress-ipv6 off`", false});
   for (const KernelLack& lack : lacks)
     (lack.stops_pods ? out.obstacles : out.warnings).push_back({lack.what, lack.remedy});
   return out;

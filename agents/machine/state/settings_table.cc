@@ -88,8 +88,10 @@ Status accept_login_groups_time(C* c) {
                 "takes a time of at least a second, such as 12h or 30d, not \"" + text + "\"");
 }
 
-Status accept_proxies(C* c) {
-  const std::string& text = c->ingress_trusted_proxies;
+template <auto kMember>
+Status accept_networks(C* c) {
+  std::string& text = c->*kMember;
+  if (text == "off") text.clear();
   return unless(!text.empty() && (!ip::parse_range_list(text) || text.find('-') != text.npos),
                 "takes networks such as 10.0.0.0/8,192.0.2.1/32, not \"" + text + "\"");
 }
@@ -356,10 +358,17 @@ std::vector<Setting> node() { return {
    kNode, kWithRestart, "on|off",
    "Whether Ingresses are served on all IPv4 addresses of the machine, such as a floating one "
    "(default for a new node without --address: on)", 0, 0, {"on", "off"}},
+  {"ingress-ipv6", "ingressIPv6", field<&C::ingress_ipv6>(), kNode, kWithRestart, "on|off",
+   "Whether Ingresses are also served on all IPv6 addresses of the machine (default: on for a new "
+   "node that serves them on all IPv4 addresses)", 0, 0, {"on", "off"}},
   {"ingress-trusted-proxies", "ingressTrustedProxies", field<&C::ingress_trusted_proxies>(), kNode,
    kWithRestart, "CIDR,…",
-   "Proxies in front of this node whose X-Forwarded headers name the client and its scheme "
-   "(default: none)", 0, 0, {}, accept_proxies},
+   "Proxies in front of this node whose X-Forwarded headers name the client and its scheme. "
+   "off (default): none", 0, 0, {}, accept_networks<&C::ingress_trusted_proxies>},
+  {"ingress-proxy-protocol", "ingressProxyProtocol", field<&C::ingress_proxy_protocol>(), kNode,
+   kWithRestart, "CIDR,…",
+   "Load balancers in front of this node that name the client by the PROXY protocol. off "
+   "(default): none", 0, 0, {}, accept_networks<&C::ingress_proxy_protocol>},
   {"proxy-mode", "proxyMode", field<&C::proxy_mode>(), kNode, kWithRestart, "MODE",
    "How the node forwards packets to Services: nftables; iptables for kernels and tools that need "
    "it; ipvs, which lacks some features", 0, 0, {"nftables", "iptables", "ipvs"}},
@@ -524,6 +533,14 @@ std::vector<Setting> names_and_ports() { return {
   {"measure-calls", "measureCalls", field<&C::measure_calls>(), kCluster, kWithRestart, "on|off",
    "Whether nodes count the calls that Pods make, with an eBPF program (default: on for a new "
    "cluster)", 0, 0, {"on", "off"}},
+  {"ingress-extended-annotations", "ingressExtendedAnnotations",
+   field<&C::ingress_extended_annotations>(), kCluster, kWithRestart, "on|off",
+   "Whether Ingresses get ingress-nginx's redirects, rate limits, CORS and headers from snippets "
+   "(default: on for a new cluster)", 0, 0, {"on", "off"}},
+  {"ingress-default-certificate", "ingressDefaultCertificate",
+   field<&C::ingress_default_certificate>(), kCluster, kWithRestart, "NAMESPACE/NAME",
+   "Secret with the certificate for hosts that have none. off (default): a self-signed one", 0, 0,
+   {}, accept_text<&C::ingress_default_certificate, settings::check_secret_reference>},
   {"dns-host", "dnsHosts", field<&C::dns_hosts>(), kCluster, kWithRestart, "NAME=ADDRESS",
    "Name that all Pods resolve to this address; can be repeated. off: none", 0, 0, {},
    accept_items<&C::dns_hosts, settings::parse_dns_host>},

@@ -64,6 +64,22 @@ TEST(Settings, TheIngressAddressIsOneIpv4Address) {
     EXPECT_TRUE(error_of({"--ingress-address", bad}).starts_with("--ingress-address must")) << bad;
 }
 
+TEST(Settings, ProxiesAreNetworks) {
+  for (const char* option : {"--ingress-proxy-protocol", "--ingress-trusted-proxies"}) {
+    for (const char* good : {"10.0.0.0/8,2001:db8::/32", "off"})
+      EXPECT_EQ(error_of({option, good}), "") << good;
+    for (const char* bad : {"on", "10.0.0.0/33", "10.0.0.1-10.0.0.2", "10.0.0.0/8,"})
+      EXPECT_NE(error_of({option, bad}).find("takes networks"), std::string::npos) << bad;
+  }
+}
+
+TEST(Settings, TheDefaultCertificateHasANamespace) {
+  for (const char* good : {"certs/example.com", "off"})
+    EXPECT_EQ(error_of({"--ingress-default-certificate", good}), "") << good;
+  for (const char* bad : {"a", "a/", "/b", "a/b/c", "A/b"})
+    EXPECT_NE(error_of({"--ingress-default-certificate", bad}), "") << bad;
+}
+
 TEST(Settings, TheDashboardsUrlIsSafeInEveryMessage) {
   for (const char* url : {"https://k.example.com:8443/ui/", "http://10.0.0.1", "auto", "off"})
     EXPECT_EQ(error_of({"--dashboard-url", url}), "") << url;

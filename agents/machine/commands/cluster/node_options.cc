@@ -17,7 +17,8 @@ RequestedIngress requested_ingress(const Command& call) {
   return {.on = on ? std::optional(*on == "on") : std::nullopt,
           .http_port = port_given(call, "ingress-http-port"),
           .https_port = port_given(call, "ingress-https-port"),
-          .all_addresses = text_given(call, "ingress-on-all-addresses") == "on"};
+          .all_addresses = text_given(call, "ingress-on-all-addresses") == "on",
+          .decides_ipv6 = call.options.given("ingress-ipv6")};
 }
 
 }  // namespace kubus::machine::commands
