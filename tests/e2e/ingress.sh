@@ -5,7 +5,8 @@
 source "$(dirname "$0")/lib.sh"
 
 here=$(cd "$(dirname "$0")" && pwd)
-kubus up --node e2e-node --address 127.0.0.1 --api-port 0 --bus-port 0 --ingress on --ingress-http-port 0 --ingress-https-port 0 >"$work/up.txt"
+kubus up --node e2e-node --address 127.0.0.1 --api-port 0 --bus-port 0 --ingress on --ingress-http-port 0 --ingress-https-port 0 \
+  --load-balancer-range 192.0.2.200-192.0.2.201 >"$work/up.txt"
 kubus image import "$bin/../images/web.tar" >/dev/null
 setting() { sed -n "s/.*\"$1\":\([0-9]*\).*/\1/p" "$KUBUS_STATE/config.json"; }
 http=$(setting ingressHTTPPort) https=$(setting ingressHTTPSPort)
