@@ -1,8 +1,11 @@
 #include <unistd.h>
 
+#include <cstdlib>
+
 #include "agents/ingress/controller.h"
 #include "agents/ingress/haproxy/haproxy.h"
 #include "agents/ingress/haproxy/main_file.h"
+#include "agents/ingress/haproxy/ports.h"
 #include "agents/ingress/haproxy/report_reader.h"
 #include "agents/ingress/requests/counter.h"
 #include "agents/ingress/requests/recall.h"
@@ -12,6 +15,7 @@
 #include "agents/ingress/visitors/upkeep.h"
 #include "bus/host/loop_socket.h"
 #include "bus/host/program.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/host/os/haproxy_user.h"
 #include "services/common/kinds/nginx/values.h"
 
@@ -19,15 +23,42 @@ namespace {
 
 using namespace kubus;
 
+Result<ingress::Settings> settings_from(const OptionValues& given) {
+  ingress::Settings out{.address = given.text("address"),
+                        .http_port = static_cast<uint16_t>(given.number("http-port")),
+                        .https_port = static_cast<uint16_t>(given.number("https-port")),
+                        .user = ::geteuid() == 0 ? haproxy_user().name : "",
+                        .trusted_proxies = {},
+                        .all_addresses = given.flag("all-addresses"),
+                        .ipv6 = given.flag("ipv6")};
+  for (const auto& [name, to] :
+       {std::pair("trusted-proxies", &out.trusted_proxies), {"proxy-protocol", &out.balancers}}) {
+    if (!given.has(name)) continue;
+    auto networks = nginx::parse_networks(given.text(name));
+    if (!networks)
+      return Error(Code::kBadRequest, std::string("--") + name + " takes addresses and networks");
+    *to = *networks;
+  }
+  // haproxy ignores these variables. The release archive's launcher sets the second one.
+  for (const char* name : {"SSL_CERT_DIR", "SSL_CERT_FILE"}) {
+    const char* paths = std::getenv(name);
+    if (paths != nullptr && *paths != '\0') out.system_authorities = split_text(paths, ':').front();
+  }
+  return out;
+}
+
 int serve(const bus::HostProgram& program) {
   const OptionValues& given = program.values();
   const bus::Credentials& credentials = program.credentials();
-  std::optional<std::vector<std::string>> trusted = std::vector<std::string>();
-  if (given.has("trusted-proxies")) trusted = nginx::parse_networks(given.text("trusted-proxies"));
-  if (!trusted)
-    return program.fail(Error(Code::kBadRequest, "--trusted-proxies takes addresses and networks"),
-                        2);
+  Result<ingress::Settings> settings = settings_from(given);
+  if (!settings) return program.fail(settings.error(), 2);
   bus::Host host(program.host_options());
+  if (settings->ipv6) {
+    for (uint16_t port : ingress::busy_ports("::", {settings->http_port, settings->https_port}))
+      host.ports().log.warn(
+          "port " + std::to_string(port) +
+          " is served only on IPv4: the kernel has no IPv6, or the port is in use");
+  }
   const std::string state = given.text("state");
   ingress::Haproxy haproxy(host.ports(), bus::socket_watcher(host.loop()), state);
   std::shared_ptr<requests::Appender> files;
@@ -43,6 +74,7 @@ int serve(const bus::HostProgram& program) {
   };
   // haproxy runs with these values until the store answers.
   const ingress::Listening last = ingress::read_listening(state);
+  settings->shared_address = last.shared_address;
   if (!last.ports.empty()) listen();
   ingress::visitors::Upkeep upkeep(host.ports(), state);
   // Reports mean nothing until the rules are known.
@@ -56,13 +88,7 @@ int serve(const bus::HostProgram& program) {
       host.ports(), haproxy,
       {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
        .node = given.text("node"),
-       .settings = {.address = given.text("address"),
-                    .http_port = static_cast<uint16_t>(given.number("http-port")),
-                    .https_port = static_cast<uint16_t>(given.number("https-port")),
-                    .user = ::geteuid() == 0 ? haproxy_user().name : "",
-                    .trusted_proxies = *trusted,
-                    .all_addresses = given.flag("all-addresses"),
-                    .shared_address = last.shared_address},
+       .settings = *settings,
        .on_targets = on_targets});
   const bus::Subjects subjects{ClusterName(credentials.cluster)};
   ingress::Tester tester(
@@ -88,9 +114,11 @@ int main(int argc, char** argv) {
   program.options.text("node", "NAME", "Name of this machine's Node");
   program.options.text("address", "ADDRESS", "IPv4 address of this node, on which haproxy listens");
   program.options.flag("all-addresses", "Listen on all IPv4 addresses of the machine instead");
+  program.options.flag("ipv6", "Also listen on all IPv6 addresses of the machine");
   program.options.number("http-port", "PORT", "Port for HTTP", 80).range(1, UINT16_MAX);
   program.options.number("https-port", "PORT", "Port for HTTPS", 443).range(1, UINT16_MAX);
   program.options.text("trusted-proxies", "CIDR,…", "Proxies whose X-Forwarded headers count");
+  program.options.text("proxy-protocol", "CIDR,…", "Load balancers that send the PROXY protocol");
   program.options.text("requests", "DIR",
                        "Directory from which the kubelet serves figures and access logs");
   program.options.number("keep-log-mib", "N", "The kubelet's option of this name", 1024)

@@ -13,8 +13,9 @@ end)
 )lua";
 
 // haproxy doesn't show whether a connection is reused, so this table has those that have answered.
+// The key has the Pod's address and the local port. A number costs much less than a text.
 const char* const kAnsweredConnections = R"(backend answered
-  stick-table type string len 48 size 20k expire 20s
+  stick-table type binary len 8 size 20k expire 20s
 )";
 
 std::string render_closed_connections(std::chrono::milliseconds timeout) {
@@ -23,9 +24,9 @@ std::string render_closed_connections(std::chrono::milliseconds timeout) {
   constexpr const char* kRules = R"(  tcp-response inspect-delay {}ms
   tcp-response content lua.answer_if_closed if !{{ status -m found }} !{{ method GET HEAD OPTIONS PUT DELETE }}
 .if version_before(3.0)
-  tcp-response content set-var-fmt(res.connection) %[bc_dst]:%[bc_src_port]
-  tcp-response content lua.answer_if_closed if !{{ status -m found }} !{{ var(res.connection),in_table(answered) }}
-  http-response track-sc2 var(res.connection) table answered
+  tcp-response content set-var(res.port) bc_src_port
+  tcp-response content lua.answer_if_closed if !{{ status -m found }} !{{ bc_dst,mul(65536),add(res.port),in_table(answered) }}
+  http-response track-sc2 bc_dst,mul(65536),add(res.port) table answered
 .endif
 )";
   if (timeout.count() == 0) timeout = std::chrono::days(1);

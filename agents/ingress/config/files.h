@@ -25,6 +25,10 @@ struct Settings {
   std::vector<std::string> trusted_proxies;
   bool all_addresses = false;
   std::string shared_address = {};  // for visitors, which moves between machines; "": none
+  bool ipv6 = false;                // it also listens on all IPv6 addresses
+  // Networks of load balancers, whose connections begin with the PROXY protocol.
+  std::vector<std::string> balancers = {};
+  std::string system_authorities = "@system-ca";  // the file or directory with the node's CAs
 
   std::string listen_address() const { return all_addresses ? "0.0.0.0" : address; }
 };
@@ -38,7 +42,13 @@ struct Files {
   std::map<std::string, std::string> texts;
   // The same for all configurations that differ only in the addresses of their servers.
   std::string id;
+
+  // Adds a file, and returns its name.
+  std::string add(std::string text, const char* ending);
 };
+
+// Returns the SHA-256 in hexadecimal digits.
+std::string digest_of(std::string_view text);
 
 // `slots` has all backends of the model.
 Files render(const Model& model, const Slots& slots, const Settings& settings);

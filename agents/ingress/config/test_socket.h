@@ -8,8 +8,9 @@
 
 namespace kubus::ingress {
 
-inline std::string test_socket(uint16_t port) {
-  return "test-" + std::to_string(port) + ".sock";
+// `own_address`: a key of Model::own_addresses; "": the node's addresses.
+inline std::string test_socket(uint16_t port, const std::string& own_address = "") {
+  return "test-" + std::to_string(port) + (own_address.empty() ? "" : "-" + own_address) + ".sock";
 }
 constexpr const char* kTestBindOptions = "mode 600 accept-proxy name test";
 
@@ -18,7 +19,8 @@ constexpr const char* kTestBindOptions = "mode 600 accept-proxy name test";
 constexpr const char* kTestHeader = "x-kubus-test";
 
 // For a frontend, before and after it has chosen the backend. haproxy doesn't report test requests.
-constexpr const char* kTestRulesBefore = R"(  acl test so_name -m str test
+constexpr const char* kTestRulesBefore =
+    R"(  acl test so_name -m str test
   http-request set-log-level silent if test
 )";
 constexpr const char* kTestRulesAfter =

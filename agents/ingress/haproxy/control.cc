@@ -196,9 +196,11 @@ bool Control::machine_leaves() const {
 // If haproxy refuses a command, a reload has the same effect.
 Status Control::apply(const Plan& plan) {
   const bool runs = pid() != 0;
-  const bool sent = runs && !plan.reload && send(plan).ok();
+  const std::string main = without_busy_binds(plan.files.texts.at(kMainFile));
+  const bool same_binds = omitted_binds(main) == omitted_binds(read_or_empty(path(kMainFile)));
+  const bool sent = runs && !plan.reload && same_binds && send(plan).ok();
   if (sent && machine_leaves()) return {};
-  if (Status s = write_next(plan.files); !s) return s;
+  if (Status s = write_next(plan.files, main); !s) return s;
   Status done = sent ? Status() : judge("-c", directory_, kNextFile);
   if (done) done = replace_main();
   if (done && !sent) done = runs ? reload(plan.files.id) : start();
@@ -222,13 +224,13 @@ Status Control::write(const std::string& name, const std::string& text) const {
 }
 
 // Writes all files, but leaves the main file that haproxy would start with as it is.
-Status Control::write_next(const Files& files) const {
+Status Control::write_next(const Files& files, const std::string& main) const {
   if (Status s = prepare(); !s) return s;
   for (const auto& [name, text] : files.texts) {
-    if (name != kMainFile && exists(path(name)) && read_or_empty(path(name)) == text) continue;
-    if (Status s = write(name == kMainFile ? kNextFile : name, text); !s) return s;
+    if (name == kMainFile || (exists(path(name)) && read_or_empty(path(name)) == text)) continue;
+    if (Status s = write(name, text); !s) return s;
   }
-  return {};
+  return write(kNextFile, main);
 }
 
 Status Control::replace_main() const {
@@ -254,7 +256,7 @@ Status Control::run_trial(const Files& files) const {
   // haproxy 3 accepts the number of threads only before all other sections.
   const std::string main = "global\n  nbthread 1\n" + on_unix_sockets(files.texts.at(kMainFile)) +
                            "global\n  lua-load " + kQuitFile + "\n";
-  if (Status s = write_next(files); !s) return s;
+  if (Status s = write_next(files, without_busy_binds(files.texts.at(kMainFile))); !s) return s;
   if (Status s = write(kQuitFile, kQuitScript); !s) return s;
   if (Status s = write(kMainFile, main); !s) return s;
   if (Status s = judge("-c", directory_, kNextFile); !s) return s;

@@ -35,7 +35,7 @@ class Control {
   int find_listener() const;
   Status prepare() const;
   Status write(const std::string& name, const std::string& text) const;
-  Status write_next(const Files& files) const;
+  Status write_next(const Files& files, const std::string& main) const;
   Status replace_main() const;
   Status run_trial(const Files& files) const;
   Status start() const;

@@ -1,6 +1,7 @@
 #include "agents/ingress/haproxy/ports.h"
 
-#include <arpa/inet.h>
+#include <netdb.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -9,15 +10,17 @@ namespace {
 
 // haproxy shares its ports with other sockets of the same user that allow it, as this one does.
 bool is_usable(const std::string& address, uint16_t port) {
-  int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  addrinfo hints{}, *at = nullptr;
+  hints.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV;
+  if (::getaddrinfo(address.c_str(), std::to_string(port).c_str(), &hints, &at) != 0) return false;
+  int fd = ::socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   int on = 1;
   ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   ::setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
-  sockaddr_in at{};
-  at.sin_family = AF_INET;
-  at.sin_port = htons(port);
-  ::inet_pton(AF_INET, address.c_str(), &at.sin_addr);
-  bool usable = ::bind(fd, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0;
+  ::setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on);
+  if (at->ai_family == AF_INET6) ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
+  bool usable = ::bind(fd, at->ai_addr, at->ai_addrlen) == 0;
+  ::freeaddrinfo(at);
   ::close(fd);
   return usable;
 }

@@ -74,8 +74,10 @@ void RequestCounter::set_targets(Targets targets) {
 void RequestCounter::add(std::string_view lines) {
   if (!timer_) arm();
   int64_t now_ms = ports_.clock.wall_ns() / 1'000'000;
+  std::string room;
   while (!lines.empty()) {
-    if (auto report = parse_report(take_until(&lines, '\n'))) count(*report, now_ms);
+    const std::string_view line = without_origin(take_until(&lines, '\n'), &room);
+    if (auto report = parse_report(line)) count(*report, now_ms);
   }
 }
 

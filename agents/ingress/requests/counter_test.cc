@@ -64,6 +64,15 @@ class Counting : public ::testing::Test {
       });
 };
 
+TEST(Reports, HaveNoSchemeAndHost) {
+  std::string room;
+  EXPECT_EQ(without_origin("::1 GET https://ann@a.b/c?d", &room), "::1 GET /c?d");
+  EXPECT_EQ(without_origin("GET https://a.b?c=/d", &room), "GET ?c=/d");
+  EXPECT_EQ(without_origin("GET https://a.b", &room), "GET ");
+  for (const char* line : {"GET /a?b=https://c/d", "OPTIONS *", ""})
+    EXPECT_EQ(without_origin(line, &room), line);
+}
+
 TEST_F(Counting, ANewLeaderRecallsTheVisitorsRequestsOfOneNamespace) {
   const int64_t since = ports_.clock.wall_seconds();
   report(2, 200, "/");

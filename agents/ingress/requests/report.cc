@@ -7,6 +7,16 @@
 
 namespace kubus::ingress {
 
+std::string_view without_origin(std::string_view line, std::string* room) {
+  constexpr std::string_view kSeparator = "://";
+  const size_t url = line.rfind(' ') + 1;
+  if (line.substr(url).starts_with('/')) return line;
+  const size_t scheme_end = line.find(kSeparator, url);
+  if (scheme_end == line.npos) return line;
+  const size_t path = line.find_first_of("/?", scheme_end + kSeparator.size());
+  return room->assign(line, 0, url).append(line, std::min(path, line.size()));
+}
+
 std::optional<Report> parse_report(std::string_view line) {
   constexpr int kBadGateway = 502;
   auto next = [&] { return take_until(&line, ' '); };

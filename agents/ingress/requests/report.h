@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace kubus::ingress {
@@ -10,9 +11,9 @@ namespace kubus::ingress {
 // In haproxy's root directory.
 inline constexpr const char* kReportSocket = "requests.sock";
 inline constexpr size_t kMaxReportBytes = 1536;
-// The path and the query come last, because a long line is cut.
+// The path and the query come last, because a long line is cut. {} is the client's address.
 inline constexpr const char* kReportFormat =
-    "%[date(0,ms)] %ST %Td %Ta %ts %B %[var(txn.backend)] %si %ci %HM %HPO?%HQ";
+    "%[date(0,ms)] %ST %Td %Ta %ts %B %[var(txn.backend)] %si {} %HM %HU";
 // txn.backend is BACKEND, kRuleMark and the rule's id; or else kHostMark and the requested host.
 inline constexpr char kRuleMark = '~', kHostMark = '=';
 
@@ -32,6 +33,10 @@ struct Report {
   std::string_view request;  // "GET /cart", as the client has sent it
   std::string_view page;     // the same with the query, which must not be kept
 };
+
+// Returns the line without the scheme and host that precede the path in HTTP/2. This costs less
+// than haproxy's own fields for the path and the query. The result may be a view of `room`.
+std::string_view without_origin(std::string_view line, std::string* room);
 
 std::optional<Report> parse_report(std::string_view line);
 

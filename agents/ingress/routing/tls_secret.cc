@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "schemas/core/v1/config_generated.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/lib/validation/validation.h"
@@ -34,6 +35,12 @@ PemReader reader_of(const std::string& text) {
   return PemReader(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
+std::string written_to(const PemReader& out) {
+  char* data = nullptr;
+  long size = BIO_get_mem_data(out.get(), &data);
+  return std::string(data, data + size);
+}
+
 // A key with a password has none here.
 int no_password(char*, int, int, void*) {
   return 0;
@@ -43,6 +50,16 @@ std::string last_error() {
   const char* reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
   return reason ? reason : "it is empty";
+}
+
+// haproxy loads other curves too, but clients don't offer them. As the default of a port, such a
+// certificate would fail the handshakes of other sites.
+bool has_unusual_curve(const EVP_PKEY* key) {
+  if (EVP_PKEY_get_base_id(key) != EVP_PKEY_EC) return false;
+  char name[64] = "";
+  EVP_PKEY_get_group_name(key, name, sizeof name, nullptr);
+  const std::string_view curve = name;
+  return curve != SN_X9_62_prime256v1 && curve != SN_secp384r1 && curve != SN_secp521r1;
 }
 
 // Returns what is wrong; "": nothing.
@@ -61,6 +78,7 @@ std::string check(const std::string& chain, const std::string& key) {
   PrivateKey own(PEM_read_bio_PrivateKey(reader_of(key).get(), nullptr, no_password, nullptr));
   if (!own || SSL_CTX_use_PrivateKey(context.get(), own.get()) != 1)
     return "tls.key: " + last_error();
+  if (has_unusual_curve(own.get())) return "tls.key: its curve must be P-256, P-384 or P-521";
   // A context has a place for each type of key, and compares only what is in the same place.
   if (X509_check_private_key(first.get(), own.get()) == 1) return "";
   return "tls.key doesn't belong to tls.crt: " + last_error();
@@ -96,22 +114,38 @@ std::string pem_of(const std::string& chain, const std::string& key) {
   ERR_clear_error();
   PrivateKey own(PEM_read_bio_PrivateKey(reader_of(key).get(), nullptr, no_password, nullptr));
   PEM_write_bio_PrivateKey(out.get(), own.get(), nullptr, nullptr, 0, nullptr, nullptr);
-  char* data = nullptr;
-  long size = BIO_get_mem_data(out.get(), &data);
-  return std::string(data, static_cast<size_t>(size));
+  return written_to(out);
+}
+
+// Returns the blocks of one type, newly written; "": there is none, or one is malformed.
+template <auto Read, auto Write, auto Free>
+std::string rewritten_blocks(const std::string& text) {
+  PemReader out(BIO_new(BIO_s_mem())), reader = reader_of(text);
+  while (auto* next = Read(reader.get(), nullptr, no_password, nullptr)) {
+    Write(out.get(), next);
+    Free(next);
+  }
+  const bool is_complete = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+  ERR_clear_error();
+  return is_complete ? written_to(out) : "";
+}
+
+// Returns the value in a Secret or ConfigMap; "": it has none.
+std::string data_under(const Object& object, std::string_view key) {
+  auto find = [&](const auto* entries) {
+    const auto* entry = entry_with_key(entries, key);
+    if (!entry || !entry->value()) return std::string();
+    return std::string(entry->value()->begin(), entry->value()->end());
+  };
+  if (object.kind().resource == "secrets") return find(object.as<core::v1::Secret>()->data());
+  const auto* map = object.as<core::v1::ConfigMap>();
+  return find(map->data()) + find(map->binary_data());  // a key is in only one of them
 }
 
 }  // namespace
 
 TlsSecret read_tls_secret(const Object& secret) {
-  std::string chain, key;
-  const auto* data = secret.as<core::v1::Secret>()->data();
-  for (size_t i = 0; data && i < data->size(); ++i) {
-    const auto* entry = data->Get(static_cast<unsigned>(i));
-    std::string_view name = text_of(entry->key());
-    std::string* to = name == "tls.crt" ? &chain : name == "tls.key" ? &key : nullptr;
-    if (to && entry->value()) to->assign(entry->value()->begin(), entry->value()->end());
-  }
+  const std::string chain = data_under(secret, "tls.crt"), key = data_under(secret, "tls.key");
   std::string wrong = check(chain, key);
   if (!wrong.empty())
     return {"", "InvalidCertificate",
@@ -122,6 +156,18 @@ TlsSecret read_tls_secret(const Object& secret) {
           .reason = "",
           .hosts = hosts_named_by(first.get()),
           .key_type = EVP_PKEY_get_base_id(X509_get0_pubkey(first.get()))};
+}
+
+Result<std::string> read_authority(const Object& object) {
+  std::string certificates = rewritten_blocks<PEM_read_bio_X509, PEM_write_bio_X509, X509_free>(
+      data_under(object, "ca.crt"));
+  if (certificates.empty()) return Error(Code::kInvalid, "ca.crt must contain certificates as PEM");
+  const std::string given = data_under(object, "ca.crl");
+  if (given.empty()) return certificates;
+  const std::string lists =
+      rewritten_blocks<PEM_read_bio_X509_CRL, PEM_write_bio_X509_CRL, X509_CRL_free>(given);
+  if (lists.empty()) return Error(Code::kInvalid, "ca.crl must contain revocation lists as PEM");
+  return certificates + lists;
 }
 
 }  // namespace kubus::ingress

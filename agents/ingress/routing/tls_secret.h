@@ -3,10 +3,16 @@
 #pragma once
 
 #include "agents/ingress/routing/ingresses.h"
+#include "schemas/lib/base/result.h"
 #include "schemas/lib/object.h"
 
 namespace kubus::ingress {
 
 TlsSecret read_tls_secret(const Object& secret);
+
+// Returns the certificates under the key ca.crt of a Secret or ConfigMap, as newly written PEM.
+// The revocation lists under ca.crl follow, if it has that key.
+// The error says what is wrong with them, without naming the object.
+Result<std::string> read_authority(const Object& object);
 
 }  // namespace kubus::ingress

@@ -1,11 +1,11 @@
 #include "agents/ingress/visitors/leaving.h"
 
-#include <arpa/inet.h>
 #include <fmt/format.h>
 #include <nftables/libnftables.h>
 #include <poll.h>
 
 #include <algorithm>
+#include <cstring>
 #include <memory>
 #include <sstream>
 
@@ -37,20 +37,36 @@ constexpr const char* kPauseTable = R"(table ip {0} {{
 // Each is "LOCAL REMOTE", as the kernel prints these addresses.
 using Connections = std::set<std::string>;
 
+// The kernel prints an address as words in the machine's byte order.
+std::string as_in_proc(const std::string& address, uint16_t port) {
+  const auto parsed = ip::parse_address(address);
+  if (!parsed) return "";
+  const std::vector<uint8_t> bytes = ip::bytes_of(*parsed);
+  std::vector<uint32_t> words(bytes.size() / sizeof(uint32_t));
+  std::memcpy(words.data(), bytes.data(), bytes.size());
+  std::string out;
+  for (uint32_t one : words) out += fmt::format("{:08X}", one);
+  return out + fmt::format(":{:04X}", port);
+}
+
 // Returns the connections to haproxy on which data may still have to be sent.
 Connections connections_to(const Listening& haproxy) {
   static const std::set<std::string> kOpenStates{"01", "03", "04", "08", "09"};
   std::set<std::string> locals;
   for (uint16_t port : haproxy.ports) {
     for (const std::string& address : {haproxy.address, haproxy.shared_address})
-      locals.insert(fmt::format("{:08X}:{:04X}", ::inet_addr(address.c_str()), port));
+      locals.insert(as_in_proc(address, port));
   }
+  for (const auto& [address, port] : haproxy.others) locals.insert(as_in_proc(address, port));
+  std::vector<std::string> lines = read_lines("/proc/net/tcp");
+  std::ranges::move(read_lines("/proc/net/tcp6"), std::back_inserter(lines));
   Connections out;
-  for (const std::string& line : read_lines("/proc/net/tcp")) {
+  for (const std::string& line : lines) {
     std::string number, local, remote, state;
     std::istringstream(line) >> number >> local >> remote >> state;
     if (!kOpenStates.contains(state)) continue;
-    if (locals.contains(local) || locals.contains("00000000" + local.substr(local.find(':'))))
+    const size_t colon = local.find(':');
+    if (locals.contains(local) || locals.contains(std::string(colon, '0') + local.substr(colon)))
       out.insert(local + " " + remote);
   }
   return out;
@@ -98,6 +114,7 @@ Status leave(const std::string& directory, int process) {
   // A move of the address ends its connections, so there must be none. This machine ignores new
   // ones for a moment; their clients try again after a second, and reach the next holder.
   haproxy.address = haproxy.shared_address;
+  haproxy.others.clear();
   const std::string table = "kubus-leaving-" + haproxy.address;
   Status paused = run_nftables(fmt::format(kPauseTable, table, haproxy.address));
   auto is_quiet = [&] { return std::ranges::includes(lasting, connections_to(haproxy)); };
