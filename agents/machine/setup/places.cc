@@ -1,8 +1,6 @@
 #include "agents/machine/setup/places.h"
 
-#include <netinet/in.h>
 #include <poll.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -220,21 +218,6 @@ Status take_ingress_port(const Port& port, ClusterConfig* config, Claims* claims
   number = port.requested.value_or(number);
   if (take_new_port(port, number, claims)) return {};
   return port_in_use(port, number, holder_of_port(port, number));
-}
-
-// Also returns false if the kernel has no IPv6.
-bool is_free_on_ipv6(uint16_t port) {
-  int fd = ::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) return false;
-  int on = 1;
-  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
-  sockaddr_in6 any{};
-  any.sin6_family = AF_INET6;
-  any.sin6_port = htons(port);
-  bool bound = ::bind(fd, reinterpret_cast<sockaddr*>(&any), sizeof any) == 0;
-  ::close(fd);
-  return bound;
 }
 
 }  // namespace

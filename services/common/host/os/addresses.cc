@@ -47,6 +47,20 @@ bool is_free_udp_port(uint16_t port) {
   return free;
 }
 
+bool is_free_on_ipv6(uint16_t port) {
+  int fd = ::socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) return false;
+  int on = 1;
+  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
+  sockaddr_in6 any{};
+  any.sin6_family = AF_INET6;
+  any.sin6_port = htons(port);
+  bool bound = ::bind(fd, reinterpret_cast<sockaddr*>(&any), sizeof any) == 0;
+  ::close(fd);
+  return bound;
+}
+
 bool listens(const std::string& address, uint16_t port) {
   int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return false;

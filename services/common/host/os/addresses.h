@@ -14,6 +14,8 @@ uint16_t free_port(const std::string& a, const std::string& b, uint16_t preferre
 
 // Whether it is free on all addresses.
 bool is_free_udp_port(uint16_t port);
+// Whether the TCP port is free on all IPv6 addresses. Returns false if the kernel has no IPv6.
+bool is_free_on_ipv6(uint16_t port);
 
 // Whether a program listens there.
 bool listens(const std::string& address, uint16_t port);
