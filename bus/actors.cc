@@ -34,10 +34,21 @@ std::vector<Permit> cloud_permits(const Permit& events, const Permit& elections)
           {{"*"}, {"loadbalanceraddresses/*"}},
           {{"read", "patch"}, {"services/*", "nodes/*", "persistentvolumes/*", "queues/*"}},
           {{"read"}, {"endpointslices", "persistentvolumeclaims/*", "storageclasses"}},
+          {{"read"}, {"gateways", "gatewayclasses"}, "", kGateways},
           {{"delete"}, {"nodes"}},
           {{"create"}, {"persistentvolumes"}},
           {{"create", "patch"}, {"services", "endpointslices"}, "kube-system"},
           {{"create", "events-after", "heads"}, {"secrets"}}};
+}
+
+std::vector<Permit> ingress_permits(const Permit& events) {
+  return {events,
+          {{"list"}, {"configmaps"}},  // the store reduces these lists to the selection
+          {{"patch"}, {"ingresses/status", "gatewayclasses/status", "gateways/status"}},
+          {{"patch"},
+           {"httproutes/status", "grpcroutes/status", "backendtlspolicies/status"},
+           "",
+           kGateways}};
 }
 
 // Orders certificates. The authorizer adds the changes of its own Secrets.
@@ -50,7 +61,7 @@ ActorInfo acme_client(const Permit& events, const Permit& elections) {
                       {{"read", "create"}, {"secrets"}},
                       {{"read", "patch"}, {"ingresses"}},
                       {{"read", "patch"}, {"gateways"}, "", kGateways},
-                      {{"read"}, {"httproutes"}, "", kGateways}},
+                      {{"read"}, {"httproutes", "grpcroutes"}, "", kGateways}},
           .single = true};
 }
 
@@ -127,10 +138,10 @@ const std::vector<ActorInfo>& actors() {
       {.name = "ingress", .place = kNode, .role = Role::kReader,
        .lanes = {kServices, kSlices, {kNetworking, "ingresses"}, {kNetworking, "ingressclasses"},
                  {kGateways, "gatewayclasses"}, {kGateways, "gateways"}, {kGateways, "httproutes"},
-                 {kGateways, "referencegrants"}, {"", "namespaces"},
+                 {kGateways, "grpcroutes"}, {kGateways, "backendtlspolicies"}, {kGateways, "referencegrants"},
+                 {"", "namespaces"}, {kKubus, "loadbalanceraddresses"}, {.node = kAuthoritiesSelection},
                  {"coordination.k8s.io", "leases", "kube-system"}, {"", "secrets"}, {kKubus, "clustersettings"}},
-       .permits = {kEvents, {{"patch"}, {"ingresses/status", "gatewayclasses/status",
-                                         "gateways/status", "httproutes/status"}}}}};
+       .permits = ingress_permits(kEvents)}};
   // clang-format on
   return kAll;
 }

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "schemas/lib/schema/custom_info.h"
+#include "schemas/lib/schema/late_kinds.h"
 
 namespace kubus::bus {
 namespace {
@@ -144,7 +145,8 @@ bool Grant::covers(const schema::KindInfo& of, std::string_view in, std::string_
       right == Right::kRequests || right == Right::kCalls)
     return false;
   if (kind == nullptr) return !of.confidential;
-  return *kind == of && (ns.empty() || ns == in) && (name.empty() || name == called);
+  return schema::as_builtin(*kind) == schema::as_builtin(of) && (ns.empty() || ns == in) &&
+         (name.empty() || name == called);
 }
 
 LaneId Grant::lane() const {

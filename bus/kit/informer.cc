@@ -9,11 +9,14 @@
 #include "bus/member_subjects.h"
 #include "bus/metrics/metrics.h"
 #include "bus/pruned.h"
+#include "bus/selections.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/builtin_view.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/lib/selectors/selectors.h"
 
 namespace kubus::kit {
@@ -96,7 +99,7 @@ struct Informer::Impl {
       std::string error = "cannot list " + options.kind->resource + ": " + page.error().message;
       ports.log.warn(error);
       retry = ports.clock.after(backoff(), [this] { list(); });
-      if (page.error().code != Code::kNotFound) return note_list_failure(std::move(error));
+      if (!means_older_store(page.error().code)) return note_list_failure(std::move(error));
       clear_list_failure();
       // During an upgrade the store may not know the kind yet, and so has no such objects. The next
       // leader may know it.
@@ -114,6 +117,13 @@ struct Informer::Impl {
     if (watch.ended() || !replace(std::move(page->items))) return;
     follow();
     mark_synced();
+  }
+
+  // A store of 0.3.0 can have these objects, but gives agents no permission to list them.
+  bool means_older_store(Code code) const {
+    bool is_new =
+        schema::is_late_gateway_kind(*options.kind) || options.node == bus::kAuthoritiesSelection;
+    return code == Code::kNotFound || (code == Code::kForbidden && is_new);
   }
 
   void mark_synced() {
@@ -172,15 +182,17 @@ struct Informer::Impl {
   // ---- actions ----
 
   // Copies the object. Otherwise it would keep its entire message or page in memory.
-  Object detached(const Object& object) const {
+  Object detached(const Object& given) const {
+    const Object object = schema::has_older_definition(*options.kind) ? given : builtin_view(given);
     if (options.trim) return options.trim(object);
     return Object::trusted(object.kind(), Payload::copy_of(object.bytes()));
   }
 
   // Returns the event's object; for confidential kinds, with metadata only.
   std::optional<Object> object_in(const EventView& event) const {
-    if (!options.kind->confidential) return event.object();
-    const auto* bytes = event->metadata();
+    const bool confidential = options.kind->confidential;
+    if (!confidential && !schema::is_late_gateway_kind(*options.kind)) return event.object();
+    const auto* bytes = confidential ? event->metadata() : event->object();
     if (!bytes) return std::nullopt;
     return Object::from(*options.kind, event.payload().part({bytes->data(), bytes->size()}));
   }

@@ -6,6 +6,7 @@
 
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/common/kinds/kept/query.h"
 #include "services/common/kinds/requests/names.h"
@@ -40,7 +41,7 @@ Status add_purge_mark(Session& session, const std::string& mark, bool dry_run) {
 Status purge_logs_and_usage(Session& session, const ObjectKey& key, bool known, bool dry_run) {
   bool of_namespace = key.kind->builtin_resource() == "namespaces";
   if (!of_namespace && !kept::has_usage(*key.kind) &&
-      !requests::is_route(key.kind->builtin_resource()))
+      !requests::is_route(schema::as_builtin(*key.kind).builtin_resource()))
     return {};
   std::string shown = inquiry::display_name(*key.kind, key.name);
   std::string what = "the logs and usage that nodes keep of " + shown;

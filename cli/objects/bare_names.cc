@@ -79,18 +79,10 @@ Result<std::vector<ObjectKey>> objects_called(inquiry::Source& source, const std
                                               const std::string& ns, Revision at,
                                               const std::vector<const char*>& more_kinds) {
   std::vector<ObjectKey> out;
-  std::vector<const char*> words{"deployments",
-                                 "statefulsets",
-                                 "daemonsets",
-                                 "cronjobs",
-                                 "jobs",
-                                 "pods",
-                                 "ingresses",
-                                 "httproutes",
-                                 "services",
-                                 "gateways",
-                                 "persistentvolumeclaims",
-                                 "nodes"};
+  std::vector<const char*> words{
+      "deployments", "statefulsets", "daemonsets", "cronjobs", "jobs",     "pods",
+      "ingresses",   "httproutes",   "grpcroutes", "services", "gateways", "persistentvolumeclaims",
+      "nodes"};
   words.insert(words.end(), more_kinds.begin(), more_kinds.end());
   for (const char* word : words) {
     const schema::KindInfo* kind = schema::builtin_registry().by_user_word(word);

@@ -2,17 +2,19 @@
 
 #include <fmt/format.h>
 
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/common/net/url/url.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/references/references.h"
 
 namespace kubus::cli {
 namespace {
 
-constexpr const char *kIngressGroup = "networking.k8s.io",
-                     *kHttpRouteGroup = "gateway.networking.k8s.io";
+constexpr const char* kIngressGroup = "networking.k8s.io";
 
 // How well a rule fits: by its host first, then by its path. 0: not at all.
 using Fit = std::pair<size_t, size_t>;
@@ -47,11 +49,39 @@ Fit fit_of(const Object& route, const std::string& host, const std::string& path
       out =
           std::max(out, {of_host, path_fit(text_in(one, "path"), text_in(one, "pathType"), path)});
     for (const auto& match : array_in(rule, "matches")) {
+      if (route.kind().builtin_name() == "GRPCRoute") {
+        const auto& call = object_in(match, "method");
+        std::string start =
+            fmt::format("/{}/{}", text_in(call, "service"), text_in(call, "method"));
+        out = std::max(out, {of_host, path_fit(start, "", path)});
+        continue;
+      }
       const auto& one = object_in(match, "path");
       out = std::max(out, {of_host, path_fit(text_in(one, "value"), text_in(one, "type"), path)});
     }
   }
   return out;
+}
+
+// Whether the route is served at that address. A Gateway can have one of its own.
+bool has_address(inquiry::Source& source, const Object& route, std::string_view address,
+                 Revision at) {
+  auto is_in = [&](const boost::json::array& list, std::string_view field) {
+    return std::ranges::any_of(list,
+                               [&](const auto& one) { return text_in(one, field) == address; });
+  };
+  const boost::json::value whole = codec::to_value(route.kind(), route.bytes());
+  for (const references::Reference& one :
+       references::references_of(route.kind(), whole.as_object())) {
+    const auto& [kind, ns, name] = one.target;
+    if (kind->builtin_name() != "Gateway") continue;
+    auto gateways = inquiry::read_objects(source, {kind, ns, {name}}, "", "", at);
+    if (!gateways) continue;
+    const boost::json::value status =
+        codec::part_to_value(*kind, gateways->front().bytes(), "status");
+    if (is_in(array_in(status, "addresses"), "value")) return true;
+  }
+  return is_in(array_in(object_in(object_in(whole, "status"), "loadBalancer"), "ingress"), "ip");
 }
 
 }  // namespace
@@ -65,16 +95,18 @@ Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
       Code::kNotFound, fmt::format("no Ingress or HTTPRoute{}{} has the host {}; `kubus events "
                                    "--people` shows whether somebody has changed or deleted one",
                                    ns.empty() ? "" : " in the namespace ", ns, host));
-  Fit best{0, SIZE_MAX};
-  for (auto [group, resource] :
-       {std::pair(kIngressGroup, "ingresses"), std::pair(kHttpRouteGroup, "httproutes")}) {
+  std::pair<bool, Fit> best;
+  for (std::string_view resource : requests::kRouteResources) {
     auto routes =
-        inquiry::read_objects(source, {&schema::builtin_kind(group, resource), ns, {}}, "", "", at);
-    if (!routes) return out ? out : routes.error();
+        inquiry::read_objects(source, {&requests::route_kind(resource), ns, {}}, "", "", at);
+    // Older roles lack GRPCRoutes.
+    if (!routes) return out || resource == "grpcroutes" ? out : routes.error();
     for (const Object& route : *routes) {
       Fit fit = fit_of(route, host, parts->target);
-      if (fit > best) out = route.key();
-      best = std::max(best, fit);
+      if (fit.first == 0) continue;
+      std::pair rank(ip::parse_address(host) && has_address(source, route, host, at), fit);
+      if (rank > best) out = route.key();
+      best = std::max(best, rank);
     }
   }
   return out;

@@ -18,6 +18,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/quantity.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/history/kept/reads.h"
 
@@ -162,12 +163,12 @@ Status run(const Invocation& call) {
   if (!selections) return selections.error();
   const Selection& s = selections->front();
   bool of_pods = s.kind->builtin_resource() == "pods";
-  bool of_routes = requests::is_route(s.kind->builtin_resource());
+  bool of_routes = requests::is_route(schema::as_builtin(*s.kind).builtin_resource());
   bool of_usage = s.kind->group.empty() && (of_pods || s.kind->builtin_resource() == "nodes");
   if (selections->size() > 1 || (!of_routes && !of_usage))
-    return Error(
-        Code::kBadRequest,
-        "`kubus top` shows nodes or pods, the requests of ingresses or httproutes, or calls");
+    return Error(Code::kBadRequest,
+                 "`kubus top` shows nodes or pods, the requests of ingresses, httproutes or "
+                 "grpcroutes, or calls");
   if (Status unfit = refuse_options(call, {of_routes ? "containers" : "pods", "output"},
                                     "doesn't apply to this kind");
       !unfit)
@@ -203,7 +204,7 @@ extern const Verb kVerb{
     .name = "top",
     .group = VerbGroup::kNodes,
     .summary = "Show the usage of nodes or Pods, requests, or calls",
-    .usage = {"top nodes|pods|ingresses|httproutes [NAME…] [options]",
+    .usage = {"top nodes|pods|ingresses|httproutes|grpcroutes [NAME…] [options]",
               "top calls [WORKLOAD] [options]"},
     .examples = {{"kubus top nodes"},
                  {"kubus top pods -A"},

@@ -89,8 +89,8 @@ bool has_valid_number(const CustomKindSpec& spec) {
   int number = spec.number().value_or(0);
   const KindInfo* builtin =
       schema::builtin_registry().by_resource(text_of(spec.group()), text_of(spec.plural()));
-  if (builtin != nullptr && !schema::yields_to_custom_kinds(*builtin))
-    return builtin->type->body != 0 && builtin->number == number;
+  if (builtin != nullptr && builtin->number == number) return builtin->type->body != 0;
+  if (builtin != nullptr && !schema::yields_to_custom_kinds(*builtin)) return false;
   return number >= schema::kFirstCustomNumber && number <= UINT16_MAX;
 }
 

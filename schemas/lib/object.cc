@@ -6,6 +6,7 @@
 
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/builtin_view.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/repair.h"
@@ -73,6 +74,13 @@ std::strong_ordering operator<=>(const ObjectKey& a, const ObjectKey& b) {
 }
 
 std::optional<Object> Object::from(const schema::KindInfo& kind, Payload bytes) {
+  if (kind.number < schema::kFirstCustomNumber) {
+    // The cluster may have an older definition of the kind.
+    if (const schema::KindInfo& actual = kind_for_bytes(kind, bytes.view()); actual != kind) {
+      Object view = builtin_view(from(actual, std::move(bytes)).value_or(Object()));
+      return view ? std::optional(view) : std::nullopt;
+    }
+  }
   if (!codec::verify(kind, bytes.view())) {
     std::optional<Buffer> copy = codec::repaired(kind, bytes.view());
     if (!copy) return std::nullopt;

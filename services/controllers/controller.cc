@@ -2,6 +2,7 @@
 
 #include <flatbuffers/flatbuffers.h>
 
+#include <algorithm>
 #include <array>
 
 #include "bus/kit/kind_follower.h"
@@ -11,6 +12,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/custom_kind.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/lib/token/account.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/storage/volume_snapshots.h"
@@ -61,7 +63,10 @@ kit::Informer& Informers::metadata(std::string_view group, std::string_view reso
 
 std::vector<kit::Informer*> Informers::all_kinds() {
   std::vector<kit::Informer*> out;
-  for (const schema::KindInfo* kind : ports_.kinds.kinds()) {
+  std::vector<const schema::KindInfo*> kinds = ports_.kinds.kinds();
+  std::ranges::copy(ports_.kinds.removed(), std::back_inserter(kinds));
+  for (const schema::KindInfo* kind : kinds) {
+    if (kind->stored) kind = &schema::as_builtin(*kind);
     bool events = kind->builtin_resource() == "events";
     bool builtin = kind->number < schema::kFirstCustomNumber && *kind != custom_kinds();
     if (kind->stored && builtin && !events) out.push_back(entry_of(*kind).informer.get());
@@ -88,6 +93,7 @@ void Informers::follow_custom(kit::Reconciler& reconciler, kit::Informer::OnChan
 void Informers::on_kind(uint16_t number) {
   if (number < schema::kFirstCustomNumber) return;  // taken over: it keeps its informer
   const schema::KindInfo& kind = *ports_.kinds.by_number(number);
+  if (schema::has_older_definition(kind)) return;  // the built-in kind's informer reads it
   bool served = ports_.kinds.by_resource(kind.group, kind.resource) == &kind;
   if (auto at = custom_.find(number); at != custom_.end()) {
     const schema::KindInfo& before = *at->second->options().kind;

@@ -275,6 +275,12 @@ func decode(kind api.Kind, data []byte) (api.Object, error) {
 		return decodeCustom(kind, data)
 	}
 	object := kind.New()
+	// A definition that is older than the built-in kind keeps the table of custom objects.
+	if kind.Resource == "grpcroutes" || kind.Resource == "backendtlspolicies" {
+		if custom, err := decodeCustom(kind, data); custom != nil && err == nil {
+			return object, json.Unmarshal(custom.(*api.Unknown).JSON, object)
+		}
+	}
 	return object, flat.Unmarshal(data, object)
 }
 

@@ -19,6 +19,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/gc/graph.h"
@@ -197,7 +198,7 @@ void GarbageCollector::wake_dependents(std::string_view uid, Revision revision) 
 
 Object GarbageCollector::find(const ObjectKey& key) const {
   if (key.kind == nullptr) return {};
-  if (auto at = kinds_.find(key.kind->number); at != kinds_.end())
+  if (auto at = kinds_.find(schema::as_builtin(*key.kind).number); at != kinds_.end())
     return at->second->find(key.ns, key.name);
   auto at = informers_.custom().find(key.kind->number);
   return at == informers_.custom().end() ? Object() : at->second->find(key.ns, key.name);

@@ -49,17 +49,19 @@ void prune_steps(int64_t now, int64_t guarded, std::deque<Step>* steps) {
 RecentFigures::RecentFigures(Shared& shared,
                              std::function<int64_t(const std::string&)> guarded_since)
     : shared_(shared), guarded_since_(std::move(guarded_since)) {
-  kit::Informer &ingresses = shared.informers.of("networking.k8s.io", "ingresses"),
-                &http_routes = shared.informers.of("gateway.networking.k8s.io", "httproutes");
-  subscription_ = shared.ports.bus.subscribe(
-      bus::request_figures_in(shared.client.subjects(), ""),
-      [&, this](const bus::Message& message) {
-        auto figures = requests::decode(as_text(message.payload.view()));
-        if (!figures || !requests::is_route(figures->route.resource)) return;
-        const requests::RouteName& route = figures->route;
-        if ((route.resource == "ingresses" ? ingresses : http_routes).find(route.ns, route.name))
-          add(*std::move(figures));
-      });
+  std::map<std::string_view, const kit::Informer*> routes;
+  for (std::string_view resource : requests::kRouteResources)
+    routes[resource] = &shared.informers.of(requests::route_kind(resource).group, resource);
+  subscription_ =
+      shared.ports.bus.subscribe(bus::request_figures_in(shared.client.subjects(), ""),
+                                 [routes, this](const bus::Message& message) {
+                                   auto figures = requests::decode(as_text(message.payload.view()));
+                                   if (!figures || !requests::is_route(figures->route.resource))
+                                     return;
+                                   const requests::RouteName& route = figures->route;
+                                   if (routes.at(route.resource)->find(route.ns, route.name))
+                                     add(*std::move(figures));
+                                 });
   call_subscription_ = shared.ports.bus.subscribe(
       bus::call_figures_in(shared.client.subjects(), ""), [this](const bus::Message& message) {
         if (auto figures = calls::decode(as_text(message.payload.view()))) add(*figures);

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/subscriptions/filter.h"
@@ -80,6 +81,7 @@ ObjectKey subject_of(const Object& problem, const schema::Registry& kinds) {
   const schema::KindInfo* kind =
       subject ? kind_of_owner(kinds, text_of(subject->api_version()), text_of(subject->kind()))
               : nullptr;
+  if (kind != nullptr) kind = &schema::as_builtin(*kind);
   // By number, because a definition can take over a built-in kind.
   auto is_its_kind = [&](const schema::KindInfo* one) { return one->number == kind->number; };
   if (kind == nullptr || (!diagnosis::is_custom(*kind) && *kind != guards::kind() &&

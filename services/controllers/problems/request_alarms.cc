@@ -46,14 +46,16 @@ bus::Duration rest_of_interval(bus::Clock& clock) {
 RequestAlarms::RequestAlarms(Shared& shared, std::function<void(const ObjectKey&)> on_change)
     : shared_(shared),
       on_change_(std::move(on_change)),
-      ingresses_(shared.informers.of("networking.k8s.io", "ingresses")),
-      http_routes_(shared.informers.of("gateway.networking.k8s.io", "httproutes")),
       problems_(shared.informers.of("kubus.io", "problems")) {
   Informers& all = shared.informers;
   // New Pods show in the EndpointSlices.
-  for (kit::Informer* informer :
-       {&ingresses_, &http_routes_, &all.of("discovery.k8s.io", "endpointslices"),
-        &all.metadata("", "configmaps"), &all.metadata("", "secrets")}) {
+  std::vector<kit::Informer*> inputs{&all.of("discovery.k8s.io", "endpointslices"),
+                                     &all.metadata("", "configmaps"), &all.metadata("", "secrets")};
+  for (std::string_view resource : requests::kRouteResources) {
+    routes_[resource] = &all.of(requests::route_kind(resource).group, resource);
+    inputs.push_back(routes_[resource]);
+  }
+  for (kit::Informer* informer : inputs) {
     informer->on_change([this](const kit::Informer::Change& c) {
       if (!c.now && c.before) states_.erase(c.before.key());
       if (!c.now || !revision_of(c)) return;
@@ -72,7 +74,7 @@ RequestAlarms::RequestAlarms(Shared& shared, std::function<void(const ObjectKey&
 
 Object RequestAlarms::find(const requests::RouteName& route) const {
   if (!requests::is_route(route.resource)) return {};
-  return (route.resource == "ingresses" ? ingresses_ : http_routes_).find(route.ns, route.name);
+  return routes_.at(route.resource)->find(route.ns, route.name);
 }
 
 RequestAlarms::State& RequestAlarms::state_of(const Object& route) {

@@ -52,7 +52,8 @@ class RequestAlarms {
 
   Shared& shared_;
   std::function<void(const ObjectKey&)> on_change_;
-  kit::Informer &ingresses_, &http_routes_, &problems_;
+  std::map<std::string_view, kit::Informer*> routes_;  // by resource
+  kit::Informer& problems_;
   std::map<ObjectKey, State> states_;
   std::map<requests::RouteName, std::map<std::string, requests::Tally>> arrived_;  // by rule
   std::map<std::string, bus::Instant, std::less<>> changed_;                       // by namespace

@@ -87,9 +87,10 @@ Answer answer_requests(const Question& q) {
   auto key = q.arguments.object();
   if (!key) return key.error();
   if (!kept::has_requests(*key->kind))
-    return bad_parameter("kind",
-                         "must be ingresses, httproutes, services, pods or a kind of the group "
-                         "apps that creates Pods");
+    return bad_parameter(
+        "kind",
+        "must be ingresses, httproutes, grpcroutes, services, pods or a kind of the group "
+        "apps that creates Pods");
   auto range = kept_range_of(q);
   if (!range) return range.error();
   int64_t since = range->since_ns / kSecondNs;
@@ -165,7 +166,7 @@ Route requests_route() {
   using enum Parameter::Type;
   return {"GET", "/history/v1/requests", "Requests",
           "The requests that the Ingress has counted for a route or its backend", answer_requests,
-          {{"kind", kKind, "ingresses, httproutes, services, pods or a workload of apps", true},
+          {{"kind", kKind, "ingresses, httproutes, grpcroutes, services, pods or a workload of apps", true},
            {"namespace", kNamespace, "The object's namespace", true},
            {"name", kText, "The object's name", true, 253},
            {"since", kPoint, "The start of the range (default: an hour before its end)"},

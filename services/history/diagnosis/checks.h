@@ -34,7 +34,7 @@ void blame_claims(View& view, Finding* finding);
 // `consequences`: also if the finding only follows from that of another subject.
 Verdict check_service(View& view, const Object& service, bool consequences);
 Verdict check_ingress(View& view, const Object& ingress, bool consequences);
-// For an Ingress or an HTTPRoute. Includes check_ingress().
+// For a route, a Gateway or a BackendTLSPolicy. Includes check_ingress().
 Verdict check_route(View& view, const Object& route, bool consequences);
 // For an Ingress or a Gateway.
 Verdict check_acme(View& view, const Object& requester);

@@ -3,9 +3,12 @@
 #include <algorithm>
 
 #include "schemas/core/v1/event_generated.h"
+#include "schemas/lib/builtin_view.h"
 #include "schemas/lib/object_meta.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
 #include "services/history/diagnosis/traffic.h"
@@ -26,6 +29,10 @@ Verdict check_calls(View& view, const Object& workload) {
 }
 
 Verdict check_kind(View& view, const Object& subject, bool consequences) {
+  if (schema::has_older_definition(subject.kind())) {
+    const Object typed = builtin_view(subject);
+    return typed ? check_kind(view, typed, consequences) : Verdict();
+  }
   std::string_view kind = subject.kind().builtin_name();
   if (kind == "Pod") return check_workload(view, subject);
   if (subject.terminating()) return check_deletion(view, subject);
@@ -43,7 +50,8 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
     Verdict refused = check_rules(view, subject);
     return refused ? refused : check_service(view, subject, consequences);
   }
-  if (kind == "Ingress" || kind == "HTTPRoute" || kind == "Gateway")
+  if (requests::is_route(subject.kind().resource) || kind == "Gateway" ||
+      kind == "BackendTLSPolicy")
     return check_route(view, subject, consequences);
   if (kind == "PersistentVolumeClaim") {
     Verdict of_volume = check_claim(view, subject);
@@ -236,6 +244,8 @@ const std::vector<const schema::KindInfo*>& subject_kinds() {
       &builtin_kind("networking.k8s.io", "NetworkPolicy"),
       &builtin_kind("networking.k8s.io", "Ingress"),
       &builtin_kind("gateway.networking.k8s.io", "HTTPRoute"),
+      &builtin_kind("gateway.networking.k8s.io", "GRPCRoute"),
+      &builtin_kind("gateway.networking.k8s.io", "BackendTLSPolicy"),
       &builtin_kind("gateway.networking.k8s.io", "Gateway"),
       &builtin_kind("", "PersistentVolumeClaim"),
       &builtin_kind("", "ConfigMap"),
@@ -272,7 +282,7 @@ std::vector<Finding> diagnose_all(View& view, std::string_view ns) {
 
 ObjectKey problem_key(const ObjectKey& subject) {
   constexpr size_t kMaxName = 253, kHashDigits = 16;
-  const schema::KindInfo& kind = *subject.kind;
+  const schema::KindInfo& kind = schema::as_builtin(*subject.kind);
   std::string name = is_custom(kind)
                          ? fmt::format("{}.{}.{}", kind.singular, kind.group, subject.name)
                          : fmt::format("{}.{}", kind.singular, subject.name);

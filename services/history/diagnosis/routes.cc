@@ -150,14 +150,22 @@ Verdict check_certificates_of_parents(View& view, const Object& route) {
   return {};
 }
 
-// The status doesn't name its controller, so only Kubus's own reasons and words count.
+// The status doesn't name its controller, so only Kubus's own class, reasons and words count.
 Verdict check_gateway(View& view, const Object& gateway) {
   value status = codec::part_to_value(gateway.kind(), gateway.bytes(), "status");
+  const bool is_own = gateway.field("spec.gatewayClassName") == requests::kOwnClass;
+  for (const value& condition : array_in(status, "conditions")) {
+    if (text_in(condition, "reason") != "AddressNotAssigned") continue;
+    // The Event shows that Kubus has failed to assign one.
+    if (!latest_warning(view, gateway, "AddressNotAssigned")) continue;
+    if (Verdict out = check_conditions(view, gateway, status, "Programmed")) return out;
+  }
   for (const value& listener : array_in(status, "listeners")) {
     for (const value& condition : array_in(listener, "conditions")) {
       std::string_view reason = text_in(condition, "reason");
       std::string_view message = text_in(condition, "message");
       if (reason != requests::kRefusedByProxy && reason != requests::kUnsupportedProtection &&
+          (!is_own || reason != "NoValidCACertificate") &&
           (reason != "InvalidCertificateRef" || !message.starts_with(requests::kAboutSecret)))
         continue;
       if (Verdict out = check_conditions(view, gateway, listener, text_in(condition, "type")))
@@ -165,6 +173,15 @@ Verdict check_gateway(View& view, const Object& gateway) {
     }
   }
   return check_acme(view, gateway);
+}
+
+Verdict check_ancestors(View& view, const Object& policy) {
+  value status = codec::part_to_value(policy.kind(), policy.bytes(), "status");
+  for (const value& ancestor : array_in(status, "ancestors")) {
+    if (text_in(ancestor, "controllerName") != kOwnController) continue;
+    if (Verdict out = check_conditions(view, policy, ancestor)) return out;
+  }
+  return {};
 }
 
 // No state has figures of requests. For all but the controller, its Problem is their record.
@@ -193,6 +210,7 @@ Verdict check_route(View& view, const Object& route, bool consequences) {
                                              "Too many of its requests are slow"};
   constexpr int64_t kUnrelatedSeconds = 60;
   if (route.kind().builtin_name() == "Gateway") return check_gateway(view, route);
+  if (route.kind().builtin_name() == "BackendTLSPolicy") return check_ancestors(view, route);
   bool is_ingress = route.kind().builtin_name() == "Ingress";
   Verdict found = is_ingress ? check_ingress(view, route, consequences) : Verdict();
   bool refuses = found && found->reason == Reason::kNoBackends;

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/object_reads.h"
@@ -43,6 +44,8 @@ struct SourceView::Impl {
     if (kind.builtin_name() == "Problem" || kind.builtin_name() == "ClusterProblem") return;
     // Most claims have no standby, and older clusters and roles lack the kind.
     if (kind.builtin_name() == "VolumeStandby") return;
+    // Older roles lack these kinds, and most clusters have no such objects.
+    if (schema::is_late_gateway_kind(kind) && error.code == Code::kForbidden) return;
     // A cluster of an earlier release lacks this kind.
     if (kind.builtin_name() == "ClusterSettings" && error.code == Code::kNotFound) return;
     // A definition may have been deleted, and a kind may have been pruned from the history.
@@ -188,6 +191,7 @@ View::Objects SourceView::custom_subjects(std::string_view ns) {
   Objects out;
   std::set<uint16_t> done;
   auto add = [&](const schema::KindInfo& kind) {
+    if (schema::has_older_definition(kind)) return true;  // it is among subject_kinds()
     if ((!kind.namespaced && !ns.empty()) || !done.insert(kind.number).second) return true;
     auto all = list(kind, ns);
     if (all) std::ranges::copy_if(*all, std::back_inserter(out), may_have_finding);

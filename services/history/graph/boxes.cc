@@ -8,6 +8,7 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/graph/parts.h"
 #include "services/history/outline/answers.h"
@@ -62,8 +63,8 @@ class Drawing {
       add_sets();
     }
     add_services();
-    add_routes(builtin_kind("networking.k8s.io", "Ingress"));
-    add_routes(builtin_kind("gateway.networking.k8s.io", "HTTPRoute"));
+    for (std::string_view resource : requests::kRouteResources)
+      add_routes(requests::route_kind(resource));
     for (const auto& [role, rest] : beyond_)
       fold(role, *rest.begin()->kind, rest.size(), {Health::kUnknown, "Not shown", ""}, role);
   }

@@ -8,6 +8,7 @@
 
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/graph/parts.h"
 #include "services/history/outline/health.h"
@@ -168,7 +169,8 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
   if (kind == "Node" || diagnosis::is_workload(object.kind())) return reported_standing(object);
   json::object value = explanation::json_of(object);
   if (kind == "Service") return service_standing(view, object, value);
-  if (kind == "Ingress" || kind == "HTTPRoute" || kind == "Gateway") return route_standing(value);
+  if (requests::is_route(object.kind().builtin_resource()) || kind == "Gateway")
+    return route_standing(value);
   if (kind == "PersistentVolumeClaim") {
     const json::object& status = object_in(value, "status");
     if (text_in(status, "phase") != "Bound") return {kProgressing, "Waits for a volume", ""};

@@ -2,6 +2,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/schema/late_kinds.h"
 
 namespace kubus::inquiry {
 namespace {
@@ -66,6 +67,8 @@ Result<std::vector<Object>> read_objects(Source& source, const Selection& s,
     request.operations[0]->field_selector = fields;
     request.operations[0]->continue_token = token;
     auto answer = source.call(std::move(request));
+    if (!answer && answer.error().code == Code::kNotFound && schema::is_late_gateway_kind(*s.kind))
+      break;  // a cluster of 0.3.0
     if (!answer) return answer.error();
     const auto* items = answer->outcome().items();
     for (size_t i = 0; items && i < items->size(); ++i) {

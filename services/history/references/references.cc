@@ -7,6 +7,8 @@
 
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/schema/late_kinds.h"
+#include "services/common/kinds/requests/names.h"
 
 namespace kubus::references {
 namespace {
@@ -198,8 +200,10 @@ std::vector<Reference> references_of(const schema::KindInfo& kind, const json::o
   Walk walk{text_in(meta, "namespace"), {}};
   if (kind.builtin_resource() == "persistentvolumeclaims")
     walk.rows(kOfClaim, object_in(object, "spec"));
-  if (kind.builtin_resource() == "ingresses") walk.rows(kOfIngress, object_in(object, "spec"));
-  if (kind.builtin_resource() == "httproutes") walk.rows(kOfRoute, object_in(object, "spec"));
+  if (kind.builtin_resource() == "ingresses")
+    walk.rows(kOfIngress, object_in(object, "spec"));
+  else if (requests::is_route(schema::as_builtin(kind).builtin_resource()))
+    walk.rows(kOfRoute, object_in(object, "spec"));
   const json::object& spec = pod_spec_of(kind, object);
   walk.rows(kOfPod, spec);
   for (const char* list : {"initContainers", "containers", "ephemeralContainers"}) {

@@ -9,6 +9,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/rollouts/progress.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
@@ -48,7 +49,7 @@ bool makes_release(const Command& command, const kit::EventView& change) {
     return role_of(change) == Part::Role::kWorkload;
   std::string_view resource = change.builtin_resource();
   return role_of(change) != Part::Role::kOther || resource == "services" ||
-         resource == "ingresses" || resource == "httproutes";
+         requests::is_route(resource);
 }
 
 std::vector<std::string> images_in(const kit::EventView& version) {

@@ -337,7 +337,7 @@ Status Observer::find_other_change(inquiry::Source& source, const std::string& n
     return Status();
   };
   for (const char* word : {"deployments", "statefulsets", "daemonsets", "jobs", "services",
-                           "networkpolicies", "ingresses", "httproutes"}) {
+                           "networkpolicies", "ingresses", "httproutes", "grpcroutes"}) {
     const schema::KindInfo& kind = *schema::builtin_registry().by_user_word(word);
     Status read = inquiry::each_event(source, {kind.group, kind.resource, ns, "", ""},
                                       {from ? *from : own.revision(), range->newest}, note);

@@ -13,6 +13,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/common/kinds/calls/judging.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/kept/gauges.h"
 #include "services/history/references/references.h"
@@ -41,6 +42,7 @@ constexpr std::pair<const char*, const char*> kDependentKinds[] = {
     {"", "persistentvolumeclaims"},
     {"networking.k8s.io", "ingresses"},
     {"gateway.networking.k8s.io", "httproutes"},
+    {"gateway.networking.k8s.io", "grpcroutes"},
 };
 
 bool is_kind(const ObjectKey& key, std::initializer_list<std::string_view> resources) {
@@ -225,7 +227,7 @@ class WatchFinder {
   void watch_changed(const CommandChange& change) {
     const ObjectKey& key = change.key;
     if (inquiry::deletes(change.event)) {
-      if (is_kind(key, {"ingresses", "httproutes"}) && !change.versions.empty())
+      if (requests::is_route(key.kind->builtin_resource()) && !change.versions.empty())
         watch(key, change.versions.front());
     } else if (is_kind(key, {"secrets"})) {
       out_[key] = {.revision = change.event.revision(), .reasons = {Reason::kCertificateExpired}};
@@ -233,7 +235,7 @@ class WatchFinder {
                (candidates_.contains(key) || diagnosis::is_custom(*key.kind) ||
                 runs_pods(key, change.versions.back()) ||
                 is_kind(key, {"nodes", "horizontalpodautoscalers", "services", "ingresses",
-                              "clustersettings"}))) {
+                              "clustersettings", "backendtlspolicies"}))) {
       Watched& watched = watch(key, change.versions.back());
       watched.changed = true;
       watched.gets_new_pods |= change.changes("spec.template");
@@ -576,7 +578,7 @@ Result<std::set<ObjectKey>> find_entrances(inquiry::Source& source, const std::s
     if (is_kind(key, {"services"}) && is_affected(key)) backends.insert(key);
   }
   for (const auto& [key, route] : *objects) {
-    if (!is_kind(key, {"ingresses", "httproutes"})) continue;
+    if (!requests::is_route(key.kind->builtin_resource())) continue;
     routes.insert(key);
     for (const references::Reference& reference : references::references_of(*key.kind, route)) {
       backends.erase(reference.target);

@@ -216,7 +216,9 @@ Result<std::shared_ptr<const Snapshot>> Snapshot::read(inquiry::Source& source,
   }
   for (const schema::KindInfo* kind : c.kinds.kinds()) {
     if (!is_copied(*kind) || c.objects.contains(kind->number)) continue;
-    if (Status s = lister.list(*kind, &c.objects[kind->number]); !s) return s.error();
+    // During an upgrade the store may not know the kind yet.
+    Status listed = lister.list(*kind, &c.objects[kind->number]);
+    if (!listed && listed.error().code != Code::kNotFound) return listed.error();
   }
   std::vector<const Object*> all;
   for (const auto& [number, objects] : c.objects) {

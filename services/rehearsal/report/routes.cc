@@ -7,7 +7,13 @@
 #include "agents/ingress/routing/gateways.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
+#include "schemas/lib/builtin_view.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/object_meta.h"
+#include "services/common/kinds/gateways/own_address.h"
+#include "services/common/kinds/requests/names.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/rehearsal/report/trial.h"
@@ -103,17 +109,29 @@ class RouteState {
 
   Object find(const ObjectKey& key) { return view_.find(key).value_or(Object()); }
   std::vector<Object> all(std::string_view group, std::string_view resource) {
-    return view_.list(schema::builtin_kind(group, resource), "").value_or(std::vector<Object>());
+    auto out =
+        view_.list(schema::builtin_kind(group, resource), "").value_or(std::vector<Object>());
+    std::ranges::transform(out, out.begin(), builtin_view);
+    return out;
+  }
+  std::vector<Object> gateway_routes() {
+    std::vector<Object> out = all(kGatewayGroup, "httproutes");
+    std::ranges::move(all(kGatewayGroup, "grpcroutes"), std::back_inserter(out));
+    return out;
   }
   const Status& status() const { return view_.status(); }
 
-  // Returns why the nodes don't serve Ingresses, HTTPRoutes and Gateways, or parts of them.
+  // Returns why the nodes don't serve routes and Gateways, or parts of them.
   Refusals refusals() {
     ingress::Sources sources{
         .service = [&](const std::string& place) { return find(key_at("", "services", place)); },
         .slices = [](const std::string&) { return std::vector<Object>(); },
         .secret = [&](const std::string& place) { return certificate(place); },
-        .passwords = [&](const std::string& place) { return find(key_at("", "secrets", place)); }};
+        .passwords = [&](const std::string& place) { return secret(place); },
+        .grants = all(kGatewayGroup, "referencegrants"),
+        .extends_annotations = setting("ingressExtendedAnnotations") == true,
+        .config_map =
+            [&](const std::string& place) { return find(key_at("", "configmaps", place)); }};
     std::vector<Object> ingresses = all("networking.k8s.io", "ingresses"),
                         classes = all("networking.k8s.io", "ingressclasses");
     std::erase_if(ingresses, [&](const Object& one) { return !ingress::is_served(one, classes); });
@@ -123,6 +141,7 @@ class RouteState {
     ingress::Routing routing = ingress::route_ingresses(std::move(ingresses), sources);
     Refusals out;
     for (const ingress::Problem& problem : routing.problems) {
+      if (problem.is_self_contained) self_contained_.insert(problem.message);
       // The passwords are concealed here.
       if (problem.refuses && problem.reason != "InvalidPasswords")
         out[key_at("networking.k8s.io", "ingresses", problem.ingress)][problem.message] =
@@ -131,6 +150,11 @@ class RouteState {
     add_gateway_refusals(sources, &routing, &out);
     rules_ = std::move(routing.model.rules);
     return out;
+  }
+
+  // Whether a message of refusals() quotes only the refused object.
+  bool is_self_contained(const std::string& message) const {
+    return self_contained_.contains(message);
   }
 
   // Returns the rules that the nodes serve.
@@ -170,6 +194,50 @@ class RouteState {
     return {"", "SecretNotFound", "there is no Secret " + place};
   }
 
+  // The cluster's own authority stands in for a concealed one.
+  Object secret(const std::string& place) {
+    Object found = find(key_at("", "secrets", place));
+    Object own = find(key_at("", "configmaps", "kube-system/kube-root-ca.crt"));
+    if (!found || !own) return found;
+    json::value whole = codec::to_value(found.kind(), found.bytes());
+    json::object& data = make_object(whole.as_object(), "data");
+    if (!data.contains("ca.crt")) return found;
+    const json::value authority = codec::to_value(own.kind(), own.bytes());
+    data.clear();  // a concealed list of revocations would be invalid too
+    data["ca.crt"] = codec::base64(as_bytes(text_in(object_in(authority, "data"), "ca.crt")));
+    auto bytes = codec::from_value(found.kind(), whole, nullptr);
+    return bytes ? Object::trusted(found.kind(), Payload(*std::move(bytes))) : found;
+  }
+
+  json::value setting(std::string_view name) {
+    const json::value spec = spec_in(find(settings::key()));
+    return value_in(spec, name);
+  }
+
+  // A fork assigns no addresses, so this assumes that a range has enough of them.
+  void assume_own_addresses(ingress::GatewayObjects* objects) {
+    gateways::AddressRange range;
+    if (const json::value text = setting("loadBalancerRange"); text.is_string())
+      range.ranges = ip::parse_range_list(text.get_string()).value_or(range.ranges);
+    for (const Object& gateway : objects->gateways) {
+      if (gateways::requests_own_address(gateway, class_of(gateway), range))
+        objects->own_addresses[namespaced_name(gateway)] = range.ranges.empty() ? "" : "192.0.2.1";
+    }
+  }
+
+  static void add_refusals_of(
+      std::string_view resource,
+      const std::map<std::string, std::vector<ingress::ParentFindings>>& routes, Refusals* out) {
+    for (const auto& [place, parents] : routes) {
+      for (const ingress::ParentFindings& parent : parents) {
+        for (const ingress::Finding& c : parent.conditions) {
+          if (c.holds == (c.type == "PartiallyInvalid"))
+            (*out)[key_at(kGatewayGroup, resource, place)][c.message] = c.reason;
+        }
+      }
+    }
+  }
+
   Object class_of(const Object& gateway) {
     return find({&schema::builtin_kind(kGatewayGroup, "gatewayclasses"), "",
                  string_in(spec_in(gateway), "gatewayClassName")});
@@ -178,22 +246,18 @@ class RouteState {
   void add_gateway_refusals(const ingress::Sources& sources, ingress::Routing* routing,
                             Refusals* out) {
     ingress::GatewayObjects objects{
-        all(kGatewayGroup, "gateways"), all(kGatewayGroup, "httproutes"),
-        all(kGatewayGroup, "referencegrants"), [&](std::string_view name) {
+        all(kGatewayGroup, "gateways"), gateway_routes(), sources.grants,
+        [&](std::string_view name) {
           return find({&schema::builtin_kind("", "namespaces"), "", std::string(name)});
         }};
     std::erase_if(objects.gateways, [&](const Object& gateway) {
       return text_in(spec_in(class_of(gateway)), "controllerName") != ingress::kController;
     });
+    objects.policies = all(kGatewayGroup, "backendtlspolicies");
+    assume_own_addresses(&objects);
     ingress::Findings findings = ingress::route_gateways(objects, sources, {}, routing);
-    for (const auto& [place, parents] : findings.routes) {
-      for (const ingress::ParentFindings& parent : parents) {
-        for (const ingress::Finding& c : parent.conditions) {
-          if (c.holds == (c.type == "PartiallyInvalid"))
-            (*out)[key_at(kGatewayGroup, "httproutes", place)][c.message] = c.reason;
-        }
-      }
-    }
+    add_refusals_of("httproutes", findings.routes, out);
+    add_refusals_of("grpcroutes", findings.grpc_routes, out);
     for (const auto& [place, gateway] : findings.gateways) {
       for (const ingress::ListenerFindings& listener : gateway.listeners) {
         auto c = std::ranges::find(listener.conditions, "Programmed", &ingress::Finding::type);
@@ -222,6 +286,7 @@ class RouteState {
   diagnosis::SourceView view_;
   RouteState* earlier_;
   std::optional<ingress::Rules> rules_;
+  std::set<std::string> self_contained_;
 };
 
 class RouteReader {
@@ -231,7 +296,7 @@ class RouteReader {
 
   void read() && {
     std::vector<Object> routes = after_.all("networking.k8s.io", "ingresses");
-    std::ranges::move(after_.all(kGatewayGroup, "httproutes"), std::back_inserter(routes));
+    std::ranges::move(after_.gateway_routes(), std::back_inserter(routes));
     if (!routes.empty() && !trial_.empties_node) read_refusals();
     if (!trial_.empties_node) read_lost_hosts();
     for (const Object& route : routes) read_backends(route);
@@ -252,6 +317,7 @@ class RouteReader {
       bool quotes = sight.lists(*key.kind, "") &&
                     sight.lists(schema::builtin_kind("", "services"), "") &&
                     sight.lists(schema::builtin_kind("", "secrets"), "");
+      quotes |= after_.is_self_contained(fault->first);
       Note& note =
           trial_.note("RouteRefused", Level::kProblem, key,
                       fmt::format("{} {} not be served, or only in part: {}.", trial_.name(key),
@@ -273,8 +339,7 @@ class RouteReader {
     for (const auto& [id, rule] : before_.rules()) {
       if (kept.contains({rule.route.ns, rule.host})) continue;
       const auto& [ns, resource, name] = rule.route;
-      ObjectKey key = key_at(resource == "ingresses" ? "networking.k8s.io" : kGatewayGroup,
-                             resource, ns + "/" + name);
+      ObjectKey key{&requests::route_kind(resource), ns, name};
       // A route that is refused, or has lost its class, has a note of its own.
       if (after_.find(key) && (refused_.contains(key) || !trial_.written.contains(key))) continue;
       lost[key].insert(rule.host.empty() ? "requests for any host" : printable(rule.host));
@@ -363,7 +428,8 @@ void note_routes(Trial& trial) {
     const schema::KindInfo& kind = *entry.first.first.kind;
     std::string_view resource = kind.builtin_resource();
     return kind.group.ends_with("networking.k8s.io") || resource == "services" ||
-           resource == "secrets" || resource == "namespaces";
+           resource == "secrets" || resource == "namespaces" || resource == "configmaps" ||
+           resource == "clustersettings";
   };
   if (!trial.record.backends.empty() || std::ranges::any_of(trial.record.spans, bears_on_routes))
     RouteReader(trial).read();

@@ -7,6 +7,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/policy/connection.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
 #include "services/history/references/references.h"
@@ -220,12 +221,10 @@ class ConnectionReader {
 
 std::string routes_to(Trial& trial, const ObjectKey& service) {
   std::vector<std::string> names;
-  for (const schema::KindInfo* kind :
-       {&schema::builtin_kind("networking.k8s.io", "ingresses"),
-        &schema::builtin_kind("gateway.networking.k8s.io", "httproutes")}) {
-    // Only an HTTPRoute can lead into another namespace.
-    for (const Object& route :
-         trial.list(*kind, kind->builtin_resource() == "httproutes" ? "" : service.ns)) {
+  for (std::string_view resource : requests::kRouteResources) {
+    const schema::KindInfo* kind = &requests::route_kind(resource);
+    // An Ingress can't lead into another namespace.
+    for (const Object& route : trial.list(*kind, resource == "ingresses" ? service.ns : "")) {
       auto all =
           references::references_of(*kind, codec::to_value(*kind, route.bytes()).as_object());
       if (std::ranges::count(all, service, &references::Reference::target) > 0 &&

@@ -7,8 +7,8 @@
 
 namespace kubus::store {
 
-// Whether an Ingress or a Gateway names the Secret as a certificate, or an Ingress for its
-// passwords.
+// Whether an Ingress, a Gateway, a BackendTLSPolicy or the cluster's settings name the Secret for
+// certificates or passwords. An object of another namespace also needs a ReferenceGrant.
 bool is_certificate(std::string_view ns, std::string_view name, const View& view);
 
 }  // namespace kubus::store

@@ -263,7 +263,8 @@ class Check {
                       const Derivation::LaneState* derived) const {
     static const Derivation::LaneState kNone;
     if (derived == nullptr && key.starts_with(node_lane("~")) &&
-        key != node_lane(bus::kDnsSelection) && key != node_lane(bus::kNetworkSelection))
+        key != node_lane(bus::kDnsSelection) && key != node_lane(bus::kNetworkSelection) &&
+        key != node_lane(bus::kAuthoritiesSelection))
       return differs("lanes", shown_key(key) + " is no selection");
     const auto& d = derived == nullptr ? kNone : *derived;
     auto other = [&](const char* what) {

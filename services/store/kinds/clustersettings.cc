@@ -100,6 +100,7 @@ class SettingsRules final : public KindBehaviour {
     check_form(spec, "dnsForwards", settings::parse_dns_forward, errors);
     check_form(spec, "serviceNodePortRange", settings::parse_port_range, errors);
     check_form(spec, "ingressAddress", settings::check_ingress_address, errors);
+    check_form(spec, "ingressDefaultCertificate", settings::check_secret_reference, errors);
     if (settings::is_in_ranges(text_in(spec, "ingressAddress"), text_in(spec, "loadBalancerRange")))
       errors->invalid("spec.ingressAddress", spec.at("ingressAddress"),
                       "must not be in spec.loadBalancerRange");

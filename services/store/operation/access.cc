@@ -7,6 +7,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/schema/custom_info.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/backups/user_names.h"
 #include "services/common/kinds/guards/guards.h"
@@ -51,6 +52,8 @@ Verb authorized_as(const Scope& s) {
 // Of a kind whose definition was deleted, only the history is left.
 bool is_gone(const Scope& s) {
   if (!s.kind->custom || !s.kind->custom->gone || s.view().past()) return false;
+  // Components follow the built-in kind of that name at all times.
+  if (s.op.verb() == Verb::List && schema::has_older_definition(*s.kind)) return false;
   Permission needed = wire::info(s.op.verb()).permission;
   // A further page belongs to a list at an earlier revision.
   bool continues = s.op.verb() == Verb::List && !text_of(s.op.continue_token()).empty();

@@ -4,6 +4,7 @@
 
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/builtin_view.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/operation/kind_form.h"
 
@@ -18,9 +19,10 @@ Result<json::value> decode_object(Scope& s, const schema::KindInfo& kind) {
     std::copy(bytes.begin(), bytes.end(), reinterpret_cast<uint8_t*>(room.data()));
     bytes = {reinterpret_cast<const uint8_t*>(room.data()), bytes.size()};
   }
-  if (bytes.empty() || !codec::verify(kind, bytes))
+  const schema::KindInfo& written = kind_for_bytes(kind, bytes);
+  if (bytes.empty() || !codec::verify(written, bytes))
     return Error(Code::kBadRequest, "the request's object is not a well-formed " + kind.kind);
-  return codec::to_value(kind, bytes, s.memory, patch::FieldsForm::kOpaque);
+  return codec::to_value(written, bytes, s.memory, patch::FieldsForm::kOpaque);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/numbers.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/credentials/ended.h"
 #include "services/history/records/retention.h"
@@ -42,6 +43,10 @@ void declare_history(Options* options) {
   options->list("keep-kind", "KIND=TIME",
                 "Keep past values of this kind for a shorter time, as in pods=6h; who changed what "
                 "stays in the history");
+}
+
+bool has_fixed_number(const schema::KindInfo* builtin) {
+  return builtin != nullptr && !schema::is_late_gateway_kind(*builtin);
 }
 
 }  // namespace
@@ -205,8 +210,8 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   for (const std::string& text : given.list("keep-kind")) {
     auto kept = archive::parse_kind_kept(text, schema::builtin_registry());
     if (!kept) return Error(kept.error().code, "--keep-kind " + kept.error().message);
-    (kept->kind != nullptr ? state.keep_kinds[kept->kind->number]
-                           : state.keep_custom_kinds[kept->name]) = kept->time;
+    (has_fixed_number(kept->kind) ? state.keep_kinds[kept->kind->number]
+                                  : state.keep_custom_kinds[kept->name]) = kept->time;
   }
   return out;
 }

@@ -8,6 +8,7 @@
 #include "services/store/reads/page_text.h"
 #include "services/store/reads/reads.h"
 #include "services/store/state/selections.h"
+#include "services/store/write/new_kinds.h"
 
 namespace kubus::store {
 namespace {
@@ -134,6 +135,12 @@ Status run_list(Scope& s) {
   if (!text) return text.error();
   bool conceals = s.kind->confidential && s.caller.actor == bus::kRehearsalActor;
   if (conceals && *text) return Error(Code::kForbidden, "a rehearsal can't list this kind as text");
+  if (lists_authorities(s.caller.actor, *s.kind)) {
+    if (*text) return Error(Code::kForbidden, "a node can't list this kind as text");
+    // The node follows the selection after this list.
+    if (!members_select_authorities(s.env))
+      return Error(Code::kNotFound, "this list needs all members of the store to be upgraded");
+  }
   size_t limit = s.op.limit() == 0 ? kListPage : s.op.limit();
   ListPage page;
   Status listed = select_page(

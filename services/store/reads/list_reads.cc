@@ -118,6 +118,7 @@ std::shared_ptr<ListReads::Job> ListReads::plan(const Incoming& incoming) const 
   if (!kind || (*kind)->transient) return nullptr;
   // Only run_list() removes values.
   if ((*kind)->confidential && incoming.actor == bus::kRehearsalActor) return nullptr;
+  if (lists_authorities(incoming.actor, **kind)) return nullptr;
   auto selection = Selection::of(op, **kind);
   std::string_view ns = text_of(op.namespace_()), token = text_of(op.continue_token());
   if (!selection || ns.size() > kMaxNs) return nullptr;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "bus/jumps.h"
+#include "bus/selections.h"
 #include "schemas/lib/base/check.h"
 #include "services/store/state/clock_resets.h"
 #include "services/store/state/event_builder.h"
@@ -295,6 +296,7 @@ std::string BatchBuilder::notices_of(const Change& change, uint32_t* count) {
     std::ranges::for_each(
         nodes_referring(context_, kind, change.ns, change.name, open_->batch->number), add);
   if (const SelectionRule* rule = selection_of(kind.group, kind.resource)) {
+    if (rule->lane == bus::kAuthoritiesSelection && !change.selects_authorities) return encoded;
     Object before, now;
     if (change.type != ChangeType::kAdded)
       before = view().find(kind, change.ns, change.name).object(kind);

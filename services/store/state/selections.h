@@ -20,6 +20,8 @@ struct SelectionRule {
 
 // Returns null if the kind has no selection.
 const SelectionRule* selection_of(std::string_view group, std::string_view resource);
+// Whether the actor may see only the ConfigMaps with the key ca.crt, and only that key and ca.crl.
+bool lists_authorities(std::string_view actor, const schema::KindInfo& kind);
 // Makes the items of a list slim if the actor is the reader of the kind's selection.
 void slim_items(std::string_view actor, const schema::KindInfo& kind, std::vector<Payload>* items);
 

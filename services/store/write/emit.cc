@@ -10,6 +10,7 @@
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/operation/open_kinds.h"
+#include "services/store/write/new_kinds.h"
 #include "services/store/write/stages.h"
 
 namespace kubus::store {
@@ -112,6 +113,7 @@ Step emit(Scope& s, Draft* written) {
   c.mutations = draft.mutations;
   c.node = node;
   c.referable = kinds::is_referable(kind);
+  c.selects_authorities = c.referable && members_select_authorities(s.env);
   c.aged = kinds::is_aged(kind);
   s.env.lookups.on_write(kind);
   s.env.roles.on_write(kind, s.tx->next_revision());

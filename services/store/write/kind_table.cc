@@ -4,6 +4,7 @@
 
 #include "schemas/lib/base/json_reading.h"
 #include "schemas/lib/custom_kind.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/custom/definition_status.h"
 #include "services/store/custom/definitions.h"
@@ -11,6 +12,7 @@
 #include "services/store/kinds/meta.h"
 #include "services/store/operation/input.h"
 #include "services/store/operation/open_kinds.h"
+#include "services/store/write/new_kinds.h"
 #include "services/store/write/own_status.h"
 
 namespace kubus::store {
@@ -124,7 +126,10 @@ class Consequences {
     }
     // CustomKinds are never deleted, so their count grows with each new number.
     uint64_t number = schema::kFirstCustomNumber + s_.view().count(custom_kinds(), std::nullopt);
-    if (const auto* builtin = taken_over_by(object_in(definition_, "spec")))
+    const schema::KindInfo* builtin = taken_over_by(object_in(definition_, "spec"));
+    // A member that lacks the built-in kind accepts only a custom number.
+    if (builtin &&
+        (!schema::is_late_gateway_kind(*builtin) || members_know_late_gateway_kinds(s_.env)))
       number = builtin->number;
     if (number > UINT16_MAX)
       return kinds::forbidden(definition_kind(), name_, "the cluster has had too many kinds");

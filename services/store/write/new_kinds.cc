@@ -81,6 +81,14 @@ bool members_write_selections(const Environment& env) {
   return is_settled(env, kFormat) && env.members_outdated(kFormat) == env.members_outdated(0);
 }
 
+bool members_know_late_gateway_kinds(const Environment& env) {
+  return members_too_old(env, kSnapshotsFormat).empty();
+}
+
+bool members_select_authorities(const Environment& env) {
+  return is_settled(env, kSnapshotsFormat);
+}
+
 Step check_members_know(Scope& s, Draft* draft) {
   const schema::KindInfo& kind = *draft->kind;
   bool limited = is_user_with_limits(*draft);

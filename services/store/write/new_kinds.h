@@ -10,6 +10,10 @@ namespace kubus::store {
 void note_upgraded_members(const Environment& env, Transaction& tx);
 // Whether every member that can become the leader writes the lanes of selections.
 bool members_write_selections(const Environment& env);
+// Whether every member knows GRPCRoutes and BackendTLSPolicies.
+bool members_know_late_gateway_kinds(const Environment& env);
+// Whether the selection of authorities is written. Once true, it stays so.
+bool members_select_authorities(const Environment& env);
 // Returns kUnavailable if a member may not know the kind.
 Step check_members_know(Scope& s, Draft* draft);
 

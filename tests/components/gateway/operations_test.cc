@@ -123,6 +123,16 @@ const std::vector<Kind>& kinds() {
       {"/apis/gateway.networking.k8s.io/v1" NAMESPACED "httproutes",
        R"({"spec":{"parentRefs":[{"name":"a"}]}})",
        R"({"parents":[{"parentRef":{"name":"a"},"controllerName":"example.com/c"}]})"},
+      {"/apis/gateway.networking.k8s.io/v1" NAMESPACED "grpcroutes",
+       R"({"spec":{"parentRefs":[{"name":"a"}]}})",
+       R"({"parents":[{"parentRef":{"name":"a"},"controllerName":"example.com/c"}]})"},
+      {"/apis/gateway.networking.k8s.io/v1" NAMESPACED "backendtlspolicies",
+       R"({"spec":{"targetRefs":[{"group":"","kind":"Service","name":"a"}],
+           "validation":{"hostname":"a.example","wellKnownCACertificates":"System"}}})",
+       R"({"ancestors":[{"ancestorRef":{"name":"a"},"controllerName":"example.com/c"}]})"},
+      {"/apis/gateway.networking.k8s.io/v1" NAMESPACED "referencegrants",
+       R"({"spec":{"from":[{"group":"","kind":"Service","namespace":"a"}],
+           "to":[{"group":"","kind":"Service"}]}})"},
       {"/apis/gateway.networking.k8s.io/v1/gatewayclasses",
        R"({"spec":{"controllerName":"example.com/c"}})", CONDITION},
       {"/apis/gateway.networking.k8s.io/v1beta1" NAMESPACED "referencegrants",
@@ -174,6 +184,7 @@ const std::vector<Kind>& kinds() {
 
 std::string name_of(const Kind& kind) {
   std::string path = kind.path;
+  if (path.starts_with("/apis/gateway.networking.k8s.io/v1beta1")) return "beta_referencegrants";
   return path.starts_with("/apis/events") ? "new_events" : path.substr(path.rfind('/') + 1);
 }
 

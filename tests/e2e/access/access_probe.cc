@@ -38,10 +38,26 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
     {"images",
      {"follow images", "follow pushedimages", "patch images", "apply images", "list revocations"}},
     {"ingress",
-     {"follow services", "follow endpointslices", "follow ingresses", "follow ingressclasses",
-      "follow gatewayclasses", "follow gateways", "follow httproutes", "follow referencegrants",
-      "follow namespaces", "follow leases", "follow clustersettings", "events-after secrets",
-      "heads secrets", "create events", "patch events", "update events"}}};
+     {"follow services",
+      "follow endpointslices",
+      "follow ingresses",
+      "follow ingressclasses",
+      "follow gatewayclasses",
+      "follow gateways",
+      "follow httproutes",
+      "follow referencegrants",
+      "follow grpcroutes",
+      "follow backendtlspolicies",
+      "follow loadbalanceraddresses",
+      "list configmaps",
+      "follow namespaces",
+      "follow leases",
+      "follow clustersettings",
+      "events-after secrets",
+      "heads secrets",
+      "create events",
+      "patch events",
+      "update events"}}};
 
 bool follows(const VerbInfo& verb) {
   return verb.permission == Permission::kRead || verb.permission == Permission::kFollow;

@@ -51,8 +51,10 @@ var kinds = []Kind{
 	{"discovery.k8s.io", "v1", "endpointslices", "EndpointSlice", true, "endpointslice", (*EndpointSlice)(nil)},
 	{"flowcontrol.apiserver.k8s.io", "v1", "flowschemas", "FlowSchema", false, "flowschema", (*FlowSchema)(nil)},
 	{"flowcontrol.apiserver.k8s.io", "v1", "prioritylevelconfigurations", "PriorityLevelConfiguration", false, "prioritylevelconfiguration", (*PriorityLevelConfiguration)(nil)},
+	{"gateway.networking.k8s.io", "v1", "backendtlspolicies", "BackendTLSPolicy", true, "backendtlspolicy btlspolicy", (*BackendTLSPolicy)(nil)},
 	{"gateway.networking.k8s.io", "v1", "gatewayclasses", "GatewayClass", false, "gatewayclass gc", (*GatewayClass)(nil)},
 	{"gateway.networking.k8s.io", "v1", "gateways", "Gateway", true, "gateway gtw", (*Gateway)(nil)},
+	{"gateway.networking.k8s.io", "v1", "grpcroutes", "GRPCRoute", true, "grpcroute", (*GRPCRoute)(nil)},
 	{"gateway.networking.k8s.io", "v1", "httproutes", "HTTPRoute", true, "httproute", (*HTTPRoute)(nil)},
 	{"gateway.networking.k8s.io", "v1beta1", "referencegrants", "ReferenceGrant", true, "referencegrant refgrant", (*ReferenceGrant)(nil)},
 	{"kubus.io", "v1", "addresssets", "AddressSet", true, "addressset", (*AddressSet)(nil)},
@@ -204,6 +206,8 @@ type LoadBalancerAddressSpec struct {
 	Service    string `json:"service,omitempty" fb:"0"`
 	ServiceUID string `json:"serviceUID,omitempty" fb:"1"`
 	Node       string `json:"node,omitempty" fb:"2"`
+	Gateway    string `json:"gateway,omitempty" fb:"3"`
+	GatewayUID string `json:"gatewayUID,omitempty" fb:"4"`
 }
 
 type AdmissionRule struct {
@@ -3090,6 +3094,28 @@ type BackendObjectReference struct {
 	Port      int32   `json:"port,omitempty" fb:"4"`
 }
 
+type BackendTLSPolicy struct {
+	TypeMeta
+	Metadata ObjectMeta           `json:"metadata" fb:"0"`
+	Spec     BackendTLSPolicySpec `json:"spec" fb:"1"`
+	Status   *PolicyStatus        `json:"status,omitempty" fb:"2"`
+}
+
+func (o *BackendTLSPolicy) Meta() *ObjectMeta { return &o.Metadata }
+
+type BackendTLSPolicySpec struct {
+	TargetRefs []PolicyTargetReference `json:"targetRefs,omitempty" fb:"0"`
+	Validation BackendTLSValidation    `json:"validation" fb:"1"`
+	Options    map[string]string       `json:"options,omitempty" fb:"2"`
+}
+
+type BackendTLSValidation struct {
+	CaCertificateRefs       []GatewayLocalObjectReference `json:"caCertificateRefs,omitempty" fb:"0"`
+	WellKnownCACertificates string                        `json:"wellKnownCACertificates,omitempty" fb:"1"`
+	Hostname                string                        `json:"hostname" fb:"2"`
+	SubjectAltNames         []SubjectAltName              `json:"subjectAltNames,omitempty" fb:"3"`
+}
+
 type Fraction struct {
 	Numerator   int32 `json:"numerator" fb:"0"`
 	Denominator int32 `json:"denominator,omitempty" fb:"1"`
@@ -3105,6 +3131,39 @@ type FrontendTLSValidation struct {
 	Mode              string                `json:"mode,omitempty" fb:"1"`
 }
 
+type GRPCMethodMatch struct {
+	Type    string `json:"type,omitempty" fb:"0"`
+	Service string `json:"service,omitempty" fb:"1"`
+	Method  string `json:"method,omitempty" fb:"2"`
+}
+
+type GRPCRoute struct {
+	TypeMeta
+	Metadata ObjectMeta       `json:"metadata" fb:"0"`
+	Spec     GRPCRouteSpec    `json:"spec" fb:"1"`
+	Status   *HTTPRouteStatus `json:"status,omitempty" fb:"2"`
+}
+
+func (o *GRPCRoute) Meta() *ObjectMeta { return &o.Metadata }
+
+type GRPCRouteMatch struct {
+	Method  *GRPCMethodMatch  `json:"method,omitempty" fb:"0"`
+	Headers []HTTPHeaderMatch `json:"headers,omitempty" fb:"1"`
+}
+
+type GRPCRouteRule struct {
+	Name        string            `json:"name,omitempty" fb:"0"`
+	Matches     []GRPCRouteMatch  `json:"matches,omitempty" fb:"1"`
+	Filters     []HTTPRouteFilter `json:"filters,omitempty" fb:"2"`
+	BackendRefs []HTTPBackendRef  `json:"backendRefs,omitempty" fb:"3"`
+}
+
+type GRPCRouteSpec struct {
+	ParentRefs []ParentReference `json:"parentRefs,omitempty" fb:"0"`
+	Hostnames  []string          `json:"hostnames,omitempty" fb:"1"`
+	Rules      []GRPCRouteRule   `json:"rules,omitempty" fb:"2"`
+}
+
 type Gateway struct {
 	TypeMeta
 	Metadata ObjectMeta     `json:"metadata" fb:"0"`
@@ -3117,6 +3176,10 @@ func (o *Gateway) Meta() *ObjectMeta { return &o.Metadata }
 type GatewayAddress struct {
 	Type  string `json:"type,omitempty" fb:"0"`
 	Value string `json:"value,omitempty" fb:"1"`
+}
+
+type GatewayBackendTLS struct {
+	ClientCertificateRef *SecretObjectReference `json:"clientCertificateRef,omitempty" fb:"0"`
 }
 
 type GatewayClass struct {
@@ -3160,7 +3223,8 @@ type GatewayStatus struct {
 }
 
 type GatewayTLS struct {
-	Frontend *FrontendTLS `json:"frontend,omitempty" fb:"0"`
+	Frontend *FrontendTLS       `json:"frontend,omitempty" fb:"0"`
+	Backend  *GatewayBackendTLS `json:"backend,omitempty" fb:"1"`
 }
 
 type HTTPBackendRef struct {
@@ -3171,6 +3235,15 @@ type HTTPBackendRef struct {
 	Port      int32             `json:"port,omitempty" fb:"4"`
 	Weight    *int32            `json:"weight,omitempty" fb:"5"`
 	Filters   []HTTPRouteFilter `json:"filters,omitempty" fb:"6"`
+}
+
+type HTTPCORSFilter struct {
+	AllowOrigins     []string `json:"allowOrigins,omitempty" fb:"0"`
+	AllowCredentials *bool    `json:"allowCredentials,omitempty" fb:"1"`
+	AllowMethods     []string `json:"allowMethods,omitempty" fb:"2"`
+	AllowHeaders     []string `json:"allowHeaders,omitempty" fb:"3"`
+	ExposeHeaders    []string `json:"exposeHeaders,omitempty" fb:"4"`
+	MaxAge           int32    `json:"maxAge,omitempty" fb:"5"`
 }
 
 type GatewayHTTPHeader struct {
@@ -3238,6 +3311,7 @@ type HTTPRouteFilter struct {
 	RequestRedirect        *HTTPRequestRedirectFilter   `json:"requestRedirect,omitempty" fb:"4"`
 	URLRewrite             *HTTPURLRewriteFilter        `json:"urlRewrite,omitempty" fb:"5"`
 	ExtensionRef           *GatewayLocalObjectReference `json:"extensionRef,omitempty" fb:"6"`
+	Cors                   *HTTPCORSFilter              `json:"cors,omitempty" fb:"7"`
 }
 
 type HTTPRouteMatch struct {
@@ -3320,6 +3394,23 @@ type ParentReference struct {
 	Port        int32   `json:"port,omitempty" fb:"5"`
 }
 
+type PolicyAncestorStatus struct {
+	AncestorRef    ParentReference `json:"ancestorRef" fb:"0"`
+	ControllerName string          `json:"controllerName" fb:"1"`
+	Conditions     []Condition     `json:"conditions,omitempty" fb:"2"`
+}
+
+type PolicyStatus struct {
+	Ancestors []PolicyAncestorStatus `json:"ancestors,omitempty" fb:"0"`
+}
+
+type PolicyTargetReference struct {
+	Group       string `json:"group" fb:"0"`
+	Kind        string `json:"kind" fb:"1"`
+	Name        string `json:"name" fb:"2"`
+	SectionName string `json:"sectionName,omitempty" fb:"3"`
+}
+
 type ReferenceGrant struct {
 	TypeMeta
 	Metadata ObjectMeta         `json:"metadata" fb:"0"`
@@ -3366,6 +3457,12 @@ type SecretObjectReference struct {
 	Kind      string  `json:"kind,omitempty" fb:"1"`
 	Name      string  `json:"name" fb:"2"`
 	Namespace string  `json:"namespace,omitempty" fb:"3"`
+}
+
+type SubjectAltName struct {
+	Type     string `json:"type" fb:"0"`
+	Hostname string `json:"hostname,omitempty" fb:"1"`
+	Uri      string `json:"uri,omitempty" fb:"2"`
 }
 
 type SupportedFeature struct {
@@ -4369,6 +4466,8 @@ type ClusterSettingsSpec struct {
 	IngressAddress             string            `json:"ingressAddress,omitempty" fb:"51"`
 	TestRequests               bool              `json:"testRequests,omitempty" fb:"52"`
 	MeasureCalls               bool              `json:"measureCalls,omitempty" fb:"53"`
+	IngressExtendedAnnotations bool              `json:"ingressExtendedAnnotations,omitempty" fb:"54"`
+	IngressDefaultCertificate  string            `json:"ingressDefaultCertificate,omitempty" fb:"55"`
 }
 
 type ClusterSettingsStatus struct {

@@ -36,7 +36,7 @@ class RequestRow:
 class RequestFigures:
     """The requests for one route that ended on one node in one interval."""
     namespace: str
-    resource: str  # "ingresses" or "httproutes"
+    resource: str  # "ingresses", "httproutes" or "grpcroutes"
     name: str
     node: str
     start: int  # Unix seconds

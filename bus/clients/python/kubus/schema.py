@@ -29,6 +29,9 @@ class Kind:
             return None
         if not self.table:
             return codec.decode_custom(self.group, data)
+        # A definition that is older than the built-in kind keeps the table of custom objects.
+        if self.kind in ("GRPCRoute", "BackendTLSPolicy") and (custom := codec.decode_custom(self.group, data)):
+            return custom
         return {"apiVersion": f"{self.group}/{self.version}".lstrip("/"), "kind": self.kind} | codec.decode(self.table, data)
 
     def encode(self, value: Mapping[str, Any]) -> bytes:

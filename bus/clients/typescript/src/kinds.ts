@@ -62,6 +62,9 @@ export const byName = (name: string) => `metadata.name=${name.replace(/[\\,=]/g,
 export function decodeObject({ group, known }: Kind, data?: Uint8Array): AnyObject | undefined {
   if (!data?.length) return undefined;
   if (!known) return decodeCustom(group, data);
+  // A definition that is older than the built-in kind keeps the table of custom objects.
+  const custom = ['GRPCRoute', 'BackendTLSPolicy'].includes(known.kind) && decodeCustom(group, data);
+  if (custom) return custom;
   return {
     apiVersion: known.apiVersion,
     kind: known.kind,

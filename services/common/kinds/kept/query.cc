@@ -6,6 +6,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/schema/late_kinds.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/pods/last_output.h"
 #include "services/common/kinds/requests/names.h"
@@ -62,7 +63,7 @@ bool has_usage(const schema::KindInfo& kind) {
 }
 
 bool has_requests(const schema::KindInfo& kind) {
-  std::string_view resource = kind.builtin_resource();
+  std::string_view resource = schema::as_builtin(kind).builtin_resource();
   return requests::is_route(resource) || resource == "services" ||
          (has_usage(kind) && (resource == "pods" || kind.group == "apps"));
 }

@@ -128,7 +128,8 @@ std::string lines_within(const KeptFile& file, const std::string& since, const s
 
 std::string read_figures(const std::string& dir, const Inquiry& inquiry) {
   const kept::Query& query = inquiry.query;
-  bool of_route = query.owner.starts_with("ingress-") || query.owner.starts_with("httproute-");
+  bool of_route = query.owner.starts_with("ingress-") || query.owner.starts_with("httproute-") ||
+                  query.owner.starts_with("grpcroute-");
   auto select = [&](Figures* part) {
     if (!of_route && !query.owner.empty())
       std::erase_if(part->rows,

@@ -1,1 +1,1 @@
-component(requests DEPS kubus_base kubus_schema_requests fmt::fmt)
+component(requests DEPS kubus_base kubus_schema kubus_schema_requests fmt::fmt)

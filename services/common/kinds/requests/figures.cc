@@ -9,6 +9,7 @@
 #include "schemas/bus/requests_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/requests/records.h"
 
 namespace kubus::requests {
@@ -74,10 +75,8 @@ double Tally::quantile_ms(double share) const {
 
 std::string RouteName::owner() const {
   if (resource.empty()) return name;
-  return (resource == "ingresses" ? "ingress-"
-          : resource == "nodes"   ? "node-"
-                                  : "httproute-") +
-         name;
+  if (resource == "nodes") return "node-" + name;
+  return route_kind(resource).singular + "-" + name;
 }
 
 Tally Figures::sum() const {

@@ -1,13 +1,26 @@
 // The names by which components agree on routes and their requests.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <string_view>
+
+#include "schemas/lib/schema/registry.h"
 
 namespace kubus::requests {
 
-// A route is an Ingress or an HTTPRoute.
+inline constexpr std::array<std::string_view, 3> kRouteResources = {"ingresses", "httproutes",
+                                                                    "grpcroutes"};
+
 inline bool is_route(std::string_view resource) {
-  return resource == "ingresses" || resource == "httproutes";
+  return std::ranges::count(kRouteResources, resource) > 0;
+}
+
+// Returns the built-in kind of a route. An unknown resource counts as "httproutes".
+inline const schema::KindInfo& route_kind(std::string_view resource) {
+  if (resource == "ingresses") return schema::builtin_kind("networking.k8s.io", resource);
+  return schema::builtin_kind("gateway.networking.k8s.io",
+                              is_route(resource) ? resource : "httproutes");
 }
 
 // Of a route; see parse_limits().

@@ -86,6 +86,12 @@ Status check_secret_name(std::string_view text) {
   return validation::check_dns1123_subdomain(text).empty() ? Status() : must_be("a Secret's name");
 }
 
+Status check_secret_reference(std::string_view text) {
+  std::string_view ns = take_until(&text, '/');
+  if (validation::check_dns1123_label(ns).empty() && check_secret_name(text)) return {};
+  return must_be("a Secret as NAMESPACE/NAME");
+}
+
 // lego uses the address as the name of a file.
 Status check_email(std::string_view text) {
   constexpr size_t kMaxBytes = 250;

@@ -33,6 +33,8 @@ Status check_ingress_address(std::string_view text);
 // "openid,email"
 Status check_scopes(std::string_view text);
 Status check_secret_name(std::string_view text);
+// "kube-system/wildcard"
+Status check_secret_reference(std::string_view text);
 Status check_email(std::string_view text);
 Status check_domain(std::string_view text);
 Status check_https_url(std::string_view text);

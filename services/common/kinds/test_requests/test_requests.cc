@@ -10,7 +10,6 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/node/pod_options.h"
-#include "services/common/kinds/requests/names.h"
 
 namespace kubus::test_requests {
 namespace {
@@ -216,7 +215,7 @@ Status check(const Order& order) {
     return Error(Code::kBadRequest,
                  fmt::format("an order can have up to {} targets", kMaxOrderSize));
   for (const Target& target : order.targets) {
-    if (!target.is_service() && !requests::is_route(target.resource))
+    if (!target.is_service() && target.resource != "ingresses" && target.resource != "httproutes")
       return Error(Code::kBadRequest, "a target's resource is ingresses, httproutes or services");
   }
   return check(order.paths);

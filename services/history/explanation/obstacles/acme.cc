@@ -20,8 +20,8 @@ Repair describe_acme_failure(const diagnosis::Finding& finding, Explanation* out
       {fault::kHostTaken, "choose another host, or have it removed from the other namespace"},
       {fault::kWeeklyLimit, "wait, or ask an administrator to raise acmeWeeklyLimit"},
       {fault::kWrongAddress,
-       "point the name's A and AAAA records to the Ingress; behind NAT, forward port 80 and set "
-       "`--acme-check off`",
+       "point the name's A and AAAA records to the Ingress (AAAA needs `--ingress-ipv6 on`); "
+       "behind NAT, forward port 80 and set `--acme-check off`",
        Fault::kOutside},
       {fault::kPortClosed, "open port 80 in the firewall, and let it lead to the Ingress",
        Fault::kMachine},

@@ -122,10 +122,7 @@ void check_logs(Reader& reader, const Object& object, Explanation* out) {
 }  // namespace
 
 ObjectKey route_key(const requests::RouteName& route) {
-  return {route.resource == "ingresses"
-              ? &schema::builtin_kind("networking.k8s.io", "ingresses")
-              : &schema::builtin_kind("gateway.networking.k8s.io", "httproutes"),
-          route.ns, route.name};
+  return {&requests::route_kind(route.resource), route.ns, route.name};
 }
 
 Traffic traffic_of(Reader& reader, const Object& object) {

@@ -13,7 +13,7 @@ export interface UserSpec { may?: Array<string>; passwordHash?: string; tokenDig
 export interface AddressSet { apiVersion: string; kind: string; metadata: ObjectMeta; spec: AddressSetSpec }
 export interface AddressSetSpec { of?: string; addresses?: Array<string>; continued?: boolean }
 export interface LoadBalancerAddress { apiVersion: string; kind: string; metadata: ObjectMeta; spec: LoadBalancerAddressSpec }
-export interface LoadBalancerAddressSpec { service?: string; serviceUID?: string; node?: string }
+export interface LoadBalancerAddressSpec { service?: string; serviceUID?: string; node?: string; gateway?: string; gatewayUID?: string }
 export interface AdmissionRule { groups?: Array<string>; resources?: Array<string>; operations?: Array<string>; namespaces?: Array<string> }
 export interface AdmissionSubscriber { apiVersion: string; kind: string; metadata: ObjectMeta; spec?: AdmissionSubscriberSpec }
 export interface AdmissionSubscriberSpec { subject?: string; rules?: Array<AdmissionRule>; failurePolicy?: string; timeoutSeconds?: number; phase?: string; order?: number }
@@ -398,19 +398,29 @@ export interface Subject { kind: string; user?: UserSubject; group?: GroupSubjec
 export interface UserSubject { name: string }
 export interface AllowedRoutes { namespaces?: RouteNamespaces; kinds?: Array<RouteGroupKind> }
 export interface BackendObjectReference { group?: string; kind?: string; name: string; namespace?: string; port?: number }
+export interface BackendTLSPolicy { apiVersion: string; kind: string; metadata: ObjectMeta; spec: BackendTLSPolicySpec; status?: PolicyStatus }
+export interface BackendTLSPolicySpec { targetRefs?: Array<PolicyTargetReference>; validation: BackendTLSValidation; options?: Record<string, string> }
+export interface BackendTLSValidation { caCertificateRefs?: Array<GatewayLocalObjectReference>; wellKnownCACertificates?: string; hostname: string; subjectAltNames?: Array<SubjectAltName> }
 export interface Fraction { numerator: number; denominator?: number }
 export interface FrontendTLS { default?: TLSConfig; perPort?: Array<TLSPortConfig> }
 export interface FrontendTLSValidation { caCertificateRefs?: Array<ParametersReference>; mode?: string }
+export interface GRPCMethodMatch { type?: string; service?: string; method?: string }
+export interface GRPCRoute { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GRPCRouteSpec; status?: HTTPRouteStatus }
+export interface GRPCRouteMatch { method?: GRPCMethodMatch; headers?: Array<HTTPHeaderMatch> }
+export interface GRPCRouteRule { name?: string; matches?: Array<GRPCRouteMatch>; filters?: Array<HTTPRouteFilter>; backendRefs?: Array<HTTPBackendRef> }
+export interface GRPCRouteSpec { parentRefs?: Array<ParentReference>; hostnames?: Array<string>; rules?: Array<GRPCRouteRule> }
 export interface Gateway { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GatewaySpec; status?: GatewayStatus }
 export interface GatewayAddress { type?: string; value?: string }
+export interface GatewayBackendTLS { clientCertificateRef?: SecretObjectReference }
 export interface GatewayClass { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GatewayClassSpec; status?: GatewayClassStatus }
 export interface GatewayClassSpec { controllerName: string; parametersRef?: ParametersReference; description?: string }
 export interface GatewayClassStatus { conditions?: Array<Condition>; supportedFeatures?: Array<SupportedFeature> }
 export interface GatewayInfrastructure { labels?: Record<string, string>; annotations?: Record<string, string>; parametersRef?: ParametersReference }
 export interface GatewaySpec { gatewayClassName: string; listeners?: Array<Listener>; addresses?: Array<GatewayAddress>; infrastructure?: GatewayInfrastructure; tls?: GatewayTLS }
 export interface GatewayStatus { addresses?: Array<GatewayAddress>; conditions?: Array<Condition>; listeners?: Array<ListenerStatus> }
-export interface GatewayTLS { frontend?: FrontendTLS }
+export interface GatewayTLS { frontend?: FrontendTLS; backend?: GatewayBackendTLS }
 export interface HTTPBackendRef { group?: string; kind?: string; name: string; namespace?: string; port?: number; weight?: number; filters?: Array<HTTPRouteFilter> }
+export interface HTTPCORSFilter { allowOrigins?: Array<string>; allowCredentials?: boolean; allowMethods?: Array<string>; allowHeaders?: Array<string>; exposeHeaders?: Array<string>; maxAge?: number }
 export interface GatewayHTTPHeader { name: string; value: string }
 export interface HTTPHeaderFilter { set?: Array<GatewayHTTPHeader>; add?: Array<GatewayHTTPHeader>; remove?: Array<string> }
 export interface HTTPHeaderMatch { type?: string; name: string; value: string }
@@ -420,7 +430,7 @@ export interface HTTPQueryParamMatch { type?: string; name: string; value: strin
 export interface HTTPRequestMirrorFilter { backendRef: BackendObjectReference; percent?: number; fraction?: Fraction }
 export interface HTTPRequestRedirectFilter { scheme?: string; hostname?: string; path?: HTTPPathModifier; port?: number; statusCode?: number }
 export interface HTTPRoute { apiVersion: string; kind: string; metadata: ObjectMeta; spec: HTTPRouteSpec; status?: HTTPRouteStatus }
-export interface HTTPRouteFilter { type: string; requestHeaderModifier?: HTTPHeaderFilter; responseHeaderModifier?: HTTPHeaderFilter; requestMirror?: HTTPRequestMirrorFilter; requestRedirect?: HTTPRequestRedirectFilter; urlRewrite?: HTTPURLRewriteFilter; extensionRef?: GatewayLocalObjectReference }
+export interface HTTPRouteFilter { type: string; requestHeaderModifier?: HTTPHeaderFilter; responseHeaderModifier?: HTTPHeaderFilter; requestMirror?: HTTPRequestMirrorFilter; requestRedirect?: HTTPRequestRedirectFilter; urlRewrite?: HTTPURLRewriteFilter; extensionRef?: GatewayLocalObjectReference; cors?: HTTPCORSFilter }
 export interface HTTPRouteMatch { path?: HTTPPathMatch; headers?: Array<HTTPHeaderMatch>; queryParams?: Array<HTTPQueryParamMatch>; method?: string }
 export interface HTTPRouteRule { name?: string; matches?: Array<HTTPRouteMatch>; filters?: Array<HTTPRouteFilter>; backendRefs?: Array<HTTPBackendRef>; timeouts?: HTTPRouteTimeouts }
 export interface HTTPRouteSpec { parentRefs?: Array<ParentReference>; hostnames?: Array<string>; rules?: Array<HTTPRouteRule> }
@@ -433,6 +443,9 @@ export interface ListenerTLS { mode?: string; certificateRefs?: Array<SecretObje
 export interface GatewayLocalObjectReference { group: string; kind: string; name: string }
 export interface ParametersReference { group: string; kind: string; name: string; namespace?: string }
 export interface ParentReference { group?: string; kind?: string; namespace?: string; name: string; sectionName?: string; port?: number }
+export interface PolicyAncestorStatus { ancestorRef: ParentReference; controllerName: string; conditions?: Array<Condition> }
+export interface PolicyStatus { ancestors?: Array<PolicyAncestorStatus> }
+export interface PolicyTargetReference { group: string; kind: string; name: string; sectionName?: string }
 export interface ReferenceGrant { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ReferenceGrantSpec }
 export interface ReferenceGrantFrom { group: string; kind: string; namespace: string }
 export interface ReferenceGrantSpec { from?: Array<ReferenceGrantFrom>; to?: Array<ReferenceGrantTo> }
@@ -441,6 +454,7 @@ export interface RouteGroupKind { group?: string; kind: string }
 export interface RouteNamespaces { from?: string; selector?: LabelSelector }
 export interface RouteParentStatus { parentRef: ParentReference; controllerName: string; conditions?: Array<Condition> }
 export interface SecretObjectReference { group?: string; kind?: string; name: string; namespace?: string }
+export interface SubjectAltName { type: string; hostname?: string; uri?: string }
 export interface SupportedFeature { name: string }
 export interface TLSConfig { validation?: FrontendTLSValidation }
 export interface TLSPortConfig { port: number; tls?: TLSConfig }
@@ -571,7 +585,7 @@ export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeNam
 export interface PriorityClass { apiVersion: string; kind: string; metadata: ObjectMeta; value: number; globalDefault?: boolean; description?: string; preemptionPolicy?: string }
 export interface BackupSchedule { destination?: string; everySeconds?: number; keep?: number; volumes?: boolean; claimTimeoutSeconds?: number }
 export interface ClusterSettings { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ClusterSettingsSpec; status: ClusterSettingsStatus }
-export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string; acmeEmail?: string; acmeAgree?: boolean; acmeDomains?: Array<string>; acmeDirectory?: string; acmeCA?: string; acmeCheck?: boolean; acmeWeeklyLimit?: number; replacePodsEarly?: boolean; movePodsAtShutdown?: boolean; ingressAddress?: string; testRequests?: boolean; measureCalls?: boolean }
+export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string; acmeEmail?: string; acmeAgree?: boolean; acmeDomains?: Array<string>; acmeDirectory?: string; acmeCA?: string; acmeCheck?: boolean; acmeWeeklyLimit?: number; replacePodsEarly?: boolean; movePodsAtShutdown?: boolean; ingressAddress?: string; testRequests?: boolean; measureCalls?: boolean; ingressExtendedAnnotations?: boolean; ingressDefaultCertificate?: string }
 export interface ClusterSettingsStatus { machines?: Array<MachineSettings> }
 export interface MachineSettings { name?: string; state?: string; observedGeneration?: number; message?: string; inForce?: Record<string, string>; backupDestination?: string }
 export interface LocalSnapshot { apiVersion: string; kind: string; metadata: ObjectMeta; spec: LocalSnapshotSpec; status: LocalSnapshotStatus }
@@ -620,7 +634,7 @@ export const layouts = {
   AddressSet: '0:metadata:ObjectMeta:0 1:spec:AddressSetSpec:0',
   AddressSetSpec: '0:of:string 1:addresses:*string 2:continued:bool',
   LoadBalancerAddress: '0:metadata:ObjectMeta:0 1:spec:LoadBalancerAddressSpec:0',
-  LoadBalancerAddressSpec: '0:service:string 1:serviceUID:string 2:node:string',
+  LoadBalancerAddressSpec: '0:service:string 1:serviceUID:string 2:node:string 3:gateway:string 4:gatewayUID:string',
   AdmissionRule: '0:groups:*string 1:resources:*string 2:operations:*string 3:namespaces:*string',
   AdmissionSubscriber: '0:metadata:ObjectMeta:0 1:spec:AdmissionSubscriberSpec',
   AdmissionSubscriberSpec: '0:subject:string 1:rules:*AdmissionRule 2:failurePolicy:string 3:timeoutSeconds:i32 4:phase:string 5:order:i32',
@@ -1005,19 +1019,29 @@ export const layouts = {
   UserSubject: '0:name:string:0',
   AllowedRoutes: '0:namespaces:RouteNamespaces 1:kinds:*RouteGroupKind',
   BackendObjectReference: '0:group:string 1:kind:string 2:name:string:0 3:namespace:string 4:port:i32',
+  BackendTLSPolicy: '0:metadata:ObjectMeta:0 1:spec:BackendTLSPolicySpec:0 2:status:PolicyStatus',
+  BackendTLSPolicySpec: '0:targetRefs:*PolicyTargetReference 1:validation:BackendTLSValidation:0 2:options:%string',
+  BackendTLSValidation: '0:caCertificateRefs:*GatewayLocalObjectReference 1:wellKnownCACertificates:string 2:hostname:string:0 3:subjectAltNames:*SubjectAltName',
   Fraction: '0:numerator:i32:0 1:denominator:i32',
   FrontendTLS: '0:default:TLSConfig 1:perPort:*TLSPortConfig',
   FrontendTLSValidation: '0:caCertificateRefs:*ParametersReference 1:mode:string',
+  GRPCMethodMatch: '0:type:string 1:service:string 2:method:string',
+  GRPCRoute: '0:metadata:ObjectMeta:0 1:spec:GRPCRouteSpec:0 2:status:HTTPRouteStatus',
+  GRPCRouteMatch: '0:method:GRPCMethodMatch 1:headers:*HTTPHeaderMatch',
+  GRPCRouteRule: '0:name:string 1:matches:*GRPCRouteMatch 2:filters:*HTTPRouteFilter 3:backendRefs:*HTTPBackendRef',
+  GRPCRouteSpec: '0:parentRefs:*ParentReference 1:hostnames:*string 2:rules:*GRPCRouteRule',
   Gateway: '0:metadata:ObjectMeta:0 1:spec:GatewaySpec:0 2:status:GatewayStatus',
   GatewayAddress: '0:type:string 1:value:string',
+  GatewayBackendTLS: '0:clientCertificateRef:SecretObjectReference',
   GatewayClass: '0:metadata:ObjectMeta:0 1:spec:GatewayClassSpec:0 2:status:GatewayClassStatus',
   GatewayClassSpec: '0:controllerName:string:0 1:parametersRef:ParametersReference 2:description:string',
   GatewayClassStatus: '0:conditions:*Condition 1:supportedFeatures:*SupportedFeature',
   GatewayInfrastructure: '0:labels:%string 1:annotations:%string 2:parametersRef:ParametersReference',
   GatewaySpec: '0:gatewayClassName:string:0 1:listeners:*Listener 2:addresses:*GatewayAddress 3:infrastructure:GatewayInfrastructure 4:tls:GatewayTLS',
   GatewayStatus: '0:addresses:*GatewayAddress 1:conditions:*Condition 2:listeners:*ListenerStatus',
-  GatewayTLS: '0:frontend:FrontendTLS',
+  GatewayTLS: '0:frontend:FrontendTLS 1:backend:GatewayBackendTLS',
   HTTPBackendRef: '0:group:string 1:kind:string 2:name:string:0 3:namespace:string 4:port:i32 5:weight:i32 6:filters:*HTTPRouteFilter',
+  HTTPCORSFilter: '0:allowOrigins:*string 1:allowCredentials:bool 2:allowMethods:*string 3:allowHeaders:*string 4:exposeHeaders:*string 5:maxAge:i32',
   GatewayHTTPHeader: '0:name:string:0 1:value:string:0',
   HTTPHeaderFilter: '0:set:*GatewayHTTPHeader 1:add:*GatewayHTTPHeader 2:remove:*string',
   HTTPHeaderMatch: '0:type:string 1:name:string:0 2:value:string:0',
@@ -1027,7 +1051,7 @@ export const layouts = {
   HTTPRequestMirrorFilter: '0:backendRef:BackendObjectReference:0 1:percent:i32 2:fraction:Fraction',
   HTTPRequestRedirectFilter: '0:scheme:string 1:hostname:string 2:path:HTTPPathModifier 3:port:i32 4:statusCode:i32',
   HTTPRoute: '0:metadata:ObjectMeta:0 1:spec:HTTPRouteSpec:0 2:status:HTTPRouteStatus',
-  HTTPRouteFilter: '0:type:string:0 1:requestHeaderModifier:HTTPHeaderFilter 2:responseHeaderModifier:HTTPHeaderFilter 3:requestMirror:HTTPRequestMirrorFilter 4:requestRedirect:HTTPRequestRedirectFilter 5:urlRewrite:HTTPURLRewriteFilter 6:extensionRef:GatewayLocalObjectReference',
+  HTTPRouteFilter: '0:type:string:0 1:requestHeaderModifier:HTTPHeaderFilter 2:responseHeaderModifier:HTTPHeaderFilter 3:requestMirror:HTTPRequestMirrorFilter 4:requestRedirect:HTTPRequestRedirectFilter 5:urlRewrite:HTTPURLRewriteFilter 6:extensionRef:GatewayLocalObjectReference 7:cors:HTTPCORSFilter',
   HTTPRouteMatch: '0:path:HTTPPathMatch 1:headers:*HTTPHeaderMatch 2:queryParams:*HTTPQueryParamMatch 3:method:string',
   HTTPRouteRule: '0:name:string 1:matches:*HTTPRouteMatch 2:filters:*HTTPRouteFilter 3:backendRefs:*HTTPBackendRef 4:timeouts:HTTPRouteTimeouts',
   HTTPRouteSpec: '0:parentRefs:*ParentReference 1:hostnames:*string 2:rules:*HTTPRouteRule',
@@ -1040,6 +1064,9 @@ export const layouts = {
   GatewayLocalObjectReference: '0:group:string:0 1:kind:string:0 2:name:string:0',
   ParametersReference: '0:group:string:0 1:kind:string:0 2:name:string:0 3:namespace:string',
   ParentReference: '0:group:string 1:kind:string 2:namespace:string 3:name:string:0 4:sectionName:string 5:port:i32',
+  PolicyAncestorStatus: '0:ancestorRef:ParentReference:0 1:controllerName:string:0 2:conditions:*Condition',
+  PolicyStatus: '0:ancestors:*PolicyAncestorStatus',
+  PolicyTargetReference: '0:group:string:0 1:kind:string:0 2:name:string:0 3:sectionName:string',
   ReferenceGrant: '0:metadata:ObjectMeta:0 1:spec:ReferenceGrantSpec:0',
   ReferenceGrantFrom: '0:group:string:0 1:kind:string:0 2:namespace:string:0',
   ReferenceGrantSpec: '0:from:*ReferenceGrantFrom 1:to:*ReferenceGrantTo',
@@ -1048,6 +1075,7 @@ export const layouts = {
   RouteNamespaces: '0:from:string 1:selector:LabelSelector',
   RouteParentStatus: '0:parentRef:ParentReference:0 1:controllerName:string:0 2:conditions:*Condition',
   SecretObjectReference: '0:group:string 1:kind:string 2:name:string:0 3:namespace:string',
+  SubjectAltName: '0:type:string:0 1:hostname:string 2:uri:string',
   SupportedFeature: '0:name:string:0',
   TLSConfig: '0:validation:FrontendTLSValidation',
   TLSPortConfig: '0:port:i32:0 1:tls:TLSConfig',
@@ -1178,7 +1206,7 @@ export const layouts = {
   PriorityClass: '0:metadata:ObjectMeta:0 1:value:i32:0 2:globalDefault:bool 3:description:string 4:preemptionPolicy:string',
   BackupSchedule: '0:destination:string 1:everySeconds:i64 2:keep:i64 3:volumes:bool 4:claimTimeoutSeconds:i64',
   ClusterSettings: '0:metadata:ObjectMeta:0 1:spec:ClusterSettingsSpec:0 2:status:ClusterSettingsStatus:0',
-  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string 42:acmeEmail:string 43:acmeAgree:bool 44:acmeDomains:*string 45:acmeDirectory:string 46:acmeCA:string 47:acmeCheck:bool 48:acmeWeeklyLimit:i64 49:replacePodsEarly:bool 50:movePodsAtShutdown:bool 51:ingressAddress:string 52:testRequests:bool 53:measureCalls:bool',
+  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string 42:acmeEmail:string 43:acmeAgree:bool 44:acmeDomains:*string 45:acmeDirectory:string 46:acmeCA:string 47:acmeCheck:bool 48:acmeWeeklyLimit:i64 49:replacePodsEarly:bool 50:movePodsAtShutdown:bool 51:ingressAddress:string 52:testRequests:bool 53:measureCalls:bool 54:ingressExtendedAnnotations:bool 55:ingressDefaultCertificate:string',
   ClusterSettingsStatus: '0:machines:*MachineSettings',
   MachineSettings: '0:name:string 1:state:string 2:observedGeneration:i64 3:message:string 4:inForce:%string 5:backupDestination:string',
   LocalSnapshot: '0:metadata:ObjectMeta:0 1:spec:LocalSnapshotSpec:0 2:status:LocalSnapshotStatus:0',
@@ -1284,10 +1312,14 @@ export interface Resources {
   'flowschemas.flowcontrol.apiserver.k8s.io': FlowSchema;
   'prioritylevelconfigurations': PriorityLevelConfiguration;
   'prioritylevelconfigurations.flowcontrol.apiserver.k8s.io': PriorityLevelConfiguration;
+  'backendtlspolicies': BackendTLSPolicy;
+  'backendtlspolicies.gateway.networking.k8s.io': BackendTLSPolicy;
   'gatewayclasses': GatewayClass;
   'gatewayclasses.gateway.networking.k8s.io': GatewayClass;
   'gateways': Gateway;
   'gateways.gateway.networking.k8s.io': Gateway;
+  'grpcroutes': GRPCRoute;
+  'grpcroutes.gateway.networking.k8s.io': GRPCRoute;
   'httproutes': HTTPRoute;
   'httproutes.gateway.networking.k8s.io': HTTPRoute;
   'referencegrants': ReferenceGrant;
@@ -1427,8 +1459,10 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["discovery.k8s.io", "endpointslices", "EndpointSlice", "discovery.k8s.io/v1", true, "EndpointSlice", ["endpointslice"]],
   ["flowcontrol.apiserver.k8s.io", "flowschemas", "FlowSchema", "flowcontrol.apiserver.k8s.io/v1", false, "FlowSchema", ["flowschema"]],
   ["flowcontrol.apiserver.k8s.io", "prioritylevelconfigurations", "PriorityLevelConfiguration", "flowcontrol.apiserver.k8s.io/v1", false, "PriorityLevelConfiguration", ["prioritylevelconfiguration"]],
+  ["gateway.networking.k8s.io", "backendtlspolicies", "BackendTLSPolicy", "gateway.networking.k8s.io/v1", true, "BackendTLSPolicy", ["backendtlspolicy", "btlspolicy"]],
   ["gateway.networking.k8s.io", "gatewayclasses", "GatewayClass", "gateway.networking.k8s.io/v1", false, "GatewayClass", ["gatewayclass", "gc"]],
   ["gateway.networking.k8s.io", "gateways", "Gateway", "gateway.networking.k8s.io/v1", true, "Gateway", ["gateway", "gtw"]],
+  ["gateway.networking.k8s.io", "grpcroutes", "GRPCRoute", "gateway.networking.k8s.io/v1", true, "GRPCRoute", ["grpcroute"]],
   ["gateway.networking.k8s.io", "httproutes", "HTTPRoute", "gateway.networking.k8s.io/v1", true, "HTTPRoute", ["httproute"]],
   ["gateway.networking.k8s.io", "referencegrants", "ReferenceGrant", "gateway.networking.k8s.io/v1beta1", true, "ReferenceGrant", ["referencegrant", "refgrant"]],
   ["kubus.io", "addresssets", "AddressSet", "kubus.io/v1", true, "AddressSet", ["addressset"]],

@@ -176,7 +176,9 @@ export function isWorkload(resource: string): boolean {
 }
 
 export function isRoute(resource: string): boolean {
-  return resource === 'ingresses.networking.k8s.io' || resource === 'httproutes.gateway.networking.k8s.io';
+  return (
+    resource === 'ingresses.networking.k8s.io' || /^(http|grpc)routes\.gateway\.networking\.k8s\.io$/.test(resource)
+  );
 }
 
 export function collectionPath(kind: Kind, namespace: string): string {

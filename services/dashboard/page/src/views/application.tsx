@@ -37,7 +37,8 @@ const STANDBYS = 'volumestandbys.kubus.io';
 type Shown = Application & Standing & { unread: string[]; standbys: KubeObject[] };
 
 const named = ({ apiVersion, kind, metadata }: KubeObject) => ({ apiVersion, kind, ...metadata });
-const routesOf = ({ objects }: Application) => ofKind(objects, 'Ingress', 'HTTPRoute').map((one) => refOf(named(one)));
+const routesOf = ({ objects }: Application) =>
+  ofKind(objects, 'Ingress', 'HTTPRoute', 'GRPCRoute').map((one) => refOf(named(one)));
 const createdAt = ({ metadata }: KubeObject) => metadata.creationTimestamp ?? '';
 
 /** Returns the `address:port` of each port that a Service of the type LoadBalancer publishes. */

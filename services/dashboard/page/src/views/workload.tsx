@@ -27,7 +27,7 @@ import { Usage } from './workload/usage';
 import './workload.css';
 
 /** Objects of these kinds can enter a graph whatever their name is. */
-const AROUND = ['services', 'ingresses', 'httproutes', 'problems', 'lastoutputs'];
+const AROUND = ['services', 'ingresses', 'httproutes', 'grpcroutes', 'problems', 'lastoutputs'];
 
 /** The roles `edit` and `view` never grant these, so a note about them would be under every graph. */
 const USUALLY_HIDDEN = ['httproutes', 'nodes', 'persistentvolumes'];

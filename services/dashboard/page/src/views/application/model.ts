@@ -75,7 +75,7 @@ export function gather(name: ApplicationName, all: KubeObject[]): Application {
     const own = applicationOf(object);
     return own?.type === name.type && own.name === name.name;
   });
-  for (const kind of ['Job', 'PersistentVolumeClaim', 'Service', 'Ingress', 'HTTPRoute']) {
+  for (const kind of ['Job', 'PersistentVolumeClaim', 'Service', 'Ingress', 'HTTPRoute', 'GRPCRoute']) {
     const others = ofKind(all, kind).filter((object) => !objects.includes(object));
     objects.push(...others.filter((object) => objects.some((member) => isAttached(object, member))));
   }

@@ -12,6 +12,7 @@ export const RESOURCES = [
   'services',
   'ingresses.networking.k8s.io',
   'httproutes.gateway.networking.k8s.io',
+  'grpcroutes.gateway.networking.k8s.io',
   'persistentvolumeclaims',
 ];
 
@@ -21,6 +22,8 @@ export async function readObjects(namespace: string, resources: string[], at: nu
   /** The kinds that are forbidden, or pruned from the history. */
   const unread: string[] = [];
   for (const kind of resources) {
+    // Discovery lacks GRPCRoutes if their older definition was deleted.
+    if (kind.startsWith('grpcroutes.') && !findKind({ resource: kind })) continue;
     try {
       let page = await getHistory<State>('/state', { kind, namespace, at }, signal);
       objects.push(...page.items);

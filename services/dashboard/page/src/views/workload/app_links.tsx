@@ -11,7 +11,8 @@ const USUAL_GATEWAY = { spec: { listeners: [{ protocol: 'HTTP', port: 80 }] } };
 export function AppLinks({ routes, services }: { routes: Ref[]; services?: string[] }) {
   const read = async (at: number | undefined, signal: AbortSignal) => {
     const get = async (ref: Ref) => (await readState(ref, at, signal))?.items[0];
-    const urls = routes.slice(0, MAX_LINKS).map(async (ref) => {
+    const pages = routes.filter((ref) => !ref.resource.startsWith('grpcroutes'));
+    const urls = pages.slice(0, MAX_LINKS).map(async (ref) => {
       const route = await get(ref);
       const gateway = gatewayOf(route);
       if (!gateway) return ingressUrls(route, services);
