@@ -23,6 +23,8 @@ constexpr bus::Duration kMaxRetry = 128 * kFirstRetry;
 // Changes of endpoints wait for the next attempt too.
 constexpr bus::Duration kMaxRetryWhileServing = 16 * kFirstRetry;
 constexpr bus::Duration kCheckPortsAgain = std::chrono::seconds(30);
+// No machine has it (RFC 7600), so only programs that listen on all addresses use its ports.
+constexpr const char* kUnusedAddress = "192.0.0.8";
 // A manifest may create an Ingress before its Service: that isn't worth an Event.
 constexpr bus::Duration kReportAfter = std::chrono::seconds(3);
 
@@ -64,7 +66,9 @@ Controller::Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions
     resume();
   });
   cluster_settings_.on_change(std::bind_front(&Controller::on_settings, this));
+  cluster_settings_.on_synced([this] { on_objects(); });
   nodes_.set_shared(options_.settings.shared_address);
+  quarantine_.restore(parse_exclusions(options_.exclusions));
   follow_settings();
   resume();
 }
@@ -73,8 +77,16 @@ Controller::Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions
 void Controller::follow_settings() {
   client_.get(settings::key(), lifetime_.bind([this](const Result<Object>& answer) {
     if (answer || answer.error().code == Code::kNotFound) return cluster_settings_.start();
-    settings_timer_ = ports_.clock.after(std::chrono::seconds(5), [this] { follow_settings(); });
+    const bool is_forbidden = answer.error().code == Code::kForbidden;
+    settings_timer_ = ports_.clock.after(std::chrono::seconds(is_forbidden ? 5 : 1),
+                                         [this] { follow_settings(); });
+    if (is_forbidden && !std::exchange(are_settings_forbidden_, true)) on_objects();
   }));
+}
+
+bool Controller::has_listed() const {
+  return classes_.synced() && ingresses_.synced() && gateways_.synced() &&
+         (cluster_settings_.synced() || are_settings_forbidden_);
 }
 
 void Controller::on_settings(const kit::Informer::Change& change) {
@@ -82,7 +94,12 @@ void Controller::on_settings(const kit::Informer::Change& change) {
   const boost::json::object spec = settings::spec_of(change.now);
   const std::string address = ip::canonical(text_in(spec, "ingressAddress"), ip::Family::kV4);
   nodes_.set_shared(address);
-  if (std::exchange(options_.settings.shared_address, address) != address) arm();
+  options_.settings.shared_address = address;
+  extends_annotations_ = flag_in(spec, "ingressExtendedAnnotations");
+  default_certificate_ = text_in(spec, "ingressDefaultCertificate");
+  load_balancer_range_ =
+      ip::parse_range_list(text_in(spec, "loadBalancerRange")).value_or(std::vector<ip::Range>());
+  on_objects();
 }
 
 void Controller::resume() {
@@ -102,7 +119,7 @@ void Controller::on_resumed(Result<Running> running) {
 
 // Finds the Ingresses and Gateways to serve, and requests what they refer to.
 void Controller::on_objects() {
-  if (!classes_.synced() || !ingresses_.synced() || !gateways_.synced()) return;
+  if (!has_listed()) return;
   std::vector<Object> classes;
   for (const auto& [key, object] : classes_.all()) classes.push_back(object);
   std::set<std::string> secrets = gateways_.secrets();
@@ -110,13 +127,16 @@ void Controller::on_objects() {
   requesters_ = gateways_.objects().gateways;
   for (const auto& [key, ingress] : ingresses_.all()) {
     if (!is_served(ingress, classes)) continue;
-    for (std::string& name : secrets_of(ingress)) secrets.insert(std::move(name));
+    if (needs_grants(ingress)) gateways_.follow_grants();
+    for (std::string& name : secrets_of(ingress, gateways_.objects().grants))
+      secrets.insert(std::move(name));
     served_.emplace(namespaced_name(ingress), ingress);
     requesters_.push_back(ingress);
   }
   std::erase_if(requesters_, std::not_fn(acme::requests_certificates));
   // Even the first configuration must respect the reserved hosts.
   if (!requesters_.empty()) nodes_.follow();
+  if (!default_certificate_.empty()) secrets.insert(default_certificate_);
   secrets_.request(secrets);
   if (!served_.empty() || !gateways_.objects().gateways.empty()) follow_services();
   arm();
@@ -133,7 +153,7 @@ void Controller::follow_services() {
 }
 
 bool Controller::is_ready() const {
-  if (!classes_.synced() || !ingresses_.synced() || !gateways_.synced()) return false;
+  if (!has_listed()) return false;
   return (served_.empty() && gateways_.objects().gateways.empty()) ||
          (saved_ && !running_.id.empty());
 }
@@ -145,7 +165,7 @@ std::optional<Served> Controller::served() {
     if (resource == "services") return services_->find(key);
     if (resource == "ingresses") return value_or_empty(served_, key);
     for (const Object& route : gateways_.objects().routes) {
-      if (namespaced_name(route) == key) return route;
+      if (route.kind().resource == resource && namespaced_name(route) == key) return route;
     }
     return {};
   };
@@ -160,7 +180,7 @@ void Controller::arm(bus::Duration delay) {
 // Changes that arrive while haproxy takes others are applied together.
 void Controller::on_turn() {
   timer_.reset();
-  if (busy_ || !classes_.synced() || !ingresses_.synced() || !gateways_.synced()) return;
+  if (busy_ || !has_listed()) return;
   if (!known_) return resume();
   if (served_.empty() && gateways_.objects().gateways.empty()) {
     gateways_.report({});
@@ -173,7 +193,10 @@ void Controller::on_turn() {
     busy_ = true;
     return dataplane_.stop([this](const Status& s) { on_applied({}, s); });
   }
-  if (!services_->synced() || !secrets_.complete() || nodes_.is_listing() || checks_ports()) return;
+  gateways_.find_own_addresses(load_balancer_range_);
+  if (!gateways_.synced() || !services_->synced() || !secrets_.complete() || nodes_.is_listing() ||
+      checks_ports())
+    return;
   const Quarantine::SharedInputs present = present_inputs(), chosen = quarantine_.choose(present);
   if (chosen == present) return serve_present(present);
   if (chosen) serve_earlier(*chosen);
@@ -187,6 +210,9 @@ Quarantine::SharedInputs Controller::present_inputs() const {
   out->service = [this](const std::string& key) { return services_->find(key); };
   out->slices = [this](const std::string& key) { return services_->slices_of(key); };
   out->secrets = secrets_.all();
+  out->authorities = gateways_.authorities();
+  out->extends_annotations = extends_annotations_;
+  out->default_certificate = default_certificate_;
   out->owners = acme::reserved_hosts(nodes_.leases(), requesters_);
   return out;
 }
@@ -195,6 +221,7 @@ void Controller::serve_present(const Quarantine::SharedInputs& inputs) {
   Findings findings;
   Routing routing = route_all(*inputs, quarantine_.exclusions(), &findings);
   problems_ = std::move(routing.problems);
+  report_default_certificate();
   if (problems_ != reported_ && !report_timer_)
     report_timer_ = ports_.clock.after(kReportAfter, [this] { report_problems(); });
   apply(std::move(routing),
@@ -223,6 +250,8 @@ void Controller::apply(Routing routing, std::function<void(const Running&, const
   report_targets(routing.model.rules);
   routing.model.challenges = nodes_.challenges();
   Plan plan = make_plan(running_, routing.model, options_.settings);
+  if (!quarantine_.exclusions().empty())
+    plan.files.texts[kExclusionsFile] = format_exclusions(quarantine_.exclusions());
   auto finish = [this, next = Running{plan.files.id, plan.slots},
                  model = std::make_shared<Model>(std::move(routing.model)),
                  done = std::move(done)](const Status& s) {
@@ -244,20 +273,26 @@ bool Controller::checks_ports() {
   std::set<uint16_t> wanted = further_ports(gateways_.objects().gateways, node_ports_);
   if (wanted == checked_ports_) return false;
   busy_ = true;
+  checked_ports_ = wanted;
   dataplane_.find_busy(options_.settings.listen_address(), wanted,
-                       [this, wanted](Result<std::set<uint16_t>> found) {
-                         busy_ = false;
-                         if (!found) return retry(found.error());
-                         node_ports_.busy = *std::move(found);
-                         checked_ports_ = wanted;
-                         if (!node_ports_.busy.empty())
-                           port_timer_ = ports_.clock.after(kCheckPortsAgain, [this] {
-                             checked_ports_.clear();
-                             arm();
-                           });
-                         arm();
-                       });
+                       std::bind_front(&Controller::on_busy_ports, this));
   return true;
+}
+
+void Controller::on_busy_ports(Result<std::set<uint16_t>> at_node) {
+  auto finish = [this](Result<std::set<uint16_t>> everywhere) {
+    busy_ = false;
+    if (!everywhere) return retry(everywhere.error());
+    node_ports_.busy_everywhere = *std::move(everywhere);
+    arm();
+  };
+  if (at_node) node_ports_.busy = *at_node;
+  if (!at_node || at_node->empty()) return finish(std::move(at_node));
+  port_timer_ = ports_.clock.after(kCheckPortsAgain, [this] {
+    checked_ports_.clear();
+    arm();
+  });
+  dataplane_.find_busy(kUnusedAddress, *at_node, finish);
 }
 
 void Controller::on_applied(const Running& now, const Status& status) {
@@ -293,9 +328,11 @@ bool Controller::has_no_proxy() const {
 void Controller::report_no_proxy(Findings findings) {
   nodes_.withdraw();
   if (!has_no_proxy()) return;
-  for (auto& [route, parents] : findings.routes) {
-    for (ParentFindings& parent : parents)
-      parent.conditions = {{"Accepted", false, kNoProxyReason, kNoProxyMessage}};
+  for (auto* routes : {&findings.routes, &findings.grpc_routes}) {
+    for (auto& [route, parents] : *routes) {
+      for (ParentFindings& parent : parents)
+        parent.conditions = {{"Accepted", false, kNoProxyReason, kNoProxyMessage}};
+    }
   }
   gateways_.report(std::move(findings));
   for (const auto& [key, ingress] : served_) {
@@ -329,6 +366,17 @@ void Controller::report_status(kit::Pass& pass) {
   // Other nodes write the same list.
   if (!patch.empty())
     pass.merge_patch(object.key(), std::move(patch), "status", object.uid(), object.revision());
+}
+
+void Controller::report_default_certificate() {
+  const Suspect secret{Suspect::Kind::kSecret, default_certificate_};
+  std::string trouble = value_or_empty(secrets_.all(), default_certificate_).tls.message;
+  if (quarantine_.exclusions().contains(secret)) trouble = secret.refusal();
+  if (std::exchange(certificate_trouble_, trouble) == trouble || trouble.empty()) return;
+  const std::string message = "cannot use the default certificate: " + trouble;
+  ports_.log.warn(message);
+  if (Object object = cluster_settings_.find("", settings::key().name))
+    recorder_.warning(object, "InvalidDefaultCertificate", message);
 }
 
 void Controller::report_problems() {

@@ -30,6 +30,7 @@ struct ControllerOptions {
   std::string node;
   Settings settings;  // its shared address counts until the ClusterSettings are known
   std::function<void(Targets)> on_targets = {};  // gets them before haproxy does
+  std::string exclusions = {};                   // the text of kExclusionsFile
 };
 
 class Controller {
@@ -45,6 +46,7 @@ class Controller {
 
  private:
   void follow_settings();
+  bool has_listed() const;
   void on_settings(const kit::Informer::Change& change);
   void resume();
   void on_resumed(Result<Running> running);
@@ -53,6 +55,7 @@ class Controller {
   void arm(bus::Duration delay = {});
   void on_turn();
   bool checks_ports();
+  void on_busy_ports(Result<std::set<uint16_t>> at_node);
   Quarantine::SharedInputs present_inputs() const;
   void serve_present(const Quarantine::SharedInputs& inputs);
   void serve_earlier(const Inputs& inputs);
@@ -61,6 +64,7 @@ class Controller {
   void retry(const Error& error);
   void report_status(kit::Pass& pass);
   void report_problems();
+  void report_default_certificate();
   bool has_no_proxy() const;
   void report_no_proxy(Findings findings);
   void report_targets(Rules rules);
@@ -78,6 +82,13 @@ class Controller {
   kit::Reconciler status_;
   kit::Recorder recorder_;
   std::unique_ptr<agents::ServiceWatch> services_;  // from the first served object on
+
+  // From the ClusterSettings.
+  bool are_settings_forbidden_ = false;
+  bool extends_annotations_ = false;
+  std::vector<ip::Range> load_balancer_range_;
+  std::string default_certificate_;  // a Secret, as NAMESPACE/NAME
+  std::string certificate_trouble_;  // why it can't be used; reported once
 
   std::map<std::string, Object> served_;  // by NAMESPACE/NAME
   std::vector<Object> requesters_;        // the Ingresses and Gateways that use ACME

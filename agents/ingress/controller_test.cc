@@ -45,13 +45,14 @@ struct ControllerTest : ::testing::Test {
         R"({"metadata":{"name":")" + name + R"("},"spec":{"ingressClassName":")" + class_name +
             R"(","rules":[)" + testing::rule("a.b", testing::path("/", "web")) + "]" + spec + "}}");
   }
-  void start() {
+  void start(const std::string& exclusions = "") {
     controller.reset();
     controller =
         std::make_unique<Controller>(ports, haproxy,
                                      ControllerOptions{.client = c.client_options("ingress:n1"),
                                                        .node = "n1",
-                                                       .settings = {.address = "192.0.2.1"}});
+                                                       .settings = {.address = "192.0.2.1"},
+                                                       .exclusions = exclusions});
     c.world.settle();
   }
   std::string address_of(const std::string& name) {
@@ -339,6 +340,17 @@ TEST_F(QuarantineTest, EndpointsChangeDuringASearch) {
   EXPECT_EQ(address_of("bad"), "");
 }
 
+TEST_F(QuarantineTest, ANewAgentChangesEndpointsBeforeItsFirstSearchEnds) {
+  site("bad", nginx("upstream-vhost", "poison"));
+  start();
+  ASSERT_EQ(refused(), "bad ");
+  haproxy.trial_time = seconds(10);
+  start(haproxy.plans.back().files.texts.at(kExclusionsFile) + "9 Ingress shop/healthy\n1 x");
+  endpoints({"10.1.0.2"});
+  c.world.run_for(seconds(1));
+  EXPECT_EQ(servers()[1], (Endpoint{"10.1.0.2", 8080}));
+}
+
 TEST_F(QuarantineTest, AStreamOfBadObjectsDelaysOthersForOneSearch) {
   start();
   haproxy.trial_time = std::chrono::milliseconds(200);
@@ -506,6 +518,43 @@ TEST_F(GatewayTest, ANodeThatInsistsOnAnotherStatusOfARouteKeepsIt) {
   EXPECT_FALSE(is_refused());
   overwrite("/status/parents", boost::json::array());
   EXPECT_TRUE(is_refused()) << "a missing status returns";
+}
+
+TEST_F(GatewayTest, ANodeThatInsistsOnOtherFeaturesKeepsThem) {
+  start();
+  c.world.run_for(seconds(5));
+  boost::json::value own = kit::testing::parse(read("gatewayclasses", "", "kubus"));
+  own.at_pointer("/status/supportedFeatures").as_array().resize(1);
+  put("gatewayclasses", kGroup, "", boost::json::serialize(own));
+  c.world.run_for(seconds(60));
+  EXPECT_EQ(read("gatewayclasses", "", "kubus").find("HTTPRouteCORS"), std::string::npos);
+}
+
+TEST_F(GatewayTest, WithoutItsOwnAddressAGatewayIsServedNowhere) {
+  put("gatewayclasses", kGroup, "", R"({"metadata":{"name":"kubus","annotations":{
+      "kubus.io/own-addresses":"true"}},"spec":{"controllerName":"kubus.io/ingress"}})");
+  start();
+  c.world.run_for(seconds(5));
+  EXPECT_NE(read("gateways", "shop", "g").find("AddressNotAssigned"), std::string::npos);
+  EXPECT_TRUE(controller->served().value().model.routes.empty());
+}
+
+TEST_F(ControllerTest, ReportsAMissingDefaultCertificateAndServesItLater) {
+  put("clustersettings", "kubus.io", "",
+      R"({"metadata":{"name":")" + settings::key().name +
+          R"("},"spec":{"ingressDefaultCertificate":"shop/cert"}})");
+  ingress("mine", "");
+  start();
+  c.world.run_for(seconds(10));
+  EXPECT_EQ(events(), 1u);
+  auto pair = pki::make_authority("test", 0);
+  ASSERT_TRUE(pair);
+  put("secrets", "", "shop",
+      R"({"metadata":{"name":"cert"},"data":{"tls.crt":")" +
+          codec::base64(as_bytes(pair->certificate_pem)) + R"(","tls.key":")" +
+          codec::base64(as_bytes(pair->key_pem)) + "\"}}");
+  c.world.run_for(seconds(1));
+  EXPECT_TRUE(controller->served().value().model.default_certificates.contains(443));
 }
 
 TEST_F(TwoNodesTest, AnUnavailableStoreRemovesNoAddress) {

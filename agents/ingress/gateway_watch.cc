@@ -3,10 +3,16 @@
 #include <algorithm>
 
 #include "agents/ingress/routing/gateway_status.h"
+#include "agents/ingress/routing/gateway_tls.h"
+#include "bus/selections.h"
+#include "schemas/addresses/v1/loadbalancer_generated.h"
 #include "schemas/gateway/v1/gateway_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/gateways/own_address.h"
 
 namespace kubus::ingress {
 namespace {
@@ -26,19 +32,28 @@ bool is_own(const Object& gateway_class) {
   return text_of(spec->controller_name()) == kController && !spec->parameters_ref();
 }
 
-size_t parents_in_status(const Object& route) {
-  const auto* status = route.as<gateway::v1::HTTPRoute>()->status();
-  return Elements(get(status, &gateway::v1::HTTPRouteStatus::parents)).size();
+size_t entries_in_status(const Object& object) {
+  const boost::json::value status = codec::part_to_value(object.kind(), object.bytes(), "status");
+  return array_in(status, "parents").size() + array_in(status, "ancestors").size() +
+         std::min<size_t>(array_in(status, "conditions").size(), 1);
 }
 
-// Whether an object whose status was right needs no new check. Nodes can disagree about a route:
-// their versions of Kubus or of haproxy may differ, and nodes of 0.3.0 never yield. So a node
-// reports its findings once, and leaves it at that if another one overwrites them.
-bool is_still_checked(const Object& checked, const Object& now) {
+// Whether an object whose status was right needs no new check. Nodes can disagree about it: their
+// versions of Kubus or of haproxy may differ, and nodes of 0.3.0 never yield. So a node reports its
+// findings once, and leaves it at that if another one overwrites them. Only for a Gateway at the
+// nodes' addresses do all releases agree on who writes what.
+bool is_still_checked(const Object& checked, const Object& now, const GatewayObjects& objects) {
   if (checked.revision() == now.revision()) return true;
-  return now.kind().builtin_resource() == "httproutes" && checked.uid() == now.uid() &&
-         checked.generation() == now.generation() &&
-         parents_in_status(checked) == parents_in_status(now);
+  if (now.kind().builtin_resource() == "gateways" &&
+      !objects.own_addresses.contains(namespaced_name(now)))
+    return false;
+  return checked.uid() == now.uid() && checked.generation() == now.generation() &&
+         entries_in_status(checked) == entries_in_status(now);
+}
+
+std::vector<ParentFindings> findings_of_route(const Findings& all, const Object& route) {
+  return value_or_empty(is_grpc_route(route) ? all.grpc_routes : all.routes,
+                        namespaced_name(route));
 }
 
 }  // namespace
@@ -51,34 +66,68 @@ GatewayWatch::GatewayWatch(bus::Ports ports, kit::Client& client, const Addresse
       classes_(ports, client, {.kind = &kind_of("gatewayclasses")}),
       gateways_(ports, client, {.kind = &kind_of("gateways")}),
       routes_(ports, client, {.kind = &kind_of("httproutes")}),
+      grpc_routes_(ports, client, {.kind = &kind_of("grpcroutes")}),
+      policies_(ports, client, {.kind = &kind_of("backendtlspolicies")}),
       grants_(ports, client, {.kind = &kind_of("referencegrants")}),
       namespaces_(ports, client, {.kind = &schema::builtin_kind("", "namespaces")}),
+      authorities_(
+          ports, client,
+          {.kind = &schema::builtin_kind("", "configmaps"), .node = bus::kAuthoritiesSelection}),
+      assigned_(ports, client,
+                {.kind = &schema::builtin_kind("kubus.io", "loadbalanceraddresses")}),
       status_(ports, client, {.name = "gateway"}, {&classes_, &gateways_, &routes_},
               [this](kit::Pass& pass) { write_status(pass); }) {
   objects_.ns = [this](std::string_view name) { return namespaces_.find("", name); };
-  for (kit::Informer* informer : {&classes_, &gateways_, &routes_, &grants_, &namespaces_}) {
-    informer->on_change([this](const kit::Informer::Change&) { on_change(); });
-    informer->on_synced([this] { on_change(); });
-  }
-  for (kit::Informer* informer : {&classes_, &gateways_, &routes_}) informer->start();
+  for (kit::Informer* informer : {&classes_, &gateways_, &routes_}) follow(*informer);
+}
+
+void GatewayWatch::follow(kit::Informer& informer) {
+  if (is_among(followed_, &informer)) return;
+  followed_.push_back(&informer);
+  informer.on_change([this](const kit::Informer::Change&) { on_change(); });
+  informer.on_synced([this] { on_change(); });
+  if (&informer == &grpc_routes_ || &informer == &policies_) status_.follow(informer);
+  informer.start();
 }
 
 bool GatewayWatch::synced() const {
-  if (!classes_.synced() || !gateways_.synced() || !routes_.synced()) return false;
-  return !follows_others_ || (grants_.synced() && namespaces_.synced());
+  return std::ranges::all_of(followed_, &kit::Informer::synced);
 }
 
 void GatewayWatch::on_change() {
-  if (!classes_.synced() || !gateways_.synced()) return;
-  find_gateways();
-  if (!follows_others_ && !objects_.gateways.empty()) {
-    follows_others_ = true;
-    for (kit::Informer* informer : {&grants_, &namespaces_}) informer->start();
-  }
   if (!synced()) return;
+  find_gateways();
+  if (!objects_.gateways.empty()) {
+    for (kit::Informer* informer : {&grpc_routes_, &policies_, &grants_, &namespaces_})
+      follow(*informer);
+  }
   objects_.routes = objects_of(routes_);
+  std::ranges::move(objects_of(grpc_routes_), std::back_inserter(objects_.routes));
+  objects_.policies = objects_of(policies_);
   objects_.grants = objects_of(grants_);
-  changed_();
+  if (tls_needs_of(objects_).config_maps) follow(authorities_);
+  if (synced()) changed_();
+}
+
+void GatewayWatch::find_own_addresses(const std::vector<ip::Range>& load_balancer_range) {
+  gateways::AddressRange range{load_balancer_range, addresses_.serving};
+  range.nodes.insert(addresses_.own);
+  objects_.own_addresses.clear();
+  objects_.unplaced.clear();
+  for (const Object& gateway : objects_.gateways) {
+    const auto* class_name = gateway.as<gateway::v1::Gateway>()->spec()->gateway_class_name();
+    if (!gateways::requests_own_address(gateway, classes_.find("", text_of(class_name)), range))
+      continue;
+    // A store of 0.3.0 would refuse this list, but it doesn't show the range either.
+    if (!range.ranges.empty()) follow(assigned_);
+    std::string& address = objects_.own_addresses[namespaced_name(gateway)];
+    for (const auto& [key, assigned] : assigned_.all()) {
+      const auto* spec = assigned.as<addresses::v1::LoadBalancerAddress>()->spec();
+      if (!spec || text_of(spec->gateway_uid()) != gateway.uid()) continue;
+      address = ip::canonical(assigned.name(), ip::Family::kV4);
+      if (text_of(spec->node()).empty()) objects_.unplaced.insert(address);
+    }
+  }
 }
 
 void GatewayWatch::find_gateways() {
@@ -94,11 +143,12 @@ void GatewayWatch::find_gateways() {
 }
 
 std::set<std::string> GatewayWatch::secrets() const {
-  std::set<std::string> out;
-  for (const Object& gateway : objects_.gateways) {
-    for (std::string& name : secrets_of_gateway(gateway, objects_.grants))
-      out.insert(std::move(name));
-  }
+  return tls_needs_of(objects_).secrets;
+}
+
+std::map<std::string, Object> GatewayWatch::authorities() const {
+  std::map<std::string, Object> out;
+  for (const auto& [key, object] : authorities_.all()) out[namespaced_name(object)] = object;
   return out;
 }
 
@@ -108,7 +158,7 @@ void GatewayWatch::report(Findings findings) {
   auto check = [&](const Object& object, bool same) {
     std::string key = object.key().str();
     auto known = checked_.find(key);
-    if (same && known != checked_.end() && is_still_checked(known->second, object)) {
+    if (same && known != checked_.end() && is_still_checked(known->second, object, objects_)) {
       checked.insert(*known);
     } else {
       status_.add(key);
@@ -119,7 +169,9 @@ void GatewayWatch::report(Findings findings) {
   for (const Object& o : objects_.gateways)
     check(o, findings.gateways[namespaced_name(o)] == findings_.gateways[namespaced_name(o)]);
   for (const Object& o : objects_.routes)
-    check(o, findings.routes[namespaced_name(o)] == findings_.routes[namespaced_name(o)]);
+    check(o, findings_of_route(findings, o) == findings_of_route(findings_, o));
+  for (const Object& o : objects_.policies)
+    check(o, findings.policies[namespaced_name(o)] == findings_.policies[namespaced_name(o)]);
   checked_ = std::move(checked);
 }
 
@@ -127,7 +179,7 @@ void GatewayWatch::report(Findings findings) {
 Object GatewayWatch::find(const std::string& key) const {
   size_t resource = key.find('/'), name = key.rfind('/');
   std::string ns = resource == name ? "" : key.substr(resource + 1, name - resource - 1);
-  for (const kit::Informer* informer : {&classes_, &gateways_, &routes_}) {
+  for (const kit::Informer* informer : followed_) {
     if (informer->options().kind->qualified_resource() == key.substr(0, resource))
       return informer->find(ns, key.substr(name + 1));
   }
@@ -142,9 +194,10 @@ std::string GatewayWatch::status_of(const Object& object) const {
         text_of(object.as<gateway::v1::GatewayClass>()->spec()->controller_name());
     return controller == kController ? class_status(object, now) : "";
   }
-  if (resource == "httproutes") {
-    return route_status(object, value_or_empty(findings_.routes, namespaced_name(object)), now);
-  }
+  if (resource == "httproutes" || resource == "grpcroutes")
+    return route_status(object, findings_of_route(findings_, object), now);
+  if (resource == "backendtlspolicies")
+    return policy_status(object, value_or_empty(findings_.policies, namespaced_name(object)), now);
   auto gateway = findings_.gateways.find(namespaced_name(object));
   bool known = gateway != findings_.gateways.end() && !gateway->second.conditions.empty();
   return known ? gateway_status(object, gateway->second, addresses_, now) : "";

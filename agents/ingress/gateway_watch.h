@@ -14,6 +14,7 @@
 #include "bus/kit/informer.h"
 #include "bus/kit/reconciler.h"
 #include "bus/ports/ports.h"
+#include "schemas/lib/base/range_list.h"
 
 namespace kubus::ingress {
 
@@ -29,10 +30,16 @@ class GatewayWatch {
   const GatewayObjects& objects() const { return objects_; }
   // The Secrets with their certificates, as NAMESPACE/NAME.
   std::set<std::string> secrets() const;
+  // The ConfigMaps with certificate authorities, by NAMESPACE/NAME.
+  std::map<std::string, Object> authorities() const;
+  // These two may start a list, and synced() is false until it ends.
+  void follow_grants() { follow(grants_); }
+  void find_own_addresses(const std::vector<ip::Range>& load_balancer_range);
   // Writes what differs from the status of the objects.
   void report(Findings findings);
 
  private:
+  void follow(kit::Informer& informer);
   void on_change();
   void find_gateways();
   Object find(const std::string& key) const;
@@ -44,8 +51,9 @@ class GatewayWatch {
   Addresses reported_;  // at the last report()
   std::function<void()> changed_;
   kit::Informer classes_, gateways_, routes_;
-  kit::Informer grants_, namespaces_;  // from the first Gateway on
-  bool follows_others_ = false;
+  kit::Informer grpc_routes_, policies_, grants_, namespaces_;  // from the first Gateway on
+  kit::Informer authorities_, assigned_;                        // from the first use on
+  std::vector<const kit::Informer*> followed_;
   kit::Reconciler status_;
   GatewayObjects objects_;
   Findings findings_;

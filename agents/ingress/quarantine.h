@@ -1,5 +1,5 @@
 // Keeps the objects that haproxy refuses out of its configuration, so that all others are served
-// and can change. It stores nothing: a new agent finds them again. Loop thread only.
+// and can change. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -23,6 +23,8 @@ class Quarantine {
   Quarantine(bus::Ports ports, Dataplane& dataplane, const Settings& settings,
              std::function<void()> changed);
 
+  // Starts with the findings of an earlier agent, so that endpoints change during their review.
+  void restore(Exclusions exclusions) { exclusions_ = std::move(exclusions); }
   const Exclusions& exclusions() const { return exclusions_; }
   bool is_searching() const { return search_.has_value(); }
   // Returns the objects to serve now. After a failure, and until its cause is found, these are the

@@ -8,6 +8,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/acme/reserved_hosts.h"
+#include "services/common/kinds/gateways/own_address.h"
 #include "services/common/kinds/requests/names.h"
 
 namespace kubus::ingress {
@@ -151,9 +152,11 @@ void ServingNodes::reconcile(kit::Pass& pass) {
   const bool renames = shared_address_in(lease) != shared_;
   if (renames)
     make_object(make_object(value, "metadata"), "annotations")[kSharedAnnotation] = shared_;
+  const bool upgrades = !lease || !lease.annotation(gateways::kOwnAddresses);
+  make_object(make_object(value, "metadata"), "annotations")[gateways::kOwnAddresses] = "true";
   bool due = std::exchange(renewal_due_, false);
   if (!lease) return pass.create(*leases_.options().kind, kLeaseNamespace, value);
-  if (confirms || renames || (due && !missed_.empty()))
+  if (confirms || renames || upgrades || (due && !missed_.empty()))
     pass.merge_patch(lease.key(), boost::json::serialize(value));
 }
 

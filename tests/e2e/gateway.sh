@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A Gateway with HTTP and HTTPS in front of two Services: real requests for each feature of HTTPRoutes. Needs root.
+# A Gateway with HTTP and HTTPS in front of two Services: real requests for each feature of routes. Needs root.
 [[ $EUID == 0 ]] || exit 77
 source "$(dirname "$0")/lib.sh"
 
@@ -134,6 +134,9 @@ route filters <<'YAML' | kubus apply -f - >/dev/null
       filters:
         - type: RequestRedirect
           requestRedirect: {scheme: https, hostname: shop.example, statusCode: 301}
+    - matches: [{path: {value: /cors}}]
+      filters: [{type: CORS, cors: {allowOrigins: ["https://*.pages.example"], allowMethods: [PUT]}}]
+      backendRefs: [{name: one, port: 80}]
     - matches: [{path: {value: /slow}}]
       timeouts: {request: 1s}
       backendRefs: [{name: one, port: 80}]
@@ -150,6 +153,8 @@ expect "x-set: new" echo "$answer"
 expect "GET /new/x?y HTTP/1.1" ask "$url/old/x?y"
 expect "host: inside.example" ask "$url/old/x?y"
 expect "location: https://shop.example/away/x" ask "$url/away/x"
+expect "allow-origin: https://a.pages.example" ask "$url/cors" -H "Origin: https://a.pages.example"
+expect "allow-methods: PUT" ask "$url/cors" -X OPTIONS -H "Origin: https://a.pages.example" -H "Access-Control-Request-Method: PUT"
 expect " 504 " ask "$url/slow"
 expect " 500 " ask "$url/broken"
 eventually 20 "from one" ask "$url/both"
@@ -178,6 +183,55 @@ spec:
 YAML
 eventually 10 "from two" ask "http://far.example:$other/"
 
+say "a GRPCRoute reaches its backend by HTTP/2, and both sides verify certificates"
+# The backend is another haproxy, at the node's address in the Pods' network.
+inside=$(ip route get "$(kubus get pods -l app=one -o jsonpath='{.items[0].status.podIP}')" | sed -n 's/.* src \([^ ]*\).*/\1/p')
+cat "$work/crt" "$work/key" >"$work/both"
+cat >"$work/backend.cfg" <<TEXT
+frontend backend
+  mode http
+  timeout client 5s
+  bind $inside:8443 ssl crt $work/both ca-file $work/crt verify required alpn h2,http/1.1
+  http-request return status 200 content-type text/plain lf-string "%HV for %[ssl_fc_sni] from %[ssl_c_s_dn]"
+TEXT
+timeout 60 "$(helper_path haproxy)" -n 20 -f "$work/backend.cfg" &>"$work/backend.txt" &
+backend=$!
+kubus patch gateway outside --type merge -p '{"spec": {"tls": {"backend": {"clientCertificateRef": {"name": "cert"}}}}}' >/dev/null
+kubus apply -f - >/dev/null <<YAML
+{apiVersion: v1, kind: Service, metadata: {name: cart}, spec: {ports: [{port: 443}]}}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {name: cart, labels: {kubernetes.io/service-name: cart}}
+addressType: IPv4
+ports: [{port: 8443}]
+endpoints: [{addresses: [$inside]}]
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: BackendTLSPolicy
+metadata: {name: cart}
+spec:
+  targetRefs: [{group: "", kind: Service, name: cart}]
+  validation: {hostname: shop.example, caCertificateRefs: [{group: "", kind: Secret, name: backends}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: GRPCRoute
+metadata: {name: shop}
+spec:
+  parentRefs: [{name: outside}]
+  hostnames: [shop.example]
+  rules: [{matches: [{method: {service: shop.Cart}}], backendRefs: [{name: cart, port: 443}]}]
+YAML
+call() { ask "http://shop.example:$http/shop.Cart/Add" --http2-prior-knowledge -X POST -H "Content-Type: application/grpc"; }
+eventually 10 NoValidCACertificate kubus get backendtlspolicy cart -o yaml
+eventually 10 " 500 " call
+kubus apply -f - >/dev/null <<<"{apiVersion: v1, kind: Secret, metadata: {name: backends}, data: {ca.crt: $(base64 -w0 "$work/crt")}}"
+eventually 10 "HTTP/2.0 for shop.example from /CN=shop" call
+expect "from one" ask "http://shop.example:$http/shop.Cart/Add"
+eventually 10 "reason: ResolvedRefs" kubus get grpcroute shop -o yaml
+kubus delete grpcroute shop >/dev/null
+kill "$backend"
+
 say "a route that haproxy refuses is closed alone, also after a restart, until it is repaired"
 # guarded HEADER: a route for /admin that another route's / would serve too.
 guarded() {
@@ -203,7 +257,7 @@ expect " 500 " ask "$url/admin"
 guarded X-Key
 eventually 30 "from two" ask "$url/admin" -H "X-Key: a"
 
-say "a Gateway that demands client certificates refuses its requests"
+say "a Gateway that demands client certificates refuses all requests until it has a CA"
 kubus apply -f - >/dev/null <<'YAML'
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -224,6 +278,12 @@ eventually 20 "demands client certificates" eval 'kubus why gateway/outside || t
 eventually 20 NotServed kubus get problem gateway.outside
 rests
 expect NotServed kubus get problem gateway.outside
+{
+  printf 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ca}\ndata:\n  ca.crt: |\n'
+  sed 's/^/    /' "$work/crt"
+} | kubus apply -f - >/dev/null
+eventually 10 "from one" ask "https://shop.example:$https/" --cert "$work/both"
+expect " 400 " ask "https://shop.example:$https/"
 set_frontend "{\"perPort\": [{\"port\": $https, \"tls\": {}}]}" >/dev/null
 eventually 10 "from one" ask "https://shop.example:$https/"
 

@@ -10,7 +10,7 @@ namespace kubus::ingress {
 
 // An object that adds to the configuration. A Secret with passwords is a part of its Ingress.
 struct Suspect {
-  enum class Kind : uint8_t { kSecret, kGateway, kIngress, kHttpRoute, kService };
+  enum class Kind : uint8_t { kSecret, kGateway, kIngress, kHttpRoute, kGrpcRoute, kService };
   Kind kind = Kind::kIngress;
   std::string name;  // NAMESPACE/NAME
   friend auto operator<=>(const Suspect&, const Suspect&) = default;
@@ -31,5 +31,11 @@ enum class Exclusion : uint8_t {
 };
 
 using Exclusions = std::map<Suspect, Exclusion>;
+
+// Lies beside haproxy's configuration while objects are excluded.
+constexpr const char* kExclusionsFile = "exclusions.txt";
+std::string format_exclusions(const Exclusions& exclusions);
+// Skips malformed lines.
+Exclusions parse_exclusions(const std::string& text);
 
 }  // namespace kubus::ingress

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "agents/ingress/routing/pattern.h"
 #include "schemas/gateway/v1/gateway_generated.h"
 #include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/strings.h"
@@ -14,6 +15,7 @@ using std::chrono::milliseconds;
 
 constexpr std::array kRedirects = {301, 302, 303, 307, 308};
 constexpr milliseconds kMaxTimeout{INT32_MAX};  // of haproxy
+constexpr int kPreflightSeconds = 5;            // the API's default
 
 std::string add_headers(const gateway::v1::HTTPHeaderFilter* filter,
                         std::vector<HeaderChange>* to) {
@@ -62,6 +64,30 @@ std::string set_rewrite(const gateway::v1::HTTPURLRewriteFilter* filter, const s
   return set_path(filter->path(), prefix, to);
 }
 
+std::string set_cors(const gateway::v1::HTTPCORSFilter* filter, Handling* to) {
+  if (!filter) return "the filter CORS without settings";
+  static const Pattern kOrigin(R"(\*|https?://(\*|(\*\.)?[-.a-z0-9]{1,253})(:[0-9]{1,5})?)");
+  nginx::Cors& cors = to->cors.emplace();
+  for (const std::string& origin : strings_of(filter->allow_origins())) {
+    cors.origins.push_back(to_lower(origin));
+    if (!is_printable(origin) || !kOrigin.matches(cors.origins.back()))
+      return "the origin \"" + origin + "\"";
+  }
+  cors.methods = strings_of(filter->allow_methods());
+  cors.headers = strings_of(filter->allow_headers());
+  cors.exposed = strings_of(filter->expose_headers());
+  for (const auto* names : {&cors.methods, &cors.headers, &cors.exposed}) {
+    for (const std::string& name : *names) {
+      if (name != "*" && !is_header_name(name)) return "the name \"" + name + "\" for CORS";
+    }
+  }
+  cors.credentials = filter->allow_credentials().value_or(false);
+  cors.max_age_seconds =
+      static_cast<uint64_t>(std::max(filter->max_age().value_or(kPreflightSeconds), 0));
+  cors.expands_wildcards = true;
+  return "";
+}
+
 }  // namespace
 
 bool is_header_name(std::string_view name) {
@@ -85,6 +111,7 @@ std::string add_filter(const gateway::v1::HTTPRouteFilter& filter, const std::st
     return add_headers(filter.response_header_modifier(), &to->response);
   if (type == "RequestRedirect") return set_redirect(filter.request_redirect(), prefix, to);
   if (type == "URLRewrite") return set_rewrite(filter.url_rewrite(), prefix, to);
+  if (type == "CORS") return set_cors(filter.cors(), to);
   return "the filter " + std::string(type);
 }
 

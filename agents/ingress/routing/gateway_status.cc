@@ -1,11 +1,13 @@
 #include "agents/ingress/routing/gateway_status.h"
 
+#include <array>
 #include <boost/json.hpp>
 
 #include "agents/ingress/routing/ingresses.h"
 #include "schemas/gateway/v1/gateway_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -16,15 +18,32 @@ namespace {
 namespace json = boost::json;
 
 // In alphabetical order, as the API demands.
-constexpr const char* kFeatures[] = {"Gateway",
+constexpr const char* kFeatures[] = {"BackendTLSPolicy",
+                                     "GRPCRoute",
+                                     "GRPCRouteNamedRouteRule",
+                                     "GRPCRouteRequestHeaderModifier",
+                                     "Gateway",
+                                     "GatewayAddressEmpty",
+                                     "GatewayBackendClientCertificate",
+                                     "GatewayFrontendClientCertificateValidation",
+                                     "GatewayFrontendClientCertificateValidationInsecureFallback",
                                      "GatewayHTTPListenerIsolation",
                                      "GatewayPort8080",
+                                     "GatewayStaticAddresses",
                                      "HTTPRoute",
+                                     "HTTPRoute303RedirectStatusCode",
+                                     "HTTPRoute307RedirectStatusCode",
+                                     "HTTPRoute308RedirectStatusCode",
+                                     "HTTPRouteBackendProtocolH2C",
+                                     "HTTPRouteBackendProtocolWebSocket",
                                      "HTTPRouteBackendRequestHeaderModification",
                                      "HTTPRouteBackendTimeout",
+                                     "HTTPRouteBackendURLRewrite",
+                                     "HTTPRouteCORS",
                                      "HTTPRouteDestinationPortMatching",
                                      "HTTPRouteHostRewrite",
                                      "HTTPRouteMethodMatching",
+                                     "HTTPRouteNamedRouteRule",
                                      "HTTPRouteParentRefPort",
                                      "HTTPRoutePathRedirect",
                                      "HTTPRoutePathRewrite",
@@ -34,6 +53,20 @@ constexpr const char* kFeatures[] = {"Gateway",
                                      "HTTPRouteResponseHeaderModification",
                                      "HTTPRouteSchemeRedirect",
                                      "ReferenceGrant"};
+constexpr const char* kUnsupportedFeatures =
+    "unsupported features: BackendTLSPolicySANValidation, ClusterTrustBundle, "
+    "GatewayAddressRoutability, GatewayAddressRoutabilityCluster, "
+    "GatewayHTTPSListenerDetectMisdirectedRequests, GatewayInfrastructure, GatewayListenerFilters, "
+    "GatewayRouteHostnameIntersectionPrecedence, HTTPRouteExternalAuth, "
+    "HTTPRouteExternalAuthForwardBody, HTTPRouteExternalAuthHTTP, HTTPRouteRequestMirror, "
+    "HTTPRouteRequestMultipleMirrors, HTTPRouteRequestPercentageMirror, HTTPRouteRetryCodes, "
+    "HTTPRouteRetryConnectionError, ListenerSet, TCPRoute, TLSRoute, UDPRoute";
+
+// Conditions of other types belong to other controllers.
+constexpr std::array<std::string_view, 6> kOwnConditions = {
+    "Accepted",         "Conflicted", "InsecureFrontendValidationMode",
+    "PartiallyInvalid", "Programmed", "ResolvedRefs"};
+constexpr size_t kMaxAncestors = 16;  // of the API
 
 // Returns the element of a list with that value, or null.
 const json::value& element(const json::value& list, std::string_view key,
@@ -48,6 +81,8 @@ const json::value& element(const json::value& list, std::string_view key,
 
 class StatusWriter {
  public:
+  using Entries = std::vector<std::pair<json::value, std::vector<Finding>>>;
+
   StatusWriter(const Object& object, int64_t now)
       : object_(codec::to_value(object.kind(), object.bytes())),
         generation_(object.generation()),
@@ -71,7 +106,31 @@ class StatusWriter {
         c["lastTransitionTime"] = value_in(old, "lastTransitionTime");
       out.push_back(std::move(c));
     }
+    if (!before.is_array()) return out;
+    for (const json::value& c : before.get_array()) {
+      if (!is_among(kOwnConditions, text_in(c, "type"))) out.push_back(c);
+    }
     return out;
+  }
+
+  // Returns the patch that replaces this controller's entries in the parents or ancestors.
+  // `entries`: for each the value of its field `key`, and its conditions.
+  std::string patch_entries(const char* list, const char* key, const Entries& entries,
+                            size_t limit = SIZE_MAX) const {
+    json::array out;
+    json::value own = json::array();
+    for (const json::value& entry : array_in(status(), list))
+      (text_in(entry, "controllerName") == kController ? own.get_array() : out).push_back(entry);
+    if (entries.empty() && own.get_array().empty()) return "";
+    for (const auto& [ref, findings] : entries) {
+      if (out.size() >= limit) break;
+      const json::value& old = element(own, key, ref);
+      out.push_back(
+          json::object{{key, ref},
+                       {"controllerName", kController},
+                       {"conditions", conditions(findings, value_in(old, "conditions"))}});
+    }
+    return patch({{list, std::move(out)}});
   }
 
   std::string patch(json::object wanted) const {
@@ -109,7 +168,7 @@ bool suits_every_node(const Object& gateway) {
 
 std::string class_status(const Object& gateway_class, int64_t now) {
   StatusWriter writer(gateway_class, now);
-  Finding accepted{"Accepted", true, "Accepted"};
+  Finding accepted{"Accepted", true, "Accepted", kUnsupportedFeatures};
   if (gateway_class.as<gateway::v1::GatewayClass>()->spec()->parameters_ref())
     accepted = {"Accepted", false, "InvalidParameters", "the controller has no parameters"};
   json::array features;
@@ -125,7 +184,11 @@ std::string gateway_status(const Object& gateway, const GatewayFindings& finding
   StatusWriter writer(gateway, now);
   std::set<std::string> serving = addresses.updated(listed_addresses(gateway), findings.served);
   std::string reporter = *(serving.empty() ? addresses.serving : serving).begin();
-  if (!addresses.shared.empty() && suits_every_node(gateway)) {
+  if (findings.own_address) {
+    reporter = addresses.own;
+    serving.clear();
+    if (!findings.own_address->empty()) serving.insert(*findings.own_address);
+  } else if (!addresses.shared.empty() && suits_every_node(gateway)) {
     reporter = *addresses.serving.begin();
     if (reporter != addresses.own) return "";
     serving.clear();
@@ -141,8 +204,8 @@ std::string gateway_status(const Object& gateway, const GatewayFindings& finding
   json::array listeners;
   for (const ListenerFindings& l : findings.listeners) {
     json::array kinds;
-    if (l.takes_http_routes)
-      kinds.push_back(json::object{{"group", gateway.kind().group}, {"kind", "HTTPRoute"}});
+    for (const std::string& kind : l.kinds)
+      kinds.push_back(json::object{{"group", gateway.kind().group}, {"kind", kind}});
     const json::value& before =
         element(value_in(writer.status(), "listeners"), "name", json::value(l.name));
     listeners.push_back(json::object{
@@ -160,27 +223,25 @@ std::string gateway_status(const Object& gateway, const GatewayFindings& finding
 std::string route_status(const Object& route, const std::vector<ParentFindings>& parents,
                          int64_t now) {
   StatusWriter writer(route, now);
-  const json::value& before = value_in(writer.status(), "parents");
-  json::array out;
-  json::value own = json::array();
-  for (size_t i = 0; before.is_array() && i < before.get_array().size(); ++i) {
-    const json::value& parent = before.get_array()[i];
-    bool is_own = value_in(parent, "controllerName") == json::value(kController);
-    (is_own ? own.get_array() : out).push_back(parent);
-  }
-  if (parents.empty() && own.get_array().empty()) return "";
-  const json::value& refs = value_in(value_in(writer.object(), "spec"), "parentRefs");
+  const json::array& refs = array_in(value_in(writer.object(), "spec"), "parentRefs");
+  StatusWriter::Entries entries;
   for (const ParentFindings& p : parents) {
     // The route may have changed since.
-    if (!refs.is_array() || p.parent >= refs.get_array().size()) continue;
-    const json::value& ref = refs.get_array()[p.parent];
-    const json::value& old = element(own, "parentRef", ref);
-    out.push_back(
-        json::object{{"parentRef", ref},
-                     {"controllerName", kController},
-                     {"conditions", writer.conditions(p.conditions, value_in(old, "conditions"))}});
+    if (p.parent < refs.size()) entries.emplace_back(refs[p.parent], p.conditions);
   }
-  return writer.patch({{"parents", std::move(out)}});
+  return writer.patch_entries("parents", "parentRef", entries);
+}
+
+std::string policy_status(const Object& policy, const PolicyFindings& findings, int64_t now) {
+  StatusWriter::Entries entries;
+  for (std::string_view name : findings.gateways) {
+    const std::string_view ns = take_until(&name, '/');
+    json::object ref{
+        {"group", policy.kind().group}, {"kind", "Gateway"}, {"namespace", ns}, {"name", name}};
+    entries.emplace_back(std::move(ref), findings.conditions);
+  }
+  return StatusWriter(policy, now)
+      .patch_entries("ancestors", "ancestorRef", entries, kMaxAncestors);
 }
 
 }  // namespace kubus::ingress

@@ -4,21 +4,25 @@
 #include <map>
 #include <optional>
 
-#include "agents/ingress/routing/grants.h"
+#include "agents/ingress/routing/gateway_tls.h"
 #include "agents/ingress/routing/http_rules.h"
 #include "agents/ingress/routing/listeners.h"
 #include "agents/ingress/routing/places.h"
 #include "schemas/gateway/v1/gateway_generated.h"
+#include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/host/secrets/sha256.h"
 #include "services/common/kinds/acme/names.h"
 
 namespace kubus::ingress {
 namespace {
 
-using gateway::v1::HTTPRouteSpec;
 using gateway::v1::ParentReference;
+
+constexpr size_t kListenerIdDigits = 32;
 
 // Whether all hosts that `host` stands for are among those of `pattern`; both as in Model.
 bool covers(std::string_view pattern, std::string_view host) {
@@ -29,58 +33,105 @@ Finding refused(const char* reason, std::string message) {
   return {"Accepted", false, reason, std::move(message)};
 }
 
-template <class F>
-void each_certificate(const Object& gateway, F f) {
-  const auto* listeners = gateway.as<gateway::v1::Gateway>()->spec()->listeners();
-  for (unsigned i = 0; listeners && i < listeners->size(); ++i) {
-    const auto* tls = listeners->Get(i)->tls();
-    const auto* refs = tls ? tls->certificate_refs() : nullptr;
-    for (unsigned j = 0; refs && j < refs->size(); ++j) f(*refs->Get(j));
-  }
+// What both kinds of routes have.
+struct RouteAttachment {
+  const flatbuffers::Vector<flatbuffers::Offset<ParentReference>>* parents = nullptr;
+  const flatbuffers::Vector<flatbuffers::Offset<flatbuffers::String>>* hostnames = nullptr;
+};
+
+RouteAttachment attachment_of(const Object& route) {
+  auto read = [](const auto* spec) {
+    return spec ? RouteAttachment{spec->parent_refs(), spec->hostnames()} : RouteAttachment();
+  };
+  if (is_grpc_route(route)) return read(route.as<gateway::v1::GRPCRoute>()->spec());
+  return read(route.as<gateway::v1::HTTPRoute>()->spec());
 }
 
+auto strictness_of(const Listener& listener) {
+  const std::optional<ClientGuard>& client = listener.client;
+  return std::tuple(listener.closed, client && client->mode == nginx::ClientMode::kRequired,
+                    client.has_value());
+}
+
+// Routes the Gateways of one entrance.
 class GatewayRouter {
  public:
+  struct Output {
+    Routing& routing;
+    Findings& findings;
+    Entrance& entrance;
+    CertificateChoice& certificates;
+  };
+
   GatewayRouter(const GatewayObjects& objects, const Sources& sources, const NodePorts& ports,
-                Routing* to)
+                const BackendPolicies& policies, Output to)
       : objects_(objects),
         sources_(sources),
         ports_(ports),
-        to_(*to),
+        policies_(policies),
+        to_(to),
         listeners_(find_listeners(objects, sources, ports)) {}
 
-  Findings run() {
+  void run() {
+    for (const Object& gateway : objects_.gateways) {
+      const auto* ref = backend_certificate_of(gateway);
+      if (!ref) continue;
+      TlsReferences references(gateway, sources_, objects_.grants);
+      const TlsSecret secret = references.certificate(*ref, "InvalidClientCertificateRef");
+      backend_certificates_[namespaced_name(gateway)] = {secret.pem, references.resolved()};
+    }
     for (const Object& route : objects_.routes) add(route);
     for (const Listener& listener : listeners_) {
-      if (!listener.served) continue;
-      if (listener.port != ports_.http && listener.port != ports_.https)
-        to_.model.listeners[listener.port] = listener.tls;
-      // Requests for its host are for no other listener, even if it has no routes.
-      if (!listener.host.empty()) hosts_[{listener.port, listener.host}];
-      add_certificates(listener);
+      if (listener.served) add_listener(listener);
     }
     std::map<std::string, Places> taken;
-    for (const Route& r : to_.model.routes) taken[r.host].emplace(r.match, r.path);
+    for (const Route& r : to_.entrance.routes) taken[r.host].emplace(r.match, r.path);
     for (auto& [host, matches] : hosts_) {
       bool shared = host.port == ports_.http || host.port == ports_.https;
-      add_host(host, std::move(matches), shared ? taken[host.name] : Places(), &to_.model);
+      add_host(host, std::move(matches), shared ? taken[host.name] : Places(), &to_.entrance,
+               &to_.routing.model);
     }
     report_gateways();
-    return std::move(out_);
   }
 
  private:
-  using RouteHosts = std::map<Host, bool>;  // whether a listener refuses the requests
+  // Gateways share ports, so a route can have several listeners for a host. The strictest counts.
+  using RouteHosts = std::map<Host, const Listener*>;
+
+  struct BackendCertificate {
+    std::string pem;  // "": it is invalid
+    Finding resolved;
+  };
+
+  void add_listener(const Listener& listener) {
+    const bool is_alone = objects_.own_addresses.contains(listener.gateway);
+    // At an own address, a port that would only refuse requests takes no connections.
+    if (listener.port != ports_.http && listener.port != ports_.https &&
+        !(is_alone && listener.closed))
+      to_.entrance.listeners[listener.port] = listener.tls;
+    // Requests for its host are for no other listener, even if it has no routes.
+    if (!listener.host.empty()) hosts_[{listener.port, listener.host}];
+    add_certificates(listener);
+    if (!listener.client || listener.closed || listener.client->authority.empty()) return;
+    // At the nodes' addresses, failing handshakes would also lock out the visitors of other routes.
+    const bool is_strict = is_alone && listener.client->mode == nginx::ClientMode::kRequired;
+    std::set<std::string> hosts = listener.route_hosts;
+    if (is_alone) hosts.insert(listener.host);
+    for (const std::string& host : hosts)
+      to_.entrance.handshakes.push_back(
+          {certificate_port(listener), host, listener.client->authority, is_strict});
+  }
 
   void add(const Object& route) {
-    const HTTPRouteSpec& spec = *route.as<gateway::v1::HTTPRoute>()->spec();
+    const Elements parents(attachment_of(route).parents);
+    auto& findings = is_grpc_route(route) ? to_.findings.grpc_routes : to_.findings.routes;
     std::optional<HttpRules> rules;
     RouteHosts hosts;
-    for (unsigned i = 0; spec.parent_refs() && i < spec.parent_refs()->size(); ++i) {
-      const ParentReference& parent = *spec.parent_refs()->Get(i);
+    for (unsigned i = 0; i < parents.size(); ++i) {
+      const ParentReference& parent = *parents[i];
       std::string gateway = gateway_of(parent, route);
       if (gateway.empty()) continue;
-      if (!rules) rules = read_rules(route, sources_, objects_.grants);
+      if (!rules) rules = read_rules(route, sources_, objects_.grants, policies_);
       ParentFindings found{i, rules->conditions};
       bool valid = found.conditions[0].holds || !rules->matches.empty();  // closed rules count
       std::string taken;
@@ -88,21 +139,49 @@ class GatewayRouter {
       if (attached.holds && found.conditions[0].holds && !taken.empty() &&
           std::ranges::count(found.conditions, "PartiallyInvalid", &Finding::type) == 0)
         found.conditions.push_back({"PartiallyInvalid", true, acme::fault::kHostTaken, taken});
-      if (!attached.holds) found.conditions[0] = std::move(attached);
-      out_.routes[namespaced_name(route)].push_back(std::move(found));
+      if (attached.holds) {
+        policies_.add_ancestor(gateway, rules->services, &to_.findings);
+      } else {
+        found.conditions[0] = std::move(attached);
+      }
+      findings[namespaced_name(route)].push_back(std::move(found));
     }
     if (!rules) return;
-    to_.services.merge(rules->services);
-    if (hosts.empty()) return;
-    to_.model.backends.merge(rules->backends.backends);
-    to_.model.handling.merge(rules->backends.handling);
-    for (const auto& [host, closed] : hosts) {
+    to_.routing.services.merge(rules->services);
+    for (const auto& [host, listener] : hosts) {
       std::vector<HttpMatch>& matches = hosts_[host];
-      for (const HttpMatch& match : rules->matches) {
-        matches.push_back(match);
-        if (closed) matches.back().close();
+      for (HttpMatch match : rules->matches) {
+        if (listener->closed) match.close();
+        for (Option& option : match.options)
+          option.backend = add_backend_via(*listener, option.backend, rules->backends);
+        matches.push_back(std::move(match));
       }
     }
+  }
+
+  // Adds a route's backend to the model. Returns its name there, which is the listener's own if the
+  // listener checks client certificates or presents one.
+  std::string add_backend_via(const Listener& listener, const std::string& backend,
+                              const Model& from) {
+    if (backend == kBrokenBackend || backend == kClosedBackend) return backend;
+    Handling handling = value_or_empty(from.handling, backend);
+    handling.guards.client = listener.client;
+    const bool presents = handling.tls && backend_certificates_.contains(listener.gateway);
+    if (presents) {
+      handling.tls->client = backend_certificates_.at(listener.gateway).pem;
+      if (handling.tls->client.empty()) return kClosedBackend;
+    }
+    std::string name = backend;
+    if (presents || listener.client) {
+      const std::string id =
+          listener.gateway + "/" + std::to_string(listener.port) + "/" + listener.host;
+      name += "/VIA" + to_hex(secrets::sha256(as_bytes(id))).substr(0, kListenerIdDigits);
+    }
+    Model& model = to_.routing.model;
+    if (from.backends.contains(backend))
+      model.backends.try_emplace(name, from.backends.at(backend));
+    if (handling != Handling()) model.handling.try_emplace(name, std::move(handling));
+    return name;
   }
 
   // Returns the NAMESPACE/NAME of the Gateway; "": it isn't one of this controller.
@@ -141,7 +220,9 @@ class GatewayRouter {
       ++listener.findings.attached_routes;
       for (const std::string& name : names) {
         if (!hosts || !listener.served || !is_for(listener, name)) continue;
-        (*hosts)[{listener.port, name}] |= listener.closed;
+        const Listener*& chosen = (*hosts)[{listener.port, name}];
+        if (!chosen || strictness_of(listener) > strictness_of(*chosen)) chosen = &listener;
+        listener.route_hosts.insert(name);
         add_user(listener, name, route);
       }
     }
@@ -156,7 +237,7 @@ class GatewayRouter {
   }
 
   static std::vector<std::string> common_hosts(const Listener& listener, const Object& route) {
-    const auto* wanted = route.as<gateway::v1::HTTPRoute>()->spec()->hostnames();
+    const auto* wanted = attachment_of(route).hostnames;
     if (!wanted || wanted->size() == 0) return {listener.host};
     std::vector<std::string> out;
     for (const auto* hostname : *wanted) {
@@ -194,7 +275,7 @@ class GatewayRouter {
     if (listener.certificates.empty()) return;
     // On the port for Ingresses, only a listener for all hosts has the default certificate.
     if (listener.host.empty() || listener.port != ports_.https) {
-      std::string& pem = to_.model.default_certificates[listener.port];
+      std::string& pem = to_.entrance.default_certificates[listener.port];
       if (pem.empty() || (listener.host.empty() && !for_all_hosts_.contains(listener.port)))
         pem = listener.certificates.front().pem;
       if (listener.host.empty()) for_all_hosts_.insert(listener.port);
@@ -212,12 +293,13 @@ class GatewayRouter {
   void report_gateways() {
     for (const Object& gateway : objects_.gateways) {
       std::string name = namespaced_name(gateway), problem;
-      GatewayFindings& found = out_.gateways[name];
-      bool serves = false;
+      GatewayFindings& found = to_.findings.gateways[name];
+      bool serves = false, is_insecure = false;
       for (Listener& listener : listeners_) {
         if (listener.gateway != name) continue;
         const bool is_open = listener.served && !listener.closed;
         serves |= is_open;
+        is_insecure |= listener.client && listener.client->mode == nginx::ClientMode::kUnverified;
         if (!is_open && problem.empty())
           problem =
               "listener " + listener.name + ": " + listener.findings.conditions.back().message;
@@ -227,31 +309,59 @@ class GatewayRouter {
       found.conditions = {
           {"Accepted", serves, problem.empty() ? "Accepted" : "ListenersNotValid", problem},
           {"Programmed", serves, serves ? "Programmed" : "Invalid", serves ? "" : problem}};
+      if (backend_certificates_.contains(name))
+        found.conditions.push_back(backend_certificates_.at(name).resolved);
+      if (is_insecure)
+        found.conditions.push_back({"InsecureFrontendValidationMode", true, "ConfigurationChanged",
+                                    "clients without a valid certificate are admitted"});
     }
   }
 
   const GatewayObjects& objects_;
   const Sources& sources_;
   const NodePorts& ports_;
-  Routing& to_;
+  const BackendPolicies& policies_;
+  Output to_;
   std::vector<Listener> listeners_;
   std::map<Host, std::vector<HttpMatch>> hosts_;
   std::set<uint16_t> for_all_hosts_;  // ports with such an HTTPS listener
-  Findings out_;
+  std::map<std::string, BackendCertificate> backend_certificates_;  // by Gateway
 };
 
-}  // namespace
-
-std::vector<std::string> secrets_of_gateway(const Object& gateway,
-                                            const std::vector<Object>& grants) {
-  std::vector<std::string> out;
-  each_certificate(gateway, [&](const gateway::v1::SecretObjectReference& ref) {
-    std::string ns = ref.namespace_() ? ref.namespace_()->str() : std::string(gateway.ns());
-    if (is_permitted({gateway, "", "Secret", ns, text_of(ref.name())}, grants))
-      out.push_back(ns + "/" + string_of(ref.name()));
-  });
-  return out;
+void add_listener_certificates(const CertificateChoice& choice, const acme::HostOwners& owners,
+                               Entrance* to) {
+  for (const auto& [port, uses_tls] : to->listeners) {
+    if (uses_tls)
+      std::ranges::move(choice.choose(port, owners), std::back_inserter(to->certificates));
+  }
 }
+
+void report_own_address(const Object& gateway, const std::string& address, bool is_placed,
+                        GatewayFindings* to) {
+  auto deny = [&](const char* type, const char* reason, std::string message) {
+    *std::ranges::find(to->conditions, type, &Finding::type) = {type, false, reason,
+                                                                std::move(message)};
+  };
+  for (const auto* wanted : Elements(gateway.as<gateway::v1::Gateway>()->spec()->addresses())) {
+    const std::string value = string_of(wanted->value());
+    if (wanted->type() && text_of(wanted->type()) != "IPAddress")
+      deny("Accepted", "UnsupportedAddress", "addresses must have the type IPAddress");
+    if (!value.empty() && value != address)
+      deny("Programmed", "AddressNotUsable",
+           "a Gateway has only one address of its own; remove " + value + " from spec.addresses");
+  }
+  to->own_address = is_placed ? address : "";
+  if (address.empty()) {
+    deny("Programmed", "AddressNotAssigned",
+         "the Gateway needs a free IPv4 address of the range for load balancers; set or widen it "
+         "with kubus up --load-balancer-range");
+  } else if (!is_placed) {
+    deny("Programmed", "AddressNotAssigned",
+         "no node answers for " + address + " yet; see the Gateway's Events");
+  }
+}
+
+}  // namespace
 
 std::set<uint16_t> further_ports(const std::vector<Object>& gateways, const NodePorts& ports) {
   std::set<uint16_t> out;
@@ -266,7 +376,29 @@ std::set<uint16_t> further_ports(const std::vector<Object>& gateways, const Node
 
 Findings route_gateways(const GatewayObjects& objects, const Sources& sources,
                         const NodePorts& ports, Routing* to) {
-  return GatewayRouter(objects, sources, ports, to).run();
+  const BackendPolicies policies(objects.policies, sources);
+  Findings out;
+  GatewayObjects part = objects;
+  std::erase_if(part.gateways, [&](const Object& gateway) {
+    return objects.own_addresses.contains(namespaced_name(gateway));
+  });
+  GatewayRouter(part, sources, ports, policies, {*to, out, to->model, to->certificates}).run();
+  for (const Object& gateway : objects.gateways) {
+    auto own = objects.own_addresses.find(namespaced_name(gateway));
+    if (own == objects.own_addresses.end()) continue;
+    const auto& [name, address] = *own;
+    part.gateways = {gateway};
+    Entrance entrance;
+    CertificateChoice certificates;
+    const NodePorts own_ports{
+        .address = address, .http = 0, .https = 0, .busy = ports.busy_everywhere};
+    GatewayRouter(part, sources, own_ports, policies, {*to, out, entrance, certificates}).run();
+    add_listener_certificates(certificates, sources.owners, &entrance);
+    if (!address.empty()) to->model.own_addresses[address] = std::move(entrance);
+    report_own_address(gateway, address, !objects.unplaced.contains(address), &out.gateways[name]);
+  }
+  add_listener_certificates(to->certificates, sources.owners, &to->model);
+  return out;
 }
 
 }  // namespace kubus::ingress

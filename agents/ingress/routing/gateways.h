@@ -1,7 +1,8 @@
-// Turns Gateways and HTTPRoutes, with the objects that they name, into routes. Pure.
+// Turns Gateways, HTTPRoutes and GRPCRoutes, with the objects that they name, into routes. Pure.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -15,19 +16,26 @@ namespace kubus::ingress {
 
 struct GatewayObjects {
   std::vector<Object> gateways;  // of this controller's classes
-  std::vector<Object> routes, grants;
+  std::vector<Object> routes;    // of both kinds
+  std::vector<Object> grants;
   std::function<Object(std::string_view)> ns;  // empty if it doesn't exist
+  std::vector<Object> policies = {};
+  // By the NAMESPACE/NAME of each Gateway that requests an address of its own; "": it has none yet.
+  std::map<std::string, std::string> own_addresses = {};
+  std::set<std::string> unplaced = {};  // such addresses for which no node answers yet
 };
 
 struct NodePorts {
   std::string address;
-  uint16_t http = 80, https = 443;  // those for Ingresses
-  std::set<uint16_t> busy;          // used by other programs
+  uint16_t http = 80, https = 443;          // those for Ingresses
+  std::set<uint16_t> busy;                  // used by other programs
+  std::set<uint16_t> busy_everywhere = {};  // also at the Gateways' own addresses
 };
 
-// The Secrets with its certificates, as NAMESPACE/NAME.
-std::vector<std::string> secrets_of_gateway(const Object& gateway,
-                                            const std::vector<Object>& grants);
+inline bool is_grpc_route(const Object& route) {
+  return route.kind().resource == "grpcroutes";
+}
+
 // The ports of the listeners other than those for Ingresses.
 std::set<uint16_t> further_ports(const std::vector<Object>& gateways, const NodePorts& ports);
 

@@ -2,10 +2,14 @@
 #include "agents/ingress/routing/gateways.h"
 
 #include <gtest/gtest.h>
+#include <boost/json.hpp>
 
 #include "agents/ingress/routing/gateway_status.h"
 #include "agents/ingress/routing/pattern.h"
 #include "agents/ingress/testing/objects.h"
+#include "schemas/lib/builtin_view.h"
+#include "schemas/lib/schema/custom_info.h"
+#include "services/common/host/pki/pki.h"
 
 namespace kubus::ingress {
 namespace {
@@ -23,13 +27,32 @@ struct GatewaysTest : ::testing::Test {
                                     R"(","labels":{"team":")" + std::string(name) + "\"}}}");
     };
   }
-  void gateway(const std::string& name, const std::string& listeners) {
+  void gateway(const std::string& name, const std::string& listeners,
+               const std::string& more = "") {
     objects.gateways.push_back(gateway_object(
-        "gateways", name, R"("gatewayClassName":"kubus","listeners":[)" + listeners + "]"));
+        "gateways", name, R"("gatewayClassName":"kubus","listeners":[)" + listeners + "]" + more));
   }
   void route(const std::string& name, const std::string& spec, const std::string& ns = "shop",
              const std::string& metadata = "") {
     objects.routes.push_back(gateway_object("httproutes", name, spec, ns, metadata));
+  }
+  // Adds the ConfigMap "ca".
+  void authority() {
+    const boost::json::value pem(pki::make_authority("test", 0)->certificate_pem);
+    world.config_maps["shop/ca"] = testing::object_of(
+        schema::builtin_kind("", "configmaps"),
+        testing::meta("ca") + R"("data":{"ca.crt":)" + boost::json::serialize(pem) + "}}");
+  }
+  void policy(const std::string& name, const std::string& validation) {
+    objects.policies.push_back(gateway_object(
+        "backendtlspolicies", name,
+        R"("targetRefs":[{"kind":"Service","name":"web"}],"validation":{"hostname":"web.test",)" +
+            validation + "}"));
+  }
+  Handling handling_at(uint16_t port) {
+    auto route = std::ranges::find(routing.model.routes, port, &Route::port);
+    return route == routing.model.routes.end() ? Handling()
+                                               : routing.model.handling[route->backend];
   }
   static std::string rules(const std::string& backend) {
     return R"("rules":[{"backendRefs":[)" + backend + "]}]";
@@ -256,6 +279,88 @@ TEST_F(GatewaysTest, TheBuiltInKindKeepsADemandForClientCertificates) {
   route("r", R"("parentRefs":[{"name":"g"}],)" + rules(kWeb));
   run();
   EXPECT_EQ(routes(), "443 / closed\n444 / shop/web/80\n445 / closed\n");
+  EXPECT_TRUE(listener("p443").starts_with("Accepted=False NoValidCACertificate"));
+
+  authority();
+  gateway("a", https("443"));
+  objects.routes.clear();
+  route("r", R"("parentRefs":[{"name":"a"},{"name":"g"}],"hostnames":["a.b"],)" + rules(kWeb));
+  run();
+  EXPECT_TRUE(handling_at(443).guards.client) << "the stricter Gateway counts";
+  EXPECT_FALSE(handling_at(444).guards.client);
+  EXPECT_TRUE(handling_at(445).guards.client);
+  EXPECT_EQ(routing.model.handshakes.at(0).host, "a.b");
+  EXPECT_FALSE(routing.model.handshakes.at(0).is_strict);
+
+  objects.own_addresses["shop/g"] = "192.0.2.100";
+  run();
+  EXPECT_EQ(routes(), "443 a.b/ shop/web/80\n");
+  EXPECT_TRUE(routing.model.own_addresses.at("192.0.2.100").handshakes.at(0).is_strict);
+}
+
+TEST_F(GatewaysTest, GrpcCallsMatchByServiceBeforeMethod) {
+  gateway("g", R"({"name":"a","port":80,"protocol":"HTTP"})");
+  objects.routes = {gateway_object("grpcroutes", "r", R"("parentRefs":[{"name":"g"}],
+      "hostnames":["a.b"],"rules":[{"backendRefs":[{"name":"web","port":80}],"matches":[
+      {"method":{"method":"Get"}},{"method":{"service":"a.Cart"}},
+      {"method":{"service":"a.Shop","method":"Buy"}}]}])")};
+  run();
+  EXPECT_EQ(routes(), "80 a.b/a.Shop/Buy choice/0\n80 a.b/ choice/1\n80 a.b/a.Cart choice/2\n");
+  const std::vector<Option>& of_cart = routing.model.choices["choice/2"];
+  EXPECT_EQ(of_cart.at(0).conditions.back().name, "content-type");
+  EXPECT_TRUE(Pattern(of_cart.at(1).conditions.back().value).matches("/a.Cart/Get"));
+  EXPECT_EQ(routing.model.handling[of_cart[0].backend].protocol, nginx::Protocol::kHttp2);
+  EXPECT_EQ(routing.model.rules.begin()->second.route.resource, "grpcroutes");
+  run({{"a.b", "owner"}});
+  EXPECT_EQ(routes(), "");
+  EXPECT_EQ(findings.grpc_routes["shop/r"].at(0).conditions[0].reason, "HostTaken");
+}
+
+TEST_F(GatewaysTest, APolicyIsEnforcedOrItsServiceGetsNoRequests) {
+  gateway("g", R"({"name":"a","port":80,"protocol":"HTTP"})");
+  gateway("h", R"({"name":"b","port":81,"protocol":"HTTP"})",
+          R"(,"tls":{"backend":{"clientCertificateRef":{"name":"cert"}}})");
+  route("r", R"("parentRefs":[{"name":"g"},{"name":"h"}],)" + rules(kWeb));
+  policy("b", R"("caCertificateRefs":[{"kind":"ConfigMap","name":"ca"}])");
+  policy("c", R"("wellKnownCACertificates":"System")");
+  run();
+  EXPECT_EQ(routes(), "80 / broken\n81 / broken\n");
+  EXPECT_EQ(findings.policies["shop/b"].conditions.at(0).reason, "NoValidCACertificate");
+  EXPECT_EQ(findings.policies["shop/c"].conditions.at(0).reason, "Conflicted");
+  authority();
+  run();
+  EXPECT_EQ(handling_at(80).tls.value().client, "");
+  EXPECT_EQ(handling_at(81).tls.value().client, "PEM");
+  world.secrets.clear();
+  run();
+  EXPECT_EQ(routes(), "80 / shop/web/80/TLS\n81 / closed\n");
+  policy("a",
+         R"("wellKnownCACertificates":"System","subjectAltNames":[{"type":"URI","uri":"a:b"}])");
+  run();
+  EXPECT_EQ(routes(), "80 / broken\n81 / broken\n");
+}
+
+TEST_F(GatewaysTest, AMalformedPolicyOfAnOlderDefinitionRefusesRequests) {
+  gateway("g", R"({"name":"a","port":80,"protocol":"HTTP"})");
+  route("r", R"("parentRefs":[{"name":"g"}],)" + rules(kWeb));
+  const auto& older = schema::sketched_kind(schema::kFirstCustomNumber, "gateway.networking.k8s.io",
+                                            "v1", "backendtlspolicies", "BackendTLSPolicy", true);
+  objects.policies = {builtin_view(testing::object_of(older, testing::meta("p") + R"("spec":{
+      "targetRefs":[{"kind":"Service","name":"web"}],"options":{"a":1}}})"))};
+  run();
+  EXPECT_EQ(routes(), "80 / broken\n");
+}
+
+TEST_F(GatewaysTest, UnknownAndMalformedFiltersRefuseTheirRequests) {
+  gateway("g", R"({"name":"a","port":80,"protocol":"HTTP"})");
+  for (const std::string filter :
+       {R"({"type":"ExternalAuth"})", R"({"type":"CORS","cors":{"allowOrigins":["https://a b"]}})",
+        R"({"type":"CORS","cors":{"allowHeaders":["%[src]"]}})"}) {
+    objects.routes.clear();
+    route("r", R"("parentRefs":[{"name":"g"}],"rules":[{"filters":[)" + filter + "]}]");
+    run();
+    EXPECT_EQ(routes(), "80 / closed\n") << filter;
+  }
 }
 
 TEST(RoughPatterns, MatchAtLeastWhatThePathWould) {

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <tuple>
+#include <type_traits>
 
 #include "agents/ingress/routing/endpoints.h"
 #include "agents/ingress/routing/filters.h"
+#include "agents/ingress/routing/gateways.h"
 #include "agents/ingress/routing/grants.h"
 #include "agents/ingress/routing/pattern.h"
 #include "agents/ingress/routing/protections.h"
@@ -18,14 +20,19 @@
 namespace kubus::ingress {
 namespace {
 
-using namespace gateway::v1;
+using gateway::v1::GRPCMethodMatch, gateway::v1::GRPCRoute, gateway::v1::GRPCRouteMatch,
+    gateway::v1::GRPCRouteRule;
+using gateway::v1::HTTPBackendRef, gateway::v1::HTTPRoute, gateway::v1::HTTPRouteFilter,
+    gateway::v1::HTTPRouteMatch, gateway::v1::HTTPRouteRule;
 using Kind = Condition::Kind;
 
 constexpr const char* kPattern = "RegularExpression";
+constexpr const char* kGrpcTypes = "(?i)application/grpc.*";
 constexpr size_t kMaxConditions = 48;  // haproxy takes 64 words in a line
 
 // Whether the rule has a filter without which its requests must not be served, by another rule.
-bool may_protect(const HTTPRouteRule& rule) {
+template <class RouteRule>
+bool may_protect(const RouteRule& rule) {
   auto any = [](const auto* filters) {
     return filters && std::any_of(filters->begin(), filters->end(), [](const HTTPRouteFilter* f) {
              return text_of(f->type()) != "RequestMirror";
@@ -59,23 +66,64 @@ std::vector<Option> divide(const std::vector<std::pair<std::string, uint64_t>>& 
   return out;
 }
 
+// Returns why haproxy can't evaluate the match; "": it can.
+std::string check_match(const HttpMatch& match) {
+  if (match.conditions.size() > kMaxConditions) return "a match with so many conditions";
+  if (match.path.size() > kMaxPathBytes) return "a path of this length";
+  for (const Condition& c : match.conditions) {
+    bool named = c.kind == Kind::kHeader || c.kind == Kind::kParameter;
+    if (named && !is_header_name(c.name)) return "the name \"" + c.name + "\" in a match";
+    if (!is_printable(c.value)) return "a match with control characters";
+    std::string wrong = c.is_pattern ? check_pattern(c.value) : "";
+    if (!wrong.empty()) return "the regular expression \"" + c.value + "\" (" + wrong + ")";
+  }
+  return "";
+}
+
+template <class List>
+void add_named_conditions(const List* list, Kind kind, HttpMatch* to) {
+  for (const auto* m : Elements(list)) {
+    to->conditions.push_back({.kind = kind,
+                              .name = string_of(m->name()),
+                              .value = string_of(m->value()),
+                              .is_pattern = text_of(m->type()) == kPattern});
+  }
+}
+
+void add_path_condition(const std::string& pattern, HttpMatch* to) {
+  to->conditions.push_back({.kind = Kind::kPath, .value = pattern, .is_pattern = true});
+}
+
+// Returns an expression for the service or the method in the path of a call.
+std::string grpc_name_pattern(std::string_view pattern) {
+  if (pattern.starts_with('^')) pattern.remove_prefix(1);
+  if (pattern.ends_with('$')) pattern.remove_suffix(1);
+  return pattern.empty() ? "/[^/]+" : "/(?:" + std::string(pattern) + ")";
+}
+
+// `RouteRule`: HTTPRouteRule or GRPCRouteRule.
+template <class RouteRule>
 class RuleReader {
  public:
-  RuleReader(const Object& route, const Sources& sources, const std::vector<Object>& grants)
-      : route_(route), sources_(sources), grants_(grants) {}
+  using List = flatbuffers::Vector<flatbuffers::Offset<RouteRule>>;
 
-  HttpRules run() {
-    const auto* rules = route_.as<HTTPRoute>()->spec()->rules();
-    size_t dropped = 0, all = rules ? rules->size() : 0;
-    const Suspect self{Suspect::Kind::kHttpRoute, namespaced_name(route_)};
+  RuleReader(const Object& route, const Sources& sources, const std::vector<Object>& grants,
+             const BackendPolicies& policies)
+      : route_(route), sources_(sources), grants_(grants), policies_(policies) {}
+
+  HttpRules run(const List* list) {
+    const Elements<List> rules(list);
+    size_t dropped = 0, all = rules.size();
+    const Suspect self{kIsGrpc ? Suspect::Kind::kGrpcRoute : Suspect::Kind::kHttpRoute,
+                       namespaced_name(route_)};
     const std::string unenforced = unenforced_in_annotations(route_);
     exclusion_ = sources_.exclusion_of(self);
     is_protected_ = !unenforced.empty();
-    if (is_protected_) return refuse_all(requests::kUnsupportedProtection, unenforced);
+    if (is_protected_) return refuse_all(rules, requests::kUnsupportedProtection, unenforced);
     if (exclusion_ != Exclusion::kNone)
-      return refuse_all(requests::kRefusedByProxy, self.refusal());
+      return refuse_all(rules, requests::kRefusedByProxy, self.refusal());
     for (rule_ = 0; rule_ < all; ++rule_) {
-      const HTTPRouteRule& rule = *rules->Get(static_cast<unsigned>(rule_));
+      const RouteRule& rule = *rules[rule_];
       std::string wrong = read(rule, false);
       if (wrong.empty()) continue;
       if (may_protect(rule)) read(rule, true);
@@ -88,8 +136,9 @@ class RuleReader {
   }
 
  private:
-  HttpRules refuse_all(const char* reason, std::string message) {
-    const Elements rules(route_.as<HTTPRoute>()->spec()->rules());
+  static constexpr bool kIsGrpc = std::is_same_v<RouteRule, GRPCRouteRule>;
+
+  HttpRules refuse_all(Elements<List> rules, const char* reason, std::string message) {
     for (rule_ = 0; exclusion_ != Exclusion::kAbsent && rule_ < rules.size(); ++rule_)
       read(*rules[rule_], true);
     out_.conditions = {{"Accepted", false, reason, std::move(message)}, references_};
@@ -107,7 +156,7 @@ class RuleReader {
 
   // Returns what isn't supported; "": the rule was added. `closed`: adds its matches only to
   // refuse their requests.
-  std::string read(const HTTPRouteRule& rule, bool closed) {
+  std::string read(const RouteRule& rule, bool closed) {
     std::vector<HttpMatch> matches;
     size_t all = rule.matches() ? rule.matches()->size() : 0;
     for (match_ = 0; match_ < std::max<size_t>(all, 1); ++match_) {
@@ -117,6 +166,8 @@ class RuleReader {
                       .rule = rule_,
                       .match = match_,
                       .object = route_};
+      // Other requests are left to the HTTPRoutes of the host.
+      if (kIsGrpc) match.conditions.push_back({Kind::kHeader, "content-type", kGrpcTypes, true});
       std::string wrong;
       if (all > 0) wrong = read(*rule.matches()->Get(static_cast<unsigned>(match_)), &match);
       if (closed && (!wrong.empty() || exclusion_ == Exclusion::kRoughlyClosed)) {
@@ -141,8 +192,7 @@ class RuleReader {
         (exclusion_ != Exclusion::kRoughlyClosed || match->path == "/"))
       return;
     match->type = HttpMatch::Path::kPattern;
-    match->conditions.push_back(
-        {.kind = Kind::kPath, .value = rough_pattern(match->path, is_pattern), .is_pattern = true});
+    add_path_condition(rough_pattern(match->path, is_pattern), match);
   }
 
   static std::string read(const HTTPRouteMatch& from, HttpMatch* to) {
@@ -156,44 +206,46 @@ class RuleReader {
     // A prefix with and without a slash at its end is the same.
     while (to->type == HttpMatch::Path::kPrefix && to->path.size() > 1 && to->path.ends_with('/'))
       to->path.pop_back();
-    std::string wrong;
-    auto add = [&](Condition c) {
-      std::string found = check(c);
-      if (!found.empty()) wrong = found;
-      to->conditions.push_back(std::move(c));
-    };
-    if (to->type == HttpMatch::Path::kPattern)
-      add({.kind = Kind::kPath, .value = to->path, .is_pattern = true});
-    if (from.method()) add({.kind = Kind::kMethod, .value = from.method()->str()});
-    auto add_all = [&](const auto* list, Kind kind) {
-      if (!list) return;
-      for (const auto* m : *list)
-        add({.kind = kind,
-             .name = string_of(m->name()),
-             .value = string_of(m->value()),
-             .is_pattern = text_of(m->type()) == kPattern});
-    };
-    add_all(from.headers(), Kind::kHeader);
-    add_all(from.query_params(), Kind::kParameter);
-    if (to->conditions.size() > kMaxConditions) return "a match with so many conditions";
-    if (to->path.size() > kMaxPathBytes) return "a path of this length";
-    return wrong;
+    if (to->type == HttpMatch::Path::kPattern) add_path_condition(to->path, to);
+    if (from.method())
+      to->conditions.push_back({.kind = Kind::kMethod, .value = from.method()->str()});
+    add_named_conditions(from.headers(), Kind::kHeader, to);
+    add_named_conditions(from.query_params(), Kind::kParameter, to);
+    return check_match(*to);
   }
 
-  static std::string check(const Condition& c) {
-    bool named = c.kind == Kind::kHeader || c.kind == Kind::kParameter;
-    if (named && !is_header_name(c.name)) return "the name \"" + c.name + "\" in a match";
-    if (!is_printable(c.value)) return "a match with control characters";
-    if (!c.is_pattern) return "";
-    std::string wrong = check_pattern(c.value);
-    return wrong.empty() ? "" : "the regular expression \"" + c.value + "\" (" + wrong + ")";
+  // The path of a call is /SERVICE/METHOD.
+  static std::string read(const GRPCRouteMatch& from, HttpMatch* to) {
+    const std::string service = string_of(get(from.method(), &GRPCMethodMatch::service));
+    const std::string method = string_of(get(from.method(), &GRPCMethodMatch::method));
+    if (text_of(get(from.method(), &GRPCMethodMatch::type)) == kPattern) {
+      to->type = HttpMatch::Path::kPattern;
+      to->path = grpc_name_pattern(service) + grpc_name_pattern(method);
+      add_path_condition(to->path, to);
+    } else if (std::string both = service + method; !both.empty() && !is_header_name(both)) {
+      return "the method \"" + service + "/" + method + "\"";
+    } else if (method.empty()) {
+      to->path = "/" + service;
+    } else if (service.empty()) {
+      // It stays a prefix, to rank after the matches that name a service.
+      add_path_condition("/[^/]+/\\Q" + method + "\\E", to);
+    } else {
+      to->type = HttpMatch::Path::kExact;
+      to->path = "/" + service + "/" + method;
+    }
+    add_named_conditions(from.headers(), Kind::kHeader, to);
+    return check_match(*to);
   }
 
-  std::string add_backends(const HTTPRouteRule& rule, HttpMatch* match) {
+  std::string add_backends(const RouteRule& rule, HttpMatch* match) {
     const std::string* prefix = match->type == HttpMatch::Path::kPrefix ? &match->path : nullptr;
     Handling common;
     std::string wrong = add_filters(rule.filters(), prefix, &common);
-    if (wrong.empty() && rule.timeouts()) wrong = add_timeouts(*rule.timeouts(), &common);
+    if constexpr (kIsGrpc) {
+      if (common.redirect) wrong = "RequestRedirect in a GRPCRoute";
+    } else if (wrong.empty() && rule.timeouts()) {
+      wrong = add_timeouts(*rule.timeouts(), &common);
+    }
     if (!wrong.empty()) return wrong;
     bool changes = (rule.filters() && rule.filters()->size() > 0) || common.timeout;
     std::string place =
@@ -215,6 +267,7 @@ class RuleReader {
       std::string name = add_service(ref, differs ? place + "." + std::to_string(i) : "");
       if (differs && name != kBrokenBackend) {
         own.protocol = out_.backends.handling[name].protocol;
+        own.tls = out_.backends.handling[name].tls;
         out_.backends.handling[name] = std::move(own);
       }
       backends.emplace_back(std::move(name), ref.weight().value_or(1));
@@ -251,8 +304,17 @@ class RuleReader {
     if (!port)
       return refuse("BackendNotFound",
                     "the Service " + service + " has no port " + std::to_string(number));
+    const BackendPolicy* policy = policies_.find(service, string_of(port->name()));
+    if (policy && !policy->tls)
+      return refuse("InvalidBackendTLSPolicy",
+                    "the BackendTLSPolicy " + policy->name + ": " + policy->accepted.message);
+    // Ingresses share the plain name, and no object's name has capitals.
     std::string name = service + "/" + std::to_string(number) + place;
+    if (kIsGrpc) name += "/GRPC";
+    if (policy) name += "/TLS";
     add_backend(name, *port, sources_.slices(service), &out_.backends);
+    if (kIsGrpc) out_.backends.handling[name].protocol = nginx::Protocol::kHttp2;
+    if (policy) out_.backends.handling[name].tls = policy->tls;
     return name;
   }
 
@@ -264,6 +326,7 @@ class RuleReader {
   const Object& route_;
   const Sources& sources_;
   const std::vector<Object>& grants_;
+  const BackendPolicies& policies_;
   size_t rule_ = 0, match_ = 0;
   Exclusion exclusion_ = Exclusion::kNone;
   bool is_protected_ = false;  // by an annotation
@@ -283,16 +346,21 @@ void HttpMatch::close() {
 
 bool operator<(const HttpMatch& a, const HttpMatch& b) {
   auto order = [](const HttpMatch& m) {
-    return std::make_tuple(m.type, ~m.path.size(), !m.is_rough, ~count(m, Kind::kMethod),
+    const size_t patterns = count(m, Kind::kPath) + count(m, Kind::kPlainPath);
+    return std::make_tuple(m.type, ~m.path.size(), !m.is_rough, ~patterns, ~count(m, Kind::kMethod),
                            ~count(m, Kind::kHeader), ~count(m, Kind::kParameter), m.created,
                            std::string_view(m.route), m.rule, m.match);
   };
   return order(a) < order(b);
 }
 
-HttpRules read_rules(const Object& route, const Sources& sources,
-                     const std::vector<Object>& grants) {
-  return RuleReader(route, sources, grants).run();
+HttpRules read_rules(const Object& route, const Sources& sources, const std::vector<Object>& grants,
+                     const BackendPolicies& policies) {
+  if (is_grpc_route(route))
+    return RuleReader<GRPCRouteRule>(route, sources, grants, policies)
+        .run(route.as<GRPCRoute>()->spec()->rules());
+  return RuleReader<HTTPRouteRule>(route, sources, grants, policies)
+      .run(route.as<HTTPRoute>()->spec()->rules());
 }
 
 }  // namespace kubus::ingress

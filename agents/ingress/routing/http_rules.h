@@ -1,4 +1,4 @@
-// The rules of a HTTPRoute, with the Services that they name. Pure.
+// The rules of a HTTPRoute or GRPCRoute, with the Services that they name. Pure.
 #pragma once
 
 #include <cstdint>
@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/ingress/routing/backend_policies.h"
 #include "agents/ingress/routing/findings.h"
 #include "agents/ingress/routing/ingresses.h"
 #include "agents/ingress/routing/model.h"
@@ -22,7 +23,7 @@ struct HttpMatch {
   std::string path;
   std::vector<Condition> conditions;
   std::vector<Option> options;  // the rule's backends by weight; the last has no condition
-  // Of the HTTPRoute, and the places in it.
+  // Of the route, and the places in it.
   int64_t created = 0;
   std::string route;
   size_t rule = 0, match = 0;
@@ -42,7 +43,7 @@ struct HttpRules {
   std::vector<Finding> conditions;  // Accepted, ResolvedRefs, and PartiallyInvalid if it holds
 };
 
-HttpRules read_rules(const Object& route, const Sources& sources,
-                     const std::vector<Object>& grants);
+HttpRules read_rules(const Object& route, const Sources& sources, const std::vector<Object>& grants,
+                     const BackendPolicies& policies);
 
 }  // namespace kubus::ingress

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
 
@@ -24,15 +25,20 @@ Routing route_all(const Inputs& inputs, const Exclusions& exclusions, Findings* 
       .secret = certificate,
       .passwords = [&](const std::string& name) { return inputs.secrets.at(name).object; },
       .owners = inputs.owners,
-      .exclusions = exclusions};
+      .exclusions = exclusions,
+      .grants = inputs.gateways.grants,
+      .extends_annotations = inputs.extends_annotations,
+      .config_map =
+          [&](const std::string& name) { return value_or_empty(inputs.authorities, name); }};
   Routing out = route_ingresses(inputs.ingresses, sources);
   Findings found = route_gateways(inputs.gateways, sources, inputs.ports, &out);
   if (findings) *findings = std::move(found);
-  out.model.certificates = out.certificates.choose(0, inputs.owners);
-  for (const auto& [port, uses_tls] : out.model.listeners) {
-    if (!uses_tls) continue;
-    std::ranges::move(out.certificates.choose(port, inputs.owners),
-                      std::back_inserter(out.model.certificates));
+  std::string fallback;
+  if (!inputs.default_certificate.empty()) fallback = certificate(inputs.default_certificate).pem;
+  if (!fallback.empty()) out.model.default_certificates.emplace(inputs.ports.https, fallback);
+  for (Certificate& chosen : out.certificates.choose(0, inputs.owners)) {
+    if (chosen.pem.empty()) chosen.pem = fallback;
+    out.model.certificates.push_back(std::move(chosen));
   }
   return out;
 }
@@ -40,7 +46,7 @@ Routing route_all(const Inputs& inputs, const Exclusions& exclusions, Findings* 
 std::vector<Suspect> suspects_in(const Inputs& inputs) {
   using Kind = Suspect::Kind;
   struct Dated {
-    int64_t effective = 0;  // no HTTPRoute comes before a Gateway
+    int64_t effective = 0;  // no route comes before a Gateway
     Kind kind = Kind::kIngress;
     int64_t created = 0;
     std::string name;
@@ -51,7 +57,8 @@ std::vector<Suspect> suspects_in(const Inputs& inputs) {
     int64_t newest = 0;
     for (const Object& object : objects) {
       int64_t created = object.meta().creation_timestamp().value_or(0);
-      dated.push_back({std::max(created, earliest), kind, created, namespaced_name(object)});
+      const Kind own = is_grpc_route(object) ? Kind::kGrpcRoute : kind;
+      dated.push_back({std::max(created, earliest), own, created, namespaced_name(object)});
       newest = std::max(newest, created);
     }
     return newest;

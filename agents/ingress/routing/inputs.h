@@ -18,6 +18,9 @@ struct Inputs {
   std::function<std::vector<Object>(const std::string&)> slices;
   std::map<std::string, NamedSecret> secrets;  // all that these objects name, by NAMESPACE/NAME
   acme::HostOwners owners;
+  std::map<std::string, Object> authorities;  // ConfigMaps, by NAMESPACE/NAME
+  bool extends_annotations = false;
+  std::string default_certificate;  // a key of `secrets`; "": none
 };
 
 // Returns the routes of Ingresses and Gateways with their certificates. `findings` may be null.

@@ -5,9 +5,10 @@
 #include <map>
 #include <tuple>
 
-#include "agents/ingress/routing/grants.h"
+#include "agents/ingress/routing/gateway_tls.h"
 #include "agents/ingress/routing/protections.h"
 #include "schemas/gateway/v1/gateway_generated.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
@@ -38,15 +39,15 @@ class ListenerReader {
       const auto* all = gateway.as<gateway::v1::Gateway>()->spec()->listeners();
       const std::vector<std::string> unenforced = unenforced_in_listeners(gateway);
       for (unsigned i = 0; all && i < all->size(); ++i) {
-        read(gateway, *all->Get(i), i);
-        close_if_necessary(i < unenforced.size() ? unenforced[i] : "", &out_.back());
+        read(gateway, *all->Get(i), i, i < unenforced.size() ? unenforced[i] : "");
       }
     }
     return std::move(out_);
   }
 
  private:
-  void read(const Object& gateway, const Spec& spec, unsigned place) {
+  void read(const Object& gateway, const Spec& spec, unsigned place,
+            const std::string& unenforced) {
     Listener listener{.gateway = namespaced_name(gateway),
                       .object = gateway,
                       .name = string_of(spec.name()),
@@ -56,7 +57,7 @@ class ListenerReader {
     listener.findings.name = listener.name;
     Finding accepted{"Accepted", true, "Accepted"}, conflicted{"Conflicted", false, "NoConflicts"};
     if (Refusal refusal = check_port(spec, listener)) accepted = *refusal;
-    if (!has_address(gateway))
+    if (!objects_.own_addresses.contains(listener.gateway) && !has_address(gateway))
       accepted = {"Accepted", false, "PortUnavailable",
                   "no node that serves Gateways has one of the requested addresses"};
     Refusal conflict = accepted.holds ? check_conflicts(listener) : std::nullopt;
@@ -76,20 +77,28 @@ class ListenerReader {
                                                    !accepted.holds    ? accepted.message
                                                    : conflicted.holds ? conflicted.message
                                                                       : resolved.message};
+    // A closed listener keeps its routes, so that their requests reach no other listener.
+    if (Refusal refusal = check_protections(listener, unenforced, resolved)) {
+      listener.closed = true;
+      accepted = *refusal;
+      programmed = {"Programmed", false, "Invalid", refusal->message};
+    }
     listener.findings.conditions = {accepted, conflicted, resolved, programmed};
     out_.push_back(std::move(listener));
   }
 
-  // A closed listener keeps its routes, so that their requests reach no other listener.
-  void close_if_necessary(const std::string& unenforced, Listener* listener) const {
-    const Suspect gateway{Suspect::Kind::kGateway, listener->gateway};
-    listener->closed = !unenforced.empty() || sources_.exclusions.contains(gateway);
-    if (!listener->closed) return;
-    Finding refusal{"Accepted", false, requests::kUnsupportedProtection, unenforced};
-    if (unenforced.empty())
-      refusal = {"Accepted", false, requests::kRefusedByProxy, gateway.refusal()};
-    listener->findings.conditions.front() = refusal;
-    listener->findings.conditions.back() = {"Programmed", false, "Invalid", refusal.message};
+  Refusal check_protections(const Listener& listener, const std::string& unenforced,
+                            const Finding& resolved) const {
+    if (!unenforced.empty())
+      return Finding{"Accepted", false, requests::kUnsupportedProtection, unenforced};
+    const std::optional<ClientGuard>& client = listener.client;
+    if (client && client->mode == nginx::ClientMode::kRequired && client->authority.empty())
+      return Finding{"Accepted", false, "NoValidCACertificate",
+                     "it demands client certificates, but has no valid CA: " + resolved.message};
+    const Suspect gateway{Suspect::Kind::kGateway, listener.gateway};
+    if (sources_.exclusions.contains(gateway))
+      return Finding{"Accepted", false, requests::kRefusedByProxy, gateway.refusal()};
+    return std::nullopt;
   }
 
   // Whether the Gateway can have an address that it requests.
@@ -137,43 +146,33 @@ class ListenerReader {
   }
 
   Finding resolve(const Object& gateway, const Spec& spec, Listener* listener) {
-    Finding out{"ResolvedRefs", true, "ResolvedRefs"};
-    auto refuse = [&](const char* reason, std::string message) {
-      if (out.holds) out = {"ResolvedRefs", false, reason, std::move(message)};
-    };
-    const auto* kinds = spec.allowed_routes() ? spec.allowed_routes()->kinds() : nullptr;
-    bool takes_http = !kinds || kinds->size() == 0;
-    for (unsigned i = 0; kinds && i < kinds->size(); ++i) {
-      const auto* kind = kinds->Get(i);
+    TlsReferences references(gateway, sources_, objects_.grants);
+    if (const auto* validation = client_validation_of(gateway, spec)) {
+      listener->client = ClientGuard{.authority = references.authorities(*validation)};
+      if (admits_all_clients(*validation)) listener->client->mode = nginx::ClientMode::kUnverified;
+    }
+    std::vector<std::string> supported;
+    if (listener->tls || text_of(spec.protocol()) == "HTTP") supported = {"HTTPRoute", "GRPCRoute"};
+    const Elements kinds(get(spec.allowed_routes(), &gateway::v1::AllowedRoutes::kinds));
+    if (kinds.empty()) listener->findings.kinds = supported;
+    for (const auto* kind : kinds) {
       std::string_view group = kind->group() ? text_of(kind->group()) : gateway.kind().group;
-      if (group == gateway.kind().group && text_of(kind->kind()) == "HTTPRoute") {
-        takes_http = true;
+      const std::string name = string_of(kind->kind());
+      if (group == gateway.kind().group && is_among(supported, name)) {
+        listener->findings.kinds.push_back(name);
       } else {
-        refuse("InvalidRouteKinds",
-               "routes of the kind " + string_of(kind->kind()) + " aren't supported");
+        references.refuse("InvalidRouteKinds", "routes of the kind " + name + " aren't supported");
       }
     }
-    listener->findings.takes_http_routes = takes_http;
-    if (!listener->tls) return out;
-    const auto* refs = spec.tls() ? spec.tls()->certificate_refs() : nullptr;
-    if (!refs || refs->size() == 0)
-      refuse("InvalidCertificateRef", "the listener has no certificateRefs");
-    for (unsigned i = 0; refs && i < refs->size(); ++i) {
-      const auto* ref = refs->Get(i);
-      std::string ns = ref->namespace_() ? ref->namespace_()->str() : std::string(gateway.ns());
-      std::string name = ns + "/" + string_of(ref->name());
-      if (!text_of(ref->group()).empty() || (ref->kind() && text_of(ref->kind()) != "Secret")) {
-        refuse("InvalidCertificateRef", "certificates must be in Secrets");
-      } else if (!is_permitted({gateway, "", "Secret", ns, text_of(ref->name())},
-                               objects_.grants)) {
-        refuse("RefNotPermitted", "no ReferenceGrant permits the Secret " + name);
-      } else if (TlsSecret secret = sources_.secret(name); secret.pem.empty()) {
-        refuse("InvalidCertificateRef", secret.message);
-      } else {
-        listener->certificates.push_back(std::move(secret));
-      }
+    if (!listener->tls) return references.resolved();
+    const Elements refs(get(spec.tls(), &gateway::v1::ListenerTLS::certificate_refs));
+    if (refs.empty())
+      references.refuse("InvalidCertificateRef", "the listener has no certificateRefs");
+    for (const auto* ref : refs) {
+      TlsSecret secret = references.certificate(*ref, "InvalidCertificateRef");
+      if (!secret.pem.empty()) listener->certificates.push_back(std::move(secret));
     }
-    return out;
+    return references.resolved();
   }
 
   static void read_namespaces(const Object& gateway, const Spec& spec, unsigned place,
@@ -212,7 +211,7 @@ std::vector<Listener> find_listeners(const GatewayObjects& objects, const Source
 }
 
 bool admits(const Listener& listener, const Object& route, const GatewayObjects& objects) {
-  if (!listener.findings.takes_http_routes) return false;
+  if (!is_among(listener.findings.kinds, route.kind().kind)) return false;
   if (listener.only_namespace) return *listener.only_namespace == route.ns();
   if (!listener.namespaces) return true;
   Object ns = objects.ns(route.ns());

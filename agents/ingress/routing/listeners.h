@@ -1,7 +1,8 @@
-// The listeners of Gateways: which of them can be served, and which HTTPRoutes may use them. Pure.
+// The listeners of Gateways: which of them can be served, and which routes may use them. Pure.
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,8 @@ struct Listener {
   bool closed = false;  // it refuses them all
   ListenerFindings findings;
   std::vector<TlsSecret> certificates;
+  std::optional<ClientGuard> client;
+  std::set<std::string> route_hosts;  // for which its routes get requests
   // The namespaces of its routes: a single one, those with these labels, or all.
   std::optional<std::string> only_namespace;
   std::optional<selectors::LabelSelector> namespaces;

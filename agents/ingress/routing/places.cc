@@ -17,7 +17,8 @@ bool reaches(const HttpMatch& match, PathMatch place, const std::string& path) {
 
 }  // namespace
 
-void add_host(const Host& host, std::vector<HttpMatch> matches, const Places& taken, Model* to) {
+void add_host(const Host& host, std::vector<HttpMatch> matches, const Places& taken,
+              Entrance* entrance, Model* to) {
   std::sort(matches.begin(), matches.end());
   Places places{{PathMatch::kPrefix, "/"}};
   for (const HttpMatch& m : matches) {
@@ -52,12 +53,12 @@ void add_host(const Host& host, std::vector<HttpMatch> matches, const Places& ta
       backend = "choice/" + std::to_string(to->choices.size());
       to->choices[backend] = std::move(options);
     }
-    to->routes.push_back({.host = host.name,
-                          .match = type,
-                          .path = path,
-                          .backend = backend,
-                          .port = host.port,
-                          .rule = rule});
+    entrance->routes.push_back({.host = host.name,
+                                .match = type,
+                                .path = path,
+                                .backend = backend,
+                                .port = host.port,
+                                .rule = rule});
   }
 }
 

@@ -21,6 +21,7 @@ using Places = std::set<std::pair<PathMatch, std::string>>;
 
 // Adds the routes of the host but for taken places, and the choices that they need. All other
 // requests for the host get 404. `matches`: of all HTTPRoutes for the host.
-void add_host(const Host& host, std::vector<HttpMatch> matches, const Places& taken, Model* to);
+void add_host(const Host& host, std::vector<HttpMatch> matches, const Places& taken,
+              Entrance* entrance, Model* to);
 
 }  // namespace kubus::ingress

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "schemas/gateway/v1/gateway_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/codec.h"
@@ -23,10 +24,6 @@ bool is_protecting_annotation(std::string_view key, std::string_view value) {
   return a.closed || a.has_guards();
 }
 
-bool demands_client_certificates(const boost::json::value& validation) {
-  return !validation.is_null() && text_in(validation, "mode") != "AllowInsecureFallback";
-}
-
 // The options belong to other controllers, so only their names show what they mean.
 bool is_protecting_option(std::string_view key, const boost::json::value& value) {
   constexpr std::string_view kWords[] = {"auth", "client", "mtls", "mutual", "verify"};
@@ -36,20 +33,18 @@ bool is_protecting_option(std::string_view key, const boost::json::value& value)
   return value == "MUTUAL" || (has_word && value != "false" && value != "off" && value != "none");
 }
 
-// Reads JSON, because the typed fields of an object that 0.3.0 stored under the Gateway API's own
-// definition don't show these.
-std::string unenforced_in_tls(const boost::json::value& spec, const boost::json::value& listener) {
-  const boost::json::object& frontend = object_in(object_in(spec, "tls"), "frontend");
-  const boost::json::value* settings = &value_in(frontend, "default");
-  for (const boost::json::value& entry : array_in(frontend, "perPort")) {
-    if (value_in(entry, "port") == value_in(listener, "port")) settings = &value_in(entry, "tls");
-  }
-  if (demands_client_certificates(value_in(settings, "validation")))
-    return unenforced("spec.tls.frontend, which demands client certificates,");
-  const boost::json::object& own = object_in(listener, "tls");
-  if (demands_client_certificates(value_in(own, "frontendValidation")))
-    return unenforced("tls.frontendValidation, which demands client certificates,");
-  for (const auto& option : object_in(own, "options")) {
+// An object that 0.3.0 stored under a definition lacks the newer typed fields if one is malformed.
+bool hides_client_validation(const Object& gateway, const boost::json::value& spec, size_t place) {
+  const auto* typed = gateway.as<gateway::v1::Gateway>()->spec();
+  if (!typed->tls() && !value_in(object_in(spec, "tls"), "frontend").is_null()) return true;
+  const boost::json::object& tls = object_in(array_in(spec, "listeners")[place], "tls");
+  const Elements listeners(typed->listeners());
+  return !value_in(tls, "frontendValidation").is_null() && place < listeners.size() &&
+         !get(listeners[place]->tls(), &gateway::v1::ListenerTLS::frontend_validation);
+}
+
+std::string unenforced_in_tls(const boost::json::value& listener) {
+  for (const auto& option : object_in(object_in(listener, "tls"), "options")) {
     if (is_protecting_option(option.key(), option.value()))
       return unenforced("the TLS option " + std::string(option.key()));
   }
@@ -78,7 +73,9 @@ std::vector<std::string> unenforced_in_listeners(const Object& gateway) {
   std::vector<std::string> out;
   for (const boost::json::value& listener : array_in(spec, "listeners")) {
     bool reads_tls = for_all.empty() && text_in(listener, "protocol") == "HTTPS";
-    out.push_back(reads_tls ? unenforced_in_tls(spec, listener) : for_all);
+    out.push_back(reads_tls ? unenforced_in_tls(listener) : for_all);
+    if (reads_tls && hides_client_validation(gateway, spec, out.size() - 1))
+      out.back() = unenforced("a malformed TLS setting");
   }
   return out;
 }

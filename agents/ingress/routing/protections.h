@@ -8,10 +8,10 @@
 
 namespace kubus::ingress {
 
-// Returns why the requests of the HTTPRoute or Gateway must be refused; "": they need not.
+// Returns why the requests of the route or Gateway must be refused; "": they need not.
 std::string unenforced_in_annotations(const Object& object);
 
-// The same for each listener of the Gateway, also because of its TLS settings.
+// The same for each listener of the Gateway, also because of its TLS options.
 std::vector<std::string> unenforced_in_listeners(const Object& gateway);
 
 }  // namespace kubus::ingress

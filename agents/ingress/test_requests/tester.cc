@@ -60,7 +60,7 @@ void Tester::request(Job job, const Served& served, const Entries& entries) {
   const std::string origin = (entrance->tls ? "https://" : "http://") + entrance->host;
   for (size_t entry : entries) {
     if (!admit(job->order)) return;
-    auto socket = connect_at(directory_, test_socket(entrance->port));
+    auto socket = connect_at(directory_, test_socket(entrance->port, entrance->address));
     if (!socket) return;
     ++job->open;
     try_request(loop_, ports_.clock, *socket, test_request_text(*entrance, target.path),

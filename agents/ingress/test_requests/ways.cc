@@ -62,8 +62,8 @@ struct Candidate {
   Option option;
 };
 
-std::vector<Candidate> candidates_of(const Served& served, const Object& route,
-                                     const std::string& host) {
+std::vector<Candidate> candidates_of(const Served& served, const Entrance& entrance,
+                                     const Object& route, const std::string& host) {
   const Model& model = served.model;
   std::vector<Candidate> out;
   auto consider = [&](uint16_t port, const Option& option) {
@@ -78,7 +78,7 @@ std::vector<Candidate> candidates_of(const Served& served, const Object& route,
     }
     out.push_back({port, own, option});
   };
-  for (const Route& r : model.routes) {
+  for (const Route& r : entrance.routes) {
     consider(r.port, {{}, r.backend, r.https_only, r.rule});
     auto choice = model.choices.find(r.backend);
     if (choice == model.choices.end()) continue;
@@ -87,24 +87,32 @@ std::vector<Candidate> candidates_of(const Served& served, const Object& route,
   return out;
 }
 
-bool port_has_tls(const Served& served, uint16_t port) {
-  auto listener = served.model.listeners.find(port);
-  if (listener != served.model.listeners.end()) return listener->second;
+bool port_has_tls(const Served& served, const Entrance& entrance, uint16_t port) {
+  auto listener = entrance.listeners.find(port);
+  if (listener != entrance.listeners.end()) return listener->second;
   return port == served.settings.https_port;
 }
 
 }  // namespace
 
-std::optional<Entrance> entrance_of(const Served& served, const test_requests::Order& order,
-                                    const test_requests::Target& route) {
+std::optional<TestEntrance> entrance_of(const Served& served, const test_requests::Order& order,
+                                        const test_requests::Target& route) {
   Object object = tested_object(served, order, route);
   if (!object) return std::nullopt;
-  std::vector<Candidate> candidates = candidates_of(served, object, route.host);
+  const Entrance* entrance = &served.model;
+  std::string address;
+  std::vector<Candidate> candidates = candidates_of(served, *entrance, object, route.host);
+  for (const auto& own : served.model.own_addresses) {
+    if (!candidates.empty()) break;
+    address = own.first;
+    entrance = &own.second;
+    candidates = candidates_of(served, *entrance, object, route.host);
+  }
   if (candidates.empty()) return std::nullopt;
   const Candidate& best = *std::ranges::max_element(candidates, {}, [&](const Candidate& c) {
-    return std::pair(c.host == route.host, port_has_tls(served, c.port));
+    return std::pair(c.host == route.host, port_has_tls(served, *entrance, c.port));
   });
-  Entrance out{best.port, best.host, {}, port_has_tls(served, best.port)};
+  TestEntrance out{best.port, best.host, {}, port_has_tls(served, *entrance, best.port), address};
   if (out.host.empty()) out.host = served.settings.address;
   if (out.host.starts_with('*')) out.host = kTestClient + out.host.substr(1);
   for (const auto& [port, host, option] : candidates) {
@@ -141,7 +149,7 @@ std::optional<std::vector<PodEndpoint>> pods_behind(const Served& served,
   return out;
 }
 
-std::string test_request_text(const Entrance& entrance, const std::string& path) {
+std::string test_request_text(const TestEntrance& entrance, const std::string& path) {
   http::Headers headers{{"Host", encode(entrance.host, ".-_", "%")},
                         {"User-Agent", kTestClient},
                         {"Accept", "text/html,*/*"},

@@ -21,13 +21,14 @@ struct Served {
 };
 
 // How a GET enters haproxy.
-struct Entrance {
+struct TestEntrance {
   uint16_t port = 0;
   std::string host;
   // The values of txn.backend that belong to the route, and lead to Pods of its namespace or to no
   // server. Only haproxy knows which rule wins a request, so it refuses all others.
   std::set<std::string> backends;
   bool tls = false;
+  std::string address = {};  // a key of Model::own_addresses; "": the node's
 };
 
 struct PodEndpoint {
@@ -36,13 +37,13 @@ struct PodEndpoint {
 };
 
 // These return nullopt if the order's target must get no request.
-std::optional<Entrance> entrance_of(const Served& served, const test_requests::Order& order,
-                                    const test_requests::Target& route);
+std::optional<TestEntrance> entrance_of(const Served& served, const test_requests::Order& order,
+                                        const test_requests::Target& route);
 std::optional<std::vector<PodEndpoint>> pods_behind(const Served& served,
                                                     const test_requests::Order& order,
                                                     const test_requests::Target& service);
 
 // Returns the bytes to write to the entrance's socket.
-std::string test_request_text(const Entrance& entrance, const std::string& path);
+std::string test_request_text(const TestEntrance& entrance, const std::string& path);
 
 }  // namespace kubus::ingress

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "agents/ingress/routing/ingresses.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object.h"
 
@@ -57,7 +58,7 @@ struct World {
   std::map<std::string, Object> services;
   std::map<std::string, std::vector<Object>> slices;
   std::map<std::string, TlsSecret> secrets;
-  std::map<std::string, Object> passwords;
+  std::map<std::string, Object> passwords, config_maps;
 
   // A Service with port 80, called "http", and an endpoint for each address.
   void add(const std::string& name, const std::vector<std::string>& addresses) {
@@ -91,7 +92,8 @@ struct World {
         .passwords =
             [this](const std::string& key) {
               return passwords.contains(key) ? passwords.at(key) : Object();
-            }};
+            },
+        .config_map = [this](const std::string& key) { return value_or_empty(config_maps, key); }};
   }
 };
 
