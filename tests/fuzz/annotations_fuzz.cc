@@ -65,7 +65,7 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     check_hook(name, value);
   }
   kubus::nginx::Annotations a =
-      kubus::nginx::read_annotations({given.begin(), given.end()}, "shop");
+      kubus::nginx::read_annotations({given.begin(), given.end()}, "shop", true);
   KUBUS_CHECK(a.closed == std::ranges::any_of(a.warnings, &kubus::nginx::Warning::closes));
   for (const std::string& text : {a.password_secret, a.realm, a.rewrite_target, a.app_root,
                                   a.upstream_host, a.forwarded_prefix})

@@ -49,6 +49,9 @@ local function auth_request(txn, headers, backend, method, host)
                             ["x-auth-request-redirect"] = txn.sf:pathq()}) do
     headers[name] = {[0] = value}
   end
+  for name, value in txn:get_var("txn.auth_headers"):gmatch("([^:\n]+):([^\n]*)\n") do
+    headers[name] = value ~= "" and {[0] = value} or nil
+  end
   local lines = {method .. " " .. txn:get_var("txn.auth_path") .. " HTTP/1.1"}
   for name, values in pairs(headers) do
     for i = 0, #values do lines[#lines + 1] = name .. ": " .. values[i] end
@@ -74,6 +77,8 @@ core.register_action("authorize", {"http-req"}, function(txn, path, backend, met
   local headers = txn.http:req_get_headers()
   -- The server is itself behind external authentication: asking again would never end.
   if headers["x-kubus-auth"] then return end
+  -- Without its last line, haproxy has cut the list of the snippet's headers.
+  if txn:get_var("txn.auth_headers"):sub(-2) ~= "\n:" then return end
   local socket = core.tcp()
   socket:settimeout(60)
   if not socket:connect("unix@" .. path) then return end
@@ -87,6 +92,7 @@ core.register_action("authorize", {"http-req"}, function(txn, path, backend, met
     if copied:find("," .. h.name .. ",", 1, true) then
       txn.http:req_add_header(h.name, h.value)
     end
+    txn:set_var("txn.answer_" .. h.name:gsub("%W", "_"), h.value)
     if h.name == "set-cookie" then cookies[#cookies + 1] = h.value end
     if h.name == "www-authenticate" then txn:set_var("txn.auth_challenge", h.value) end
   end

@@ -1,7 +1,13 @@
 #include "agents/ingress/config/guards.h"
 
-#include <algorithm>
+#include <fmt/format.h>
 
+#include <algorithm>
+#include <set>
+
+#include "agents/ingress/config/client_certificates.h"
+#include "agents/ingress/config/clients.h"
+#include "agents/ingress/config/scripts.h"
 #include "agents/ingress/config/text.h"
 
 namespace kubus::ingress {
@@ -16,19 +22,44 @@ bool is_for_userlist(const User& user) {
   return !user.hash.starts_with(kApr1) && !user.hash.starts_with('{');
 }
 
-std::string render_template(const nginx::Template& pieces) {
-  using Kind = nginx::Piece::Kind;
-  static const std::map<Kind, const char*> kSamples{
-      {Kind::kScheme, "%[req.fhdr(x-forwarded-proto,1)]"},
-      {Kind::kHost, "%[req.fhdr(host,1),host_only,lower]"},
-      {Kind::kHostAndPort, "%[req.fhdr(host,1)]"},
-      {Kind::kUri, "%[pathq]"},
-      {Kind::kEscapedUri, "%[pathq,url_enc]"},
-      {Kind::kMethod, "%[method]"}};
-  std::string out;
-  for (const nginx::Piece& p : pieces)
-    out += p.kind == Kind::kText ? format(p.text) : kSamples.at(p.kind);
+// One of the three limits. haproxy has a set of counters with its number for each request.
+struct Quota {
+  int number = 0;
+  std::string table;
+  uint64_t most = 0, seconds = 0;  // 0 seconds: at the same time
+};
+
+std::vector<Quota> quotas_of(const Guards& guards) {
+  if (!guards.limits) return {};
+  const nginx::Limits& l = *guards.limits;
+  const std::string name = proxy_name(guards.counters);
+  std::vector<Quota> out{{0, name + ":second", l.per_second * l.burst, l.burst},
+                         {1, name + ":minute", l.per_minute * l.burst, l.burst * 60},
+                         {2, name + ":open", l.connections, 0}};
+  std::erase_if(out, [](const Quota& q) { return q.most == 0; });
   return out;
+}
+
+// Refused requests don't count, so a client that is too fast still gets its share. One client can
+// have all addresses of an IPv6 network.
+std::string render_limits(const Guards& guards) {
+  std::string out = "  acl exempt so_name -m str test\n" +
+                    render_networks("exempt", guards.limits->exempt),
+              counting;
+  for (const Quota& q : quotas_of(guards)) {
+    out += fmt::format("  http-request track-sc{} src,ipmask(32,64) table {} unless exempt\n",
+                       q.number, q.table);
+    out += fmt::format("  http-request deny deny_status 429 if {{ sc{}_{} {} }}\n", q.number,
+                       q.seconds > 0 ? "gpc0_rate ge" : "conn_cur gt", q.most);
+    if (q.seconds > 0) counting += fmt::format("  http-request sc-inc-gpc0({})\n", q.number);
+  }
+  return out + counting;
+}
+
+std::string render_table(const Quota& q) {
+  return fmt::format("backend {}\n  stick-table type ipv6 size 50k expire {}s store {}\n", q.table,
+                     2 * q.seconds + 1,
+                     q.seconds > 0 ? fmt::format("gpc0_rate({}s)", q.seconds) : "conn_cur");
 }
 
 // Returns an ACL for the password of a user that isn't in the userlist.
@@ -71,18 +102,22 @@ std::string render_external(const Guards& guards, const Settings& settings) {
   auto when = [](const char* status) {
     return std::string(" if { var(txn.auth_status) -m int ") + status + " }\n";
   };
-  std::string out =
-      "  http-request set-var-fmt(txn.auth_path) " + render_template(auth.path) + "\n";
+  ScriptRules rules("external");
+  std::string out = "  http-request set-var-fmt(txn.auth_path) " + rules.text(auth.path) + "\n";
+  std::string own_headers;
+  for (const nginx::Step& header : auth.own_headers)
+    own_headers += header.name + ":" + rules.text(header.text) + word("\n");
+  out += "  http-request set-var-fmt(txn.auth_headers) " + own_headers + word("\n:") + "\n";
   out += "  http-request lua.authorize " + socket + " " + proxy_name(guards.external_backend) +
          " " + word(auth.method) + " " + word(host) + " " + word(copied) + "\n";
   if (!auth.sign_in.empty())
-    out += "  http-request redirect location " + render_template(auth.sign_in) + when("401");
+    out += "  http-request redirect location " + rules.text(auth.sign_in) + when("401");
   out +=
       "  http-request return status 401 content-type text/plain string \"unauthorized\\n\""
       " hdr WWW-Authenticate %[var(txn.auth_challenge)]" +
       when("401");
   out += "  http-request deny" + when("403");
-  return out +
+  return rules.early() + out +
          "  http-request deny deny_status 500 unless { var(txn.auth_status) -m int 200:299 }\n"
          "  http-response lua.add_cookies\n";
 }
@@ -94,18 +129,25 @@ std::string render_networks(const std::string& name, const std::vector<std::stri
   std::string out;
   for (size_t i = 0; i < networks.size(); ++i) {
     if (i % kPerLine == 0) out += "  acl " + name + " src";
-    out += " " + word(networks[i]);
+    out += " " + word(network_pattern(networks[i]));
     if ((i + 1) % kPerLine == 0 || i + 1 == networks.size()) out += "\n";
   }
   return out;
 }
 
-std::string render_guards(const std::string& backend, const Guards& guards,
-                          const Settings& settings) {
+std::string render_client_checks(const Guards& guards) {
   std::string out =
       render_networks("denied", guards.denied) + render_networks("allowed", guards.allowed);
   if (!guards.denied.empty()) out += "  http-request deny if denied\n";
   if (!guards.allowed.empty()) out += "  http-request deny unless allowed\n";
+  if (guards.client) out += render_client_guard(*guards.client);
+  if (guards.limits) out += render_limits(guards);
+  return out;
+}
+
+std::string render_request_checks(const std::string& backend, const Guards& guards,
+                                  const Settings& settings) {
+  std::string out;
   if (guards.max_body_bytes > 0)
     out += "  http-request deny deny_status 413 if { req.hdr_val(content-length) gt " +
            std::to_string(guards.max_body_bytes) + " }\n";
@@ -119,7 +161,8 @@ std::string render_remote(const Remote& remote, const Settings& settings) {
   const std::string server = "  server remote ";
   if (remote.host.empty()) {
     uint16_t port = remote.tls ? settings.https_port : settings.http_port;
-    return server + settings.address + ":" + std::to_string(port) + "\n";
+    return server + settings.address + ":" + std::to_string(port) + own_server_options(settings) +
+           "\n";
   }
   // Names are resolved for each request, so that a slow one can't delay a reload.
   std::string out = remote.is_name ? "  http-request do-resolve(txn.remote,node,ipv4) str("
@@ -139,9 +182,13 @@ std::string render_remote(const Remote& remote, const Settings& settings) {
 std::string render_guard_sections(const Model& model) {
   std::string out;
   bool asks = false, resolves = false;
+  std::set<std::string> tables;
   for (const auto& [backend, handling] : model.handling) {
     asks |= handling.guards.external.has_value();
     resolves |= handling.remote && handling.remote->is_name;
+    for (const Quota& quota : quotas_of(handling.guards)) {
+      if (tables.insert(quota.table).second) out += render_table(quota);
+    }
     std::string users;
     for (const User& user : handling.guards.users) {
       if (is_for_userlist(user))

@@ -1,4 +1,5 @@
-// Which requests may reach a backend: by address, password, size and an external server. Pure.
+// Which requests may reach a backend: by address, rate, password, size and an external server.
+// Pure.
 #pragma once
 
 #include <string>
@@ -12,9 +13,11 @@ namespace kubus::ingress {
 // Lines that define the ACL `name` for clients in these networks.
 std::string render_networks(const std::string& name, const std::vector<std::string>& networks);
 
-// The lines of the backend with this name in haproxy.
-std::string render_guards(const std::string& backend, const Guards& guards,
-                          const Settings& settings);
+// The lines of a backend for certificates, addresses and rates. No answer comes before them.
+std::string render_client_checks(const Guards& guards);
+// The lines for sizes and authentication, of the backend with this name in haproxy.
+std::string render_request_checks(const std::string& backend, const Guards& guards,
+                                  const Settings& settings);
 // The lines of a backend for an external server that isn't a Service.
 std::string render_remote(const Remote& remote, const Settings& settings);
 // The sections that these lines need.

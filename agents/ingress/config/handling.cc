@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "agents/ingress/config/cors.h"
 #include "agents/ingress/config/guards.h"
+#include "agents/ingress/config/scripts.h"
 #include "agents/ingress/config/text.h"
 #include "agents/ingress/routing/pattern.h"
 
@@ -91,6 +93,13 @@ std::string render_cookie(const nginx::SessionCookie& c) {
   return out + "\n";
 }
 
+std::string render_hash(const nginx::Template& key) {
+  ScriptRules rules("hash");
+  const std::string text = rules.text(key);
+  return rules.early() + "  http-request set-var-fmt(txn.hash) " + text +
+         "\n  balance hash var(txn.hash)\n  hash-type consistent\n";
+}
+
 // Like ingress-nginx, haproxy doesn't verify the certificates of backends.
 const char* render_protocol(nginx::Protocol protocol) {
   switch (protocol) {
@@ -110,19 +119,44 @@ const char* render_protocol(nginx::Protocol protocol) {
 
 std::string render_handling(const std::string& backend, const Handling& h,
                             const Settings& settings) {
-  std::string out = render_timeouts(h) + render_protocol(h.protocol);
+  std::string out = render_timeouts(h), last_changes;
+  if (!h.tls) out += render_protocol(h.protocol);
   if (h.cookie) out += render_cookie(*h.cookie);
-  out += render_guards(backend, h.guards, settings);
+  if (!h.hash_key.empty()) out += render_hash(h.hash_key);
+  out += render_client_checks(h.guards);
+  if (h.cors) out += render_cors(*h.cors);
+  for (size_t i = 0; i < h.scripts.size(); ++i) {
+    const ScriptRules rules("script" + std::to_string(i), h.scripts[i]);
+    out += rules.early();
+    last_changes += rules.late();
+  }
+  out += render_request_checks(backend, h.guards, settings);
   if (!h.app_root.empty())
     out += "  http-request redirect location " + format(h.app_root) + " if { path / }\n";
   out += render_headers("http-request", h.request);
   if (h.path) out += render_path(*h.path);
   if (h.rewrite) out += render_rewrite(*h.rewrite);
   if (!h.host.empty()) out += "  http-request set-header Host " + format(h.host) + "\n";
+  out += last_changes;
   if (h.redirect) out += render_redirect(*h.redirect);
   if (h.remote) out += render_remote(*h.remote, settings);
   // Rules of the first kind apply only to the responses of servers.
   return out + render_headers(!h.redirect ? "http-response" : "http-after-response", h.response);
+}
+
+bool has_path_conditions(const Handling& handling) {
+  auto is_about_path = [](const nginx::Test& t) {
+    return t.subject.kind == nginx::Piece::Kind::kPath;
+  };
+  for (const nginx::Script& script : handling.scripts) {
+    for (const nginx::Step& step : script) {
+      using Kind = nginx::Step::Kind;
+      const bool protects = step.kind == Kind::kAnswer || step.kind == Kind::kRedirect ||
+                            step.kind == Kind::kInputHeader || step.kind == Kind::kRequestHeader;
+      if (protects || std::ranges::any_of(step.tests, is_about_path)) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace kubus::ingress

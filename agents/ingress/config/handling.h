@@ -11,5 +11,7 @@ namespace kubus::ingress {
 // The lines of the backend with this name in haproxy, before its servers.
 std::string render_handling(const std::string& backend, const Handling& handling,
                             const Settings& settings);
+// Whether its scripts protect its path, or test the decoded path in txn.plain.
+bool has_path_conditions(const Handling& handling);
 
 }  // namespace kubus::ingress

@@ -1,76 +1,15 @@
 // Ingresses with annotations in a real haproxy, from their JSON to requests.
 #include <gmock/gmock.h>
 
-#include <boost/json.hpp>
-
-#include "agents/ingress/testing/haproxy.h"
-#include "agents/ingress/testing/objects.h"
-#include "schemas/lib/codec/scalars.h"
+#include "agents/ingress/testing/annotations.h"
 
 namespace kubus::ingress {
 namespace {
 
 using ::testing::AllOf;
+using testing::AnnotationsTest;
 using ::testing::HasSubstr;
 using ::testing::Not;
-
-struct AnnotationsTest : testing::HaproxyTest {
-  using Given = std::map<std::string, std::string>;
-
-  AnnotationsTest() {
-    add_server("echo", "200 OK");
-    add("/", {});
-  }
-  void add_server(const std::string& name, const std::string& head) {
-    servers[name] = std::make_unique<testing::Server>(name, true, head);
-    world.add(name, {"10.0.0.1"});
-  }
-  // An Ingress with one path of the host a.example.
-  void add(const std::string& path, const Given& given, const std::string& service = "echo") {
-    boost::json::object annotations;
-    for (const auto& [name, value] : given)
-      annotations["nginx.ingress.kubernetes.io/" + name] = value;
-    ingresses.push_back(testing::ingress(
-        "i" + std::to_string(ingresses.size()),
-        R"("rules":[)" +
-            testing::rule("a.example", testing::path(path, service, "ImplementationSpecific")) +
-            "]",
-        R"(,"annotations":)" + boost::json::serialize(annotations)));
-  }
-  void passwords(const std::string& file) {
-    world.passwords["shop/users"] = testing::object_of(
-        schema::builtin_kind("", "secrets"),
-        testing::meta("users") + R"("data":{"auth":")" + codec::base64(as_bytes(file)) + "\"}}");
-  }
-  // Returns the reasons of problems.
-  std::string serve() {
-    Routing routing = route_ingresses(ingresses, world.sources());
-    model = std::move(routing.model);
-    for (auto& [name, endpoints] : model.backends) {
-      std::string service =
-          name.starts_with("Auth/") ? name.substr(name.rfind('/') + 1) : name.substr(5);
-      endpoints = {{"127.0.0.1", servers.at(service.substr(0, service.find_first_of("./")))->port}};
-    }
-    apply();
-    std::string out;
-    for (const Problem& p : routing.problems) out += p.reason + " ";
-    return out;
-  }
-  std::string ask(const std::string& path, const std::string& headers = "") const {
-    return exchange("GET " + path, "Host: a.example\r\n" + headers, settings.http_port);
-  }
-  int status(const std::string& path, const std::string& headers = "") const {
-    return std::stoi(ask(path, headers).substr(9, 3));
-  }
-  int status_as(const std::string& credentials) const {
-    return status("/admin",
-                  "Authorization: Basic " + codec::base64(as_bytes(credentials)) + "\r\n");
-  }
-
-  std::map<std::string, std::unique_ptr<testing::Server>> servers;
-  testing::World world;
-  std::vector<Object> ingresses;
-};
 
 TEST_F(AnnotationsTest, APodThatClosesWithoutAResponseGives502AlsoToALaterRequest) {
   serve();
@@ -91,7 +30,7 @@ TEST_F(AnnotationsTest, SourceRangesHoldForEverySpellingOfAPath) {
   add("/admin", {{"whitelist-source-range", "192.0.2.0/24"}});
   add("/a b+c", {{"denylist-source-range", "127.0.0.1"}});
   add("/local", {{"allowlist-source-range", "192.0.2.0/24, 127.0.0.0/8"}});
-  add("/closed", {{"auth-tls-secret", "shop/ca"}});
+  add("/closed", {{"enable-modsecurity", "true"}});
   EXPECT_EQ(serve(), "Unsupported ");
   for (const char* path :
        {"/admin", "//admin", "/%61dmin/x", "/%2fadmin", "/admin%2Fx", "/a%20b%2bc"})
@@ -240,6 +179,145 @@ TEST_F(AnnotationsTest, ACookieKeepsABrowserWithItsEndpoint) {
   for (auto& [name, endpoints] : model.backends) endpoints.pop_back();
   apply();
   EXPECT_THAT(ask("/chat", cookie), HasSubstr("echo"));
+}
+
+TEST_F(AnnotationsTest, WhatWasIgnoredNeedsTheSetting) {
+  add("/moved", {{"permanent-redirect", "https://b.example$request_uri"}});
+  add("/away", {{"temporal-redirect", "https://b.example/"}, {"temporal-redirect-code", "307"}});
+  add("/headers",
+      {{"configuration-snippet", "add_header X-New 1;"}, {"from-to-www-redirect", "true"}});
+  add("/limited", {{"limit-rpm", "1"}, {"limit-burst-multiplier", "1"}, {"enable-cors", "true"}});
+  serve();
+  for (const char* path : {"/moved", "/away", "/headers", "/limited", "/limited"})
+    EXPECT_THAT(ask(path),
+                AllOf(HasSubstr(" 200 "), Not(HasSubstr("x-new")), Not(HasSubstr("access-"))));
+  EXPECT_THAT(get("www.a.example", "/"), HasSubstr(" 404 "));
+  extended = true;
+  EXPECT_EQ(serve(), "");
+  EXPECT_THAT(ask("/moved?a"),
+              AllOf(HasSubstr(" 301 "), HasSubstr(": https://b.example/moved?a\r")));
+  EXPECT_EQ(status("/away"), 307);
+  EXPECT_THAT(ask("/headers"), HasSubstr("x-new: 1"));
+  EXPECT_THAT(
+      exchange("GET /a?b", "Host: www.a.example\r\n", settings.http_port),
+      HasSubstr("location: http://a.example:" + std::to_string(settings.http_port) + "/a?b\r"));
+}
+
+TEST_F(AnnotationsTest, EachClientHasItsOwnRate) {
+  extended = true;
+  settings.trusted_proxies = {"127.0.0.1/32"};
+  add("/api", {{"limit-rpm", "1"},
+               {"limit-rps", "100"},
+               {"limit-connections", "9"},
+               {"limit-whitelist", "10.0.0.0/8"}});
+  EXPECT_EQ(serve(), "");
+  auto admitted = [&](const std::string& client) {
+    int out = 0;
+    while (out < 20 && status("/api", "X-Forwarded-For: " + client + "\r\n") == 200) ++out;
+    return out;
+  };
+  for (const char* client : {"192.0.2.1", "192.0.2.2", "2001:db8::1"})
+    EXPECT_EQ(admitted(client), 5);
+  EXPECT_EQ(status("/api", "X-Forwarded-For: 2001:db8::2\r\n"), 429);
+  EXPECT_EQ(status("/", "X-Forwarded-For: 192.0.2.1\r\n"), 200);
+  EXPECT_EQ(admitted("10.0.0.1"), 20);
+}
+
+TEST_F(AnnotationsTest, OnlyListedOriginsGetCredentials) {
+  extended = true;
+  passwords("ann:{PLAIN}x");
+  add("/all", {{"enable-cors", "true"}});
+  add("/some", {{"enable-cors", "true"},
+                {"cors-allow-origin", "https://b.example, https://*.c.example"},
+                {"auth-type", "basic"},
+                {"auth-secret", "users"}});
+  EXPECT_EQ(serve(), "");
+  EXPECT_THAT(ask("/all", "Origin: https://b.example\r\n"), HasSubstr("allow-origin: *\r"));
+  auto preflight = [&](const std::string& origin) {
+    return exchange(
+        "OPTIONS /some",
+        "Host: a.example\r\nAccess-Control-Request-Method: PUT\r\nOrigin: " + origin + "\r\n",
+        settings.http_port);
+  };
+  for (const std::string origin : {"https://b.example", "https://x.c.example"}) {
+    EXPECT_THAT(preflight(origin), AllOf(HasSubstr(" 204 "), HasSubstr("allow-origin: " + origin),
+                                         HasSubstr("PUT"), HasSubstr("vary: Origin")));
+    EXPECT_THAT(ask("/some", "Origin: " + origin + "\r\n"),
+                AllOf(HasSubstr(" 401 "), HasSubstr("allow-credentials: true")));
+  }
+  for (const char* origin :
+       {"https://bxexample", "https://b.example.org", "https://x.y.c.example", "null"})
+    EXPECT_THAT(preflight(origin), Not(HasSubstr("access-control"))) << origin;
+}
+
+TEST_F(AnnotationsTest, AHashKeepsADocumentWithItsEndpoint) {
+  extended = true;
+  add("/edit", {{"upstream-hash-by", "$arg_Document"}});
+  EXPECT_EQ(serve(), "");
+  testing::Server second("second");
+  for (auto& [name, endpoints] : model.backends) endpoints.push_back({"127.0.0.1", second.port});
+  apply();
+  std::set<bool> seen;
+  for (int i = 0; i < 30; ++i) {
+    const std::string parameter = "Document=" + std::to_string(i);
+    const bool is_second = get("a.example", "/edit?" + parameter) == "second";
+    EXPECT_EQ(get("a.example", "/edit?x&" + parameter + "&y") == "second", is_second);
+    seen.insert(is_second);
+  }
+  EXPECT_EQ(seen.size(), 2u);
+}
+
+TEST_F(AnnotationsTest, SnippetsPassHeadersToAndFromAnExternalServer) {
+  add_server("login", "200 OK\r\nX-Auth-User: ann");
+  add("/check", {{"configuration-snippet", "if ($http_x_forwarded_method != GET) { return 403; }"}},
+      "login");
+  add("/without", {{"auth-url", "http://$host/check"}});
+  add("/with", {{"auth-url", "http://$host/check"},
+                {"auth-snippet", "proxy_set_header X-Forwarded-Method $request_method;"},
+                {"configuration-snippet",
+                 "auth_request_set $u $upstream_http_x_auth_user; proxy_set_header User $u;"
+                 "auth_request_set $g $upstream_http_x_auth_group; proxy_set_header Group $g;"}});
+  EXPECT_EQ(serve(), "");
+  EXPECT_EQ(status("/without", "X-Forwarded-Method: GET\r\n"), 403);
+  EXPECT_THAT(ask("/with", "User: eve\r\nGroup: eve\r\n"),
+              AllOf(HasSubstr("\nuser: ann\r"), Not(HasSubstr("eve"))));
+}
+
+TEST_F(AnnotationsTest, AServerSnippetCountsForTheWholeHost) {
+  extended = true;
+  ingresses.clear();
+  add("/app",
+      {{"server-snippet", "location = / { return 302 /app; } location /api/admin { deny all; }"}});
+  add("/api", {{"server-snippet", "add_header A b;"}});
+  add("/api/admin/public", {});
+  EXPECT_EQ(serve(), "");
+  for (auto [path, expected] : {std::pair("/", 302),
+                                {"/other", 404},
+                                {"/api", 200},
+                                {"/api/admin", 403},
+                                {"/api/admin/public", 200}})
+    EXPECT_EQ(status(path), expected) << path;
+  add("/new", {{"auth-tls-secret", "shop/ca"}});
+  EXPECT_THAT(serve(), HasSubstr("SecretNotFound"));
+  EXPECT_EQ(status("/api"), 500);
+}
+
+TEST_F(AnnotationsTest, ASnippetHoldsForEverySpellingOfItsPath) {
+  add("/admin", {{"configuration-snippet", "allow 192.0.2.1; deny all;"}});
+  EXPECT_EQ(serve(), "");
+  for (const char* path : {"/admin", "//admin", "/%61dmin"}) EXPECT_EQ(status(path), 403) << path;
+  add("/old/(.*)", {{"use-regex", "true"}, {"configuration-snippet", "return 301 /new/$1;"}});
+  serve();
+  EXPECT_THAT(ask("/old/a%0d%0ab"), HasSubstr("/new/a%0d%0ab\r"));
+}
+
+TEST_F(AnnotationsTest, NoRewriteLeadsPastAnotherRule) {
+  ingresses.clear();
+  add("/", {{"server-snippet", "rewrite ^/old/(.*) /$1 last;"}});
+  add("/admin", {{"allowlist-source-range", "192.0.2.1"}});
+  add("/bad", {{"configuration-snippet", "location ~ ( { deny all; }"}});
+  EXPECT_EQ(serve(), "Unsupported Unsupported InvalidPath ");
+  for (const char* path : {"/old/admin", "/bad"}) EXPECT_EQ(status(path), 500);
 }
 
 }  // namespace

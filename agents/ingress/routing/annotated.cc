@@ -3,9 +3,14 @@
 #include <algorithm>
 
 #include "agents/ingress/routing/endpoints.h"
+#include "agents/ingress/routing/grants.h"
+#include "agents/ingress/routing/host_scripts.h"
 #include "agents/ingress/routing/passwords.h"
+#include "agents/ingress/routing/pattern.h"
+#include "agents/ingress/routing/tls_secret.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/ip.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -14,14 +19,15 @@
 namespace kubus::ingress {
 namespace {
 
+constexpr size_t kMaxScriptBytes = 512 << 10;
 constexpr const char* kClosing = ", so Kubus refuses all requests for this Ingress";
 
-nginx::Annotations annotations_of(const Object& ingress) {
+nginx::Annotations annotations_of(const Object& ingress, bool extended) {
   std::map<std::string_view, std::string_view> all;
   if (const auto* list = ingress.meta().annotations()) {
     for (const auto* a : *list) all[text_of(a->key())] = text_of(a->value());
   }
-  return nginx::read_annotations(all, ingress.ns());
+  return nginx::read_annotations(all, ingress.ns(), extended);
 }
 
 // Returns NAMESPACE/NAME for NAME.NAMESPACE, with or without .svc and the cluster's domain; "":
@@ -35,7 +41,26 @@ std::string service_named(const std::string& host) {
   return host.substr(first + 1, second - first - 1) + "/" + host.substr(0, first);
 }
 
+// All nodes must choose the same Pod for a hash, but a backend's servers are in the order in which
+// its node has met them. With this in its name, each change makes a new backend, in sorted order.
+std::string mark_of(const std::vector<Endpoint>& endpoints) {
+  std::string all;
+  for (const Endpoint& e : endpoints) all += e.address + " ";
+  return "-" + std::to_string(std::hash<std::string>()(all));
+}
+
 }  // namespace
+
+std::string authority_secret_of(const Object& ingress) {
+  return nginx::authority_secret(ingress.annotation(nginx::kAuthoritySecret).value_or(""),
+                                 ingress.ns());
+}
+
+bool may_read_secret(const Object& ingress, std::string_view name,
+                     const std::vector<Object>& grants) {
+  const std::string_view ns = take_until(&name, '/');
+  return is_permitted({ingress, "", "Secret", ns, name}, grants);
+}
 
 bool is_acme_path(const std::string& path) {
   return (path + "/").starts_with("/.well-known/acme-challenge/") &&
@@ -43,11 +68,19 @@ bool is_acme_path(const std::string& path) {
 }
 
 Annotated::Annotated(const Object& ingress, const Sources& sources, Routing* to)
-    : ingress_(ingress), sources_(sources), to_(*to), annotations_(annotations_of(ingress)) {
+    : ingress_(ingress),
+      sources_(sources),
+      to_(*to),
+      annotations_(annotations_of(ingress, sources.extends_annotations)) {
   for (const nginx::Warning& w : annotations_.warnings)
-    report("Unsupported", "the annotation " + w.annotation + " " + w.text,
-           w.closes || annotations_.canary);
+    to_.problems.insert({.ingress = namespaced_name(ingress),
+                         .reason = "Unsupported",
+                         .message = "the annotation " + w.annotation + " " + w.text,
+                         .refuses = w.closes || annotations_.canary,
+                         .is_self_contained = true});
   if (!annotations_.closed && !annotations_.password_secret.empty()) read_users();
+  if (annotations_.clients && !annotations_.clients->secret.empty()) read_clients();
+  check_patterns();
   is_excluded_ = sources.exclusions.contains({Suspect::Kind::kIngress, namespaced_name(ingress)});
   if (is_excluded_) return;
   to_.model.header_bytes = std::max(to_.model.header_bytes, annotations_.header_bytes);
@@ -55,6 +88,37 @@ Annotated::Annotated(const Object& ingress, const Sources& sources, Routing* to)
 
 void Annotated::report(const char* reason, std::string message, bool refuses) {
   to_.problems.insert({namespaced_name(ingress_), reason, std::move(message), refuses});
+}
+
+void Annotated::close(const char* reason, const std::string& message) {
+  report(reason, message + kClosing);
+  annotations_.closed = true;
+}
+
+void Annotated::read_clients() {
+  const nginx::ClientCertificates& c = *annotations_.clients;
+  if (!may_read_secret(ingress_, c.secret, sources_.grants))
+    return close("RefNotPermitted",
+                 "no ReferenceGrant permits auth-tls-secret to name the Secret " + c.secret);
+  const Object secret = sources_.passwords(c.secret);
+  if (!secret) return close("SecretNotFound", "there is no Secret " + c.secret);
+  auto authority = read_authority(secret);
+  if (!authority)
+    return close("InvalidCertificate", "the Secret " + c.secret + ": " + authority.error().message);
+  if (std::string wrong = check_pattern(c.subject_pattern); !wrong.empty())
+    return close("Unsupported", "auth-tls-match-cn: " + wrong);
+  client_guard_ = {c.mode, *authority, c.subject_pattern, c.error_page, c.passes_certificate};
+}
+
+void Annotated::check_patterns() {
+  for (const nginx::Script* script : {&annotations_.server_script, &annotations_.script}) {
+    for (const nginx::Step& step : *script) {
+      if (step.tests.empty() || step.tests.back().kind != nginx::Test::Kind::kPattern) continue;
+      const std::string& pattern = step.tests.back().value;
+      if (std::string wrong = check_pattern(pattern); !wrong.empty())
+        return close("InvalidPath", "a snippet's regular expression \"" + pattern + "\": " + wrong);
+    }
+  }
 }
 
 void Annotated::read_users() {
@@ -72,22 +136,103 @@ void Annotated::read_users() {
   annotations_.closed = users_.empty();
 }
 
-std::string Annotated::backend_for(const std::string& service, const std::string& host,
+std::string Annotated::backend_for(const std::string& service, const SharedHost& host,
                                    const std::string& path, const std::string& pattern) {
   if (annotations_.closed || is_excluded_) return kClosedBackend;
   Handling own = handling_for(path, pattern);
+  // A pattern has no length that could win over a location.
+  const bool is_pattern = pattern != ".*";
+  if (!is_acme_path(path) && !add_host_rules(host, is_pattern ? "" : path, &own))
+    return kClosedBackend;
+  if (is_pattern && !annotations_.script.empty() && !own.scripts.empty()) {
+    const nginx::Test own_path{
+        {nginx::Piece::Kind::kPath, ""}, nginx::Test::Kind::kPattern, whole(pattern)};
+    nginx::Script& script = own.scripts.back();
+    script.insert(script.begin(), {nginx::Step::Kind::kCapture, {own_path}});
+  }
+  if (service == kNoBackend)
+    own.scripts.push_back({{.kind = nginx::Step::Kind::kAnswer, .status = 404}});
   if (own == Handling() && !annotations_.protocol) return service;
-  if (own.guards.external && !add_auth_backend(host, &own.guards)) return kClosedBackend;
+  if (own.guards.external && !add_auth_backend(host.name, &own.guards)) return kClosedBackend;
   if (auto plain = to_.model.handling.find(service); plain != to_.model.handling.end())
     own.protocol = annotations_.protocol.value_or(plain->second.protocol);
   auto entry = std::pair(service, std::move(own));
   auto at = std::ranges::find(backends_, entry);
-  if (at == backends_.end()) at = backends_.insert(at, std::move(entry));
+  if (at == backends_.end()) {
+    for (const nginx::Script& script : entry.second.scripts)
+      script_bytes_ += estimated_bytes(script);
+    if (script_bytes_ > kMaxScriptBytes) {
+      report("Unsupported",
+             "the snippets are too large for so many Services and paths, so Kubus refuses the "
+             "requests of the last ones");
+      return kClosedBackend;
+    }
+    at = backends_.insert(at, std::move(entry));
+  }
   std::string name = service + "/ingress/" + std::string(ingress_.name()) + "/" +
                      std::to_string(at - backends_.begin());
-  to_.model.backends[name] = to_.model.backends.at(service);
+  if (service == kNoBackend) {
+    name = "None/" + std::string(ingress_.ns()) + "/" + name;
+  } else {
+    if (!at->second.hash_key.empty()) name += mark_of(to_.model.backends.at(service));
+    to_.model.backends[name] = to_.model.backends.at(service);
+  }
   to_.model.handling[name] = at->second;
   return name;
+}
+
+// As with ingress-nginx, the oldest server-snippet and demand for client certificates count for the
+// host's other Ingresses too, but only in their namespace. Returns false if one can't be enforced.
+bool Annotated::add_host_rules(const SharedHost& host, const std::string& path, Handling* to) {
+  std::vector<const nginx::Script*> scripts;
+  to->guards.client = client_guard_;
+  for (const Annotated* other : host.rulers) {
+    if (other->ingress_.ns() != ingress_.ns()) continue;
+    if (!sources_.extends_annotations) {
+      if (!annotations_.protects_hosts && other->annotations_.protects_hosts)
+        report("Unsupported",
+               "the protection of " + host.name + " by the Ingress " +
+                   namespaced_name(other->ingress_) +
+                   " counts here only with --ingress-extended-annotations on",
+               false);
+      continue;
+    }
+    if (other->annotations_.closed || other->is_excluded_) {
+      if (!other->annotations_.protects_hosts) continue;
+      report("Unsupported", "the Ingress " + namespaced_name(other->ingress_) +
+                                " protects all of " + host.name +
+                                " and isn't served, so Kubus refuses the requests for this host");
+      return false;
+    }
+    if (!to->guards.client) to->guards.client = other->client_guard_;
+    const nginx::Script& script = other->annotations_.server_script;
+    if (scripts.empty() && !script.empty()) scripts.push_back(&script);
+  }
+  const nginx::Script& own = annotations_.server_script;
+  if (!own.empty() && (scripts.empty() || *scripts[0] != own)) scripts.push_back(&own);
+  for (const nginx::Script* script : scripts) {
+    // The paths of other namespaces lead to other Pods.
+    if (!rewrites_stay_at_root(*script, value_or_empty(host.paths, std::string(ingress_.ns())))) {
+      report("Unsupported",
+             "the directive \"rewrite\" of a server-snippet may lead to another rule than \"/\", "
+             "so Kubus refuses the requests for " +
+                 host.name);
+      return false;
+    }
+    to->scripts.push_back(script_for_path(*script, path));
+  }
+  if (!annotations_.script.empty()) to->scripts.push_back(annotations_.script);
+  return !to->guards.client || add_handshake(host.name, *to->guards.client);
+}
+
+bool Annotated::add_handshake(const std::string& host, const ClientGuard& guard) {
+  std::vector<Handshake>& all = to_.model.handshakes;
+  auto known = std::ranges::find(all, host, &Handshake::host);
+  if (known == all.end()) known = all.insert(known, {.host = host, .authority = guard.authority});
+  if (known->authority == guard.authority) return true;
+  report("Conflict", "an older Ingress checks the client certificates for " + host +
+                         " with another authority, so Kubus refuses the requests for this host");
+  return false;
 }
 
 Handling Annotated::handling_for(const std::string& path, const std::string& pattern) const {
@@ -101,6 +246,10 @@ Handling Annotated::handling_for(const std::string& path, const std::string& pat
     if (!users_.empty()) out.guards.realm = a.realm;
     out.guards.external = a.auth;
   }
+  out.guards.limits = a.limits;
+  if (a.limits) out.guards.counters = "Limits/" + namespaced_name(ingress_);
+  out.cors = a.cors;
+  out.hash_key = a.hash_key;
   if (!a.forwarded_prefix.empty())
     out.request.push_back({HeaderChange::Kind::kSet, "X-Forwarded-Prefix", a.forwarded_prefix});
   if (!a.rewrite_target.empty() && a.rewrite_target != path && !is_acme_path(path))

@@ -50,14 +50,6 @@ class Router {
     std::erase_if(ingresses, [&](const Object& ingress) { return !read_annotations(ingress); });
     for (const Object& ingress : ingresses) {
       enter(ingress);
-      if (!uses_patterns() || is_rough()) continue;
-      for (const auto* rule : Elements(spec_->rules())) {
-        if (std::string host = to_lower(text_of(rule->host())); admit(host))
-          pattern_hosts_.insert(host);
-      }
-    }
-    for (const Object& ingress : ingresses) {
-      enter(ingress);
       if (own_->annotations().canary) continue;
       add_rules();
       if (!is_rough()) add_certificates();
@@ -66,6 +58,11 @@ class Router {
     for (const Object& ingress : ingresses) {
       enter(ingress);
       if (!own_->annotations().canary) add_default_backend();
+    }
+    for (const Object& ingress : ingresses) {
+      enter(ingress);
+      for (const auto* rule : Elements(spec_->rules()))
+        add_implied(to_lower(text_of(rule->host())));
     }
     add_choices();
     for (auto& [place, claim] : claims_) out_.model.routes.push_back(std::move(claim.route));
@@ -88,10 +85,12 @@ class Router {
     const Exclusion exclusion = sources_.exclusion_of(self);
     if (exclusion != Exclusion::kNone)
       out_.problems.insert({self.name, requests::kRefusedByProxy, self.refusal(), true});
+    annotated_.try_emplace(self.name, ingress, sources_, &out_);
+    enter(ingress);
+    // Its protection of a host must not end with its routes.
+    for (const auto* rule : Elements(spec_->rules())) note_host(*rule, exclusion);
     if (exclusion == Exclusion::kAbsent) return false;
-    const Annotated& read =
-        annotated_.try_emplace(self.name, ingress, sources_, &out_).first->second;
-    return exclusion != Exclusion::kRoughlyClosed || read.is_protected();
+    return exclusion != Exclusion::kRoughlyClosed || own_->is_protected();
   }
 
   bool is_rough() const {
@@ -118,6 +117,51 @@ class Router {
 
   bool uses_patterns() const {
     return own_->annotations().use_regex || !own_->annotations().rewrite_target.empty();
+  }
+
+  SharedHost& shared(const std::string& host) {
+    return hosts_.try_emplace(host, SharedHost{.name = host}).first->second;
+  }
+
+  bool owns(const std::string& host) const {
+    return sources_.check_owner(host, ingress_.ns()).empty();
+  }
+
+  void note_host(const networking::v1::IngressRule& rule, Exclusion exclusion) {
+    const std::string name = to_lower(text_of(rule.host()));
+    if (!owns(name)) return;
+    if (uses_patterns() && !is_rough() && exclusion != Exclusion::kAbsent)
+      pattern_hosts_.insert(name);
+    const nginx::Annotations& a = own_->annotations();
+    if (a.canary) return;
+    SharedHost& host = shared(name);
+    if (a.protects_hosts || !a.server_script.empty()) host.rulers.push_back(own_);
+    for (const auto* p : Elements(get(rule.http(), &networking::v1::HTTPIngressRuleValue::paths))) {
+      const std::string path = string_of(p->path());
+      if (!is_acme_path(path))
+        host.paths[std::string(ingress_.ns())].insert(path.empty() ? "/" : path);
+    }
+  }
+
+  // Adds the routes that annotations need beside the rules, where no rule has the place.
+  void add_implied(const std::string& host) {
+    const nginx::Annotations& a = own_->annotations();
+    if (a.canary || a.closed || is_rough() || host.empty() || !owns(host)) return;
+    const bool answers = (a.protects_hosts && !a.server_script.empty()) ||
+                         (shared(host).paths.empty() && !a.script.empty());
+    if (answers && !claims_.contains({host, PathMatch::kPrefix, "/"})) {
+      add({host, PathMatch::kPrefix, "/", own_->backend_for(kNoBackend, shared(host), "/", ".*"),
+           is_https_only(host)},
+          false);
+    }
+    const std::string twin = host.starts_with("www.") ? host.substr(4) : "www." + host;
+    if (!a.redirects_www || host.starts_with('*') || twin.size() > kMaxHostBytes || !admit(twin) ||
+        !shared(twin).paths.empty())
+      return;
+    const std::string backend = "Redirect/" + host;
+    out_.model.handling[backend].redirect = Redirect{.host = host, .code = 308};
+    out_.certificates.add_user(0, twin, ingress_, ingress_.meta().creation_timestamp().value_or(0));
+    add({twin, PathMatch::kPrefix, "/", backend}, false);
   }
 
   void add_rules() {
@@ -147,7 +191,7 @@ class Router {
       return close_if_protected(route, is_pattern);
     auto service = backend_of(from.backend());
     if (!service && !own_->is_protected()) return;
-    if (service) route.backend = own_->backend_for(*service, host, path, pattern);
+    if (service) route.backend = own_->backend_for(*service, shared(host), path, pattern);
     route.https_only = is_https_only(host) && !is_acme_path(path);
     is_pattern ? add_pattern(route, std::move(pattern)) : add(std::move(route), true);
   }
@@ -223,7 +267,7 @@ class Router {
       hosts.insert(to_lower(text_of(spec_->rules()->Get(static_cast<unsigned>(i))->host())));
     std::erase_if(hosts, [&](const std::string& host) { return !admit(host); });
     for (const std::string& host : hosts)
-      add({host, PathMatch::kPrefix, "/", own_->backend_for(*backend, host, "/", ".*"),
+      add({host, PathMatch::kPrefix, "/", own_->backend_for(*backend, shared(host), "/", ".*"),
            is_https_only(host)},
           alone);
   }
@@ -325,6 +369,7 @@ class Router {
   std::map<std::tuple<std::string, PathMatch, std::string>, Claim> claims_;
   std::map<std::string, Annotated> annotated_;
   Annotated* own_ = nullptr;
+  std::map<std::string, SharedHost> hosts_;
   std::set<std::string> pattern_hosts_;  // whose paths can be regular expressions
   std::map<std::string, std::vector<PatternRoute>> patterns_;                  // by host
   std::map<std::pair<std::string, std::string>, std::string> pattern_owners_;  // by host and path
@@ -355,8 +400,15 @@ bool is_served(const Object& ingress, const std::vector<Object>& classes) {
   });
 }
 
-std::vector<std::string> secrets_of(const Object& ingress) {
+bool needs_grants(const Object& ingress) {
+  const std::string name = authority_secret_of(ingress);
+  return !name.empty() && !may_read_secret(ingress, name, {});
+}
+
+std::vector<std::string> secrets_of(const Object& ingress, const std::vector<Object>& grants) {
   std::vector<std::string> out;
+  const std::string authority = authority_secret_of(ingress);
+  if (!authority.empty() && may_read_secret(ingress, authority, grants)) out.push_back(authority);
   std::string_view passwords =
       nginx::password_secret(ingress.annotation(nginx::kAuthSecret).value_or(""), ingress.ns());
   if (!passwords.empty()) out.push_back(std::string(ingress.ns()) + "/" + std::string(passwords));

@@ -23,7 +23,9 @@ constexpr std::string_view kController = "kubus.io/ingress";
 bool is_served(const Object& ingress, const std::vector<Object>& classes);
 
 // The Secrets with its certificates and passwords, as NAMESPACE/NAME.
-std::vector<std::string> secrets_of(const Object& ingress);
+std::vector<std::string> secrets_of(const Object& ingress, const std::vector<Object>& grants);
+// Whether it names a Secret of another namespace, which a ReferenceGrant must permit.
+bool needs_grants(const Object& ingress);
 
 struct NamedSecret {
   TlsSecret tls;
@@ -38,6 +40,10 @@ struct Sources {
   std::function<Object(const std::string&)> passwords;  // a Secret; empty if it doesn't exist
   acme::HostOwners owners = {};
   Exclusions exclusions = {};
+  std::vector<Object> grants = {};
+  bool extends_annotations = false;  // the setting ingressExtendedAnnotations
+  // Returns a ConfigMap with only its key ca.crt; empty if it doesn't exist, or lacks that key.
+  std::function<Object(const std::string&)> config_map = {};
 
   Exclusion exclusion_of(const Suspect& suspect) const;
   // Returns why the namespace can't use the host; "": it can.
@@ -49,6 +55,7 @@ struct Problem {
   std::string ingress;  // NAMESPACE/NAME
   std::string reason, message;
   bool refuses = false;  // requests fail for it, and the diagnosis can't tell from other objects
+  bool is_self_contained = false;  // the message reveals nothing about other objects
   friend auto operator<=>(const Problem&, const Problem&) = default;
 };
 

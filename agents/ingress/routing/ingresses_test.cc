@@ -133,7 +133,8 @@ TEST_F(IngressesTest, ProblemsNameTheirCause) {
             "shop/a Unsupported: backends must be Services\n"
             "shop/a Unsupported: the Service shop/out has the type ExternalName\n"
             "shop/a Unsupported: the annotation nginx.ingress.kubernetes.io/enable-cors has no "
-            "effect\n");
+            "effect until an administrator runs `kubus up --restart --ingress-extended-annotations "
+            "on`\n");
   EXPECT_EQ(r.model.routes.size(), 3u) << "their requests get 503, not another Ingress";
   EXPECT_TRUE(r.services.contains("shop/none")) << "it may come";
 }

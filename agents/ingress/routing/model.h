@@ -101,6 +101,24 @@ struct User {
   friend bool operator==(const User&, const User&) = default;
 };
 
+// The check of a request's client certificate. Its host also needs a Handshake with this authority.
+struct ClientGuard {
+  nginx::ClientMode mode = nginx::ClientMode::kRequired;
+  std::string authority;            // certificates of CAs as PEM
+  std::string subject_pattern;      // the subject must contain a match; "": any subject
+  std::string error_page;           // where refused clients are redirected; "": they get 400
+  bool passes_certificate = false;  // to the backend, in the header ssl-client-cert
+  friend bool operator==(const ClientGuard&, const ClientGuard&) = default;
+};
+
+// TLS to a backend whose certificate is verified.
+struct BackendTls {
+  std::string host;       // for SNI; the certificate must have it
+  std::string authority;  // as PEM; "": the CAs that the node trusts
+  std::string client;     // the chain and key that haproxy presents; "": none
+  friend bool operator==(const BackendTls&, const BackendTls&) = default;
+};
+
 // A request must pass all of them.
 struct Guards {
   std::vector<std::string> allowed, denied;  // networks of clients; none allowed: all are
@@ -109,6 +127,9 @@ struct Guards {
   std::string realm;
   std::optional<nginx::ExternalAuth> external;
   std::string external_backend;  // leads to that server
+  std::optional<ClientGuard> client;
+  std::optional<nginx::Limits> limits;
+  std::string counters;  // backends with the same name count together for `limits`
   friend bool operator==(const Guards&, const Guards&) = default;
 };
 
@@ -134,6 +155,10 @@ struct Handling {
   std::string app_root;          // where requests for "/" are redirected; "": nowhere
   std::optional<Remote> remote;  // instead of endpoints
   std::optional<nginx::SessionCookie> cookie;
+  std::optional<nginx::Cors> cors;
+  std::optional<BackendTls> tls;  // `protocol` then only chooses the version of HTTP
+  std::vector<nginx::Script> scripts;
+  nginx::Template hash_key;  // chooses the server by its position; empty: they take turns
   friend bool operator==(const Handling&, const Handling&) = default;
 };
 
@@ -151,16 +176,33 @@ struct Challenges {
   uint64_t revision = 0;           // of their Lease
 };
 
-struct Model {
-  std::vector<Route> routes;                              // each port, host, match and path once
+// Makes haproxy request a client certificate in the handshakes for a host.
+struct Handshake {
+  uint16_t port = 0;       // as in Certificate
+  std::string host;        // as in Route
+  std::string authority;   // as in ClientGuard
+  bool is_strict = false;  // it fails without a valid certificate
+};
+
+// What arrives at one set of addresses.
+struct Entrance {
+  std::vector<Route> routes;              // each port, host, match and path once
+  std::vector<Certificate> certificates;  // each port, host and type of key once
+  std::map<uint16_t, bool> listeners;  // ports other than for Ingresses, and whether they use TLS
+  // By port: for clients that name no host, or one without a certificate.
+  std::map<uint16_t, std::string> default_certificates;
+  std::vector<Handshake> handshakes;  // of those for one port and host, the first counts
+};
+
+// Its base is the entrance at the node's addresses.
+struct Model : Entrance {
+  // By the address that a Gateway has for itself. These have no ports for Ingresses, so no port is
+  // 0.
+  std::map<std::string, Entrance> own_addresses;
   std::map<std::string, std::vector<Endpoint>> backends;  // without endpoints: answer 503
   std::map<std::string, Handling> handling;               // by backend
   // The first option whose conditions hold counts; if there is none, the answer is 404.
   std::map<std::string, std::vector<Option>> choices;
-  std::vector<Certificate> certificates;  // each port, host and type of key once
-  std::map<uint16_t, bool> listeners;     // further ports, and whether they use TLS
-  // By port: for clients that name no host, or one without a certificate.
-  std::map<uint16_t, std::string> default_certificates;
   uint64_t header_bytes = 0;  // the most that an Ingress requests for the headers of a message
   Rules rules;
   Challenges challenges;

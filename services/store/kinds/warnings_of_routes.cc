@@ -9,6 +9,7 @@
 #include "services/common/kinds/nginx/annotations.h"
 #include "services/common/kinds/requests/limits.h"
 #include "services/common/kinds/requests/names.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/store/kinds/checked.h"
 
 namespace kubus::store::kinds {
@@ -42,7 +43,10 @@ std::vector<std::string> ingress_warnings(const Context& ctx, const json::object
   if (!is_own_ingress_class(*named)) return {};
   std::map<std::string_view, std::string_view> all;
   for (const auto& entry : annotations) all[entry.key()] = text_of(entry.value());
-  std::vector<nginx::Warning> found = nginx::read_annotations(all, ctx.ns).warnings;
+  auto cluster = ctx.lookup.get(settings::key());
+  const bool extended =
+      cluster && flag_in(settings::spec_of(*cluster), "ingressExtendedAnnotations");
+  std::vector<nginx::Warning> found = nginx::read_annotations(all, ctx.ns, extended).warnings;
   // If there are too many, those that close the Ingress stay.
   std::ranges::stable_partition(found, &nginx::Warning::closes);
   std::vector<std::string> out;
@@ -93,7 +97,8 @@ std::vector<std::string> http_route_warnings(const Context& ctx, const json::obj
 std::vector<std::string> route_warnings(const Context& ctx, const json::object& object) {
   std::vector<std::string> out;
   if (ctx.kind.builtin_resource() == "ingresses") out = ingress_warnings(ctx, object);
-  if (ctx.kind.builtin_resource() == "httproutes") out = http_route_warnings(ctx, object);
+  if (ctx.kind.builtin_resource() == "httproutes" || ctx.kind.builtin_resource() == "grpcroutes")
+    out = http_route_warnings(ctx, object);
   auto limits = requests::parse_limits(text_in(
       object_in(object_in(object, "metadata"), "annotations"), requests::kLimitsAnnotation));
   if (!limits && requests::is_route(ctx.kind.builtin_resource()))

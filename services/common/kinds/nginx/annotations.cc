@@ -1,17 +1,23 @@
 #include "services/common/kinds/nginx/annotations.h"
 
-#include <algorithm>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
+#include <set>
+
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
+#include "services/common/kinds/nginx/snippets.h"
 #include "services/common/kinds/nginx/values.h"
 
 namespace kubus::nginx {
 namespace {
 
 constexpr std::string_view kPrefix = "nginx.ingress.kubernetes.io/";
-constexpr size_t kMaxText = 2048;
+constexpr size_t kMaxText = 2048, kMaxList = 4096;
 constexpr std::string_view kPathCharacters = "-._~:/?@!&'()*+,;=%";
 constexpr std::string_view kLocationCharacters = "-._~:/?@!&'()*+,;=%#";
 constexpr std::string_view kTargetCharacters = "-._~:/?@!&'()*+,;=%$";
@@ -25,6 +31,13 @@ constexpr std::string_view kProtections[] = {
     "deny-list",   "blacklist", "blocklist",   "inbound-cidrs", "jwt",
     "middlewares", "plugins",   "modsecurity", "owasp",         "ssl-verify",
     "tls.options", "waf",       "client-ca",   "allowed_"};
+// Beginnings of the annotations that need the setting.
+constexpr std::string_view kExtended[] = {
+    "cors-",           "enable-cors",        "from-to-www-redirect", "hsts",
+    "limit-allowlist", "limit-burst-",       "limit-connections",    "limit-rp",
+    "limit-whitelist", "permanent-redirect", "temporal-redirect",    "upstream-hash-by"};
+constexpr const char* kNeedsSetting =
+    " until an administrator runs `kubus up --restart --ingress-extended-annotations on`";
 // These only adjust a protection that another annotation switches on.
 constexpr std::string_view kAdjustments[] = {"auth-always-set-cookie",
                                              "auth-cache-",
@@ -35,9 +48,51 @@ constexpr std::string_view kAdjustments[] = {"auth-always-set-cookie",
                                              "auth-response-headers",
                                              "auth-secret-type",
                                              "auth-signin",
+                                             "auth-tls-verify-depth",
                                              "enable-global-auth",
+                                             "limit-allowlist",
+                                             "limit-whitelist",
                                              "modsecurity-transaction-id",
                                              "proxy-ssl-verify-depth"};
+
+// Parts of the usual names of Traefik's middlewares, and the annotations that do the same.
+constexpr std::pair<std::string_view, std::string_view> kMiddlewares[] = {
+    {"basic", "auth-type"},
+    {"auth", "auth-url"},
+    {"sso", "auth-url"},
+    {"list", "allowlist-source-range"},
+    {"rfc1918", "allowlist-source-range"},
+    {"https", "force-ssl-redirect"},
+    {"www", "from-to-www-redirect"},
+    {"redirect", "permanent-redirect"},
+    {"prefix", "rewrite-target"},
+    {"strip", "rewrite-target"},
+    {"cors", "enable-cors"},
+    {"rate", "limit-rps"},
+    {"header", "configuration-snippet"}};
+
+// Only a middleware's name hints at what it does.
+std::string advice_for_middlewares(std::string_view names) {
+  std::set<std::string_view> found;
+  for (std::string_view name : items_of(names)) {
+    const auto* known = std::ranges::find_if(
+        kMiddlewares, [&](const auto& m) { return name.find(m.first) != name.npos; });
+    if (known != std::end(kMiddlewares)) {
+      found.insert(known->second);
+    } else {
+      found.insert({"allowlist-source-range", "auth-type", "auth-url", "configuration-snippet"});
+    }
+  }
+  return fmt::format("; see whether {}{} does the same", kPrefix, fmt::join(found, " or "));
+}
+
+bool is_off(std::string_view value) {
+  return value.empty() || value == "false" || value == "off" || value == "none";
+}
+
+std::optional<uint64_t> parse_count(std::string_view text) {
+  return parse_integer<uint32_t>(text);
+}
 
 template <class Parts>
 bool contains_any(std::string_view text, const Parts& parts) {
@@ -46,8 +101,9 @@ bool contains_any(std::string_view text, const Parts& parts) {
 
 class AnnotationReader {
  public:
-  AnnotationReader(const std::map<std::string_view, std::string_view>& all, std::string_view ns)
-      : unread_(all), ns_(ns) {}
+  AnnotationReader(const std::map<std::string_view, std::string_view>& all, std::string_view ns,
+                   bool extended)
+      : unread_(all), ns_(ns), extended_(extended) {}
 
   Annotations run() {
     read_networks();
@@ -56,6 +112,11 @@ class AnnotationReader {
     read_paths();
     read_backend();
     read_affinity();
+    read_client_certificates();
+    out_.protects_hosts |= read_snippet("server-snippet", Scope::kServer, &out_.server_script);
+    out_.protects_paths = read_snippet("configuration-snippet", Scope::kLocation, &out_.script);
+    if (out_.auth) read_snippet("auth-snippet", Scope::kAuth, &out_.auth->own_headers);
+    if (extended_) read_extended();
     read_flag("canary", &out_.canary);
     if (out_.canary)
       out_.warnings.push_back({key_, "isn't supported: this Ingress gets no requests"});
@@ -73,9 +134,10 @@ class AnnotationReader {
   }
   // These are about the annotation that was taken last.
   void ignore(const std::string& why) { out_.warnings.push_back({key_, "has no effect" + why}); }
-  void close(const std::string& why) {
+  void close(const std::string& why, const std::string& advice = "") {
     out_.closed = true;
-    out_.warnings.push_back({key_, why + ", so Kubus refuses all requests for this Ingress", true});
+    out_.warnings.push_back(
+        {key_, why + ", so Kubus refuses all requests for this Ingress" + advice, true});
   }
 
   void read_networks() {
@@ -187,11 +249,145 @@ class AnnotationReader {
           : ignore(": it must be None, Lax or Strict");
     }
     read_flag("session-cookie-secure", &cookie.secure);
-    auto lifetime = [](std::string_view text) -> std::optional<uint64_t> {
-      return parse_integer<uint32_t>(text);
-    };
     for (const char* name : {"session-cookie-expires", "session-cookie-max-age"})
-      read_number(name, lifetime, "a number of seconds", &cookie.seconds);
+      read_number(name, parse_count, "a number of seconds", &cookie.seconds);
+  }
+
+  void read_client_certificates() {
+    auto secret = take("auth-tls-secret");
+    if (!secret) return;
+    ClientCertificates clients{.secret = authority_secret(*secret, ns_)};
+    if (clients.secret.empty()) close("must name a Secret as NAMESPACE/NAME");
+    const std::string_view mode = take("auth-tls-verify-client").value_or("on");
+    if (mode == "optional") {
+      clients.mode = ClientMode::kOptional;
+    } else if (mode == "optional_no_ca") {
+      clients.mode = ClientMode::kUnverified;
+    } else if (mode != "on" && mode != "off") {
+      close("must be on, off, optional or optional_no_ca");
+    }
+    clients.subject_pattern = take("auth-tls-match-cn").value_or("");
+    if (has_control_characters(clients.subject_pattern) ||
+        clients.subject_pattern.size() > kMaxText)
+      close("must be a regular expression on one line");
+    read_text("auth-tls-error-page", kLocationCharacters, &clients.error_page);
+    read_flag("auth-tls-pass-certificate-to-upstream", &clients.passes_certificate);
+    if (mode == "off") return;
+    out_.clients = std::move(clients);
+    out_.protects_hosts = true;
+  }
+
+  // Returns whether the snippet may protect something.
+  bool read_snippet(std::string_view name, Scope scope, Script* to) {
+    // Empty lines at its start count in the numbers of lines.
+    const std::string_view text = value_or_empty(unread_, std::string(kPrefix).append(name));
+    if (is_off(take(name).value_or(""))) return false;
+    auto snippet = translate_snippet(text, scope);
+    if (!snippet) {
+      close("may restrict access, and can't be translated (" + snippet.error().message + ")");
+      return true;
+    }
+    if (snippet->is_harmless && !extended_ && scope != Scope::kAuth && !snippet->script.empty()) {
+      ignore(kNeedsSetting);
+      return false;
+    }
+    for (const std::string& why : snippet->skipped) ignore(" in " + why);
+    *to = std::move(snippet->script);
+    return !snippet->is_harmless;
+  }
+
+  void read_extended() {
+    read_cors();
+    read_limits();
+    read_hsts();
+    read_redirect("temporal-redirect", 302);
+    read_redirect("permanent-redirect", 301);
+    read_flag("from-to-www-redirect", &out_.redirects_www);
+    auto key = take("upstream-hash-by");
+    if (!key) return;
+    auto pieces = parse_variables(*key, request_variable);
+    if (!pieces || has_control_characters(*key) || key->size() > kMaxText)
+      return ignore(": it must have variables of the request, such as $request_uri");
+    out_.hash_key = *std::move(pieces);
+  }
+
+  // The defaults are those of ingress-nginx.
+  void read_cors() {
+    bool enabled = false;
+    read_flag("enable-cors", &enabled);
+    if (!enabled) return;
+    Cors cors{.credentials = true, .max_age_seconds = 1'728'000};
+    cors.origins = read_list("cors-allow-origin", "*:/.-_+", "*");
+    cors.methods = read_list("cors-allow-methods", "*", "GET,PUT,POST,DELETE,PATCH,OPTIONS");
+    cors.headers = read_list("cors-allow-headers", "*-_",
+                             "DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,"
+                             "Cache-Control,Content-Type,Range,Authorization");
+    cors.exposed = read_list("cors-expose-headers", "*-_", "");
+    read_flag("cors-allow-credentials", &cors.credentials);
+    read_number("cors-max-age", parse_count, "a number of seconds", &cors.max_age_seconds);
+    out_.cors = std::move(cors);
+  }
+
+  void read_limits() {
+    Limits limits;
+    read_number("limit-rps", parse_count, "a number", &limits.per_second);
+    read_number("limit-rpm", parse_count, "a number", &limits.per_minute);
+    read_number("limit-connections", parse_count, "a number", &limits.connections);
+    if (limits == Limits()) return;
+    read_number("limit-burst-multiplier", parse_count, "a number", &limits.burst);
+    limits.burst = std::clamp<uint64_t>(limits.burst, 1, 1000);
+    for (const char* name : {"limit-whitelist", "limit-allowlist"}) {
+      auto value = take(name);
+      if (!value) continue;
+      limits.exempt = parse_networks(*value).value_or(std::vector<std::string>());
+      if (limits.exempt.empty()) ignore(": it must be addresses or networks, separated by commas");
+    }
+    out_.limits = std::move(limits);
+  }
+
+  void read_hsts() {
+    bool enabled = unread_.contains(std::string(kPrefix) + "hsts-max-age");
+    read_flag("hsts", &enabled);
+    if (!enabled) return;
+    uint64_t seconds = 31'536'000;
+    bool subdomains = false, preload = false;
+    read_number("hsts-max-age", parse_count, "a number of seconds", &seconds);
+    read_flag("hsts-include-subdomains", &subdomains);
+    read_flag("hsts-preload", &preload);
+    std::string value = "max-age=" + std::to_string(seconds);
+    if (subdomains) value += "; includeSubDomains";
+    if (preload) value += "; preload";
+    const Test is_https{{Piece::Kind::kScheme, ""}, Test::Kind::kEquals, "https"};
+    out_.script.push_back({Step::Kind::kSetHeader,
+                           {is_https},
+                           "strict-transport-security",
+                           {{Piece::Kind::kText, value}}});
+  }
+
+  void read_redirect(const std::string& name, int status) {
+    auto url = take(name);
+    if (!url) return;
+    auto target = parse_template(*url);
+    if (!target || url->size() > kMaxText) return ignore(": it must be a URL");
+    if (auto code = take(name + "-code")) {
+      const int given = parse_integer<int>(*code).value_or(0);
+      is_redirect(given) ? void(status = given) : ignore(": it must be 301, 302, 303, 307 or 308");
+    }
+    out_.script.push_back({Step::Kind::kRedirect, {}, "", *target, status});
+  }
+
+  // A malformed list allows nothing, rather than the default.
+  std::vector<std::string> read_list(std::string_view name, std::string_view characters,
+                                     std::string_view preset) {
+    const std::string_view text = take(name).value_or(preset);
+    const std::vector<std::string_view> items = items_of(text);
+    auto is_valid = [&](std::string_view item) { return consists_of(item, characters); };
+    if (text.size() <= kMaxList && std::ranges::all_of(items, is_valid))
+      return {items.begin(), items.end()};
+    out_.warnings.push_back(
+        {key_, "allows nothing: it must have up to 4096 letters, digits, commas and " +
+                   std::string(characters)});
+    return {};
   }
 
   void read_flag(std::string_view name, bool* to) {
@@ -226,17 +422,26 @@ class AnnotationReader {
     if (slash == key.npos || !contains_any(key.substr(0, slash), kControllers)) return;
     key_ = key;
     std::string_view name = key.substr(slash + 1);
-    bool off = value.empty() || value == "false" || value == "off" || value == "none";
+    bool off = is_off(value);
     bool protects = (contains_any(name, kProtections) && !contains_any(name, kAdjustments)) ||
                     name == "policy" || name == "policies";
+    if (!off && name.ends_with("middlewares"))
+      return close("names middlewares of Traefik, which may restrict access",
+                   advice_for_middlewares(value));
     if (!off && protects) return close("asks for a protection that can't be enforced");
-    if (!off && name.find("snippet") != name.npos && !is_harmless_snippet(value))
-      return close("may restrict access, and snippets aren't supported");
-    ignore("");
+    if (!off && name.find("snippet") != name.npos) {
+      auto snippet = translate_snippet(value, Scope::kServer);
+      if (!snippet || !snippet->is_harmless)
+        return close("may restrict access, and isn't a snippet that Kubus translates");
+    }
+    auto begins = [&](std::string_view start) { return name.starts_with(start); };
+    const bool is_extended = key.starts_with(kPrefix) && std::ranges::any_of(kExtended, begins);
+    ignore(is_extended && !extended_ ? kNeedsSetting : "");
   }
 
   std::map<std::string_view, std::string_view> unread_;
   std::string_view ns_;
+  bool extended_;
   std::string key_;
   Annotations out_;
 };
@@ -244,8 +449,16 @@ class AnnotationReader {
 }  // namespace
 
 Annotations read_annotations(const std::map<std::string_view, std::string_view>& all,
-                             std::string_view ns) {
-  return AnnotationReader(all, ns).run();
+                             std::string_view ns, bool extended) {
+  return AnnotationReader(all, ns, extended).run();
+}
+
+std::string authority_secret(std::string_view value, std::string_view ns) {
+  value = trimmed(value);
+  if (value.find('/') != value.npos) ns = take_until(&value, '/');
+  const bool valid = validation::check_dns1123_label(ns).empty() &&
+                     validation::check_dns1123_subdomain(value).empty();
+  return valid ? fmt::format("{}/{}", ns, value) : "";
 }
 
 std::string_view password_secret(std::string_view value, std::string_view ns) {

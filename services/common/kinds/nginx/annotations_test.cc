@@ -1,6 +1,6 @@
 #include "services/common/kinds/nginx/annotations.h"
 
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 
 namespace kubus::nginx {
 namespace {
@@ -48,12 +48,14 @@ TEST(Annotations, ProtectionsThatCannotBeEnforcedClose) {
            {{"auth-type", "basic"}, {"auth-secret", "other/users"}},
            {{"auth-url", "http://a/$cookie_x"}},
            {{"auth-url", "http://a b/"}},
-           {{"auth-tls-secret", "shop/ca"}},
+           {{"auth-tls-secret", "shop/ca"}, {"auth-tls-verify-client", "yes"}},
+           {{"auth-tls-verify-client", "on"}},
+           {{"auth-snippet", "proxy_set_header Host a;"}},
            {{"enable-modsecurity", "true"}},
            {{"rewrite-target", "/$uri"}},
            {{"configuration-snippet", "proxy_set_header X-User $remote_user;"}},
-           {{"server-snippet", "location /admin { deny all; }"}},
-           {{"configuration-snippet", "add_header a b'; deny all; add_header c d';"}},
+           {{"server-snippets", "location /admin { deny all; }"}},
+           {{"configuration-snippet", "add_header a b'; internal; add_header c d';"}},
            {{"traefik.ingress.kubernetes.io/router.middlewares", "shop-login@kubernetescrd"}},
            {{"ingress.kubernetes.io/whitelist-source-range", "10.0.0.0/8"}},
            {{"haproxy.org/allow-list", "10.0.0.0/8"}}}) {
@@ -67,6 +69,7 @@ TEST(Annotations, OthersGetAWarning) {
        {std::pair("enable-cors", "true"),
         {"enable-modsecurity", "false"},
         {"auth-cache-key", "x"},
+        {"server-snippets", "location / { proxy_set_header Upgrade $http_upgrade; }"},
         {"proxy-body-size", "99999999999g"},
         {"proxy-read-timeout", "0"},
         {"backend-protocol", "FCGI"},
@@ -76,6 +79,34 @@ TEST(Annotations, OthersGetAWarning) {
     EXPECT_TRUE(!a.closed && a.warnings.size() == 1) << name;
   }
   EXPECT_EQ(read({{"affinity", "cookie"}, {"session-cookie-samesite", "x"}}).warnings.size(), 1u);
+}
+
+TEST(Annotations, ARefusedSnippetNamesItsLineAndDirective) {
+  for (auto [snippet, expected] :
+       {std::pair("gzip on;\nlocation /a {\n  auth_basic x;\n}",
+                  "line 3: the directive \"auth_basic\""),
+        {"access_by_lua_block { -- it's {\n}", "\"access_by_lua_block\""},
+        {"if ($geoip_country_code = XX) { return 403; }", "\"if\""},
+        {"set $required_group staff;", "only the controller could read"},
+        {"set $args a; return 200 $args;", "\"set\""},
+        {"rewrite ^ /a last;", "\"rewrite\""},
+        {"return 302 'https://a\\r\\nSet-Cookie: b';", "\"return\""},
+        {"proxy_set_header X-Kubus-Auth a;", "\"proxy_set_header\""},
+        {"set $p $uri; if ($p = /admin) { return 403; }", "\"if\""},
+        {"deny office;", "\"deny\""},
+        {"\n} location / {", "line 2: this brace closes no block"},
+        {"return 200 'a;", "a closing quote"}}) {
+    Annotations a = read({{"configuration-snippet", snippet}});
+    ASSERT_TRUE(a.closed) << snippet;
+    EXPECT_THAT(a.warnings[0].text, ::testing::HasSubstr(expected));
+  }
+}
+
+TEST(Annotations, ARefusedMiddlewareNamesItsSuccessor) {
+  Annotations a = read(
+      {{"traefik.ingress.kubernetes.io/router.middlewares", "shop-redirect-https@kubernetescrd"}});
+  ASSERT_TRUE(a.closed);
+  EXPECT_THAT(a.warnings[0].text, ::testing::HasSubstr("/force-ssl-redirect does the same"));
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ namespace kubus::nginx {
 namespace {
 
 constexpr std::string_view kSpace = " \t\r\n";
-constexpr size_t kMaxHeaderNames = 64;
+constexpr size_t kMaxHeaderNames = 64, kMaxPieces = 64;
 
 constexpr std::pair<std::string_view, Piece::Kind> kVariables[] = {
     {"scheme", Piece::Kind::kScheme},
@@ -23,51 +23,18 @@ constexpr std::pair<std::string_view, Piece::Kind> kVariables[] = {
     {"best_http_host", Piece::Kind::kHostAndPort},
     {"request_uri", Piece::Kind::kUri},
     {"escaped_request_uri", Piece::Kind::kEscapedUri},
-    {"request_method", Piece::Kind::kMethod}};
-
-// Beginnings of directives.
-constexpr std::string_view kHarmless[] = {
-    "add_header", "charset", "chunked_", "client_", "expires", "grpc_read_", "grpc_send_", "gzip",
-    "keepalive_", "large_client_", "more_set_headers", "more_clear_headers", "proxy_buffer",
-    "proxy_cache", "proxy_connect_", "proxy_hide_header", "proxy_http_version", "proxy_read_",
-    "proxy_send_",
-    // Other headers can tell the backend who the user is.
-    "proxy_set_header Connection ", "proxy_set_header Host ", "proxy_set_header Upgrade ",
-    "proxy_set_header X-Forwarded-For ", "proxy_set_header X-Forwarded-Host ",
-    "proxy_set_header X-Forwarded-Port ", "proxy_set_header X-Forwarded-Proto ",
-    "proxy_set_header X-Real-IP ", "server_tokens"};
-
-// Returns the parts between commas, except for empty ones.
-std::vector<std::string_view> items_of(std::string_view text) {
-  std::vector<std::string_view> out;
-  while (!text.empty()) {
-    if (auto item = trimmed(take_until(&text, ',')); !item.empty()) out.push_back(item);
-  }
-  return out;
-}
+    {"request_method", Piece::Kind::kMethod},
+    {"server_name", Piece::Kind::kHost},
+    {"uri", Piece::Kind::kPath},
+    {"args", Piece::Kind::kQuery},
+    {"query_string", Piece::Kind::kQuery},
+    {"remote_addr", Piece::Kind::kClient},
+    {"binary_remote_addr", Piece::Kind::kClient},
+    {"proxy_add_x_forwarded_for", Piece::Kind::kClient}};
 
 std::optional<uint64_t> number_up_to(std::string_view text, uint64_t max) {
   auto out = parse_integer<uint64_t>(text);
   return out && *out <= max ? out : std::nullopt;
-}
-
-// Returns the position of the semicolon that ends the first directive, or the size of the text.
-// npos: it has a block, a comment or an open quote.
-size_t end_of_directive(std::string_view text) {
-  char quote = 0;
-  for (size_t i = 0; i < text.size(); ++i) {
-    char c = text[i];
-    if (c == '\\') {
-      ++i;
-    } else if (quote != 0) {
-      if (c == quote) quote = 0;
-    } else if (i > 0 && (c == '"' || c == '\'') && kSpace.find(text[i - 1]) != kSpace.npos) {
-      quote = c;
-    } else if (c == ';' || c == '{' || c == '#') {
-      return c == ';' ? i : text.npos;
-    }
-  }
-  return quote == 0 ? text.size() : text.npos;
 }
 
 }  // namespace
@@ -80,6 +47,22 @@ bool consists_of(std::string_view text, std::string_view others) {
   return !text.empty() && std::ranges::all_of(text, [&](char c) {
     return (c > 0 && std::isalnum(c) != 0) || others.find(c) != others.npos;
   });
+}
+
+bool has_control_characters(std::string_view text) {
+  return std::ranges::any_of(text, [](unsigned char c) { return c < ' ' || c == '\x7f'; });
+}
+
+bool is_redirect(int status) {
+  return (status >= 301 && status <= 303) || status == 307 || status == 308;
+}
+
+std::vector<std::string_view> items_of(std::string_view text) {
+  std::vector<std::string_view> out;
+  while (!text.empty()) {
+    if (auto item = trimmed(take_until(&text, ',')); !item.empty()) out.push_back(item);
+  }
+  return out;
 }
 
 std::optional<uint64_t> parse_size(std::string_view text) {
@@ -119,24 +102,51 @@ std::optional<std::vector<std::string>> parse_header_names(std::string_view text
   return out;
 }
 
-std::optional<Template> parse_template(std::string_view text) {
-  if (!consists_of(text, "-._~:/?#[]@!$&'()*+,;=%{}")) return std::nullopt;
+std::optional<Piece> request_variable(const std::string& name) {
+  for (const auto& [known, kind] : kVariables) {
+    if (known == name) return Piece{kind, ""};
+  }
+  if (name == "is_args") return Piece{Piece::Kind::kQueryMark, "?"};
+  if (name == "server_port") return Piece{Piece::Kind::kHeader, "x-forwarded-port"};
+  std::string_view rest = name;
+  const std::string_view family = take_until(&rest, '_');
+  Piece out{Piece::Kind::kHeader, std::string(rest)};
+  if (rest.empty()) return std::nullopt;
+  if (family == "cookie") return Piece{Piece::Kind::kCookie, out.text};
+  if (family == "arg") return Piece{Piece::Kind::kParameter, out.text};
+  if (family != "http") return std::nullopt;
+  std::ranges::replace(out.text, '_', '-');
+  return out;
+}
+
+std::optional<Template> parse_variables(
+    std::string_view text, const std::function<std::optional<Piece>(const std::string&)>& find) {
   Template out;
-  while (true) {
+  while (out.size() < kMaxPieces) {
     size_t dollar = std::min(text.find('$'), text.size());
     if (dollar > 0) out.push_back({Piece::Kind::kText, std::string(text.substr(0, dollar))});
     if (dollar == text.size()) return out;
     text.remove_prefix(dollar + 1);
     bool braces = text.starts_with('{');
     if (braces) text.remove_prefix(1);
-    std::string_view name = text.substr(0, text.find_first_not_of("abcdefghijklmnopqrstuvwxyz_"));
-    text.remove_prefix(name.size());
-    const auto* known =
-        std::ranges::find_if(kVariables, [&](const auto& v) { return v.first == name; });
-    if (known == std::end(kVariables) || (braces && !text.starts_with('}'))) return std::nullopt;
+    size_t length = 0;
+    while (consists_of(text.substr(length, 1), "_")) ++length;
+    if (length > 0 && std::isdigit(text[0]) != 0) length = 1;
+    std::optional<Piece> known = find(to_lower(text.substr(0, length)));
+    text.remove_prefix(length);
+    if (!known || (braces && !text.starts_with('}'))) return std::nullopt;
     if (braces) text.remove_prefix(1);
-    out.push_back({known->second, ""});
+    out.push_back(*std::move(known));
   }
+  return std::nullopt;
+}
+
+std::optional<Template> parse_template(std::string_view text) {
+  if (!consists_of(text, "-._~:/?#[]@!$&'()*+,;=%{}")) return std::nullopt;
+  return parse_variables(text, [](const std::string& name) {
+    auto piece = request_variable(name);
+    return piece && piece->kind <= Piece::Kind::kMethod ? piece : std::nullopt;
+  });
 }
 
 std::optional<ExternalAuth> parse_auth_url(std::string_view text) {
@@ -158,17 +168,6 @@ std::optional<ExternalAuth> parse_auth_url(std::string_view text) {
   out.host = to_lower(server);
   if (!validation::check_dns1123_subdomain(out.host).empty()) return std::nullopt;
   return out;
-}
-
-bool is_harmless_snippet(std::string_view text) {
-  while (!(text = trimmed(text)).empty()) {
-    bool comment = text.starts_with('#');
-    size_t end = comment ? std::min(text.find('\n'), text.size()) : end_of_directive(text);
-    auto begins = [&](std::string_view name) { return text.starts_with(name); };
-    if (!comment && (end == text.npos || std::ranges::none_of(kHarmless, begins))) return false;
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return true;
 }
 
 }  // namespace kubus::nginx
