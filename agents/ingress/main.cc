@@ -16,6 +16,7 @@
 #include "bus/host/loop_socket.h"
 #include "bus/host/program.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/host/os/files.h"
 #include "services/common/host/os/haproxy_user.h"
 #include "services/common/kinds/nginx/values.h"
 
@@ -89,7 +90,8 @@ int serve(const bus::HostProgram& program) {
       {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
        .node = given.text("node"),
        .settings = *settings,
-       .on_targets = on_targets});
+       .on_targets = on_targets,
+       .exclusions = read_or_empty(state + "/" + ingress::kExclusionsFile)});
   const bus::Subjects subjects{ClusterName(credentials.cluster)};
   ingress::Tester tester(
       host.ports(), host.loop(), state, [&] { return controller.served(); }, counter);

@@ -22,11 +22,12 @@ bool is_for_userlist(const User& user) {
   return !user.hash.starts_with(kApr1) && !user.hash.starts_with('{');
 }
 
-// One of the three limits. haproxy has a set of counters with its number for each request.
+// One of the three limits. A request has three sets of counters, and closed_connections uses set 2.
 struct Quota {
   int number = 0;
   std::string table;
-  uint64_t most = 0, seconds = 0;  // 0 seconds: at the same time
+  uint64_t most = 0, seconds = 0;
+  bool is_rate = true;  // otherwise, `most` requests can be open
 };
 
 std::vector<Quota> quotas_of(const Guards& guards) {
@@ -35,7 +36,7 @@ std::vector<Quota> quotas_of(const Guards& guards) {
   const std::string name = proxy_name(guards.counters);
   std::vector<Quota> out{{0, name + ":second", l.per_second * l.burst, l.burst},
                          {1, name + ":minute", l.per_minute * l.burst, l.burst * 60},
-                         {2, name + ":open", l.connections, 0}};
+                         {0, name + ":second", l.connections, l.burst, false}};
   std::erase_if(out, [](const Quota& q) { return q.most == 0; });
   return out;
 }
@@ -50,16 +51,16 @@ std::string render_limits(const Guards& guards) {
     out += fmt::format("  http-request track-sc{} src,ipmask(32,64) table {} unless exempt\n",
                        q.number, q.table);
     out += fmt::format("  http-request deny deny_status 429 if {{ sc{}_{} {} }}\n", q.number,
-                       q.seconds > 0 ? "gpc0_rate ge" : "conn_cur gt", q.most);
-    if (q.seconds > 0) counting += fmt::format("  http-request sc-inc-gpc0({})\n", q.number);
+                       q.is_rate ? "gpc0_rate ge" : "conn_cur gt", q.most);
+    if (q.is_rate) counting += fmt::format("  http-request sc-inc-gpc0({})\n", q.number);
   }
   return out + counting;
 }
 
 std::string render_table(const Quota& q) {
-  return fmt::format("backend {}\n  stick-table type ipv6 size 50k expire {}s store {}\n", q.table,
-                     2 * q.seconds + 1,
-                     q.seconds > 0 ? fmt::format("gpc0_rate({}s)", q.seconds) : "conn_cur");
+  return fmt::format(
+      "backend {}\n  stick-table type ipv6 size 50k expire {}s store conn_cur,gpc0_rate({}s)\n",
+      q.table, 2 * q.seconds + 1, q.seconds);
 }
 
 // Returns an ACL for the password of a user that isn't in the userlist.
@@ -149,7 +150,7 @@ std::string render_request_checks(const std::string& backend, const Guards& guar
                                   const Settings& settings) {
   std::string out;
   if (guards.max_body_bytes > 0)
-    out += "  http-request deny deny_status 413 if { req.hdr_val(content-length) gt " +
+    out += "  http-request deny deny_status 413 if { req.hdr(content-length) -m int gt " +
            std::to_string(guards.max_body_bytes) + " }\n";
   if (!guards.users.empty()) out += render_passwords(backend, guards);
   if (guards.external) out += render_external(guards, settings);

@@ -135,7 +135,9 @@ int Control::pid() const {
   // reloads, and a second one would share its ports.
   wait_until(kHaproxyWait, [&] {
     process = find_listener();
-    return process != 0 || !has_daemon(directory_);
+    if (process != 0 || has_daemon(directory_)) return process != 0;
+    // A scan misses both processes if haproxy forks after the listing, and the parent then ends.
+    return !has_daemon(directory_);
   });
   return process;
 }

@@ -105,6 +105,7 @@ TEST_F(AnnotationsTest, PathsAreRewrittenByRegularExpressions) {
   add("/api/longer/than/it", {});
   add("/q/(.*)", {{"rewrite-target", "/index.php?p=$1&%20"}});
   add("/all(/.*)", {{"rewrite-target", "$1"}, {"upstream-vhost", "b.example"}});
+  add("/git/(.*)", {{"rewrite-target", "https://b.example/$1"}});
   add("/bad)(", {{"use-regex", "true"}});
   add("/x' } # ${HOME} if", {{"rewrite-target", "/if"}});
   EXPECT_EQ(serve(), "InvalidPath ");
@@ -116,13 +117,16 @@ TEST_F(AnnotationsTest, PathsAreRewrittenByRegularExpressions) {
                           {"/q/a", "/index.php?p=a&%20"},
                           {"/all/x", "/x"}})
     EXPECT_THAT(ask(from), HasSubstr(std::string("GET ") + to + " HTTP")) << from;
+  EXPECT_THAT(ask("/git/a?b"), HasSubstr("location: https://b.example/a?b\r"));
   EXPECT_THAT(ask("/all/x"), HasSubstr("host: b.example"));
 }
 
 TEST_F(AnnotationsTest, LimitsChange) {
   add("/small", {{"proxy-body-size", "1k"}, {"proxy-buffer-size", "64k"}});
+  add("/large", {{"proxy-body-size", "4G"}});
   add("/patient", {{"proxy-read-timeout", "7200"}, {"backend-protocol", "GRPCS"}});
   serve();
+  EXPECT_EQ(status("/large", "Content-Length: 4294967297\r\n"), 413);
   EXPECT_EQ(status("/small", "Content-Length: 1025\r\n"), 413);
   EXPECT_EQ(status("/small", "Cookie: " + std::string(50'000, 'x') + "\r\n"), 200);
   EXPECT_THAT(make_plan({}, model, settings).files.texts.at(kMainFile),
@@ -309,6 +313,16 @@ TEST_F(AnnotationsTest, ASnippetHoldsForEverySpellingOfItsPath) {
   add("/old/(.*)", {{"use-regex", "true"}, {"configuration-snippet", "return 301 /new/$1;"}});
   serve();
   EXPECT_THAT(ask("/old/a%0d%0ab"), HasSubstr("/new/a%0d%0ab\r"));
+}
+
+TEST_F(AnnotationsTest, OneIngressRedirectsItsWholeHostToHttps) {
+  ingresses.push_back(
+      testing::ingress("tls", R"("tls":[{"hosts":["a.example"]}],"rules":[{"host":"a.example"}])"));
+  serve();
+  EXPECT_EQ(status("/"), 200);
+  extended = true;
+  serve();
+  EXPECT_EQ(status("/"), 308);
 }
 
 TEST_F(AnnotationsTest, NoRewriteLeadsPastAnotherRule) {

@@ -33,7 +33,7 @@ struct NodePorts {
 };
 
 inline bool is_grpc_route(const Object& route) {
-  return route.kind().resource == "grpcroutes";
+  return route.kind().builtin_resource() == "grpcroutes";
 }
 
 // The ports of the listeners other than those for Ingresses.

@@ -16,7 +16,20 @@ namespace {
 
 using testing::gateway_object;
 
-struct GatewaysTest : ::testing::Test {
+struct GatewayTexts {
+  static std::string rules(const std::string& backend) {
+    return R"("rules":[{"backendRefs":[)" + backend + "]}]";
+  }
+  // "TYPE=STATUS REASON" of each condition.
+  static std::string text_of(const std::vector<Finding>& conditions) {
+    std::string out;
+    for (const Finding& f : conditions)
+      out += (out.empty() ? "" : ", ") + f.type + "=" + (f.holds ? "True " : "False ") + f.reason;
+    return out;
+  }
+};
+
+struct GatewaysTest : ::testing::Test, GatewayTexts {
   GatewaysTest() {
     world.add("web", {"10.1.0.1"});
     world.add("api", {});
@@ -36,8 +49,7 @@ struct GatewaysTest : ::testing::Test {
              const std::string& metadata = "") {
     objects.routes.push_back(gateway_object("httproutes", name, spec, ns, metadata));
   }
-  // Adds the ConfigMap "ca".
-  void authority() {
+  void authority() {  // adds the ConfigMap "ca"
     const boost::json::value pem(pki::make_authority("test", 0)->certificate_pem);
     world.config_maps["shop/ca"] = testing::object_of(
         schema::builtin_kind("", "configmaps"),
@@ -54,21 +66,11 @@ struct GatewaysTest : ::testing::Test {
     return route == routing.model.routes.end() ? Handling()
                                                : routing.model.handling[route->backend];
   }
-  static std::string rules(const std::string& backend) {
-    return R"("rules":[{"backendRefs":[)" + backend + "]}]";
-  }
   void run(const acme::HostOwners& owners = {}) {
     Sources sources = world.sources();
     sources.owners = owners;
     routing = route_ingresses(ingresses, sources);
     findings = route_gateways(objects, sources, {"192.0.2.1", 80, 443, {9000}}, &routing);
-  }
-  // "TYPE=STATUS REASON" of each condition.
-  static std::string text_of(const std::vector<Finding>& conditions) {
-    std::string out;
-    for (const Finding& f : conditions)
-      out += (out.empty() ? "" : ", ") + f.type + "=" + (f.holds ? "True " : "False ") + f.reason;
-    return out;
   }
   std::string listener(const std::string& name) {
     for (const auto& [key, gateway] : findings.gateways) {

@@ -134,6 +134,7 @@ class Router {
       pattern_hosts_.insert(name);
     const nginx::Annotations& a = own_->annotations();
     if (a.canary) return;
+    if (a.ssl_redirect && lists_in_tls(name)) tls_hosts_.emplace(ingress_.ns(), name);
     SharedHost& host = shared(name);
     if (a.protects_hosts || !a.server_script.empty()) host.rulers.push_back(own_);
     for (const auto* p : Elements(get(rule.http(), &networking::v1::HTTPIngressRuleValue::paths))) {
@@ -296,7 +297,13 @@ class Router {
 
   bool is_https_only(const std::string& host) const {
     if (own_->annotations().force_ssl_redirect) return true;
-    if (!spec_->tls() || !own_->annotations().ssl_redirect) return false;
+    if (!own_->annotations().ssl_redirect) return false;
+    return lists_in_tls(host) || (sources_.extends_annotations &&
+                                  tls_hosts_.contains({std::string(ingress_.ns()), host}));
+  }
+
+  bool lists_in_tls(const std::string& host) const {
+    if (!spec_->tls()) return false;
     return std::any_of(spec_->tls()->begin(), spec_->tls()->end(), [&](const IngressTLS* tls) {
       std::vector<std::string> hosts = strings_of(tls->hosts());
       return hosts.empty() || std::any_of(hosts.begin(), hosts.end(), [&](const std::string& h) {
@@ -370,6 +377,7 @@ class Router {
   std::map<std::string, Annotated> annotated_;
   Annotated* own_ = nullptr;
   std::map<std::string, SharedHost> hosts_;
+  std::set<std::pair<std::string, std::string>> tls_hosts_;  // namespace and host
   std::set<std::string> pattern_hosts_;  // whose paths can be regular expressions
   std::map<std::string, std::vector<PatternRoute>> patterns_;                  // by host
   std::map<std::pair<std::string, std::string>, std::string> pattern_owners_;  // by host and path

@@ -137,7 +137,8 @@ std::string data_under(const Object& object, std::string_view key) {
     if (!entry || !entry->value()) return std::string();
     return std::string(entry->value()->begin(), entry->value()->end());
   };
-  if (object.kind().resource == "secrets") return find(object.as<core::v1::Secret>()->data());
+  if (object.kind().builtin_resource() == "secrets")
+    return find(object.as<core::v1::Secret>()->data());
   const auto* map = object.as<core::v1::ConfigMap>();
   return find(map->data()) + find(map->binary_data());  // a key is in only one of them
 }

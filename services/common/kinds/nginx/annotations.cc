@@ -114,7 +114,7 @@ class AnnotationReader {
     read_affinity();
     read_client_certificates();
     out_.protects_hosts |= read_snippet("server-snippet", Scope::kServer, &out_.server_script);
-    out_.protects_paths = read_snippet("configuration-snippet", Scope::kLocation, &out_.script);
+    out_.protects_paths |= read_snippet("configuration-snippet", Scope::kLocation, &out_.script);
     if (out_.auth) read_snippet("auth-snippet", Scope::kAuth, &out_.auth->own_headers);
     if (extended_) read_extended();
     read_flag("canary", &out_.canary);
@@ -202,13 +202,25 @@ class AnnotationReader {
     read_text("x-forwarded-prefix", kPathCharacters, &out_.forwarded_prefix);
     auto target = take("rewrite-target");
     if (!target) return;
-    bool valid = target->size() <= kMaxText && !target->starts_with("http://") &&
-                 !target->starts_with("https://") && consists_of(*target, kTargetCharacters);
+    bool valid = target->size() <= kMaxText && consists_of(*target, kTargetCharacters);
     for (size_t at = 0; (at = target->find('$', at)) != target->npos;)
       valid &= ++at < target->size() && (*target)[at] >= '1' && (*target)[at] <= '9';
     // Without the rewrite, clients could reach paths of the backend that weren't meant for them.
-    valid ? void(out_.rewrite_target = *target)
-          : close("must be a path with no other variables than $1 to $9");
+    if (!valid) return close("must be a path or URL with no other variables than $1 to $9");
+    if (target->starts_with("http://") || target->starts_with("https://"))
+      return redirect_to(*target);
+    out_.rewrite_target = *target;
+  }
+
+  void redirect_to(std::string_view url) {
+    auto text = parse_variables(url, [](const std::string& n) {
+      return Piece{Piece::Kind::kGroup, n};
+    });
+    if (!text) return close("has too many variables");
+    text->push_back({Piece::Kind::kQueryMark, url.find('?') == url.npos ? "?" : "&"});
+    text->push_back({Piece::Kind::kQuery, ""});
+    out_.script.push_back({Step::Kind::kRedirect, {}, "", *text, 302});
+    out_.use_regex = out_.protects_paths = true;
   }
 
   void read_backend() {
@@ -292,7 +304,7 @@ class AnnotationReader {
       return false;
     }
     for (const std::string& why : snippet->skipped) ignore(" in " + why);
-    *to = std::move(snippet->script);
+    to->insert(to->begin(), snippet->script.begin(), snippet->script.end());
     return !snippet->is_harmless;
   }
 

@@ -96,7 +96,7 @@ struct Annotations {
   Script server_script, script;  // for all paths of its hosts, and for its own
   // It demands client certificates or has a server-snippet that may refuse requests, valid or not.
   bool protects_hosts = false;
-  bool protects_paths = false;  // by a configuration-snippet
+  bool protects_paths = false;  // its script may keep requests from the Pods
   std::optional<Cors> cors;
   std::optional<Limits> limits;
   Template hash_key;  // requests with the same value go to the same Pod
