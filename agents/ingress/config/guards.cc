@@ -41,22 +41,6 @@ std::vector<Quota> quotas_of(const Guards& guards) {
   return out;
 }
 
-// Refused requests don't count, so a client that is too fast still gets its share. One client can
-// have all addresses of an IPv6 network.
-std::string render_limits(const Guards& guards) {
-  std::string out = "  acl exempt so_name -m str test\n" +
-                    render_networks("exempt", guards.limits->exempt),
-              counting;
-  for (const Quota& q : quotas_of(guards)) {
-    out += fmt::format("  http-request track-sc{} src,ipmask(32,64) table {} unless exempt\n",
-                       q.number, q.table);
-    out += fmt::format("  http-request deny deny_status 429 if {{ sc{}_{} {} }}\n", q.number,
-                       q.is_rate ? "gpc0_rate ge" : "conn_cur gt", q.most);
-    if (q.is_rate) counting += fmt::format("  http-request sc-inc-gpc0({})\n", q.number);
-  }
-  return out + counting;
-}
-
 std::string render_table(const Quota& q) {
   return fmt::format(
       "backend {}\n  stick-table type ipv6 size 50k expire {}s store conn_cur,gpc0_rate({}s)\n",
@@ -142,8 +126,24 @@ std::string render_client_checks(const Guards& guards) {
   if (!guards.denied.empty()) out += "  http-request deny if denied\n";
   if (!guards.allowed.empty()) out += "  http-request deny unless allowed\n";
   if (guards.client) out += render_client_guard(*guards.client);
-  if (guards.limits) out += render_limits(guards);
   return out;
+}
+
+// Refused requests don't count, so a client that is too fast still gets its share. One client can
+// have all addresses of an IPv6 network.
+std::string render_limits(const Guards& guards) {
+  if (!guards.limits) return "";
+  std::string out = "  acl exempt so_name -m str test\n" +
+                    render_networks("exempt", guards.limits->exempt),
+              counting;
+  for (const Quota& q : quotas_of(guards)) {
+    out += fmt::format("  http-request track-sc{} src,ipmask(32,64) table {} unless exempt\n",
+                       q.number, q.table);
+    out += fmt::format("  http-request deny deny_status 429 if {{ sc{}_{} {} }}\n", q.number,
+                       q.is_rate ? "gpc0_rate ge" : "conn_cur gt", q.most);
+    if (q.is_rate) counting += fmt::format("  http-request sc-inc-gpc0({})\n", q.number);
+  }
+  return out + counting;
 }
 
 std::string render_request_checks(const std::string& backend, const Guards& guards,

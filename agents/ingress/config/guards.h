@@ -13,8 +13,10 @@ namespace kubus::ingress {
 // Lines that define the ACL `name` for clients in these networks.
 std::string render_networks(const std::string& name, const std::vector<std::string>& networks);
 
-// The lines of a backend for certificates, addresses and rates. No answer comes before them.
+// The lines of a backend for certificates and addresses. No answer comes before them.
 std::string render_client_checks(const Guards& guards);
+// The lines for rates. They follow CORS, so that a page can read the refusal.
+std::string render_limits(const Guards& guards);
 // The lines for sizes and authentication, of the backend with this name in haproxy.
 std::string render_request_checks(const std::string& backend, const Guards& guards,
                                   const Settings& settings);

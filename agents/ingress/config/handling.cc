@@ -125,6 +125,7 @@ std::string render_handling(const std::string& backend, const Handling& h,
   if (!h.hash_key.empty()) out += render_hash(h.hash_key);
   out += render_client_checks(h.guards);
   if (h.cors) out += render_cors(*h.cors);
+  out += render_limits(h.guards);
   for (size_t i = 0; i < h.scripts.size(); ++i) {
     const ScriptRules rules("script" + std::to_string(i), h.scripts[i]);
     out += rules.early();

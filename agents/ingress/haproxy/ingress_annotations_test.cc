@@ -201,6 +201,8 @@ TEST_F(AnnotationsTest, WhatWasIgnoredNeedsTheSetting) {
   EXPECT_THAT(ask("/moved?a"),
               AllOf(HasSubstr(" 301 "), HasSubstr(": https://b.example/moved?a\r")));
   EXPECT_EQ(status("/away"), 307);
+  EXPECT_EQ(status("/limited"), 200);
+  EXPECT_THAT(ask("/limited"), AllOf(HasSubstr(" 429 "), HasSubstr("allow-origin: *")));
   EXPECT_THAT(ask("/headers"), HasSubstr("x-new: 1"));
   EXPECT_THAT(
       exchange("GET /a?b", "Host: www.a.example\r\n", settings.http_port),
