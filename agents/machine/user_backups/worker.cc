@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <cstdio>
 #include <filesystem>
 
 #include "agents/machine/backups/names.h"
@@ -73,11 +74,13 @@ Status run_user_worker(const Layout& layout, const std::string& order) {
   Status result = execute_user_order(layout, order);
   answer.last = true;
   if (!result) {
+    // The client leaves after the last answer, and this process is then killed.
+    std::fprintf(stderr, "error: %s\n", result.error().message.c_str());
     answer.reason = status_reason(result.error().code);
     answer.error = without_destination(result.error().message);
   }
   (void)write_all(kAnswerDescriptor, backups::message_of(answer));
-  return result;
+  return {};
 }
 
 }  // namespace kubus::machine
