@@ -312,8 +312,15 @@ TEST_F(Report, SeesWhatTheNodesWouldRefuseToRoute) {
                         "metadata: {annotations: {nginx.ingress.kubernetes.io/"
                         "whitelist-source-range: 10.0.0.0/88}}")};
   EXPECT_THAT(write(typo), ElementsAre(HasSubstr("refuses all requests")));
-  EXPECT_THAT(write(typo, true),
-              ElementsAre("ingress/web would not be served, or only in part: Unsupported."));
+  EXPECT_THAT(write(typo, true), ElementsAre(HasSubstr("whitelist-source-range must be")));
+  // A message that can name other objects stays concealed.
+  EXPECT_THAT(
+      write(
+          {patch(
+              "ingress/shop/web",
+              "metadata: {annotations: {nginx.ingress.kubernetes.io/auth-tls-secret: other/ca}}")},
+          true),
+      ElementsAre("ingress/web would not be served, or only in part: RefNotPermitted."));
   for (const char* needed : {"service/shop/web", "gateway/shop/edge"})
     EXPECT_THAT(write({deletion(needed)}),
                 Contains(HasSubstr("httproute/web would not be served")));
