@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include <csignal>
 #include <fstream>
 #include <regex>
 
@@ -60,7 +61,7 @@ struct SnippetsTest : testing::AnnotationsTest {
     const uint16_t port = free_port();
     std::ofstream(prefix + "/conf")
         << fmt::format(kNginxFile, port, server, location, servers["echo"]->port);
-    std::vector<std::string> command{
+    const std::vector<std::string> command{
         "/usr/sbin/nginx", "-p", prefix, "-c", "conf", "-e", "log", "-g", "error_log log;"};
     auto started = output_of_program(command);
     ASSERT_TRUE(started) << started.error().message;
@@ -70,8 +71,11 @@ struct SnippetsTest : testing::AnnotationsTest {
                 essence_of(exchange(r.line, headers, port)))
           << r.line << " " << r.headers;
     }
-    command.insert(command.end(), {"-s", "stop"});
-    EXPECT_TRUE(output_of_program(command));
+    // After a gentler signal, nginx would remove this file at some later time.
+    pid_t nginx = 0;
+    std::ifstream(prefix + "/nginx.pid") >> nginx;
+    ASSERT_GT(nginx, 1);
+    EXPECT_EQ(kill(nginx, SIGKILL), 0);
   }
 
   std::string prefix = make_directory();
