@@ -46,7 +46,7 @@ bool describes_cluster(const schema::KindInfo& kind) {
          among(resource, {"nodes", "csinodes", "componentstatuses", "certificatesigningrequests",
                           "ipaddresses", "servicecidrs", "volumeattachments", "resourceslices",
                           "csistoragecapacities", "nodecredentials", "clustersettings",
-                          "pushedimages", "localsnapshots"});
+                          "pushedimages", "localsnapshots", "podcertificaterequests"});
 }
 
 bool is_created_by_cluster(const Object& object, const json::value& value) {

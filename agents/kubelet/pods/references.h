@@ -3,6 +3,7 @@
 
 #include <compare>
 #include <functional>
+#include <map>
 #include <string>
 
 #include "schemas/lib/base/result.h"
@@ -28,5 +29,10 @@ struct TokenKey {
 
 // kUnavailable: no token is available, with the reason.
 using TokenLookup = std::function<Result<std::string>(const TokenKey&)>;
+
+// The name of a projected volume, and the index of one of its sources.
+using SourceKey = std::pair<std::string, size_t>;
+// The certificates of each clusterTrustBundle, and the key and chain of each podCertificate.
+using PemSources = std::map<SourceKey, std::string>;
 
 }  // namespace kubus::kubelet

@@ -22,6 +22,7 @@
 #include "schemas/lib/quantity.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
+#include "services/common/host/pki/bundles.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -65,21 +66,28 @@ std::optional<int64_t> only_user(const Object& pod) {
 class Files {
  public:
   Files(const Object& pod, const PodFacts& facts, const Lookup& lookup, const TokenLookup& tokens,
-        const std::string& dir, int mode)
-      : pod_(pod), facts_(facts), lookup_(lookup), tokens_(tokens), dir_(dir), mode_(mode) {}
+        const PemSources& pem, const std::string& dir, int mode)
+      : pod_(pod),
+        facts_(facts),
+        lookup_(lookup),
+        tokens_(tokens),
+        pem_(pem),
+        dir_(dir),
+        mode_(mode) {}
 
   template <class Items>
   Status add(const RefKey& key, const Items* items, bool optional) {
     auto contents = look_up(lookup_, key, optional);
     if (!contents) return contents.error();
     if (!items || items->size() == 0) {
-      for (auto& [name, value] : *contents) files_[name] = {std::move(value), mode_};
+      for (auto& [name, value] : *contents)
+        files_[name] = {std::move(value), mode_, user_.value_or(0)};
       return {};
     }
     for (const auto* item : *items) {
       auto at = contents->find(string_of(item->key()));
       if (at != contents->end()) {
-        files_[string_of(item->path())] = {at->second, item->mode().value_or(mode_)};
+        files_[string_of(item->path())] = file_of(*item, at->second);
       } else if (!optional) {
         return Error(Code::kNotFound,
                      described(key) + " " + phrase::kHasNoKey + string_of(item->key()) + "\"");
@@ -97,14 +105,14 @@ class Files {
       if (item->resource_field_ref())
         value = resource_text(pod_, facts_, nullptr, *item->resource_field_ref());
       if (!value) return value.error();
-      files_[string_of(item->path())] = {*std::move(value), item->mode().value_or(mode_)};
+      files_[string_of(item->path())] = file_of(*item, *std::move(value));
     }
     return {};
   }
 
-  Status add_sources(const core::v1::ProjectedVolumeSource& volume) {
-    if (!volume.sources()) return {};
-    for (const auto* s : *volume.sources()) {
+  Status add_sources(const Volume& volume) {
+    SourceKey key{string_of(volume.name()), 0};
+    for (const auto* s : Elements(volume.projected()->sources())) {
       Status status;
       if (const auto* c = s->config_map())
         status =
@@ -113,26 +121,54 @@ class Files {
         status = add({"secrets", string_of(c->name())}, c->items(), c->optional().value_or(false));
       if (const auto* d = s->downward_api()) status = add_fields(d->items());
       if (const auto* t = s->service_account_token()) status = add_token(*t);
-      if (s->cluster_trust_bundle()) status = no_support("clusterTrustBundle");
-      if (s->pod_certificate()) status = no_support("podCertificate");
+      if (auto pem = pem_.find(key); pem != pem_.end()) add_pem(*s, pem->second);
       if (!status) return status;
+      ++key.second;
     }
     return {};
   }
 
   Status add_volume(const Volume& v) {
+    if (v.config_map()) user_ = v.config_map()->default_user();
+    if (v.secret()) user_ = v.secret()->default_user();
+    if (v.downward_api()) user_ = v.downward_api()->default_user();
+    if (v.projected()) user_ = v.projected()->default_user();
     if (const auto* c = v.config_map())
       return add({"configmaps", string_of(c->name())}, c->items(), c->optional().value_or(false));
     if (const auto* c = v.secret())
       return add({"secrets", string_of(c->secret_name())}, c->items(),
                  c->optional().value_or(false));
     if (v.downward_api()) return add_fields(v.downward_api()->items());
-    return v.projected() ? add_sources(*v.projected()) : Status();
+    return v.projected() ? add_sources(v) : Status();
   }
 
   const VolumeFiles& files() const { return files_; }
 
  private:
+  VolumeFile file_of(const auto& item, std::string content) const {
+    return {std::move(content), item.mode().value_or(mode_),
+            item.user().value_or(user_.value_or(0))};
+  }
+
+  // Others can't read the file if its user or group is known.
+  void add_private(const std::string& path, std::string content, std::optional<int64_t> user) {
+    if (path.empty()) return;
+    if (!user) user = user_;
+    if (!user) user = only_user(pod_);
+    const int mode = user || fs_group_of(pod_) ? kSecretMode : mode_;
+    files_[path] = {std::move(content), mode, user.value_or(0)};
+  }
+
+  void add_pem(const core::v1::VolumeProjection& source, const std::string& pem) {
+    if (const auto* bundle = source.cluster_trust_bundle())
+      return add_private(string_of(bundle->path()), pem, bundle->user());
+    const auto& order = *source.pod_certificate();
+    const std::string key = pki::first_block_of(pem);
+    add_private(string_of(order.credential_bundle_path()), pem, order.user());
+    add_private(string_of(order.key_path()), key, order.user());
+    add_private(string_of(order.certificate_chain_path()), pem.substr(key.size()), order.user());
+  }
+
   // The token in the volume is used until a new one arrives.
   Status add_token(const core::v1::ServiceAccountTokenProjection& source) {
     std::string path = string_of(source.path());
@@ -140,16 +176,13 @@ class Files {
         tokens_
             ? tokens_({string_of(source.audience()), source.expiration_seconds().value_or(kHour)})
             : no_support("a token");
-    VolumeFile file{token ? *token : "", mode_};
+    std::string content = token ? *token : "";
     if (!token) {
       std::ifstream old(dir_ + "/" + path, std::ios::binary);
-      file.content.assign(std::istreambuf_iterator<char>(old), {});
-      if (file.content.empty()) return token.error();
+      content.assign(std::istreambuf_iterator<char>(old), {});
+      if (content.empty()) return token.error();
     }
-    auto user = only_user(pod_);
-    if (user) file.owner = *user;
-    if (user || fs_group_of(pod_)) file.mode = kSecretMode;
-    files_[path] = std::move(file);
+    add_private(path, std::move(content), source.user());
     return {};
   }
 
@@ -157,8 +190,10 @@ class Files {
   const PodFacts& facts_;
   const Lookup& lookup_;
   const TokenLookup& tokens_;
+  const PemSources& pem_;
   const std::string& dir_;
   int mode_;
+  std::optional<int64_t> user_;  // the volume's defaultUser
   VolumeFiles files_;
 };
 
@@ -169,7 +204,7 @@ bool shows_texts(const Volume& v) {
 bool has_secrets(const Volume& v) {
   const auto* sources = v.projected() ? v.projected()->sources() : nullptr;
   return v.secret() || (sources && std::any_of(sources->begin(), sources->end(), [](const auto* s) {
-                          return s->secret() || s->service_account_token();
+                          return s->secret() || s->service_account_token() || s->pod_certificate();
                         }));
 }
 
@@ -186,12 +221,14 @@ std::string usual_directory(const std::string& dir, const Volume& v) {
 class Preparation {
  public:
   Preparation(const Object& pod, const std::string& dir, const PodFacts& facts,
-              const Lookup& lookup, const TokenLookup& tokens, bool secrets_in_memory)
+              const Lookup& lookup, const TokenLookup& tokens, const PemSources& pem,
+              bool secrets_in_memory)
       : pod_(pod),
         dir_(dir),
         facts_(facts),
         lookup_(lookup),
         tokens_(tokens),
+        pem_(pem),
         secrets_in_memory_(secrets_in_memory) {}
 
   Result<std::string> path_of(const Volume& v, const std::string& state_dir) {
@@ -248,7 +285,7 @@ class Preparation {
   }
 
   Status fill(const Volume& v, const std::string& path) {
-    Files files(pod_, facts_, lookup_, tokens_, path, mode_of(v));
+    Files files(pod_, facts_, lookup_, tokens_, pem_, path, mode_of(v));
     Status s = files.add_volume(v);
     if (s && secrets_in_memory_ && has_secrets(v)) s = create_in_memory(path);
     return s ? write_files(path, files.files(), fs_group_of(pod_)) : s;
@@ -268,6 +305,7 @@ class Preparation {
   const PodFacts& facts_;
   const Lookup& lookup_;
   const TokenLookup& tokens_;
+  const PemSources& pem_;
   bool secrets_in_memory_;
 };
 
@@ -408,13 +446,14 @@ Status show_old_empty_dirs(const Object& pod, const std::string& dir) {
 
 Result<std::map<std::string, std::string>> prepare_volumes(
     const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
-    const TokenLookup& tokens, bool secrets_in_memory, const std::string& state_dir) {
+    const TokenLookup& tokens, bool secrets_in_memory, const std::string& state_dir,
+    const PemSources& pem) {
   std::map<std::string, std::string> out;
   if (!volumes_of(pod)) return out;
   for (const Volume* v : *volumes_of(pod)) {
     if (is_persistent(*v)) continue;
     auto path =
-        Preparation(pod, dir, facts, lookup, tokens, secrets_in_memory).path_of(*v, state_dir);
+        Preparation(pod, dir, facts, lookup, tokens, pem, secrets_in_memory).path_of(*v, state_dir);
     if (!path)
       return Error(path.error().code,
                    "volume \"" + string_of(v->name()) + "\": " + path.error().message);
@@ -449,8 +488,9 @@ Status check_volume_sources(const Object& pod, const PodFacts& facts, const Look
   const std::string no_directory;
   for (const Volume* v : *volumes_of(pod)) {
     if (is_persistent(*v) || v->host_path() || v->image() || v->empty_dir()) continue;
-    Status s = shows_texts(*v) ? Files(pod, facts, lookup, tokens, no_directory, 0).add_volume(*v)
-                               : no_support("this kind of volume");
+    Status s = shows_texts(*v)
+                   ? Files(pod, facts, lookup, tokens, {}, no_directory, 0).add_volume(*v)
+                   : no_support("this kind of volume");
     if (!s)
       return Error(s.error().code, "volume \"" + string_of(v->name()) + "\": " + s.error().message);
   }

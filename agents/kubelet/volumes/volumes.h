@@ -47,7 +47,8 @@ Status show_old_empty_dirs(const Object& pod, const std::string& dir);
 // tmpfs. Image volumes must exist already. `state_dir`: see on_node().
 Result<std::map<std::string, std::string>> prepare_volumes(
     const Object& pod, const std::string& dir, const PodFacts& facts, const Lookup& lookup,
-    const TokenLookup& tokens, bool secrets_in_memory = false, const std::string& state_dir = "");
+    const TokenLookup& tokens, bool secrets_in_memory = false, const std::string& state_dir = "",
+    const PemSources& pem = {});
 
 // Returns the paths of the Pod's hostPath volumes on the node. Uses no file.
 std::vector<std::string> host_paths_of(const Object& pod, const std::string& state_dir);

@@ -41,6 +41,7 @@ void PodWorkers::record_pulled(const std::string& uid, const std::string& contai
 
 void PodWorkers::record_failure(const std::string& uid, const std::string& container,
                                 const std::string& reason, const std::string& message) {
+  if (message == kAwaitsCertificates) return;
   if (reason == "ErrImageNeverPull")
     return record(uid, container, true, "ErrImageNeverPull", message);
   if (reason == "ImagePullBackOff") return record(uid, container, false, "BackOff", message);

@@ -91,7 +91,7 @@ Environment read_links(const std::string& path) {
 
 PodSupply::PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, LastKnown& known,
                      ForeignFiles& files, CsiVolumes* csi, Identity identity, FactsOf facts_of,
-                     NeedsImage needs_image)
+                     NeedsImage needs_image, const PodCertificates::OnChange& on_certificates)
     : ports_(ports),
       runtime_(runtime),
       client_(client),
@@ -104,6 +104,12 @@ PodSupply::PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, La
       references_(ports, client, known),
       mounts_(ports, references_, files, csi, identity_),
       tokens_(ports, client),
+      certificates_(ports, client, known, identity_,
+                    [this, on_certificates](const std::string& uid, const std::string& warning) {
+                      if (followed_.contains(uid)) followed_[uid].stale = true;
+                      refresh_soon();
+                      on_certificates(uid, warning);
+                    }),
       services_(ports, client) {}
 
 void PodSupply::start() {
@@ -123,6 +129,7 @@ std::string PodSupply::links_file(const std::string& uid) const {
 
 void PodSupply::fetch(const Object& pod, const std::string& container,
                       std::function<void(Status)> done) {
+  certificates_.add(pod);
   std::set<RefKey> keys;
   volume_references(pod, &keys);
   const auto* c = container.empty() ? nullptr : container_of(pod, container);
@@ -179,6 +186,8 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
 void PodSupply::mount(const Object& pod, std::function<void(Supplies)> done) {
   if (Status s = mounts_.check_marks(pod); !s) return done({.mounted = s});
   if (!identity_.on_disk()) return done({});
+  if (auto pem = certificates_.contents(std::string(pod.uid())); !pem)
+    return done({.mounted = pem.error()});
   mounts_.mount(
       pod,
       lifetime_.bind([this, pod, done = std::move(done)](Result<PersistentMounts::Paths> paths) {
@@ -194,10 +203,12 @@ void PodSupply::mount(const Object& pod, std::function<void(Supplies)> done) {
 Result<std::map<std::string, std::string>> PodSupply::prepare(const Object& pod) const {
   std::string uid(pod.uid());
   if (!identity_.on_disk()) return placeholder_volumes(pod);
+  auto pem = certificates_.contents(uid);
+  if (!pem) return pem.error();
   auto tokens = [&](const TokenKey& key) { return token_of(pod, key); };
   return prepare_volumes(pod, identity_.volumes_dir(uid), facts_of_(uid),
                          references_.lookup(std::string(pod.ns())), tokens, identity_.may_mount,
-                         identity_.state_dir);
+                         identity_.state_dir, *pem);
 }
 
 // Keeps an encrypted copy: after a reboot the volume is empty, and the store may be unavailable.
@@ -434,6 +445,7 @@ bool PodSupply::drop(const std::string& uid) {
   followed_.erase(uid);
   to_adopt_.erase(uid);
   tokens_.forget(uid);
+  certificates_.drop(uid);
   if (!identity_.on_disk()) return true;
   if (!mounts_.unmount(uid)) return false;
   // A build can leave millions of files.
@@ -451,7 +463,7 @@ bool PodSupply::drop(const std::string& uid) {
 
 bool PodSupply::has_volumes(const std::string& uid) const {
   return exists(identity_.volumes_dir(uid)) || exists(identity_.devices_dir(uid)) ||
-         to_adopt_.contains(uid) || (csi_ && csi_->has_volumes(uid));
+         to_adopt_.contains(uid) || certificates_.has(uid) || (csi_ && csi_->has_volumes(uid));
 }
 
 std::set<std::string> PodSupply::users_of_plugins() const {

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "agents/kubelet/cri/runtime.h"
+#include "agents/kubelet/pods/certificates.h"
 #include "agents/kubelet/pods/reference_cache.h"
 #include "agents/kubelet/pods/service_links.h"
 #include "agents/kubelet/pods/tokens.h"
@@ -42,7 +43,7 @@ class PodSupply {
   // `csi` null: the node has no CSI plugins.
   PodSupply(bus::Ports ports, Runtime& runtime, kit::Client& client, LastKnown& known,
             ForeignFiles& files, CsiVolumes* csi, Identity identity, FactsOf facts_of,
-            NeedsImage needs_image);
+            NeedsImage needs_image, const PodCertificates::OnChange& on_certificates);
   void start();
 
   // Gets everything that the container refers to, its Pod's volumes and the variables of Services
@@ -159,6 +160,7 @@ class PodSupply {
   ReferenceCache references_;
   PersistentMounts mounts_;
   TokenCache tokens_;
+  PodCertificates certificates_;
   ServiceCache services_;
   std::map<std::string, Followed> followed_;  // by uid
   // Pods from before this start of the kubelet whose volumes may lack their views, by uid.

@@ -109,7 +109,11 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       supply_(
           ports, edges.runtime, edges.client, edges.known, files_, edges.csi, identity_,
           [this](const std::string& uid) { return facts_of(uid); },
-          [this](const auto&... which) { return needs_image(which...); }) {}
+          [this](const auto&... which) { return needs_image(which...); },
+          [this](const std::string& uid, const std::string& warning) {
+            if (!warning.empty()) this->record(uid, "", true, "FailedMount", warning);
+            retry_volumes(uid);
+          }) {}
 
 void PodWorkers::start(bus::Duration patience, bus::Duration list_every) {
   patience_timer_ = ports_.clock.after(patience, [this] {

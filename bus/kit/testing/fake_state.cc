@@ -41,7 +41,8 @@ json::object& meta_of(json::value& value) {
 // the Node itself.
 std::string node_of(const Object& object) {
   if (object.kind().kind == "Node") return std::string(object.name());
-  if (object.kind().kind == "Pod") return object.field("spec.nodeName").value_or("");
+  if (object.kind().kind == "Pod" || object.kind().kind == "PodCertificateRequest")
+    return object.field("spec.nodeName").value_or("");
   if (object.kind().kind == "PersistentVolume")
     return std::string(object.label("kubernetes.io/hostname").value_or(""));
   return "";

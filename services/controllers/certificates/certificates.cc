@@ -9,6 +9,7 @@
 #include "schemas/lib/base/lifetime.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/fieldset.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/controllers/certificates/plan.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/values.h"
@@ -57,17 +58,23 @@ std::string approval(std::string_view permission) {
 class Certificates : public Controller {
  public:
   explicit Certificates(Shared& shared);
-  void set_fence(std::optional<kit::Fence> fence) override { reconciler_.set_fence(fence); }
+  void set_fence(std::optional<kit::Fence> fence) override {
+    reconciler_.set_fence(fence);
+    pod_cleaner_.set_fence(fence);
+  }
 
  private:
   using Permissions = std::vector<std::string_view>;
   void reconcile(kit::Pass& pass);
+  void expire_pod_request(kit::Pass& pass);
   void review(const Object& csr, const json::object& spec, Permissions permissions);
 
   bus::Ports ports_;
   kit::Client& client_;
   kit::Informer& requests_;
   kit::Reconciler reconciler_;
+  kit::Informer& pod_requests_;
+  kit::Reconciler pod_cleaner_;
   // By the uid of a request: the permission that its creator has; "" while that is reviewed.
   std::map<std::string, std::string_view, std::less<>> reviews_;
   Lifetime lifetime_;
@@ -78,7 +85,13 @@ Certificates::Certificates(Shared& shared)
       client_(shared.client),
       requests_(shared.informers.of("certificates.k8s.io", "certificatesigningrequests")),
       reconciler_(shared.ports, shared.client, {.name = "certificates"}, {&requests_},
-                  [this](kit::Pass& pass) { reconcile(pass); }) {
+                  [this](kit::Pass& pass) { reconcile(pass); }),
+      pod_requests_(shared.informers.of("certificates.k8s.io", "podcertificaterequests")),
+      pod_cleaner_(shared.ports, shared.client, {.name = "podcertificates"}, {&pod_requests_},
+                   [this](kit::Pass& pass) { expire_pod_request(pass); }) {
+  pod_requests_.on_change([this](const kit::Informer::Change& c) {
+    if (c.now) pod_cleaner_.add(key_of(c.now), revision_of(c));
+  });
   requests_.on_change([this](const kit::Informer::Change& c) {
     if (c.now) return reconciler_.add(key_of(c.now), revision_of(c));
     reviews_.erase(std::string(c.before.uid()));
@@ -99,6 +112,16 @@ void Certificates::reconcile(kit::Pass& pass) {
   } else if (!known->second.empty()) {
     pass.merge_patch(csr.key(), approval(known->second), "approval", csr.uid(), csr.revision());
   }
+}
+
+void Certificates::expire_pod_request(kit::Pass& pass) {
+  constexpr std::chrono::minutes kPodRequestLifetime{15};
+  const Object request = find(pod_requests_, pass.key());
+  if (!request || request.terminating()) return;
+  const std::chrono::seconds age(ports_.clock.wall_seconds() -
+                                 request.meta().creation_timestamp().value_or(0));
+  if (age >= kPodRequestLifetime) return pass.remove(request.key(), request.uid());
+  pass.again_after(kPodRequestLifetime - age);
 }
 
 // Reviews one permission after the other until the creator of the request has one.

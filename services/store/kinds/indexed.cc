@@ -23,7 +23,8 @@ std::string_view node_of(const schema::KindInfo& kind, std::string_view name,
   if (kind.builtin_resource() == "volumemoves")
     return text_in(object_in(object, "status"), "source");
   if (kind.builtin_resource() == "localsnapshots" || kind.builtin_resource() == "volumereverts" ||
-      kind.builtin_resource() == "volumestandbys")
+      kind.builtin_resource() == "volumestandbys" ||
+      kind.builtin_resource() == "podcertificaterequests")
     return text_in(object_in(object, "spec"), "nodeName");
   if (core(kind, "persistentvolumes"))
     return text_in(object_in(object_in(object, "metadata"), "labels"), "kubernetes.io/hostname");

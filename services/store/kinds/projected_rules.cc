@@ -1,14 +1,13 @@
 // Volumes that are put together: projected sources, files about the Pod, claims made for it.
 #include <array>
 
+#include "services/common/host/pki/pod_keys.h"
+#include "services/store/kinds/certificates.h"
 #include "services/store/kinds/claim_rules.h"
 #include "services/store/kinds/pod_rules.h"
 
 namespace kubus::store::kinds {
 namespace {
-
-constexpr int64_t kMinCertificateSeconds = 3600;
-constexpr int64_t kMaxCertificateSeconds = 91 * 24 * 3600;
 
 void check_downward_file(const Checked& file) {
   check_file_path(file, "path");
@@ -54,21 +53,19 @@ void check_trust_bundle(const Checked& bundle) {
     bundle.required("", "name or signerName is needed");
   } else if (name) {
     if (bundle.text("name").empty()) bundle.required("name");
+    bundle.match("name", check_bundle_name);
     if (bundle.has("labelSelector")) bundle.invalid("labelSelector", "cannot be set with a name");
   } else {
     if (bundle.text("signerName").empty()) bundle.required("signerName");
+    bundle.match("signerName", check_signer);
     check_label_selector(bundle.at("labelSelector"));
   }
   check_file_path(bundle, "path");
 }
 
 void check_certificate(const Checked& certificate, ProjectedFiles* files) {
-  static const std::vector<std::string> kKeyTypes = {"ECDSAP256", "ECDSAP384", "ECDSAP521",
-                                                     "ED25519",   "RSA3072",   "RSA4096"};
-  if (!certificate.text("keyType").empty()) certificate.one_of("keyType", kKeyTypes);
-  int64_t seconds = certificate.number("maxExpirationSeconds", kMinCertificateSeconds);
-  if (seconds < kMinCertificateSeconds || seconds > kMaxCertificateSeconds)
-    certificate.invalid("maxExpirationSeconds", "must be between an hour and 91 days");
+  if (!certificate.text("keyType").empty()) certificate.one_of("keyType", pki::pod_key_types());
+  check_certificate_order(certificate, "userAnnotations");
   bool any = false;
   for (const char* key : {"credentialBundlePath", "keyPath", "certificateChainPath"}) {
     any = any || !certificate.text(key).empty();

@@ -6,6 +6,7 @@
 #include "services/common/kinds/admission/values.h"
 #include "services/store/errors/errors.h"
 #include "services/store/kinds/certificates.h"
+#include "services/store/write/signers.h"
 #include "services/store/write/stages.h"
 
 namespace kubus::store {
@@ -15,18 +16,6 @@ using kinds::object_in;
 using kinds::text_in;
 
 constexpr int64_t kMaxCertificateSeconds = 365 * 86400;
-
-// Users need the verb approve for the signer, or for all signers of its domain.
-Status check_approver(const Scope& s, std::string_view signer) {
-  if (s.caller.identity == nullptr) return {};
-  std::string domain = std::string(signer.substr(0, signer.find('/'))) + "/*";
-  Subject user = subject_of(*s.caller.identity);
-  Attributes access{"approve", "certificates.k8s.io", "signers", "", "", domain};
-  if (s.env.roles.allows(user, access, s.view())) return {};
-  access.name = signer;
-  if (s.env.roles.allows(user, access, s.view())) return {};
-  return forbidden(user.user, access);
-}
 
 void fail(json::object& csr, const std::string& why, const std::string& now) {
   kinds::make_array(kinds::make_object(csr, "status"), "conditions")
@@ -62,7 +51,7 @@ void sign(const Scope& s, const pki::SignerRules& rules, const json::object& spe
 
 Status admit_approval(Scope& s, kinds::Context& ctx, const json::object& old, json::object& now) {
   std::string_view signer = text_in(object_in(old, "spec"), "signerName");
-  if (Status st = check_approver(s, signer); !st) return st;
+  if (Status st = check_signer_right(s, "approve", signer); !st) return st;
   if (Status st = kinds::admit_approval(ctx, old, now); !st) return st;
   const pki::SignerRules* rules = pki::signer_rules(signer);
   bool waits = kinds::has_condition(now, "Approved") && !kinds::has_condition(now, "Failed") &&

@@ -1,6 +1,7 @@
 // Requests of kubelets for certificates: approved if roles permit it, deleted when they are old.
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/pki/pki.h"
+#include "services/common/host/pki/pod_keys.h"
 #include "tests/components/controllers/world.h"
 
 namespace kubus::controllers::testing {
@@ -111,6 +112,19 @@ TEST_F(Certificates, TheirRequestsAreDeletedAfterAWhile) {
   EXPECT_TRUE(exists("waiting"));
   w.run(hours(23));
   EXPECT_FALSE(exists("waiting"));
+}
+
+TEST_F(Certificates, RequestsOfPodsAreDeletedAfter15Minutes) {
+  const std::string stub = codec::base64(pki::make_pod_key("ECDSAP521")->request);
+  ASSERT_TRUE(w.api.create("podcertificaterequests", "default",
+                           R"({"metadata":{"name":"a"},"spec":{"signerName":"example.com/ca",
+      "podName":"a","podUID":"1","serviceAccountName":"a","serviceAccountUID":"2",
+      "nodeName":"n1","nodeUID":"3","stubPKCS10Request":")" +
+                               stub + R"("}})"));
+  w.run(minutes(14));
+  EXPECT_TRUE(w.there("podcertificaterequests", "default", "a"));
+  w.run(minutes(2));
+  EXPECT_FALSE(w.there("podcertificaterequests", "default", "a"));
 }
 
 }  // namespace

@@ -26,7 +26,8 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
      {"follow services", "follow endpointslices", "follow clustersettings", "get images",
       "get namespaces", "get runtimeclasses", "create events", "patch events", "update events",
       "create tokenreviews", "create subjectaccessreviews", "apply lastoutputs", "get csidrivers",
-      "list pushedimages", "list networkpolicies",
+      "list pushedimages", "list networkpolicies", "follow clustertrustbundles",
+      "create podcertificaterequests",
       // It may learn that one doesn't exist, and this cluster has none.
       "get volumeattachments", "get volumemoves", "get localsnapshots", "create localsnapshots",
       "delete localsnapshots", "get volumereverts", "get volumestandbys"}},
