@@ -19,7 +19,7 @@
 namespace kubus::kubelet {
 namespace {
 
-constexpr const char* kVersion = "v1.36.0+kubus";
+constexpr const char* kVersion = "v1.38.0+kubus";
 constexpr const char* kPauseImage = "kubus.local/pause:1";
 
 std::string default_archive() {

@@ -56,6 +56,11 @@ std::string repeated(std::string_view text, int count) {
   return out;
 }
 
+TEST(CelAdditions, IncludesAndIsMask) {
+  expect_true({"[1, 2].includes(2)", "![1].includes(2)", "'a'.includes('a')", "!'ab'.includes('a')",
+               "cidr('10.0.0.0/8').isMask()", "!cidr('10.0.0.1/8').isMask()"});
+}
+
 TEST(Cel, Language) {
   expect_true(
       {"1 + 2 * 3 - 8 / 4 % 3 == 5 && -9223372036854775808 < 0 && 0x10u == 16u && .5e1 == 5.0",

@@ -26,11 +26,8 @@ inline const KindInfo& as_builtin(const KindInfo& kind) {
 // `guards` stays the custom kind, and the built-in one is `guards.kubus.io`.
 inline bool yields_to_custom_kinds(const KindInfo& kind) {
   if (is_late_gateway_kind(kind)) return !kind.custom;
-  std::string_view resource = kind.builtin_resource();
-  return resource == "guards" || resource == "revocations" || resource == "logins" ||
-         resource == "clustersettings" || resource == "pushedimages" || resource == "volumemoves" ||
-         resource == "localsnapshots" || resource == "volumereverts" ||
-         resource == "volumestandbys";
+  constexpr uint16_t kGuard = 191;  // all later kinds have higher numbers
+  return kind.number >= kGuard && kind.number < kFirstCustomNumber;
 }
 
 }  // namespace kubus::schema

@@ -97,7 +97,8 @@ struct Index {
     if (k.served() && !by_path.emplace(Words{k.group, k.version, k.resource}, &k).second)
       return taken("the resource " + k.qualified_resource() + " is another kind's");
     all.push_back(&k);
-    bool main = k.stored || k.transient;
+    // Of the versions of a transient kind, the first is the main one.
+    bool main = k.stored || (k.transient && !find(by_resource, Words{k.group, "", k.resource}));
     if (!main && !k.resource.empty()) return {};
     removed.erase({k.group, k.resource});
     if (main && !by_resource.emplace(Words{k.group, "", k.resource}, &k).second)

@@ -6,11 +6,13 @@
 #include "schemas/admissionregistration/v1/webhooks_generated.h"
 #include "schemas/apiregistration/v1/api_service_generated.h"
 #include "schemas/apps/v1/apps_generated.h"
+#include "schemas/certificates/v1/certificates_generated.h"
 #include "schemas/core/v1/config_generated.h"
 #include "schemas/core/v1/event_generated.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/service_generated.h"
 #include "schemas/discovery/v1/discovery_generated.h"
+#include "schemas/storagemigration/v1/migration_generated.h"
 
 namespace kubus::table {
 namespace {
@@ -207,6 +209,33 @@ void webhooks_row(Row& row) {
   row.set("Webhooks", static_cast<int64_t>(webhooks == nullptr ? 0 : webhooks->size()));
 }
 
+// Returns the first of the types that a true condition has, or else the last one.
+template <class T>
+std::string_view first_true(const T* status, std::initializer_list<std::string_view> types) {
+  for (std::string_view type : types) {
+    for (const auto* c : Elements(get(status, &T::conditions))) {
+      if (text_of(c->type()) == type && text_of(c->status()) == "True") return type;
+    }
+  }
+  return *std::rbegin(types);
+}
+
+void pod_certificate_row(Row& row) {
+  const auto* status = row.object<certificates::v1::PodCertificateRequest>().status();
+  row.set("State", first_true(status, {"Issued", "Denied", "Failed", "Pending"}));
+}
+
+void migration_row(Row& row) {
+  const auto& migration = row.object<storagemigration::v1::StorageVersionMigration>();
+  const auto* target =
+      get(migration.spec(), &storagemigration::v1::StorageVersionMigrationSpec::resource);
+  std::string name(text_of(get(target, &meta::v1::GroupResource::resource)));
+  std::string_view group = text_of(get(target, &meta::v1::GroupResource::group));
+  if (!group.empty()) name.append(".").append(group);
+  row.set("Resource", name);
+  row.set("Status", first_true(migration.status(), {"Succeeded", "Failed", "Running", "Unknown"}));
+}
+
 struct Computed {
   std::string_view type;
   FillRow fill;
@@ -253,10 +282,14 @@ constexpr Computed kComputed[] = {
     {"kubus.autoscaling.v2.HorizontalPodAutoscaler", autoscaler_row},
     {"kubus.metrics.v1beta1.NodeMetrics", node_metrics_row},
     {"kubus.metrics.v1beta1.PodMetrics", pod_metrics_row},
+    {"kubus.metrics.v1.NodeMetrics", node_metrics_row},
+    {"kubus.metrics.v1.PodMetrics", pod_metrics_row},
     {"kubus.core.v1.ResourceQuota", resource_quota_row},
     {"kubus.rbac.v1.RoleBinding", role_binding_row},
     {"kubus.rbac.v1.ClusterRoleBinding", cluster_role_binding_row},
     {"kubus.certificates.v1.CertificateSigningRequest", certificate_request_row},
+    {"kubus.certificates.v1.PodCertificateRequest", pod_certificate_row},
+    {"kubus.storagemigration.v1.StorageVersionMigration", migration_row},
 };
 
 }  // namespace

@@ -107,6 +107,9 @@ Groups groups_of(const schema::Registry& kinds, std::span<const ForeignVersion> 
     int& priority = priorities[kind->group];
     priority = std::max(priority, kind->custom ? kCustomGroup : kBuiltinGroup);
   }
+  // Clients would prefer the built-in v1 to a metrics server that has only v1beta1.
+  const std::string metrics = "metrics.k8s.io";
+  if (std::ranges::count(foreign, metrics, &ForeignVersion::group) > 0) all[metrics].erase("v1");
   for (const ForeignVersion& f : foreign) {
     all[f.group][f.version] = {f.version, f.version_priority, {}, &f};
     priorities[f.group] = std::max(priorities[f.group], f.group_priority);
@@ -237,8 +240,8 @@ std::string resource_list(const Groups& groups, const std::string& group,
 
 std::string version_document() {
   return json::serialize(json::object{{"major", "1"},
-                                      {"minor", "36"},
-                                      {"gitVersion", "v1.36.0+kubus"},
+                                      {"minor", "38"},
+                                      {"gitVersion", "v1.38.0+kubus"},
                                       {"gitCommit", ""},
                                       {"gitTreeState", "clean"},
                                       {"buildDate", "1970-01-01T00:00:00Z"},

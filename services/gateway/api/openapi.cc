@@ -240,7 +240,7 @@ json::object v3_document(const std::vector<const KindInfo*>& kinds,
     add_paths(*kind, &paths);
   }
   json::object document{{"openapi", "3.0.0"},
-                        {"info", {{"title", "Kubus"}, {"version", "v1.36.0"}}}};
+                        {"info", {{"title", "Kubus"}, {"version", "v1.38.0"}}}};
   document["paths"] = std::move(paths);
   make_object(document, "components")["schemas"] = std::move(schemas);
   return document;

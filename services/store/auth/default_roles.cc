@@ -49,6 +49,7 @@ constexpr Rule kRules[] = {
     {"system:basic-user", "create", "authentication.k8s.io", "selfsubjectreviews"},
     {"system:auth-delegator", "create", "authentication.k8s.io", "tokenreviews"},
     {"system:auth-delegator", "create", "authorization.k8s.io", "subjectaccessreviews"},
+    {"system:cluster-trust-bundle-discovery", kRead, "certificates.k8s.io", "clustertrustbundles"},
     {"system:node-bootstrapper", "create get list watch", "certificates.k8s.io", "certificatesigningrequests"},
     {"system:node-bootstrapper", "create", "kubus.io", "nodecredentials"},
     {"system:certificates.k8s.io:kube-apiserver-client-approver", "approve", "certificates.k8s.io", "signers",
@@ -104,7 +105,7 @@ constexpr Rule kRules[] = {
     {"system:kube-scheduler", "get list update watch", "coordination.k8s.io", "leases", "kube-scheduler"},
     {"system:kube-scheduler", kReadWrite, "coordination.k8s.io", "leasecandidates"},
     {"system:kube-scheduler", kRead, "policy", "poddisruptionbudgets"},
-    {"system:kube-scheduler", kRead, "resource.k8s.io", "deviceclasses resourceclaims resourceclaims/status resourceslices"},
+    {"system:kube-scheduler", kRead, "resource.k8s.io", "deviceclasses devicetaintrules resourceclaims resourceclaims/status resourceslices"},
     {"system:kube-scheduler", "create delete", "resource.k8s.io", "resourceclaims"},
     {"system:kube-scheduler", "patch update", "resource.k8s.io", "resourceclaims resourceclaims/binding resourceclaims/status"},
     {"system:kube-scheduler", kRead, "storage.k8s.io", "csidrivers csinodes csistoragecapacities volumeattachments"},
@@ -216,6 +217,7 @@ constexpr Binding kBindings[] = {
     {"system:volume-scheduler", "system:kube-scheduler", "User"},
     {"system:public-info-viewer", "system:authenticated system:unauthenticated"},
     {"system:service-account-issuer-discovery", "system:serviceaccounts"},
+    {"system:cluster-trust-bundle-discovery", "system:serviceaccounts"},
 };
 
 json::array words(const char* text) {

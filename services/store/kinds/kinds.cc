@@ -10,6 +10,7 @@
 #include "services/common/kinds/admission/values.h"
 #include "services/store/kinds/meta.h"
 #include "services/store/kinds/pod_update.h"
+#include "services/store/kinds/unimplemented.h"
 
 namespace kubus::store::kinds {
 
@@ -276,6 +277,7 @@ std::vector<std::string> warnings(const KindInfo& kind, const json::object* befo
                                   const json::object& after) {
   std::vector<std::string> out;
   behaviour(kind).warn(before, after, &out);
+  warn_about_unimplemented(kind, after, &out);
   if (out.size() > kMaxWarnings) {
     size_t more = out.size() - kMaxWarnings;
     out.resize(kMaxWarnings);

@@ -72,6 +72,9 @@ class Pod : public KindBehaviour {
     add_default_tolerations(object, ctx.pod_eviction_seconds);
     if (Status s = admit_runtime_class(ctx, object); !s) return s;
     apply_limit_defaults(ctx, object);
+    // Until the Pod has its uid, reviewers can still add containers.
+    if (kinds::has(object_in(object, "metadata"), "uid"))
+      default_new_pod_resources(make_object(object, "spec"));
     make_object(object, "status")["qosClass"] = qos_class(object_in(object, "spec"));
     return {};
   }

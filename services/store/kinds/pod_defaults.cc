@@ -128,4 +128,23 @@ void default_pod(json::object& spec) {
   default_pod_requests(spec);
 }
 
+void default_new_pod_resources(json::object& spec) {
+  json::object* own = object_at(spec, "resources");
+  if (own == nullptr || own->empty()) return;
+  const Amounts requests = pod_amounts(spec, "requests"), limits = pod_amounts(spec, "limits");
+  for (const char* name : {"cpu", "memory"}) {
+    if (!requests.contains(name)) continue;
+    default_to(make_object(*own, "requests"), name, json::value(requests.at(name).str()));
+    bool all_limited = limits.contains(name);
+    for (const char* list : kContainerLists) {
+      each_in(spec, list, [&](const json::object& container) {
+        all_limited &= has(object_in(object_in(container, "resources"), "limits"), name);
+      });
+    }
+    if (!all_limited) continue;
+    const Quantity limit = std::max(requests.at(name), limits.at(name));
+    default_to(make_object(*own, "limits"), name, json::value(limit.str()));
+  }
+}
+
 }  // namespace kubus::store::kinds

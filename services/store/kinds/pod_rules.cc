@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "schemas/lib/base/numbers.h"
+#include "services/store/kinds/unimplemented.h"
 
 namespace kubus::store::kinds {
 namespace {
@@ -135,6 +136,7 @@ void check_pod_spec(const json::object& value, std::string_view path, std::strin
   check_scheduling(spec);
   check_pod_security(spec);
   check_os(spec);
+  refuse_unimplemented(spec);
   spec.each("hostAliases", [](const Checked& alias, size_t) {
     alias.match_each("hostnames", validation::check_dns1123_subdomain);
   });

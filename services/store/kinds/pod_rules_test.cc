@@ -54,6 +54,17 @@ void expect_volumes(std::initializer_list<Case> cases) {
   }
 }
 
+TEST(PodResources, ANewPodGetsLimitsOnlyIfAllContainersHaveThem) {
+  World world;
+  auto pod = world.create(World::kind("", "Pod"), json::parse(R"({"metadata":{"name":"p"},
+      "spec":{"resources":{"requests":{"cpu":"3"}},"containers":[
+      {"name":"a","image":"x:1","resources":{"limits":{"cpu":"1","memory":"1Gi"}}},
+      {"name":"b","image":"x:1","resources":{"limits":{"cpu":"1"}}}]}})"));
+  ASSERT_TRUE(pod);
+  EXPECT_EQ(pod->at("spec").at("resources"),
+            json::parse(R"({"requests":{"cpu":"3","memory":"1Gi"},"limits":{"cpu":"3"}})"));
+}
+
 TEST(PodRules, VolumeSources) {
   expect_volumes({
       {R"("hostPath":{"path":"/a/../b"})", "volumes[0].hostPath.path Invalid"},

@@ -14,6 +14,9 @@ namespace kubus::store::kinds {
 void default_pod_spec(json::object& spec);
 // The same for Pods alone, not for templates: requests by limits, ports of the node.
 void default_pod(json::object& spec);
+// Completes the CPU and memory in spec.resources from the containers. Only for new Pods: in a
+// stored one, that would be a resize.
+void default_new_pod_resources(json::object& spec);
 
 // The same for the field "template" of a workload's spec. Creates it if it is absent.
 void default_template(json::object& spec);

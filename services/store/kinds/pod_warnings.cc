@@ -6,6 +6,7 @@
 
 #include "schemas/lib/quantity.h"
 #include "services/store/kinds/pod_rules.h"
+#include "services/store/kinds/unimplemented.h"
 
 namespace kubus::store::kinds {
 namespace {
@@ -63,6 +64,7 @@ class PodWarnings {
     bytes(spec_, "overhead");
     each_container(spec_, [&](const Checked& c, std::string_view) { container(c); });
     ports();
+    warn_about_unimplemented(spec_, out_);
     if (spec_.number("terminationGracePeriodSeconds") < 0)
       add(spec_.path("terminationGracePeriodSeconds"), "is negative and counts as 1");
     for (const char* key : {"podAffinity", "podAntiAffinity"}) pod_affinity(key);

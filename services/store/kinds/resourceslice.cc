@@ -1,7 +1,9 @@
 // ResourceSlice: the devices that a driver offers, and the nodes that can use them.
+// DeviceTaintRule: a taint for some of these devices.
 #include <algorithm>
 #include <array>
 
+#include "schemas/lib/codec/scalars.h"
 #include "services/store/kinds/device_rules.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/kinds/pod_rules.h"
@@ -105,8 +107,45 @@ class ResourceSlice final : public KindBehaviour {
   }
 };
 
+class DeviceTaintRule final : public KindBehaviour {
+ public:
+  bool has_generation() const override { return true; }
+
+  void prepare_create(Context& ctx, json::object& object) const override {
+    KindBehaviour::prepare_create(ctx, object);
+    prepare_update(ctx, {}, object);
+  }
+
+  // timeAdded is the start of the current effect, unless the client sets another time.
+  void prepare_update(Context& ctx, const json::object& before,
+                      json::object& after) const override {
+    const json::object& old = object_in(object_in(before, "spec"), "taint");
+    json::object& taint = make_object(make_object(after, "spec"), "taint");
+    if (!has(taint, "timeAdded")) carry(old, taint, "timeAdded");
+    if (same(old, taint, "timeAdded") && !same(old, taint, "effect"))
+      taint["timeAdded"] = codec::format_time(ctx.now_unix_seconds);
+  }
+
+  void validate(const json::object*, const json::object& object,
+                FieldErrors* errors) const override {
+    const Checked spec(object_in(object, "spec"), "spec", errors);
+    const Checked selector = spec.at("deviceSelector"), taint = spec.at("taint");
+    if (!selector.flag("all", true)) selector.invalid("all", "must be true or absent");
+    for (const char* key : {"driver", "pool", "device"}) {
+      if (selector.has("all") && selector.has(key))
+        selector.forbidden(key, "cannot be combined with all");
+    }
+    check_driver_name(selector, "driver");
+    if (selector.has("pool")) selector.match("pool", check_pool_name);
+    if (selector.has("device")) selector.match("device", validation::check_dns1123_label);
+    taint.match("key", validation::check_qualified_name);
+    taint.match("value", validation::check_label_value);
+  }
+};
+
 }  // namespace
 
+KUBUS_KIND("resource.k8s.io", DeviceTaintRule, DeviceTaintRule);
 KUBUS_KIND("resource.k8s.io", ResourceSlice, ResourceSlice);
 
 }  // namespace kubus::store::kinds

@@ -23,8 +23,7 @@ inline constexpr uint32_t kCredentialsFormat = 10;
 // Any of them once it has the ClusterSettings, a PushedImage or a VolumeMove, which older programs
 // don't know.
 inline constexpr uint32_t kSettingsFormat = 11;
-// Any of them once it has a LocalSnapshot, a VolumeRevert, a VolumeStandby, a GRPCRoute or a
-// BackendTLSPolicy.
+// Any of them once it has an object of the kinds from LocalSnapshot to StorageVersionMigration.
 inline constexpr uint32_t kSnapshotsFormat = 12;
 inline constexpr uint32_t kNewestFormat = kSnapshotsFormat;
 
@@ -32,8 +31,8 @@ inline constexpr uint32_t kNewestFormat = kSnapshotsFormat;
 constexpr uint32_t format_of_kind(uint16_t number) {
   constexpr uint16_t kFirstExtension = 170, kGuard = 191, kRevocation = 192, kLogin = 193,
                      kSettings = 194, kPushedImage = 195, kVolumeMove = 196, kLocalSnapshot = 197,
-                     kBackendTlsPolicy = 201;
-  if (number >= kLocalSnapshot && number <= kBackendTlsPolicy) return kSnapshotsFormat;
+                     kStorageVersionMigration = 206;
+  if (number >= kLocalSnapshot && number <= kStorageVersionMigration) return kSnapshotsFormat;
   if (number == kSettings || number == kPushedImage || number == kVolumeMove)
     return kSettingsFormat;
   if (number == kRevocation || number == kLogin) return kCredentialsFormat;

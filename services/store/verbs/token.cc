@@ -165,6 +165,8 @@ Status run_token(Scope& s, const json::object& request) {
   Stored account = s.find(*s.kind, s.ns, s.name);
   if (!account) return not_found(*s.kind, s.name);
   const json::object& spec = object_in(request, "spec");
+  if (!object_in(spec, "attestations").empty())
+    return Error(Code::kBadRequest, "Kubus doesn't implement spec.attestations");
   auto seconds = seconds_of(spec);
   if (!seconds) return seconds.error();
   std::optional<Bound> bound;

@@ -66,6 +66,7 @@ TEST_F(MetricsApi, ReportsTheUsageOfPods) {
   EXPECT_EQ(json::parse(list->body).at("items").as_array().size(), 1u);
   auto table = get(kPods, "application/json;as=Table;v=v1;g=meta.k8s.io");
   EXPECT_THAT(table->body, HasSubstr(R"("cells":["web","300m","3Ki","10.25s"])"));
+  EXPECT_EQ(get("/apis/metrics.k8s.io/v1/pods")->status, 200);
   std::string one = "/apis/metrics.k8s.io/v1beta1/namespaces/default/pods/";
   EXPECT_EQ(get(one + "web")->status, 200);
   EXPECT_EQ(get(one + "new")->status, 404) << "measured only once";

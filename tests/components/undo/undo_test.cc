@@ -164,6 +164,8 @@ const std::map<std::string, const char*> kExcluded = {
     {"volumereverts", "only --with-data reverts files"},
     {"volumestandbys", "a controller derives them"},
     {"localsnapshots", "they need a claim in a pool"},
+    {"guestnodes", "an undo doesn't admit a removed machine again"},
+    {"podcertificaterequests", "kubelets write them"},
     {"logins", "gateways write them"},
     {"clustersettings", "machines create it; tests/e2e/machines/shared_settings.sh has its undo"},
     {"lastoutputs", "kubelets write them"},

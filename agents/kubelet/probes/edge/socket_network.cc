@@ -25,7 +25,7 @@ class SocketNetwork final : public Network {
     bool v6 = request.host.find(':') != std::string::npos;
     http::Headers headers{{"Host", fmt::format("{}{}{}:{}", v6 ? "[" : "", request.host,
                                                v6 ? "]" : "", request.port)},
-                          {"User-Agent", "kube-probe/1.36"},
+                          {"User-Agent", "kube-probe/1.38"},
                           {"Accept", "*/*"},
                           {"Connection", "close"}};
     ClientRequest sent = request;

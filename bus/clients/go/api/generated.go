@@ -47,6 +47,8 @@ var kinds = []Kind{
 	{"batch", "v1", "cronjobs", "CronJob", true, "cronjob cj", (*CronJob)(nil)},
 	{"batch", "v1", "jobs", "Job", true, "job", (*Job)(nil)},
 	{"certificates.k8s.io", "v1", "certificatesigningrequests", "CertificateSigningRequest", false, "certificatesigningrequest csr", (*CertificateSigningRequest)(nil)},
+	{"certificates.k8s.io", "v1", "clustertrustbundles", "ClusterTrustBundle", false, "clustertrustbundle", (*ClusterTrustBundle)(nil)},
+	{"certificates.k8s.io", "v1", "podcertificaterequests", "PodCertificateRequest", true, "podcertificaterequest", (*PodCertificateRequest)(nil)},
 	{"coordination.k8s.io", "v1", "leases", "Lease", true, "lease", (*Lease)(nil)},
 	{"discovery.k8s.io", "v1", "endpointslices", "EndpointSlice", true, "endpointslice", (*EndpointSlice)(nil)},
 	{"flowcontrol.apiserver.k8s.io", "v1", "flowschemas", "FlowSchema", false, "flowschema", (*FlowSchema)(nil)},
@@ -63,6 +65,7 @@ var kinds = []Kind{
 	{"kubus.io", "v1", "clustersettings", "ClusterSettings", false, "clustersettings", (*ClusterSettings)(nil)},
 	{"kubus.io", "v1", "customkinds", "CustomKind", false, "customkind", (*CustomKind)(nil)},
 	{"kubus.io", "v1", "guards", "Guard", true, "guard", (*Guard)(nil)},
+	{"kubus.io", "v1", "guestnodes", "GuestNode", false, "guestnode", (*GuestNode)(nil)},
 	{"kubus.io", "v1", "images", "Image", false, "image", (*Image)(nil)},
 	{"kubus.io", "v1", "lastoutputs", "LastOutput", true, "lastoutput", (*LastOutput)(nil)},
 	{"kubus.io", "v1", "loadbalanceraddresses", "LoadBalancerAddress", false, "loadbalanceraddress lba", (*LoadBalancerAddress)(nil)},
@@ -92,6 +95,7 @@ var kinds = []Kind{
 	{"rbac.authorization.k8s.io", "v1", "rolebindings", "RoleBinding", true, "rolebinding", (*RoleBinding)(nil)},
 	{"rbac.authorization.k8s.io", "v1", "roles", "Role", true, "role", (*Role)(nil)},
 	{"resource.k8s.io", "v1", "deviceclasses", "DeviceClass", false, "deviceclass", (*DeviceClass)(nil)},
+	{"resource.k8s.io", "v1", "devicetaintrules", "DeviceTaintRule", false, "devicetaintrule", (*DeviceTaintRule)(nil)},
 	{"resource.k8s.io", "v1", "resourceclaims", "ResourceClaim", true, "resourceclaim", (*ResourceResourceClaim)(nil)},
 	{"resource.k8s.io", "v1", "resourceclaimtemplates", "ResourceClaimTemplate", true, "resourceclaimtemplate", (*ResourceClaimTemplate)(nil)},
 	{"resource.k8s.io", "v1", "resourceslices", "ResourceSlice", false, "resourceslice", (*ResourceSlice)(nil)},
@@ -102,6 +106,7 @@ var kinds = []Kind{
 	{"storage.k8s.io", "v1", "storageclasses", "StorageClass", false, "storageclass sc", (*StorageClass)(nil)},
 	{"storage.k8s.io", "v1", "volumeattachments", "VolumeAttachment", false, "volumeattachment", (*VolumeAttachment)(nil)},
 	{"storage.k8s.io", "v1", "volumeattributesclasses", "VolumeAttributesClass", false, "volumeattributesclass vac", (*VolumeAttributesClass)(nil)},
+	{"storagemigration.k8s.io", "v1", "storageversionmigrations", "StorageVersionMigration", false, "storageversionmigration", (*StorageVersionMigration)(nil)},
 }
 
 type ClusterFacts struct {
@@ -662,15 +667,23 @@ type DeploymentCondition struct {
 	Message            string     `json:"message,omitempty" fb:"5"`
 }
 
+type DeploymentSchedulingConfiguration struct {
+	SchedulingPolicy      *WorkloadPodGroupSchedulingPolicy      `json:"schedulingPolicy,omitempty" fb:"0"`
+	SchedulingConstraints *WorkloadPodGroupSchedulingConstraints `json:"schedulingConstraints,omitempty" fb:"1"`
+	DisruptionMode        *WorkloadPodGroupDisruptionMode        `json:"disruptionMode,omitempty" fb:"2"`
+	ResourceClaims        []WorkloadPodGroupResourceClaim        `json:"resourceClaims,omitempty" fb:"3"`
+}
+
 type DeploymentSpec struct {
-	Replicas                *int32             `json:"replicas,omitempty" fb:"0"`
-	Selector                *LabelSelector     `json:"selector,omitempty" fb:"1"`
-	Template                PodTemplateSpec    `json:"template" fb:"2"`
-	Strategy                DeploymentStrategy `json:"strategy" fb:"3"`
-	MinReadySeconds         int32              `json:"minReadySeconds,omitempty" fb:"4"`
-	RevisionHistoryLimit    *int32             `json:"revisionHistoryLimit,omitempty" fb:"5"`
-	Paused                  bool               `json:"paused,omitempty" fb:"6"`
-	ProgressDeadlineSeconds *int32             `json:"progressDeadlineSeconds,omitempty" fb:"7"`
+	Replicas                *int32                             `json:"replicas,omitempty" fb:"0"`
+	Selector                *LabelSelector                     `json:"selector,omitempty" fb:"1"`
+	Template                PodTemplateSpec                    `json:"template" fb:"2"`
+	Strategy                DeploymentStrategy                 `json:"strategy" fb:"3"`
+	MinReadySeconds         int32                              `json:"minReadySeconds,omitempty" fb:"4"`
+	RevisionHistoryLimit    *int32                             `json:"revisionHistoryLimit,omitempty" fb:"5"`
+	Paused                  bool                               `json:"paused,omitempty" fb:"6"`
+	ProgressDeadlineSeconds *int32                             `json:"progressDeadlineSeconds,omitempty" fb:"7"`
+	Scheduling              *DeploymentSchedulingConfiguration `json:"scheduling,omitempty" fb:"8"`
 }
 
 type DeploymentStatus struct {
@@ -837,6 +850,10 @@ type UserInfo struct {
 	Extra    map[string][]string `json:"extra,omitempty" fb:"3"`
 }
 
+type AuthorizationOptions struct {
+	HandledDecisionTypes []string `json:"handledDecisionTypes,omitempty" fb:"0"`
+}
+
 type FieldSelectorAttributes struct {
 	RawSelector  string                     `json:"rawSelector,omitempty" fb:"0"`
 	Requirements []FieldSelectorRequirement `json:"requirements,omitempty" fb:"1"`
@@ -897,6 +914,7 @@ func (o *SelfSubjectAccessReview) Meta() *ObjectMeta { return &o.Metadata }
 type SelfSubjectAccessReviewSpec struct {
 	ResourceAttributes    *ResourceAttributes    `json:"resourceAttributes,omitempty" fb:"0"`
 	NonResourceAttributes *NonResourceAttributes `json:"nonResourceAttributes,omitempty" fb:"1"`
+	AuthorizationOptions  *AuthorizationOptions  `json:"authorizationOptions,omitempty" fb:"2"`
 }
 
 type SelfSubjectRulesReview struct {
@@ -928,6 +946,7 @@ type SubjectAccessReviewSpec struct {
 	Groups                []string               `json:"groups,omitempty" fb:"3"`
 	Extra                 map[string][]string    `json:"extra,omitempty" fb:"4"`
 	UID                   string                 `json:"uid,omitempty" fb:"5"`
+	AuthorizationOptions  *AuthorizationOptions  `json:"authorizationOptions,omitempty" fb:"6"`
 }
 
 type SubjectAccessReviewStatus struct {
@@ -1005,6 +1024,7 @@ type HorizontalPodAutoscalerCondition struct {
 	LastTransitionTime *time.Time `json:"lastTransitionTime,omitempty" fb:"2"`
 	Reason             string     `json:"reason,omitempty" fb:"3"`
 	Message            string     `json:"message,omitempty" fb:"4"`
+	ObservedGeneration *int64     `json:"observedGeneration,omitempty" fb:"5"`
 }
 
 type HorizontalPodAutoscalerSpec struct {
@@ -1136,23 +1156,31 @@ type JobCondition struct {
 	Message            string     `json:"message,omitempty" fb:"5"`
 }
 
+type JobSchedulingConfiguration struct {
+	SchedulingPolicy      *WorkloadPodGroupSchedulingPolicy      `json:"schedulingPolicy,omitempty" fb:"0"`
+	SchedulingConstraints *WorkloadPodGroupSchedulingConstraints `json:"schedulingConstraints,omitempty" fb:"1"`
+	DisruptionMode        *WorkloadPodGroupDisruptionMode        `json:"disruptionMode,omitempty" fb:"2"`
+	ResourceClaims        []WorkloadPodGroupResourceClaim        `json:"resourceClaims,omitempty" fb:"3"`
+}
+
 type JobSpec struct {
-	Parallelism             *int32            `json:"parallelism,omitempty" fb:"0"`
-	Completions             *int32            `json:"completions,omitempty" fb:"1"`
-	ActiveDeadlineSeconds   *int64            `json:"activeDeadlineSeconds,omitempty" fb:"2"`
-	PodFailurePolicy        *PodFailurePolicy `json:"podFailurePolicy,omitempty" fb:"3"`
-	SuccessPolicy           *SuccessPolicy    `json:"successPolicy,omitempty" fb:"4"`
-	BackoffLimit            *int32            `json:"backoffLimit,omitempty" fb:"5"`
-	BackoffLimitPerIndex    *int32            `json:"backoffLimitPerIndex,omitempty" fb:"6"`
-	MaxFailedIndexes        *int32            `json:"maxFailedIndexes,omitempty" fb:"7"`
-	Selector                *LabelSelector    `json:"selector,omitempty" fb:"8"`
-	ManualSelector          *bool             `json:"manualSelector,omitempty" fb:"9"`
-	Template                PodTemplateSpec   `json:"template" fb:"10"`
-	TtlSecondsAfterFinished *int32            `json:"ttlSecondsAfterFinished,omitempty" fb:"11"`
-	CompletionMode          *string           `json:"completionMode,omitempty" fb:"12"`
-	Suspend                 *bool             `json:"suspend,omitempty" fb:"13"`
-	PodReplacementPolicy    *string           `json:"podReplacementPolicy,omitempty" fb:"14"`
-	ManagedBy               *string           `json:"managedBy,omitempty" fb:"15"`
+	Parallelism             *int32                      `json:"parallelism,omitempty" fb:"0"`
+	Completions             *int32                      `json:"completions,omitempty" fb:"1"`
+	ActiveDeadlineSeconds   *int64                      `json:"activeDeadlineSeconds,omitempty" fb:"2"`
+	PodFailurePolicy        *PodFailurePolicy           `json:"podFailurePolicy,omitempty" fb:"3"`
+	SuccessPolicy           *SuccessPolicy              `json:"successPolicy,omitempty" fb:"4"`
+	BackoffLimit            *int32                      `json:"backoffLimit,omitempty" fb:"5"`
+	BackoffLimitPerIndex    *int32                      `json:"backoffLimitPerIndex,omitempty" fb:"6"`
+	MaxFailedIndexes        *int32                      `json:"maxFailedIndexes,omitempty" fb:"7"`
+	Selector                *LabelSelector              `json:"selector,omitempty" fb:"8"`
+	ManualSelector          *bool                       `json:"manualSelector,omitempty" fb:"9"`
+	Template                PodTemplateSpec             `json:"template" fb:"10"`
+	TtlSecondsAfterFinished *int32                      `json:"ttlSecondsAfterFinished,omitempty" fb:"11"`
+	CompletionMode          *string                     `json:"completionMode,omitempty" fb:"12"`
+	Suspend                 *bool                       `json:"suspend,omitempty" fb:"13"`
+	PodReplacementPolicy    *string                     `json:"podReplacementPolicy,omitempty" fb:"14"`
+	ManagedBy               *string                     `json:"managedBy,omitempty" fb:"15"`
+	Scheduling              *JobSchedulingConfiguration `json:"scheduling,omitempty" fb:"16"`
 }
 
 type JobStatus struct {
@@ -1193,6 +1221,7 @@ type PodFailurePolicyRule struct {
 	Action          string                                   `json:"action" fb:"0"`
 	OnExitCodes     *PodFailurePolicyOnExitCodesRequirement  `json:"onExitCodes,omitempty" fb:"1"`
 	OnPodConditions []PodFailurePolicyOnPodConditionsPattern `json:"onPodConditions,omitempty" fb:"2"`
+	Name            *string                                  `json:"name,omitempty" fb:"3"`
 }
 
 type SuccessPolicy struct {
@@ -1241,6 +1270,49 @@ type CertificateSigningRequestSpec struct {
 type CertificateSigningRequestStatus struct {
 	Conditions  []CertificateSigningRequestCondition `json:"conditions,omitempty" fb:"0"`
 	Certificate []byte                               `json:"certificate,omitempty" fb:"1"`
+}
+
+type ClusterTrustBundle struct {
+	TypeMeta
+	Metadata ObjectMeta             `json:"metadata" fb:"0"`
+	Spec     ClusterTrustBundleSpec `json:"spec" fb:"1"`
+}
+
+func (o *ClusterTrustBundle) Meta() *ObjectMeta { return &o.Metadata }
+
+type ClusterTrustBundleSpec struct {
+	SignerName  string `json:"signerName,omitempty" fb:"0"`
+	TrustBundle string `json:"trustBundle" fb:"1"`
+}
+
+type PodCertificateRequest struct {
+	TypeMeta
+	Metadata ObjectMeta                  `json:"metadata" fb:"0"`
+	Spec     PodCertificateRequestSpec   `json:"spec" fb:"1"`
+	Status   PodCertificateRequestStatus `json:"status" fb:"2"`
+}
+
+func (o *PodCertificateRequest) Meta() *ObjectMeta { return &o.Metadata }
+
+type PodCertificateRequestSpec struct {
+	SignerName                string            `json:"signerName" fb:"0"`
+	PodName                   string            `json:"podName" fb:"1"`
+	PodUID                    string            `json:"podUID" fb:"2"`
+	ServiceAccountName        string            `json:"serviceAccountName" fb:"3"`
+	ServiceAccountUID         string            `json:"serviceAccountUID" fb:"4"`
+	NodeName                  string            `json:"nodeName" fb:"5"`
+	NodeUID                   string            `json:"nodeUID" fb:"6"`
+	MaxExpirationSeconds      *int32            `json:"maxExpirationSeconds,omitempty" fb:"7"`
+	StubPKCS10Request         []byte            `json:"stubPKCS10Request,omitempty" fb:"8"`
+	UnverifiedUserAnnotations map[string]string `json:"unverifiedUserAnnotations,omitempty" fb:"9"`
+}
+
+type PodCertificateRequestStatus struct {
+	Conditions       []Condition `json:"conditions,omitempty" fb:"0"`
+	CertificateChain string      `json:"certificateChain,omitempty" fb:"1"`
+	NotBefore        *time.Time  `json:"notBefore,omitempty" fb:"2"`
+	BeginRefreshAt   *time.Time  `json:"beginRefreshAt,omitempty" fb:"3"`
+	NotAfter         *time.Time  `json:"notAfter,omitempty" fb:"4"`
 }
 
 type Lease struct {
@@ -1350,6 +1422,10 @@ type CephFSVolumeSource struct {
 	ReadOnly   bool                  `json:"readOnly,omitempty" fb:"5"`
 }
 
+type CgroupOptions struct {
+	MountMode *string `json:"mountMode,omitempty" fb:"0"`
+}
+
 type CinderPersistentVolumeSource struct {
 	VolumeID  string           `json:"volumeID" fb:"0"`
 	FsType    string           `json:"fsType,omitempty" fb:"1"`
@@ -1374,6 +1450,7 @@ type ClusterTrustBundleProjection struct {
 	LabelSelector *LabelSelector `json:"labelSelector,omitempty" fb:"2"`
 	Optional      *bool          `json:"optional,omitempty" fb:"3"`
 	Path          string         `json:"path" fb:"4"`
+	User          *int64         `json:"user,omitempty" fb:"5"`
 }
 
 type ComponentCondition struct {
@@ -1431,6 +1508,7 @@ type ConfigMapVolumeSource struct {
 	Items       []KeyToPath `json:"items,omitempty" fb:"1"`
 	DefaultMode *int32      `json:"defaultMode,omitempty" fb:"2"`
 	Optional    *bool       `json:"optional,omitempty" fb:"3"`
+	DefaultUser *int64      `json:"defaultUser,omitempty" fb:"4"`
 }
 
 type Container struct {
@@ -1459,6 +1537,7 @@ type Container struct {
 	Stdin                    bool                    `json:"stdin,omitempty" fb:"22"`
 	StdinOnce                bool                    `json:"stdinOnce,omitempty" fb:"23"`
 	Tty                      bool                    `json:"tty,omitempty" fb:"24"`
+	HostCgroupNamespace      *bool                   `json:"hostCgroupNamespace,omitempty" fb:"25"`
 }
 
 type ContainerExtendedResourceRequest struct {
@@ -1555,16 +1634,19 @@ type DownwardAPIVolumeFile struct {
 	FieldRef         *ObjectFieldSelector   `json:"fieldRef,omitempty" fb:"1"`
 	ResourceFieldRef *ResourceFieldSelector `json:"resourceFieldRef,omitempty" fb:"2"`
 	Mode             *int32                 `json:"mode,omitempty" fb:"3"`
+	User             *int64                 `json:"user,omitempty" fb:"4"`
 }
 
 type DownwardAPIVolumeSource struct {
 	Items       []DownwardAPIVolumeFile `json:"items,omitempty" fb:"0"`
 	DefaultMode *int32                  `json:"defaultMode,omitempty" fb:"1"`
+	DefaultUser *int64                  `json:"defaultUser,omitempty" fb:"2"`
 }
 
 type EmptyDirVolumeSource struct {
 	Medium    string `json:"medium,omitempty" fb:"0"`
 	SizeLimit string `json:"sizeLimit,omitempty" fb:"1"`
+	Mode      *int32 `json:"mode,omitempty" fb:"2"`
 }
 
 type EndpointAddress struct {
@@ -1642,6 +1724,7 @@ type EphemeralContainer struct {
 	StdinOnce                bool                    `json:"stdinOnce,omitempty" fb:"23"`
 	Tty                      bool                    `json:"tty,omitempty" fb:"24"`
 	TargetContainerName      string                  `json:"targetContainerName,omitempty" fb:"25"`
+	HostCgroupNamespace      *bool                   `json:"hostCgroupNamespace,omitempty" fb:"26"`
 }
 
 type EphemeralVolumeSource struct {
@@ -1679,8 +1762,19 @@ type EventSource struct {
 	Host      string `json:"host,omitempty" fb:"1"`
 }
 
+type EvictionResponder struct {
+	Name     string `json:"name" fb:"0"`
+	Priority *int32 `json:"priority,omitempty" fb:"1"`
+}
+
 type ExecAction struct {
 	Command []string `json:"command,omitempty" fb:"0"`
+}
+
+type ExtraNodeAllocatableResource struct {
+	ContainerName string            `json:"containerName" fb:"0"`
+	Requests      map[string]string `json:"requests,omitempty" fb:"1"`
+	Limits        map[string]string `json:"limits,omitempty" fb:"2"`
 }
 
 type FCVolumeSource struct {
@@ -1729,6 +1823,7 @@ type GCEPersistentDiskVolumeSource struct {
 type GRPCAction struct {
 	Port    int32   `json:"port" fb:"0"`
 	Service *string `json:"service,omitempty" fb:"1"`
+	Mode    *string `json:"mode,omitempty" fb:"2"`
 }
 
 type GitRepoVolumeSource struct {
@@ -1756,6 +1851,7 @@ type HTTPGetAction struct {
 	Host        string       `json:"host,omitempty" fb:"2"`
 	Scheme      string       `json:"scheme,omitempty" fb:"3"`
 	HTTPHeaders []HTTPHeader `json:"httpHeaders,omitempty" fb:"4"`
+	Protocol    *string      `json:"protocol,omitempty" fb:"5"`
 }
 
 type HTTPHeader struct {
@@ -1818,6 +1914,7 @@ type KeyToPath struct {
 	Key  string `json:"key" fb:"0"`
 	Path string `json:"path" fb:"1"`
 	Mode *int32 `json:"mode,omitempty" fb:"2"`
+	User *int64 `json:"user,omitempty" fb:"3"`
 }
 
 type Lifecycle struct {
@@ -1970,6 +2067,10 @@ type NodeFeatures struct {
 	SupplementalGroupsPolicy *bool `json:"supplementalGroupsPolicy,omitempty" fb:"0"`
 }
 
+type NodePodPreemptionPolicy struct {
+	DisableResizePreemption []string `json:"disableResizePreemption,omitempty" fb:"0"`
+}
+
 type NodeRuntimeHandler struct {
 	Name     string                      `json:"name" fb:"0"`
 	Features *NodeRuntimeHandlerFeatures `json:"features,omitempty" fb:"1"`
@@ -1978,6 +2079,7 @@ type NodeRuntimeHandler struct {
 type NodeRuntimeHandlerFeatures struct {
 	RecursiveReadOnlyMounts *bool `json:"recursiveReadOnlyMounts,omitempty" fb:"0"`
 	UserNamespaces          *bool `json:"userNamespaces,omitempty" fb:"1"`
+	CgroupNamespaces        *bool `json:"cgroupNamespaces,omitempty" fb:"2"`
 }
 
 type NodeSelector struct {
@@ -1996,13 +2098,14 @@ type NodeSelectorTerm struct {
 }
 
 type NodeSpec struct {
-	PodCIDR       string            `json:"podCIDR,omitempty" fb:"0"`
-	PodCIDRs      []string          `json:"podCIDRs,omitempty" fb:"1"`
-	ProviderID    string            `json:"providerID,omitempty" fb:"2"`
-	Unschedulable bool              `json:"unschedulable,omitempty" fb:"3"`
-	Taints        []Taint           `json:"taints,omitempty" fb:"4"`
-	ConfigSource  *NodeConfigSource `json:"configSource,omitempty" fb:"5"`
-	ExternalID    string            `json:"externalID,omitempty" fb:"6"`
+	PodCIDR             string                   `json:"podCIDR,omitempty" fb:"0"`
+	PodCIDRs            []string                 `json:"podCIDRs,omitempty" fb:"1"`
+	ProviderID          string                   `json:"providerID,omitempty" fb:"2"`
+	Unschedulable       bool                     `json:"unschedulable,omitempty" fb:"3"`
+	Taints              []Taint                  `json:"taints,omitempty" fb:"4"`
+	ConfigSource        *NodeConfigSource        `json:"configSource,omitempty" fb:"5"`
+	ExternalID          string                   `json:"externalID,omitempty" fb:"6"`
+	PodPreemptionPolicy *NodePodPreemptionPolicy `json:"podPreemptionPolicy,omitempty" fb:"7"`
 }
 
 type NodeStatus struct {
@@ -2038,6 +2141,7 @@ type NodeSystemInfo struct {
 	OperatingSystem         string          `json:"operatingSystem" fb:"8"`
 	Architecture            string          `json:"architecture" fb:"9"`
 	Swap                    *NodeSwapStatus `json:"swap,omitempty" fb:"10"`
+	RunningInUserNamespace  *bool           `json:"runningInUserNamespace,omitempty" fb:"11"`
 }
 
 type ObjectFieldSelector struct {
@@ -2103,6 +2207,7 @@ type PersistentVolumeClaimStatus struct {
 	AllocatedResourceStatuses        map[string]string                `json:"allocatedResourceStatuses,omitempty" fb:"5"`
 	CurrentVolumeAttributesClassName *string                          `json:"currentVolumeAttributesClassName,omitempty" fb:"6"`
 	ModifyVolumeStatus               *ModifyVolumeStatus              `json:"modifyVolumeStatus,omitempty" fb:"7"`
+	HealthStatus                     *VolumeHealthStatus              `json:"healthStatus,omitempty" fb:"8"`
 }
 
 type PersistentVolumeClaimTemplate struct {
@@ -2197,6 +2302,7 @@ type PodCertificateProjection struct {
 	KeyPath              string            `json:"keyPath,omitempty" fb:"4"`
 	CertificateChainPath string            `json:"certificateChainPath,omitempty" fb:"5"`
 	UserAnnotations      map[string]string `json:"userAnnotations,omitempty" fb:"6"`
+	User                 *int64            `json:"user,omitempty" fb:"7"`
 }
 
 type PodCondition struct {
@@ -2315,6 +2421,8 @@ type PodSpec struct {
 	Resources                     *ResourceRequirements      `json:"resources,omitempty" fb:"39"`
 	HostnameOverride              *string                    `json:"hostnameOverride,omitempty" fb:"40"`
 	SchedulingGroup               *PodSchedulingGroup        `json:"schedulingGroup,omitempty" fb:"41"`
+	EvictionResponders            []EvictionResponder        `json:"evictionResponders,omitempty" fb:"42"`
+	PodNetwork                    *string                    `json:"podNetwork,omitempty" fb:"43"`
 }
 
 type PodStatus struct {
@@ -2339,6 +2447,8 @@ type PodStatus struct {
 	AllocatedResources                   map[string]string                    `json:"allocatedResources,omitempty" fb:"18"`
 	Resources                            *ResourceRequirements                `json:"resources,omitempty" fb:"19"`
 	NodeAllocatableResourceClaimStatuses []NodeAllocatableResourceClaimStatus `json:"nodeAllocatableResourceClaimStatuses,omitempty" fb:"20"`
+	ExtraNodeAllocatableResources        []ExtraNodeAllocatableResource       `json:"extraNodeAllocatableResources,omitempty" fb:"21"`
+	VolumeStatuses                       []PodVolumeStatus                    `json:"volumeStatuses,omitempty" fb:"22"`
 }
 
 type PodTemplate struct {
@@ -2352,6 +2462,12 @@ func (o *PodTemplate) Meta() *ObjectMeta { return &o.Metadata }
 type PodTemplateSpec struct {
 	Metadata ObjectMeta `json:"metadata" fb:"0"`
 	Spec     PodSpec    `json:"spec" fb:"1"`
+}
+
+type PodVolumeStatus struct {
+	Name         string              `json:"name" fb:"0"`
+	HealthStatus *VolumeHealthStatus `json:"healthStatus,omitempty" fb:"1"`
+	HostPhase    string              `json:"hostPhase,omitempty" fb:"2"`
 }
 
 type PortStatus struct {
@@ -2387,6 +2503,7 @@ type Probe struct {
 type ProjectedVolumeSource struct {
 	Sources     []VolumeProjection `json:"sources,omitempty" fb:"0"`
 	DefaultMode *int32             `json:"defaultMode,omitempty" fb:"1"`
+	DefaultUser *int64             `json:"defaultUser,omitempty" fb:"2"`
 }
 
 type QuobyteVolumeSource struct {
@@ -2545,8 +2662,9 @@ type ScopedResourceSelectorRequirement struct {
 }
 
 type SeccompProfile struct {
-	Type             string  `json:"type" fb:"0"`
-	LocalhostProfile *string `json:"localhostProfile,omitempty" fb:"1"`
+	Type             string              `json:"type" fb:"0"`
+	LocalhostProfile *string             `json:"localhostProfile,omitempty" fb:"1"`
+	Oci              *SecurityProfileOCI `json:"oci,omitempty" fb:"2"`
 }
 
 type Secret struct {
@@ -2587,6 +2705,7 @@ type SecretVolumeSource struct {
 	Items       []KeyToPath `json:"items,omitempty" fb:"1"`
 	DefaultMode *int32      `json:"defaultMode,omitempty" fb:"2"`
 	Optional    *bool       `json:"optional,omitempty" fb:"3"`
+	DefaultUser *int64      `json:"defaultUser,omitempty" fb:"4"`
 }
 
 type SecurityContext struct {
@@ -2602,6 +2721,17 @@ type SecurityContext struct {
 	ProcMount                *string                        `json:"procMount,omitempty" fb:"9"`
 	SeccompProfile           *SeccompProfile                `json:"seccompProfile,omitempty" fb:"10"`
 	AppArmorProfile          *AppArmorProfile               `json:"appArmorProfile,omitempty" fb:"11"`
+	CgroupOptions            *CgroupOptions                 `json:"cgroupOptions,omitempty" fb:"12"`
+}
+
+type SecurityProfileOCI struct {
+	Ref         string                  `json:"ref" fb:"0"`
+	BaseProfile *SecurityProfileOCIBase `json:"baseProfile,omitempty" fb:"1"`
+}
+
+type SecurityProfileOCIBase struct {
+	Type             string  `json:"type" fb:"0"`
+	LocalhostProfile *string `json:"localhostProfile,omitempty" fb:"1"`
 }
 
 type Service struct {
@@ -2627,6 +2757,7 @@ type ServiceAccountTokenProjection struct {
 	Audience          string `json:"audience,omitempty" fb:"0"`
 	ExpirationSeconds *int64 `json:"expirationSeconds,omitempty" fb:"1"`
 	Path              string `json:"path" fb:"2"`
+	User              *int64 `json:"user,omitempty" fb:"3"`
 }
 
 type ServicePort struct {
@@ -2787,14 +2918,26 @@ type VolumeDevice struct {
 	DevicePath string `json:"devicePath" fb:"1"`
 }
 
+type VolumeHealthCondition struct {
+	Status  string `json:"status" fb:"0"`
+	Reason  string `json:"reason" fb:"1"`
+	Message string `json:"message,omitempty" fb:"2"`
+}
+
+type VolumeHealthStatus struct {
+	HealthConditions   []VolumeHealthCondition `json:"healthConditions,omitempty" fb:"0"`
+	LastTransitionTime *time.Time              `json:"lastTransitionTime,omitempty" fb:"1"`
+}
+
 type VolumeMount struct {
-	Name              string  `json:"name" fb:"0"`
-	ReadOnly          bool    `json:"readOnly,omitempty" fb:"1"`
-	RecursiveReadOnly *string `json:"recursiveReadOnly,omitempty" fb:"2"`
-	MountPath         string  `json:"mountPath" fb:"3"`
-	SubPath           string  `json:"subPath,omitempty" fb:"4"`
-	MountPropagation  *string `json:"mountPropagation,omitempty" fb:"5"`
-	SubPathExpr       string  `json:"subPathExpr,omitempty" fb:"6"`
+	Name              string   `json:"name" fb:"0"`
+	ReadOnly          bool     `json:"readOnly,omitempty" fb:"1"`
+	RecursiveReadOnly *string  `json:"recursiveReadOnly,omitempty" fb:"2"`
+	MountPath         string   `json:"mountPath" fb:"3"`
+	SubPath           string   `json:"subPath,omitempty" fb:"4"`
+	MountPropagation  *string  `json:"mountPropagation,omitempty" fb:"5"`
+	SubPathExpr       string   `json:"subPathExpr,omitempty" fb:"6"`
+	BindMountOptions  []string `json:"bindMountOptions,omitempty" fb:"7"`
 }
 
 type VolumeMountStatus struct {
@@ -3551,6 +3694,19 @@ type TestTarget struct {
 	Port     int32  `json:"port,omitempty" fb:"5"`
 }
 
+type GuestNode struct {
+	TypeMeta
+	Metadata ObjectMeta    `json:"metadata" fb:"0"`
+	Spec     GuestNodeSpec `json:"spec" fb:"1"`
+}
+
+func (o *GuestNode) Meta() *ObjectMeta { return &o.Metadata }
+
+type GuestNodeSpec struct {
+	Address string `json:"address,omitempty" fb:"0"`
+	TokenID string `json:"tokenId,omitempty" fb:"1"`
+}
+
 type Image struct {
 	TypeMeta
 	Metadata ObjectMeta `json:"metadata" fb:"0"`
@@ -3609,6 +3765,11 @@ type FieldSelectorRequirement struct {
 	Key      string   `json:"key" fb:"0"`
 	Operator string   `json:"operator" fb:"1"`
 	Values   []string `json:"values,omitempty" fb:"2"`
+}
+
+type GroupResource struct {
+	Group    string `json:"group" fb:"0"`
+	Resource string `json:"resource" fb:"1"`
 }
 
 type LabelSelector struct {
@@ -4162,6 +4323,11 @@ type CounterSet struct {
 	Counters map[string]Counter `json:"counters,omitempty" fb:"1"`
 }
 
+type CounterSetConsumption struct {
+	CounterSet string            `json:"counterSet" fb:"0"`
+	Counters   map[string]string `json:"counters,omitempty" fb:"1"`
+}
+
 type Device struct {
 	Name                            string                                    `json:"name" fb:"0"`
 	Attributes                      map[string]DeviceAttribute                `json:"attributes,omitempty" fb:"1"`
@@ -4176,6 +4342,7 @@ type Device struct {
 	BindingFailureConditions        []string                                  `json:"bindingFailureConditions,omitempty" fb:"10"`
 	AllowMultipleAllocations        *bool                                     `json:"allowMultipleAllocations,omitempty" fb:"11"`
 	NodeAllocatableResourceMappings map[string]NodeAllocatableResourceMapping `json:"nodeAllocatableResourceMappings,omitempty" fb:"12"`
+	NodeAllocatableResources        map[string]NodeAllocatableResource        `json:"nodeAllocatableResources,omitempty" fb:"13"`
 }
 
 type DeviceAllocationConfiguration struct {
@@ -4229,9 +4396,10 @@ type DeviceClassConfiguration struct {
 }
 
 type DeviceClassSpec struct {
-	Selectors            []DeviceSelector           `json:"selectors,omitempty" fb:"0"`
-	Config               []DeviceClassConfiguration `json:"config,omitempty" fb:"1"`
-	ExtendedResourceName *string                    `json:"extendedResourceName,omitempty" fb:"2"`
+	Selectors               []DeviceSelector           `json:"selectors,omitempty" fb:"0"`
+	Config                  []DeviceClassConfiguration `json:"config,omitempty" fb:"1"`
+	ExtendedResourceName    *string                    `json:"extendedResourceName,omitempty" fb:"2"`
+	ExtendedResourceRequest *ExtendedResourceRequest   `json:"extendedResourceRequest,omitempty" fb:"3"`
 }
 
 type DeviceConstraint struct {
@@ -4241,8 +4409,14 @@ type DeviceConstraint struct {
 }
 
 type DeviceCounterConsumption struct {
-	CounterSet string             `json:"counterSet" fb:"0"`
-	Counters   map[string]Counter `json:"counters,omitempty" fb:"1"`
+	CounterSet          string             `json:"counterSet" fb:"0"`
+	Counters            map[string]Counter `json:"counters,omitempty" fb:"1"`
+	CompatibilityGroups []string           `json:"compatibilityGroups,omitempty" fb:"2"`
+}
+
+type DeviceDerivedAttribute struct {
+	Name       string `json:"name" fb:"0"`
+	Expression string `json:"expression" fb:"1"`
 }
 
 type DeviceRequest struct {
@@ -4252,16 +4426,18 @@ type DeviceRequest struct {
 }
 
 type DeviceRequestAllocationResult struct {
-	Request                  string             `json:"request" fb:"0"`
-	Driver                   string             `json:"driver" fb:"1"`
-	Pool                     string             `json:"pool" fb:"2"`
-	Device                   string             `json:"device" fb:"3"`
-	AdminAccess              *bool              `json:"adminAccess,omitempty" fb:"4"`
-	Tolerations              []DeviceToleration `json:"tolerations,omitempty" fb:"5"`
-	BindingConditions        []string           `json:"bindingConditions,omitempty" fb:"6"`
-	BindingFailureConditions []string           `json:"bindingFailureConditions,omitempty" fb:"7"`
-	ShareID                  *string            `json:"shareID,omitempty" fb:"8"`
-	ConsumedCapacity         map[string]string  `json:"consumedCapacity,omitempty" fb:"9"`
+	Request                  string                  `json:"request" fb:"0"`
+	Driver                   string                  `json:"driver" fb:"1"`
+	Pool                     string                  `json:"pool" fb:"2"`
+	Device                   string                  `json:"device" fb:"3"`
+	AdminAccess              *bool                   `json:"adminAccess,omitempty" fb:"4"`
+	Tolerations              []DeviceToleration      `json:"tolerations,omitempty" fb:"5"`
+	BindingConditions        []string                `json:"bindingConditions,omitempty" fb:"6"`
+	BindingFailureConditions []string                `json:"bindingFailureConditions,omitempty" fb:"7"`
+	ShareID                  *string                 `json:"shareID,omitempty" fb:"8"`
+	ConsumedCapacity         map[string]string       `json:"consumedCapacity,omitempty" fb:"9"`
+	SkipNodeOperations       []string                `json:"skipNodeOperations,omitempty" fb:"10"`
+	ConsumedCounters         []CounterSetConsumption `json:"consumedCounters,omitempty" fb:"11"`
 }
 
 type DeviceSelector struct {
@@ -4269,13 +4445,14 @@ type DeviceSelector struct {
 }
 
 type DeviceSubRequest struct {
-	Name            string                `json:"name" fb:"0"`
-	DeviceClassName string                `json:"deviceClassName" fb:"1"`
-	Selectors       []DeviceSelector      `json:"selectors,omitempty" fb:"2"`
-	AllocationMode  string                `json:"allocationMode,omitempty" fb:"3"`
-	Count           int64                 `json:"count,omitempty" fb:"4"`
-	Tolerations     []DeviceToleration    `json:"tolerations,omitempty" fb:"5"`
-	Capacity        *CapacityRequirements `json:"capacity,omitempty" fb:"6"`
+	Name              string                   `json:"name" fb:"0"`
+	DeviceClassName   string                   `json:"deviceClassName" fb:"1"`
+	Selectors         []DeviceSelector         `json:"selectors,omitempty" fb:"2"`
+	AllocationMode    string                   `json:"allocationMode,omitempty" fb:"3"`
+	Count             int64                    `json:"count,omitempty" fb:"4"`
+	Tolerations       []DeviceToleration       `json:"tolerations,omitempty" fb:"5"`
+	Capacity          *CapacityRequirements    `json:"capacity,omitempty" fb:"6"`
+	DerivedAttributes []DeviceDerivedAttribute `json:"derivedAttributes,omitempty" fb:"7"`
 }
 
 type DeviceTaint struct {
@@ -4283,6 +4460,31 @@ type DeviceTaint struct {
 	Value     string     `json:"value,omitempty" fb:"1"`
 	Effect    string     `json:"effect" fb:"2"`
 	TimeAdded *time.Time `json:"timeAdded,omitempty" fb:"3"`
+}
+
+type DeviceTaintRule struct {
+	TypeMeta
+	Metadata ObjectMeta            `json:"metadata" fb:"0"`
+	Spec     DeviceTaintRuleSpec   `json:"spec" fb:"1"`
+	Status   DeviceTaintRuleStatus `json:"status" fb:"2"`
+}
+
+func (o *DeviceTaintRule) Meta() *ObjectMeta { return &o.Metadata }
+
+type DeviceTaintRuleSpec struct {
+	DeviceSelector *DeviceTaintSelector `json:"deviceSelector,omitempty" fb:"0"`
+	Taint          DeviceTaint          `json:"taint" fb:"1"`
+}
+
+type DeviceTaintRuleStatus struct {
+	Conditions []Condition `json:"conditions,omitempty" fb:"0"`
+}
+
+type DeviceTaintSelector struct {
+	Driver *string `json:"driver,omitempty" fb:"0"`
+	Pool   *string `json:"pool,omitempty" fb:"1"`
+	Device *string `json:"device,omitempty" fb:"2"`
+	All    *bool   `json:"all,omitempty" fb:"3"`
 }
 
 type DeviceToleration struct {
@@ -4294,19 +4496,40 @@ type DeviceToleration struct {
 }
 
 type ExactDeviceRequest struct {
-	DeviceClassName string                `json:"deviceClassName" fb:"0"`
-	Selectors       []DeviceSelector      `json:"selectors,omitempty" fb:"1"`
-	AllocationMode  string                `json:"allocationMode,omitempty" fb:"2"`
-	Count           int64                 `json:"count,omitempty" fb:"3"`
-	AdminAccess     *bool                 `json:"adminAccess,omitempty" fb:"4"`
-	Tolerations     []DeviceToleration    `json:"tolerations,omitempty" fb:"5"`
-	Capacity        *CapacityRequirements `json:"capacity,omitempty" fb:"6"`
+	DeviceClassName   string                   `json:"deviceClassName" fb:"0"`
+	Selectors         []DeviceSelector         `json:"selectors,omitempty" fb:"1"`
+	AllocationMode    string                   `json:"allocationMode,omitempty" fb:"2"`
+	Count             int64                    `json:"count,omitempty" fb:"3"`
+	AdminAccess       *bool                    `json:"adminAccess,omitempty" fb:"4"`
+	Tolerations       []DeviceToleration       `json:"tolerations,omitempty" fb:"5"`
+	Capacity          *CapacityRequirements    `json:"capacity,omitempty" fb:"6"`
+	DerivedAttributes []DeviceDerivedAttribute `json:"derivedAttributes,omitempty" fb:"7"`
+}
+
+type ExtendedResourceRequest struct {
+	Capacity *CapacityRequirements `json:"capacity,omitempty" fb:"0"`
 }
 
 type NetworkDeviceData struct {
 	InterfaceName   string   `json:"interfaceName,omitempty" fb:"0"`
 	Ips             []string `json:"ips,omitempty" fb:"1"`
 	HardwareAddress string   `json:"hardwareAddress,omitempty" fb:"2"`
+}
+
+type NodeAllocatableMapping struct {
+	CapacityKey        *string `json:"capacityKey,omitempty" fb:"0"`
+	CapacityMultiplier string  `json:"capacityMultiplier,omitempty" fb:"1"`
+	DeviceMultiplier   string  `json:"deviceMultiplier,omitempty" fb:"2"`
+}
+
+type NodeAllocatableOverhead struct {
+	PerPod       string `json:"perPod,omitempty" fb:"0"`
+	PerContainer string `json:"perContainer,omitempty" fb:"1"`
+}
+
+type NodeAllocatableResource struct {
+	Mapping  *NodeAllocatableMapping  `json:"mapping,omitempty" fb:"0"`
+	Overhead *NodeAllocatableOverhead `json:"overhead,omitempty" fb:"1"`
 }
 
 type NodeAllocatableResourceMapping struct {
@@ -4381,6 +4604,8 @@ type ResourceSliceSpec struct {
 	Devices                []Device      `json:"devices,omitempty" fb:"5"`
 	PerDeviceNodeSelection *bool         `json:"perDeviceNodeSelection,omitempty" fb:"6"`
 	SharedCounters         []CounterSet  `json:"sharedCounters,omitempty" fb:"7"`
+	PartitionTypeAttribute *string       `json:"partitionTypeAttribute,omitempty" fb:"8"`
+	SkipNodeOperations     []string      `json:"skipNodeOperations,omitempty" fb:"9"`
 }
 
 type PriorityClass struct {
@@ -4393,6 +4618,43 @@ type PriorityClass struct {
 }
 
 func (o *PriorityClass) Meta() *ObjectMeta { return &o.Metadata }
+
+type WorkloadPodGroupAllDisruptionMode struct {
+}
+
+type WorkloadPodGroupBasicSchedulingPolicy struct {
+}
+
+type WorkloadPodGroupDisruptionMode struct {
+	Single *WorkloadPodGroupSingleDisruptionMode `json:"single,omitempty" fb:"0"`
+	All    *WorkloadPodGroupAllDisruptionMode    `json:"all,omitempty" fb:"1"`
+}
+
+type WorkloadPodGroupGangSchedulingPolicy struct {
+	MinCount *int32 `json:"minCount,omitempty" fb:"0"`
+}
+
+type WorkloadPodGroupResourceClaim struct {
+	Name                      string  `json:"name" fb:"0"`
+	ResourceClaimName         *string `json:"resourceClaimName,omitempty" fb:"1"`
+	ResourceClaimTemplateName *string `json:"resourceClaimTemplateName,omitempty" fb:"2"`
+}
+
+type WorkloadPodGroupSchedulingConstraints struct {
+	Topology []WorkloadTopologyConstraint `json:"topology,omitempty" fb:"0"`
+}
+
+type WorkloadPodGroupSchedulingPolicy struct {
+	Basic *WorkloadPodGroupBasicSchedulingPolicy `json:"basic,omitempty" fb:"0"`
+	Gang  *WorkloadPodGroupGangSchedulingPolicy  `json:"gang,omitempty" fb:"1"`
+}
+
+type WorkloadPodGroupSingleDisruptionMode struct {
+}
+
+type WorkloadTopologyConstraint struct {
+	Key string `json:"key" fb:"0"`
+}
 
 type BackupSchedule struct {
 	Destination         string `json:"destination,omitempty" fb:"0"`
@@ -4468,6 +4730,7 @@ type ClusterSettingsSpec struct {
 	MeasureCalls               bool              `json:"measureCalls,omitempty" fb:"53"`
 	IngressExtendedAnnotations bool              `json:"ingressExtendedAnnotations,omitempty" fb:"54"`
 	IngressDefaultCertificate  string            `json:"ingressDefaultCertificate,omitempty" fb:"55"`
+	Guests                     bool              `json:"guests,omitempty" fb:"56"`
 }
 
 type ClusterSettingsStatus struct {
@@ -4562,8 +4825,9 @@ type CSIDriverSpec struct {
 
 type CSINode struct {
 	TypeMeta
-	Metadata ObjectMeta  `json:"metadata" fb:"0"`
-	Spec     CSINodeSpec `json:"spec" fb:"1"`
+	Metadata ObjectMeta     `json:"metadata" fb:"0"`
+	Spec     CSINodeSpec    `json:"spec" fb:"1"`
+	Status   *CSINodeStatus `json:"status,omitempty" fb:"2"`
 }
 
 func (o *CSINode) Meta() *ObjectMeta { return &o.Metadata }
@@ -4575,8 +4839,18 @@ type CSINodeDriver struct {
 	Allocatable  *VolumeNodeResources `json:"allocatable,omitempty" fb:"3"`
 }
 
+type CSINodeDriverRegistration struct {
+	Name   string `json:"name" fb:"0"`
+	NodeID string `json:"nodeID" fb:"1"`
+}
+
 type CSINodeSpec struct {
-	Drivers []CSINodeDriver `json:"drivers,omitempty" fb:"0"`
+	Drivers             []CSINodeDriver             `json:"drivers,omitempty" fb:"0"`
+	DriverRegistrations []CSINodeDriverRegistration `json:"driverRegistrations,omitempty" fb:"1"`
+}
+
+type CSINodeStatus struct {
+	StorageHealth []StorageHealth `json:"storageHealth,omitempty" fb:"0"`
 }
 
 type CSIStorageCapacity struct {
@@ -4603,6 +4877,20 @@ type StorageClass struct {
 }
 
 func (o *StorageClass) Meta() *ObjectMeta { return &o.Metadata }
+
+type StorageHealth struct {
+	Name             string                   `json:"name" fb:"0"`
+	HealthConditions []StorageHealthCondition `json:"healthConditions,omitempty" fb:"1"`
+}
+
+type StorageHealthCondition struct {
+	Status             string     `json:"status" fb:"0"`
+	Reason             string     `json:"reason" fb:"1"`
+	Message            string     `json:"message,omitempty" fb:"2"`
+	AccessMode         *string    `json:"accessMode,omitempty" fb:"3"`
+	VolumeMode         *string    `json:"volumeMode,omitempty" fb:"4"`
+	LastTransitionTime *time.Time `json:"lastTransitionTime,omitempty" fb:"5"`
+}
 
 type TokenRequest struct {
 	Audience          string `json:"audience" fb:"0"`
@@ -4653,6 +4941,24 @@ type VolumeError struct {
 
 type VolumeNodeResources struct {
 	Count *int32 `json:"count,omitempty" fb:"0"`
+}
+
+type StorageVersionMigration struct {
+	TypeMeta
+	Metadata ObjectMeta                    `json:"metadata" fb:"0"`
+	Spec     StorageVersionMigrationSpec   `json:"spec" fb:"1"`
+	Status   StorageVersionMigrationStatus `json:"status" fb:"2"`
+}
+
+func (o *StorageVersionMigration) Meta() *ObjectMeta { return &o.Metadata }
+
+type StorageVersionMigrationSpec struct {
+	Resource GroupResource `json:"resource" fb:"0"`
+}
+
+type StorageVersionMigrationStatus struct {
+	Conditions      []Condition `json:"conditions,omitempty" fb:"0"`
+	ResourceVersion string      `json:"resourceVersion,omitempty" fb:"1"`
 }
 
 type Subscription struct {

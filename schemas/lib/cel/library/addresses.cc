@@ -156,6 +156,10 @@ void add_addresses(Functions& f) {
   f.add("net:CIDR.masked() net:CIDR", [](const Call& c) {
     return make_opaque<Network>(c.opaque<Network>().masked(c.opaque<Network>().bits));
   });
+  f.add("net:CIDR.isMask() bool", [](const Call& c) {
+    const Network& network = c.opaque<Network>();
+    return Value::of_bool(network.masked(network.bits).octets == network.octets);
+  });
   f.add("net:CIDR.ip() net:IP", [](const Call& c) {
     Network ip = c.opaque<Network>();
     ip.range = false;

@@ -59,6 +59,11 @@ Value index_of_element(const Call& c) {
   return Value::of_int(-1);
 }
 
+Value is_or_includes(const Call& c) {
+  if (c[0].kind() != Kind::kList) return Value::of_bool(equal(c[0], c[1], c.meter));
+  return Value::of_bool(index_of_element<false>(c).as_int() >= 0);
+}
+
 Value slice_of(const Call& c) {
   int64_t start = c[1].as_int(), end = c[2].as_int();
   std::string why;
@@ -165,6 +170,7 @@ void add_lists(Functions& f) {
       [](const Call& c) { return sum_from(Value::of_duration(0), c[0]); }, Cost::kTraverse);
   f.add("list(A).indexOf(A) int", index_of_element<false>, Cost::kTraverse);
   f.add("list(A).lastIndexOf(A) int", index_of_element<true>, Cost::kTraverse);
+  f.add("dyn.includes(dyn) bool", is_or_includes, Cost::kTraverse);
   f.add("list(A).slice(int,int) list(A)", slice_of, Cost::kSlice);
   f.add("list(list(A)).flatten() list(A)", flattened, Cost::kFlatten);
   f.add("list(dyn).flatten(int) list(dyn)", flattened, Cost::kFlatten);

@@ -54,12 +54,13 @@ inline bool is_host_name(std::string_view text) {
 }
 
 // Sysctls that affect only the Pod's own namespaces. Nodes refuse all others.
-inline constexpr std::array<std::string_view, 12> kSafeSysctls = {
+inline constexpr std::array<std::string_view, 14> kSafeSysctls = {
     "kernel.shm_rmid_forced",           "net.ipv4.ip_local_port_range",
     "net.ipv4.ip_local_reserved_ports", "net.ipv4.ip_unprivileged_port_start",
     "net.ipv4.ping_group_range",        "net.ipv4.tcp_fin_timeout",
     "net.ipv4.tcp_keepalive_intvl",     "net.ipv4.tcp_keepalive_probes",
     "net.ipv4.tcp_keepalive_time",      "net.ipv4.tcp_rmem",
-    "net.ipv4.tcp_syncookies",          "net.ipv4.tcp_wmem"};
+    "net.ipv4.tcp_syncookies",          "net.ipv4.tcp_wmem",
+    "net.ipv4.tcp_notsent_lowat",       "net.ipv4.tcp_slow_start_after_idle"};
 
 }  // namespace kubus::agents

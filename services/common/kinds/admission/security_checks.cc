@@ -190,7 +190,9 @@ class SecuredPod {
                                             Allowed{"net.ipv4.tcp_keepalive_intvl", 29},
                                             Allowed{"net.ipv4.tcp_keepalive_probes", 29},
                                             Allowed{"net.ipv4.tcp_rmem", 32},
-                                            Allowed{"net.ipv4.tcp_wmem", 32}};
+                                            Allowed{"net.ipv4.tcp_wmem", 32},
+                                            Allowed{"net.ipv4.tcp_slow_start_after_idle", 37},
+                                            Allowed{"net.ipv4.tcp_notsent_lowat", 37}};
     Names out;
     for (const json::value& v : array_in(context_, "sysctls")) {
       std::string_view name = text_in(object_of(v), "name");

@@ -75,7 +75,8 @@ export interface DaemonSetStatus { currentNumberScheduled: number; numberMissche
 export interface DaemonSetUpdateStrategy { type?: string; rollingUpdate?: RollingUpdateDaemonSet }
 export interface Deployment { apiVersion: string; kind: string; metadata: ObjectMeta; spec: DeploymentSpec; status: DeploymentStatus }
 export interface DeploymentCondition { type: string; status: string; lastUpdateTime?: string; lastTransitionTime?: string; reason?: string; message?: string }
-export interface DeploymentSpec { replicas?: number; selector?: LabelSelector; template: PodTemplateSpec; strategy: DeploymentStrategy; minReadySeconds?: number; revisionHistoryLimit?: number; paused?: boolean; progressDeadlineSeconds?: number }
+export interface DeploymentSchedulingConfiguration { schedulingPolicy?: WorkloadPodGroupSchedulingPolicy; schedulingConstraints?: WorkloadPodGroupSchedulingConstraints; disruptionMode?: WorkloadPodGroupDisruptionMode; resourceClaims?: Array<WorkloadPodGroupResourceClaim> }
+export interface DeploymentSpec { replicas?: number; selector?: LabelSelector; template: PodTemplateSpec; strategy: DeploymentStrategy; minReadySeconds?: number; revisionHistoryLimit?: number; paused?: boolean; progressDeadlineSeconds?: number; scheduling?: DeploymentSchedulingConfiguration }
 export interface DeploymentStatus { observedGeneration?: number; replicas?: number; updatedReplicas?: number; readyReplicas?: number; availableReplicas?: number; unavailableReplicas?: number; terminatingReplicas?: number; conditions?: Array<DeploymentCondition>; collisionCount?: number }
 export interface DeploymentStrategy { type?: string; rollingUpdate?: RollingUpdateDeployment }
 export interface ReplicaSet { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ReplicaSetSpec; status: ReplicaSetStatus }
@@ -98,6 +99,7 @@ export interface TokenReview { apiVersion: string; kind: string; metadata: Objec
 export interface TokenReviewSpec { token?: string; audiences?: Array<string> }
 export interface TokenReviewStatus { authenticated?: boolean; user: UserInfo; audiences?: Array<string>; error?: string }
 export interface UserInfo { username?: string; uid?: string; groups?: Array<string>; extra?: Record<string, Array<string>> }
+export interface AuthorizationOptions { handledDecisionTypes?: Array<string> }
 export interface FieldSelectorAttributes { rawSelector?: string; requirements?: Array<FieldSelectorRequirement> }
 export interface LabelSelectorAttributes { rawSelector?: string; requirements?: Array<LabelSelectorRequirement> }
 export interface LocalSubjectAccessReview { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SubjectAccessReviewSpec; status: SubjectAccessReviewStatus }
@@ -106,11 +108,11 @@ export interface NonResourceRule { verbs?: Array<string>; nonResourceURLs?: Arra
 export interface ResourceAttributes { namespace?: string; verb?: string; group?: string; version?: string; resource?: string; subresource?: string; name?: string; fieldSelector?: FieldSelectorAttributes; labelSelector?: LabelSelectorAttributes }
 export interface ResourceRule { verbs?: Array<string>; apiGroups?: Array<string>; resources?: Array<string>; resourceNames?: Array<string> }
 export interface SelfSubjectAccessReview { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SelfSubjectAccessReviewSpec; status: SubjectAccessReviewStatus }
-export interface SelfSubjectAccessReviewSpec { resourceAttributes?: ResourceAttributes; nonResourceAttributes?: NonResourceAttributes }
+export interface SelfSubjectAccessReviewSpec { resourceAttributes?: ResourceAttributes; nonResourceAttributes?: NonResourceAttributes; authorizationOptions?: AuthorizationOptions }
 export interface SelfSubjectRulesReview { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SelfSubjectRulesReviewSpec; status: SubjectRulesReviewStatus }
 export interface SelfSubjectRulesReviewSpec { namespace?: string }
 export interface SubjectAccessReview { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SubjectAccessReviewSpec; status: SubjectAccessReviewStatus }
-export interface SubjectAccessReviewSpec { resourceAttributes?: ResourceAttributes; nonResourceAttributes?: NonResourceAttributes; user?: string; groups?: Array<string>; extra?: Record<string, Array<string>>; uid?: string }
+export interface SubjectAccessReviewSpec { resourceAttributes?: ResourceAttributes; nonResourceAttributes?: NonResourceAttributes; user?: string; groups?: Array<string>; extra?: Record<string, Array<string>>; uid?: string; authorizationOptions?: AuthorizationOptions }
 export interface SubjectAccessReviewStatus { allowed: boolean; denied?: boolean; reason?: string; evaluationError?: string }
 export interface SubjectRulesReviewStatus { resourceRules?: Array<ResourceRule>; nonResourceRules?: Array<NonResourceRule>; incomplete: boolean; evaluationError?: string }
 export interface ContainerResourceMetricSource { name: string; target: MetricTarget; container: string }
@@ -122,7 +124,7 @@ export interface HPAScalingPolicy { type: string; value: number; periodSeconds: 
 export interface HPAScalingRules { stabilizationWindowSeconds?: number; selectPolicy?: string; policies?: Array<HPAScalingPolicy>; tolerance?: string }
 export interface HorizontalPodAutoscaler { apiVersion: string; kind: string; metadata: ObjectMeta; spec: HorizontalPodAutoscalerSpec; status: HorizontalPodAutoscalerStatus }
 export interface HorizontalPodAutoscalerBehavior { scaleUp?: HPAScalingRules; scaleDown?: HPAScalingRules }
-export interface HorizontalPodAutoscalerCondition { type: string; status: string; lastTransitionTime?: string; reason?: string; message?: string }
+export interface HorizontalPodAutoscalerCondition { type: string; status: string; lastTransitionTime?: string; reason?: string; message?: string; observedGeneration?: number }
 export interface HorizontalPodAutoscalerSpec { scaleTargetRef: CrossVersionObjectReference; minReplicas?: number; maxReplicas: number; metrics?: Array<MetricSpec>; behavior?: HorizontalPodAutoscalerBehavior }
 export interface HorizontalPodAutoscalerStatus { observedGeneration?: number; lastScaleTime?: string; currentReplicas?: number; desiredReplicas: number; currentMetrics?: Array<MetricStatus>; conditions?: Array<HorizontalPodAutoscalerCondition> }
 export interface MetricIdentifier { name: string; selector?: LabelSelector }
@@ -141,13 +143,14 @@ export interface CronJobSpec { schedule: string; timeZone?: string; startingDead
 export interface CronJobStatus { active?: Array<ObjectReference>; lastScheduleTime?: string; lastSuccessfulTime?: string }
 export interface Job { apiVersion: string; kind: string; metadata: ObjectMeta; spec: JobSpec; status: JobStatus }
 export interface JobCondition { type: string; status: string; lastProbeTime?: string; lastTransitionTime?: string; reason?: string; message?: string }
-export interface JobSpec { parallelism?: number; completions?: number; activeDeadlineSeconds?: number; podFailurePolicy?: PodFailurePolicy; successPolicy?: SuccessPolicy; backoffLimit?: number; backoffLimitPerIndex?: number; maxFailedIndexes?: number; selector?: LabelSelector; manualSelector?: boolean; template: PodTemplateSpec; ttlSecondsAfterFinished?: number; completionMode?: string; suspend?: boolean; podReplacementPolicy?: string; managedBy?: string }
+export interface JobSchedulingConfiguration { schedulingPolicy?: WorkloadPodGroupSchedulingPolicy; schedulingConstraints?: WorkloadPodGroupSchedulingConstraints; disruptionMode?: WorkloadPodGroupDisruptionMode; resourceClaims?: Array<WorkloadPodGroupResourceClaim> }
+export interface JobSpec { parallelism?: number; completions?: number; activeDeadlineSeconds?: number; podFailurePolicy?: PodFailurePolicy; successPolicy?: SuccessPolicy; backoffLimit?: number; backoffLimitPerIndex?: number; maxFailedIndexes?: number; selector?: LabelSelector; manualSelector?: boolean; template: PodTemplateSpec; ttlSecondsAfterFinished?: number; completionMode?: string; suspend?: boolean; podReplacementPolicy?: string; managedBy?: string; scheduling?: JobSchedulingConfiguration }
 export interface JobStatus { conditions?: Array<JobCondition>; startTime?: string; completionTime?: string; active?: number; succeeded?: number; failed?: number; terminating?: number; completedIndexes?: string; failedIndexes?: string; uncountedTerminatedPods?: UncountedTerminatedPods; ready?: number }
 export interface JobTemplateSpec { metadata: ObjectMeta; spec: JobSpec }
 export interface PodFailurePolicy { rules?: Array<PodFailurePolicyRule> }
 export interface PodFailurePolicyOnExitCodesRequirement { containerName?: string; operator: string; values?: Array<number> }
 export interface PodFailurePolicyOnPodConditionsPattern { type: string; status: string }
-export interface PodFailurePolicyRule { action: string; onExitCodes?: PodFailurePolicyOnExitCodesRequirement; onPodConditions?: Array<PodFailurePolicyOnPodConditionsPattern> }
+export interface PodFailurePolicyRule { action: string; onExitCodes?: PodFailurePolicyOnExitCodesRequirement; onPodConditions?: Array<PodFailurePolicyOnPodConditionsPattern>; name?: string }
 export interface SuccessPolicy { rules?: Array<SuccessPolicyRule> }
 export interface SuccessPolicyRule { succeededIndexes?: string; succeededCount?: number }
 export interface UncountedTerminatedPods { succeeded?: Array<string>; failed?: Array<string> }
@@ -155,6 +158,11 @@ export interface CertificateSigningRequest { apiVersion: string; kind: string; m
 export interface CertificateSigningRequestCondition { type: string; status: string; reason?: string; message?: string; lastUpdateTime?: string; lastTransitionTime?: string }
 export interface CertificateSigningRequestSpec { request: string; signerName: string; expirationSeconds?: number; usages?: Array<string>; username?: string; uid?: string; groups?: Array<string>; extra?: Record<string, Array<string>> }
 export interface CertificateSigningRequestStatus { conditions?: Array<CertificateSigningRequestCondition>; certificate?: string }
+export interface ClusterTrustBundle { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ClusterTrustBundleSpec }
+export interface ClusterTrustBundleSpec { signerName?: string; trustBundle: string }
+export interface PodCertificateRequest { apiVersion: string; kind: string; metadata: ObjectMeta; spec: PodCertificateRequestSpec; status: PodCertificateRequestStatus }
+export interface PodCertificateRequestSpec { signerName: string; podName: string; podUID: string; serviceAccountName: string; serviceAccountUID: string; nodeName: string; nodeUID: string; maxExpirationSeconds?: number; stubPKCS10Request: string; unverifiedUserAnnotations?: Record<string, string> }
+export interface PodCertificateRequestStatus { conditions?: Array<Condition>; certificateChain?: string; notBefore?: string; beginRefreshAt?: string; notAfter?: string }
 export interface Lease { apiVersion: string; kind: string; metadata: ObjectMeta; spec: LeaseSpec }
 export interface LeaseSpec { holderIdentity?: string; leaseDurationSeconds?: number; acquireTime?: string; renewTime?: string; leaseTransitions?: number; strategy?: string; preferredHolder?: string }
 export interface AWSElasticBlockStoreVolumeSource { volumeID: string; fsType?: string; partition?: number; readOnly?: boolean }
@@ -169,10 +177,11 @@ export interface CSIVolumeSource { driver: string; readOnly?: boolean; fsType?: 
 export interface Capabilities { add?: Array<string>; drop?: Array<string> }
 export interface CephFSPersistentVolumeSource { monitors?: Array<string>; path?: string; user?: string; secretFile?: string; secretRef?: SecretReference; readOnly?: boolean }
 export interface CephFSVolumeSource { monitors?: Array<string>; path?: string; user?: string; secretFile?: string; secretRef?: LocalObjectReference; readOnly?: boolean }
+export interface CgroupOptions { mountMode?: string }
 export interface CinderPersistentVolumeSource { volumeID: string; fsType?: string; readOnly?: boolean; secretRef?: SecretReference }
 export interface CinderVolumeSource { volumeID: string; fsType?: string; readOnly?: boolean; secretRef?: LocalObjectReference }
 export interface ClientIPConfig { timeoutSeconds?: number }
-export interface ClusterTrustBundleProjection { name?: string; signerName?: string; labelSelector?: LabelSelector; optional?: boolean; path: string }
+export interface ClusterTrustBundleProjection { name?: string; signerName?: string; labelSelector?: LabelSelector; optional?: boolean; path: string; user?: number }
 export interface ComponentCondition { type: string; status: string; message?: string; error?: string }
 export interface ComponentStatus { apiVersion: string; kind: string; metadata: ObjectMeta; conditions?: Array<ComponentCondition> }
 export interface ConfigMap { apiVersion: string; kind: string; metadata: ObjectMeta; immutable?: boolean; data?: Record<string, string>; binaryData?: Record<string, string> }
@@ -180,8 +189,8 @@ export interface ConfigMapEnvSource { name?: string; optional?: boolean }
 export interface ConfigMapKeySelector { name?: string; key: string; optional?: boolean }
 export interface ConfigMapNodeConfigSource { namespace: string; name: string; uid?: string; resourceVersion?: string; kubeletConfigKey: string }
 export interface ConfigMapProjection { name?: string; items?: Array<KeyToPath>; optional?: boolean }
-export interface ConfigMapVolumeSource { name?: string; items?: Array<KeyToPath>; defaultMode?: number; optional?: boolean }
-export interface Container { name: string; image?: string; command?: Array<string>; args?: Array<string>; workingDir?: string; ports?: Array<ContainerPort>; envFrom?: Array<EnvFromSource>; env?: Array<EnvVar>; resources: ResourceRequirements; resizePolicy?: Array<ContainerResizePolicy>; restartPolicy?: string; restartPolicyRules?: Array<ContainerRestartRule>; volumeMounts?: Array<VolumeMount>; volumeDevices?: Array<VolumeDevice>; livenessProbe?: Probe; readinessProbe?: Probe; startupProbe?: Probe; lifecycle?: Lifecycle; terminationMessagePath?: string; terminationMessagePolicy?: string; imagePullPolicy?: string; securityContext?: SecurityContext; stdin?: boolean; stdinOnce?: boolean; tty?: boolean }
+export interface ConfigMapVolumeSource { name?: string; items?: Array<KeyToPath>; defaultMode?: number; optional?: boolean; defaultUser?: number }
+export interface Container { name: string; image?: string; command?: Array<string>; args?: Array<string>; workingDir?: string; ports?: Array<ContainerPort>; envFrom?: Array<EnvFromSource>; env?: Array<EnvVar>; resources: ResourceRequirements; resizePolicy?: Array<ContainerResizePolicy>; restartPolicy?: string; restartPolicyRules?: Array<ContainerRestartRule>; volumeMounts?: Array<VolumeMount>; volumeDevices?: Array<VolumeDevice>; livenessProbe?: Probe; readinessProbe?: Probe; startupProbe?: Probe; lifecycle?: Lifecycle; terminationMessagePath?: string; terminationMessagePolicy?: string; imagePullPolicy?: string; securityContext?: SecurityContext; stdin?: boolean; stdinOnce?: boolean; tty?: boolean; hostCgroupNamespace?: boolean }
 export interface ContainerExtendedResourceRequest { containerName: string; resourceName: string; requestName: string }
 export interface ContainerImage { names?: Array<string>; sizeBytes?: number }
 export interface ContainerPort { name?: string; hostPort?: number; containerPort: number; protocol?: string; hostIP?: string }
@@ -196,9 +205,9 @@ export interface ContainerStatus { name: string; state: ContainerState; lastStat
 export interface ContainerUser { linux?: LinuxContainerUser }
 export interface DaemonEndpoint { Port: number }
 export interface DownwardAPIProjection { items?: Array<DownwardAPIVolumeFile> }
-export interface DownwardAPIVolumeFile { path: string; fieldRef?: ObjectFieldSelector; resourceFieldRef?: ResourceFieldSelector; mode?: number }
-export interface DownwardAPIVolumeSource { items?: Array<DownwardAPIVolumeFile>; defaultMode?: number }
-export interface EmptyDirVolumeSource { medium?: string; sizeLimit?: string }
+export interface DownwardAPIVolumeFile { path: string; fieldRef?: ObjectFieldSelector; resourceFieldRef?: ResourceFieldSelector; mode?: number; user?: number }
+export interface DownwardAPIVolumeSource { items?: Array<DownwardAPIVolumeFile>; defaultMode?: number; defaultUser?: number }
+export interface EmptyDirVolumeSource { medium?: string; sizeLimit?: string; mode?: number }
 export interface EndpointAddress { ip: string; hostname?: string; nodeName?: string; targetRef?: ObjectReference }
 export interface EndpointPort { name?: string; port: number; protocol?: string; appProtocol?: string }
 export interface EndpointSubset { addresses?: Array<EndpointAddress>; notReadyAddresses?: Array<EndpointAddress>; ports?: Array<EndpointPort> }
@@ -206,23 +215,25 @@ export interface Endpoints { apiVersion: string; kind: string; metadata: ObjectM
 export interface EnvFromSource { prefix?: string; configMapRef?: ConfigMapEnvSource; secretRef?: SecretEnvSource }
 export interface EnvVar { name: string; value?: string; valueFrom?: EnvVarSource }
 export interface EnvVarSource { fieldRef?: ObjectFieldSelector; resourceFieldRef?: ResourceFieldSelector; configMapKeyRef?: ConfigMapKeySelector; secretKeyRef?: SecretKeySelector; fileKeyRef?: FileKeySelector }
-export interface EphemeralContainer { name: string; image?: string; command?: Array<string>; args?: Array<string>; workingDir?: string; ports?: Array<ContainerPort>; envFrom?: Array<EnvFromSource>; env?: Array<EnvVar>; resources: ResourceRequirements; resizePolicy?: Array<ContainerResizePolicy>; restartPolicy?: string; restartPolicyRules?: Array<ContainerRestartRule>; volumeMounts?: Array<VolumeMount>; volumeDevices?: Array<VolumeDevice>; livenessProbe?: Probe; readinessProbe?: Probe; startupProbe?: Probe; lifecycle?: Lifecycle; terminationMessagePath?: string; terminationMessagePolicy?: string; imagePullPolicy?: string; securityContext?: SecurityContext; stdin?: boolean; stdinOnce?: boolean; tty?: boolean; targetContainerName?: string }
+export interface EphemeralContainer { name: string; image?: string; command?: Array<string>; args?: Array<string>; workingDir?: string; ports?: Array<ContainerPort>; envFrom?: Array<EnvFromSource>; env?: Array<EnvVar>; resources: ResourceRequirements; resizePolicy?: Array<ContainerResizePolicy>; restartPolicy?: string; restartPolicyRules?: Array<ContainerRestartRule>; volumeMounts?: Array<VolumeMount>; volumeDevices?: Array<VolumeDevice>; livenessProbe?: Probe; readinessProbe?: Probe; startupProbe?: Probe; lifecycle?: Lifecycle; terminationMessagePath?: string; terminationMessagePolicy?: string; imagePullPolicy?: string; securityContext?: SecurityContext; stdin?: boolean; stdinOnce?: boolean; tty?: boolean; targetContainerName?: string; hostCgroupNamespace?: boolean }
 export interface EphemeralVolumeSource { volumeClaimTemplate?: PersistentVolumeClaimTemplate }
 export interface Event { apiVersion: string; kind: string; metadata: ObjectMeta; involvedObject: ObjectReference; reason?: string; message?: string; source: EventSource; firstTimestamp?: string; lastTimestamp?: string; count?: number; type?: string; eventTime?: string; series?: EventSeries; action?: string; related?: ObjectReference; reportingComponent: string; reportingInstance: string }
 export interface EventSeries { count?: number; lastObservedTime?: string }
 export interface EventSource { component?: string; host?: string }
+export interface EvictionResponder { name: string; priority?: number }
 export interface ExecAction { command?: Array<string> }
+export interface ExtraNodeAllocatableResource { containerName: string; requests?: Record<string, string>; limits?: Record<string, string> }
 export interface FCVolumeSource { targetWWNs?: Array<string>; lun?: number; fsType?: string; readOnly?: boolean; wwids?: Array<string> }
 export interface FileKeySelector { volumeName: string; path: string; key: string; optional?: boolean }
 export interface FlexPersistentVolumeSource { driver: string; fsType?: string; secretRef?: SecretReference; readOnly?: boolean; options?: Record<string, string> }
 export interface FlexVolumeSource { driver: string; fsType?: string; secretRef?: LocalObjectReference; readOnly?: boolean; options?: Record<string, string> }
 export interface FlockerVolumeSource { datasetName?: string; datasetUUID?: string }
 export interface GCEPersistentDiskVolumeSource { pdName: string; fsType?: string; partition?: number; readOnly?: boolean }
-export interface GRPCAction { port: number; service?: string }
+export interface GRPCAction { port: number; service?: string; mode?: string }
 export interface GitRepoVolumeSource { repository: string; revision?: string; directory?: string }
 export interface GlusterfsPersistentVolumeSource { endpoints: string; path: string; readOnly?: boolean; endpointsNamespace?: string }
 export interface GlusterfsVolumeSource { endpoints: string; path: string; readOnly?: boolean }
-export interface HTTPGetAction { path?: string; port?: number | string; host?: string; scheme?: string; httpHeaders?: Array<HTTPHeader> }
+export interface HTTPGetAction { path?: string; port?: number | string; host?: string; scheme?: string; httpHeaders?: Array<HTTPHeader>; protocol?: string }
 export interface HTTPHeader { name: string; value: string }
 export interface HostAlias { ip: string; hostnames?: Array<string> }
 export interface HostIP { ip: string }
@@ -231,7 +242,7 @@ export interface ISCSIPersistentVolumeSource { targetPortal: string; iqn: string
 export interface ISCSIVolumeSource { targetPortal: string; iqn: string; lun: number; iscsiInterface?: string; fsType?: string; readOnly?: boolean; portals?: Array<string>; chapAuthDiscovery?: boolean; chapAuthSession?: boolean; secretRef?: LocalObjectReference; initiatorName?: string }
 export interface ImageVolumeSource { reference?: string; pullPolicy?: string }
 export interface ImageVolumeStatus { imageRef?: string }
-export interface KeyToPath { key: string; path: string; mode?: number }
+export interface KeyToPath { key: string; path: string; mode?: number; user?: number }
 export interface Lifecycle { postStart?: LifecycleHandler; preStop?: LifecycleHandler; stopSignal?: string }
 export interface LifecycleHandler { exec?: ExecAction; httpGet?: HTTPGetAction; tcpSocket?: TCPSocketAction; sleep?: SleepAction }
 export interface LimitRange { apiVersion: string; kind: string; metadata: ObjectMeta; spec: LimitRangeSpec }
@@ -257,22 +268,23 @@ export interface NodeConfigSource { configMap?: ConfigMapNodeConfigSource }
 export interface NodeConfigStatus { assigned?: NodeConfigSource; active?: NodeConfigSource; lastKnownGood?: NodeConfigSource; error?: string }
 export interface NodeDaemonEndpoints { kubeletEndpoint: DaemonEndpoint }
 export interface NodeFeatures { supplementalGroupsPolicy?: boolean }
+export interface NodePodPreemptionPolicy { disableResizePreemption?: Array<string> }
 export interface NodeRuntimeHandler { name: string; features?: NodeRuntimeHandlerFeatures }
-export interface NodeRuntimeHandlerFeatures { recursiveReadOnlyMounts?: boolean; userNamespaces?: boolean }
+export interface NodeRuntimeHandlerFeatures { recursiveReadOnlyMounts?: boolean; userNamespaces?: boolean; cgroupNamespaces?: boolean }
 export interface NodeSelector { nodeSelectorTerms?: Array<NodeSelectorTerm> }
 export interface NodeSelectorRequirement { key: string; operator: string; values?: Array<string> }
 export interface NodeSelectorTerm { matchExpressions?: Array<NodeSelectorRequirement>; matchFields?: Array<NodeSelectorRequirement> }
-export interface NodeSpec { podCIDR?: string; podCIDRs?: Array<string>; providerID?: string; unschedulable?: boolean; taints?: Array<Taint>; configSource?: NodeConfigSource; externalID?: string }
+export interface NodeSpec { podCIDR?: string; podCIDRs?: Array<string>; providerID?: string; unschedulable?: boolean; taints?: Array<Taint>; configSource?: NodeConfigSource; externalID?: string; podPreemptionPolicy?: NodePodPreemptionPolicy }
 export interface NodeStatus { capacity?: Record<string, string>; allocatable?: Record<string, string>; phase?: string; conditions?: Array<NodeCondition>; addresses?: Array<NodeAddress>; daemonEndpoints: NodeDaemonEndpoints; nodeInfo: NodeSystemInfo; images?: Array<ContainerImage>; volumesInUse?: Array<string>; volumesAttached?: Array<AttachedVolume>; config?: NodeConfigStatus; runtimeHandlers?: Array<NodeRuntimeHandler>; features?: NodeFeatures; declaredFeatures?: Array<string> }
 export interface NodeSwapStatus { capacity?: number }
-export interface NodeSystemInfo { machineID: string; systemUUID: string; bootID: string; kernelVersion: string; osImage: string; containerRuntimeVersion: string; kubeletVersion: string; kubeProxyVersion: string; operatingSystem: string; architecture: string; swap?: NodeSwapStatus }
+export interface NodeSystemInfo { machineID: string; systemUUID: string; bootID: string; kernelVersion: string; osImage: string; containerRuntimeVersion: string; kubeletVersion: string; kubeProxyVersion: string; operatingSystem: string; architecture: string; swap?: NodeSwapStatus; runningInUserNamespace?: boolean }
 export interface ObjectFieldSelector { apiVersion?: string; fieldPath: string }
 export interface ObjectReference { kind?: string; namespace?: string; name?: string; uid?: string; apiVersion?: string; resourceVersion?: string; fieldPath?: string }
 export interface PersistentVolume { apiVersion: string; kind: string; metadata: ObjectMeta; spec: PersistentVolumeSpec; status: PersistentVolumeStatus }
 export interface PersistentVolumeClaim { apiVersion: string; kind: string; metadata: ObjectMeta; spec: PersistentVolumeClaimSpec; status: PersistentVolumeClaimStatus }
 export interface PersistentVolumeClaimCondition { type: string; status: string; lastProbeTime?: string; lastTransitionTime?: string; reason?: string; message?: string }
 export interface PersistentVolumeClaimSpec { accessModes?: Array<string>; selector?: LabelSelector; resources: VolumeResourceRequirements; volumeName?: string; storageClassName?: string; volumeMode?: string; dataSource?: TypedLocalObjectReference; dataSourceRef?: TypedObjectReference; volumeAttributesClassName?: string }
-export interface PersistentVolumeClaimStatus { phase?: string; accessModes?: Array<string>; capacity?: Record<string, string>; conditions?: Array<PersistentVolumeClaimCondition>; allocatedResources?: Record<string, string>; allocatedResourceStatuses?: Record<string, string>; currentVolumeAttributesClassName?: string; modifyVolumeStatus?: ModifyVolumeStatus }
+export interface PersistentVolumeClaimStatus { phase?: string; accessModes?: Array<string>; capacity?: Record<string, string>; conditions?: Array<PersistentVolumeClaimCondition>; allocatedResources?: Record<string, string>; allocatedResourceStatuses?: Record<string, string>; currentVolumeAttributesClassName?: string; modifyVolumeStatus?: ModifyVolumeStatus; healthStatus?: VolumeHealthStatus }
 export interface PersistentVolumeClaimTemplate { metadata: ObjectMeta; spec: PersistentVolumeClaimSpec }
 export interface PersistentVolumeClaimVolumeSource { claimName: string; readOnly?: boolean }
 export interface PersistentVolumeSpec { capacity?: Record<string, string>; gcePersistentDisk?: GCEPersistentDiskVolumeSource; awsElasticBlockStore?: AWSElasticBlockStoreVolumeSource; hostPath?: HostPathVolumeSource; glusterfs?: GlusterfsPersistentVolumeSource; nfs?: NFSVolumeSource; rbd?: RBDPersistentVolumeSource; iscsi?: ISCSIPersistentVolumeSource; cinder?: CinderPersistentVolumeSource; cephfs?: CephFSPersistentVolumeSource; fc?: FCVolumeSource; flocker?: FlockerVolumeSource; flexVolume?: FlexPersistentVolumeSource; azureFile?: AzureFilePersistentVolumeSource; vsphereVolume?: VsphereVirtualDiskVolumeSource; quobyte?: QuobyteVolumeSource; azureDisk?: AzureDiskVolumeSource; photonPersistentDisk?: PhotonPersistentDiskVolumeSource; portworxVolume?: PortworxVolumeSource; scaleIO?: ScaleIOPersistentVolumeSource; local?: LocalVolumeSource; storageos?: StorageOSPersistentVolumeSource; csi?: CSIPersistentVolumeSource; accessModes?: Array<string>; claimRef?: ObjectReference; persistentVolumeReclaimPolicy?: string; storageClassName?: string; mountOptions?: Array<string>; volumeMode?: string; nodeAffinity?: VolumeNodeAffinity; volumeAttributesClassName?: string }
@@ -282,7 +294,7 @@ export interface Pod { apiVersion: string; kind: string; metadata: ObjectMeta; s
 export interface PodAffinity { requiredDuringSchedulingIgnoredDuringExecution?: Array<PodAffinityTerm>; preferredDuringSchedulingIgnoredDuringExecution?: Array<WeightedPodAffinityTerm> }
 export interface PodAffinityTerm { labelSelector?: LabelSelector; namespaces?: Array<string>; topologyKey: string; namespaceSelector?: LabelSelector; matchLabelKeys?: Array<string>; mismatchLabelKeys?: Array<string> }
 export interface PodAntiAffinity { requiredDuringSchedulingIgnoredDuringExecution?: Array<PodAffinityTerm>; preferredDuringSchedulingIgnoredDuringExecution?: Array<WeightedPodAffinityTerm> }
-export interface PodCertificateProjection { signerName?: string; keyType?: string; maxExpirationSeconds?: number; credentialBundlePath?: string; keyPath?: string; certificateChainPath?: string; userAnnotations?: Record<string, string> }
+export interface PodCertificateProjection { signerName?: string; keyType?: string; maxExpirationSeconds?: number; credentialBundlePath?: string; keyPath?: string; certificateChainPath?: string; userAnnotations?: Record<string, string>; user?: number }
 export interface PodCondition { type: string; observedGeneration?: number; status: string; lastProbeTime?: string; lastTransitionTime?: string; reason?: string; message?: string }
 export interface PodDNSConfig { nameservers?: Array<string>; searches?: Array<string>; options?: Array<PodDNSConfigOption> }
 export interface PodDNSConfigOption { name?: string; value?: string }
@@ -295,15 +307,16 @@ export interface PodResourceClaimStatus { name: string; resourceClaimName?: stri
 export interface PodSchedulingGate { name: string }
 export interface PodSchedulingGroup { podGroupName?: string }
 export interface PodSecurityContext { seLinuxOptions?: SELinuxOptions; windowsOptions?: WindowsSecurityContextOptions; runAsUser?: number; runAsGroup?: number; runAsNonRoot?: boolean; supplementalGroups?: Array<number>; supplementalGroupsPolicy?: string; fsGroup?: number; sysctls?: Array<Sysctl>; fsGroupChangePolicy?: string; seccompProfile?: SeccompProfile; appArmorProfile?: AppArmorProfile; seLinuxChangePolicy?: string }
-export interface PodSpec { volumes?: Array<Volume>; initContainers?: Array<Container>; containers?: Array<Container>; ephemeralContainers?: Array<EphemeralContainer>; restartPolicy?: string; terminationGracePeriodSeconds?: number; activeDeadlineSeconds?: number; dnsPolicy?: string; nodeSelector?: Record<string, string>; serviceAccountName?: string; serviceAccount?: string; automountServiceAccountToken?: boolean; nodeName?: string; hostNetwork?: boolean; hostPID?: boolean; hostIPC?: boolean; shareProcessNamespace?: boolean; securityContext?: PodSecurityContext; imagePullSecrets?: Array<LocalObjectReference>; hostname?: string; subdomain?: string; affinity?: Affinity; schedulerName?: string; tolerations?: Array<Toleration>; hostAliases?: Array<HostAlias>; priorityClassName?: string; priority?: number; dnsConfig?: PodDNSConfig; readinessGates?: Array<PodReadinessGate>; runtimeClassName?: string; enableServiceLinks?: boolean; preemptionPolicy?: string; overhead?: Record<string, string>; topologySpreadConstraints?: Array<TopologySpreadConstraint>; setHostnameAsFQDN?: boolean; os?: PodOS; hostUsers?: boolean; schedulingGates?: Array<PodSchedulingGate>; resourceClaims?: Array<PodResourceClaim>; resources?: ResourceRequirements; hostnameOverride?: string; schedulingGroup?: PodSchedulingGroup }
-export interface PodStatus { observedGeneration?: number; phase?: string; conditions?: Array<PodCondition>; message?: string; reason?: string; nominatedNodeName?: string; hostIP?: string; hostIPs?: Array<HostIP>; podIP?: string; podIPs?: Array<PodIP>; startTime?: string; initContainerStatuses?: Array<ContainerStatus>; containerStatuses?: Array<ContainerStatus>; qosClass?: string; ephemeralContainerStatuses?: Array<ContainerStatus>; resize?: string; resourceClaimStatuses?: Array<PodResourceClaimStatus>; extendedResourceClaimStatus?: PodExtendedResourceClaimStatus; allocatedResources?: Record<string, string>; resources?: ResourceRequirements; nodeAllocatableResourceClaimStatuses?: Array<NodeAllocatableResourceClaimStatus> }
+export interface PodSpec { volumes?: Array<Volume>; initContainers?: Array<Container>; containers?: Array<Container>; ephemeralContainers?: Array<EphemeralContainer>; restartPolicy?: string; terminationGracePeriodSeconds?: number; activeDeadlineSeconds?: number; dnsPolicy?: string; nodeSelector?: Record<string, string>; serviceAccountName?: string; serviceAccount?: string; automountServiceAccountToken?: boolean; nodeName?: string; hostNetwork?: boolean; hostPID?: boolean; hostIPC?: boolean; shareProcessNamespace?: boolean; securityContext?: PodSecurityContext; imagePullSecrets?: Array<LocalObjectReference>; hostname?: string; subdomain?: string; affinity?: Affinity; schedulerName?: string; tolerations?: Array<Toleration>; hostAliases?: Array<HostAlias>; priorityClassName?: string; priority?: number; dnsConfig?: PodDNSConfig; readinessGates?: Array<PodReadinessGate>; runtimeClassName?: string; enableServiceLinks?: boolean; preemptionPolicy?: string; overhead?: Record<string, string>; topologySpreadConstraints?: Array<TopologySpreadConstraint>; setHostnameAsFQDN?: boolean; os?: PodOS; hostUsers?: boolean; schedulingGates?: Array<PodSchedulingGate>; resourceClaims?: Array<PodResourceClaim>; resources?: ResourceRequirements; hostnameOverride?: string; schedulingGroup?: PodSchedulingGroup; evictionResponders?: Array<EvictionResponder>; podNetwork?: string }
+export interface PodStatus { observedGeneration?: number; phase?: string; conditions?: Array<PodCondition>; message?: string; reason?: string; nominatedNodeName?: string; hostIP?: string; hostIPs?: Array<HostIP>; podIP?: string; podIPs?: Array<PodIP>; startTime?: string; initContainerStatuses?: Array<ContainerStatus>; containerStatuses?: Array<ContainerStatus>; qosClass?: string; ephemeralContainerStatuses?: Array<ContainerStatus>; resize?: string; resourceClaimStatuses?: Array<PodResourceClaimStatus>; extendedResourceClaimStatus?: PodExtendedResourceClaimStatus; allocatedResources?: Record<string, string>; resources?: ResourceRequirements; nodeAllocatableResourceClaimStatuses?: Array<NodeAllocatableResourceClaimStatus>; extraNodeAllocatableResources?: Array<ExtraNodeAllocatableResource>; volumeStatuses?: Array<PodVolumeStatus> }
 export interface PodTemplate { apiVersion: string; kind: string; metadata: ObjectMeta; template: PodTemplateSpec }
 export interface PodTemplateSpec { metadata: ObjectMeta; spec: PodSpec }
+export interface PodVolumeStatus { name: string; healthStatus?: VolumeHealthStatus; hostPhase?: string }
 export interface PortStatus { port: number; protocol: string; error?: string }
 export interface PortworxVolumeSource { volumeID: string; fsType?: string; readOnly?: boolean }
 export interface PreferredSchedulingTerm { weight: number; preference: NodeSelectorTerm }
 export interface Probe { exec?: ExecAction; httpGet?: HTTPGetAction; tcpSocket?: TCPSocketAction; grpc?: GRPCAction; initialDelaySeconds?: number; timeoutSeconds?: number; periodSeconds?: number; successThreshold?: number; failureThreshold?: number; terminationGracePeriodSeconds?: number }
-export interface ProjectedVolumeSource { sources?: Array<VolumeProjection>; defaultMode?: number }
+export interface ProjectedVolumeSource { sources?: Array<VolumeProjection>; defaultMode?: number; defaultUser?: number }
 export interface QuobyteVolumeSource { registry: string; volume: string; readOnly?: boolean; user?: string; group?: string; tenant?: string }
 export interface RBDPersistentVolumeSource { monitors?: Array<string>; image: string; fsType?: string; pool?: string; user?: string; keyring?: string; secretRef?: SecretReference; readOnly?: boolean }
 export interface RBDVolumeSource { monitors?: Array<string>; image: string; fsType?: string; pool?: string; user?: string; keyring?: string; secretRef?: LocalObjectReference; readOnly?: boolean }
@@ -324,17 +337,19 @@ export interface ScaleIOPersistentVolumeSource { gateway: string; system: string
 export interface ScaleIOVolumeSource { gateway: string; system: string; secretRef?: LocalObjectReference; sslEnabled?: boolean; protectionDomain?: string; storagePool?: string; storageMode?: string; volumeName?: string; fsType?: string; readOnly?: boolean }
 export interface ScopeSelector { matchExpressions?: Array<ScopedResourceSelectorRequirement> }
 export interface ScopedResourceSelectorRequirement { scopeName: string; operator: string; values?: Array<string> }
-export interface SeccompProfile { type: string; localhostProfile?: string }
+export interface SeccompProfile { type: string; localhostProfile?: string; oci?: SecurityProfileOCI }
 export interface Secret { apiVersion: string; kind: string; metadata: ObjectMeta; immutable?: boolean; data?: Record<string, string>; stringData?: Record<string, string>; type?: string }
 export interface SecretEnvSource { name?: string; optional?: boolean }
 export interface SecretKeySelector { name?: string; key: string; optional?: boolean }
 export interface SecretProjection { name?: string; items?: Array<KeyToPath>; optional?: boolean }
 export interface SecretReference { name?: string; namespace?: string }
-export interface SecretVolumeSource { secretName?: string; items?: Array<KeyToPath>; defaultMode?: number; optional?: boolean }
-export interface SecurityContext { capabilities?: Capabilities; privileged?: boolean; seLinuxOptions?: SELinuxOptions; windowsOptions?: WindowsSecurityContextOptions; runAsUser?: number; runAsGroup?: number; runAsNonRoot?: boolean; readOnlyRootFilesystem?: boolean; allowPrivilegeEscalation?: boolean; procMount?: string; seccompProfile?: SeccompProfile; appArmorProfile?: AppArmorProfile }
+export interface SecretVolumeSource { secretName?: string; items?: Array<KeyToPath>; defaultMode?: number; optional?: boolean; defaultUser?: number }
+export interface SecurityContext { capabilities?: Capabilities; privileged?: boolean; seLinuxOptions?: SELinuxOptions; windowsOptions?: WindowsSecurityContextOptions; runAsUser?: number; runAsGroup?: number; runAsNonRoot?: boolean; readOnlyRootFilesystem?: boolean; allowPrivilegeEscalation?: boolean; procMount?: string; seccompProfile?: SeccompProfile; appArmorProfile?: AppArmorProfile; cgroupOptions?: CgroupOptions }
+export interface SecurityProfileOCI { ref: string; baseProfile?: SecurityProfileOCIBase }
+export interface SecurityProfileOCIBase { type: string; localhostProfile?: string }
 export interface Service { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ServiceSpec; status: ServiceStatus }
 export interface ServiceAccount { apiVersion: string; kind: string; metadata: ObjectMeta; secrets?: Array<ObjectReference>; imagePullSecrets?: Array<LocalObjectReference>; automountServiceAccountToken?: boolean }
-export interface ServiceAccountTokenProjection { audience?: string; expirationSeconds?: number; path: string }
+export interface ServiceAccountTokenProjection { audience?: string; expirationSeconds?: number; path: string; user?: number }
 export interface ServicePort { name?: string; protocol?: string; appProtocol?: string; port: number; targetPort?: number | string; nodePort?: number }
 export interface ServiceSpec { ports?: Array<ServicePort>; selector?: Record<string, string>; clusterIP?: string; clusterIPs?: Array<string>; type?: string; externalIPs?: Array<string>; sessionAffinity?: string; loadBalancerIP?: string; loadBalancerSourceRanges?: Array<string>; externalName?: string; externalTrafficPolicy?: string; healthCheckNodePort?: number; publishNotReadyAddresses?: boolean; sessionAffinityConfig?: SessionAffinityConfig; ipFamilies?: Array<string>; ipFamilyPolicy?: string; allocateLoadBalancerNodePorts?: boolean; loadBalancerClass?: string; internalTrafficPolicy?: string; trafficDistribution?: string }
 export interface ServiceStatus { loadBalancer: LoadBalancerStatus; conditions?: Array<Condition> }
@@ -353,7 +368,9 @@ export interface TypedLocalObjectReference { apiGroup?: string; kind: string; na
 export interface TypedObjectReference { apiGroup?: string; kind: string; name: string; namespace?: string }
 export interface Volume { name: string; hostPath?: HostPathVolumeSource; emptyDir?: EmptyDirVolumeSource; gcePersistentDisk?: GCEPersistentDiskVolumeSource; awsElasticBlockStore?: AWSElasticBlockStoreVolumeSource; gitRepo?: GitRepoVolumeSource; secret?: SecretVolumeSource; nfs?: NFSVolumeSource; iscsi?: ISCSIVolumeSource; glusterfs?: GlusterfsVolumeSource; persistentVolumeClaim?: PersistentVolumeClaimVolumeSource; rbd?: RBDVolumeSource; flexVolume?: FlexVolumeSource; cinder?: CinderVolumeSource; cephfs?: CephFSVolumeSource; flocker?: FlockerVolumeSource; downwardAPI?: DownwardAPIVolumeSource; fc?: FCVolumeSource; azureFile?: AzureFileVolumeSource; configMap?: ConfigMapVolumeSource; vsphereVolume?: VsphereVirtualDiskVolumeSource; quobyte?: QuobyteVolumeSource; azureDisk?: AzureDiskVolumeSource; photonPersistentDisk?: PhotonPersistentDiskVolumeSource; projected?: ProjectedVolumeSource; portworxVolume?: PortworxVolumeSource; scaleIO?: ScaleIOVolumeSource; storageos?: StorageOSVolumeSource; csi?: CSIVolumeSource; ephemeral?: EphemeralVolumeSource; image?: ImageVolumeSource }
 export interface VolumeDevice { name: string; devicePath: string }
-export interface VolumeMount { name: string; readOnly?: boolean; recursiveReadOnly?: string; mountPath: string; subPath?: string; mountPropagation?: string; subPathExpr?: string }
+export interface VolumeHealthCondition { status: string; reason: string; message?: string }
+export interface VolumeHealthStatus { healthConditions?: Array<VolumeHealthCondition>; lastTransitionTime?: string }
+export interface VolumeMount { name: string; readOnly?: boolean; recursiveReadOnly?: string; mountPath: string; subPath?: string; mountPropagation?: string; subPathExpr?: string; bindMountOptions?: Array<string> }
 export interface VolumeMountStatus { name: string; mountPath: string; readOnly?: boolean; recursiveReadOnly?: string; volumeStatus?: VolumeStatus }
 export interface VolumeNodeAffinity { required?: NodeSelector }
 export interface VolumeProjection { secret?: SecretProjection; downwardAPI?: DownwardAPIProjection; configMap?: ConfigMapProjection; serviceAccountToken?: ServiceAccountTokenProjection; clusterTrustBundle?: ClusterTrustBundleProjection; podCertificate?: PodCertificateProjection }
@@ -466,6 +483,8 @@ export interface TestBaseline { target?: TestTarget; sent?: number; answered?: n
 export interface TestPath { host?: string; path?: string; text?: string }
 export interface TestPlan { paths?: Array<TestPath>; baselines?: Array<TestBaseline> }
 export interface TestTarget { resource?: string; name?: string; host?: string; path?: string; text?: string; port?: number }
+export interface GuestNode { apiVersion: string; kind: string; metadata: ObjectMeta; spec: GuestNodeSpec }
+export interface GuestNodeSpec { address?: string; tokenId?: string }
 export interface Image { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ImageSpec }
 export interface ImageHolder { node?: string; address?: string }
 export interface ImageSpec { image?: string; digest?: string; size?: number; nodes?: Record<string, string> }
@@ -474,6 +493,7 @@ export interface PushedImageSpec { repository?: string; digest?: string; tags?: 
 export interface PushedImageStatus { keepers?: Array<string>; holders?: Array<ImageHolder> }
 export interface Condition { type: string; status: string; observedGeneration?: number; lastTransitionTime?: string; reason: string; message: string }
 export interface FieldSelectorRequirement { key: string; operator: string; values?: Array<string> }
+export interface GroupResource { group: string; resource: string }
 export interface LabelSelector { matchLabels?: Record<string, string>; matchExpressions?: Array<LabelSelectorRequirement> }
 export interface LabelSelectorRequirement { key: string; operator: string; values?: Array<string> }
 export interface ObjectMeta { name?: string; generateName?: string; namespace?: string; selfLink?: string; uid?: string; resourceVersion?: string; generation?: number; creationTimestamp?: string; deletionTimestamp?: string; deletionGracePeriodSeconds?: number; labels?: Record<string, string>; annotations?: Record<string, string>; ownerReferences?: Array<OwnerReference>; finalizers?: Array<string> }
@@ -551,7 +571,8 @@ export interface CapacityRequestPolicyRange { min?: string; max?: string; step?:
 export interface CapacityRequirements { requests?: Record<string, string> }
 export interface Counter { value?: string }
 export interface CounterSet { name: string; counters?: Record<string, Counter> }
-export interface Device { name: string; attributes?: Record<string, DeviceAttribute>; capacity?: Record<string, DeviceCapacity>; consumesCounters?: Array<DeviceCounterConsumption>; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; taints?: Array<DeviceTaint>; bindsToNode?: boolean; bindingConditions?: Array<string>; bindingFailureConditions?: Array<string>; allowMultipleAllocations?: boolean; nodeAllocatableResourceMappings?: Record<string, NodeAllocatableResourceMapping> }
+export interface CounterSetConsumption { counterSet: string; counters?: Record<string, string> }
+export interface Device { name: string; attributes?: Record<string, DeviceAttribute>; capacity?: Record<string, DeviceCapacity>; consumesCounters?: Array<DeviceCounterConsumption>; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; taints?: Array<DeviceTaint>; bindsToNode?: boolean; bindingConditions?: Array<string>; bindingFailureConditions?: Array<string>; allowMultipleAllocations?: boolean; nodeAllocatableResourceMappings?: Record<string, NodeAllocatableResourceMapping>; nodeAllocatableResources?: Record<string, NodeAllocatableResource> }
 export interface DeviceAllocationConfiguration { source: string; requests?: Array<string>; opaque?: OpaqueDeviceConfiguration }
 export interface DeviceAllocationResult { results?: Array<DeviceRequestAllocationResult>; config?: Array<DeviceAllocationConfiguration> }
 export interface DeviceAttribute { int?: number; bool?: boolean; string?: string; version?: string; ints?: Array<number>; bools?: Array<boolean>; strings?: Array<string>; versions?: Array<string> }
@@ -560,17 +581,26 @@ export interface DeviceClaim { requests?: Array<DeviceRequest>; constraints?: Ar
 export interface DeviceClaimConfiguration { requests?: Array<string>; opaque?: OpaqueDeviceConfiguration }
 export interface DeviceClass { apiVersion: string; kind: string; metadata: ObjectMeta; spec: DeviceClassSpec }
 export interface DeviceClassConfiguration { opaque?: OpaqueDeviceConfiguration }
-export interface DeviceClassSpec { selectors?: Array<DeviceSelector>; config?: Array<DeviceClassConfiguration>; extendedResourceName?: string }
+export interface DeviceClassSpec { selectors?: Array<DeviceSelector>; config?: Array<DeviceClassConfiguration>; extendedResourceName?: string; extendedResourceRequest?: ExtendedResourceRequest }
 export interface DeviceConstraint { requests?: Array<string>; matchAttribute?: string; distinctAttribute?: string }
-export interface DeviceCounterConsumption { counterSet: string; counters?: Record<string, Counter> }
+export interface DeviceCounterConsumption { counterSet: string; counters?: Record<string, Counter>; compatibilityGroups?: Array<string> }
+export interface DeviceDerivedAttribute { name: string; expression: string }
 export interface DeviceRequest { name: string; exactly?: ExactDeviceRequest; firstAvailable?: Array<DeviceSubRequest> }
-export interface DeviceRequestAllocationResult { request: string; driver: string; pool: string; device: string; adminAccess?: boolean; tolerations?: Array<DeviceToleration>; bindingConditions?: Array<string>; bindingFailureConditions?: Array<string>; shareID?: string; consumedCapacity?: Record<string, string> }
+export interface DeviceRequestAllocationResult { request: string; driver: string; pool: string; device: string; adminAccess?: boolean; tolerations?: Array<DeviceToleration>; bindingConditions?: Array<string>; bindingFailureConditions?: Array<string>; shareID?: string; consumedCapacity?: Record<string, string>; skipNodeOperations?: Array<string>; consumedCounters?: Array<CounterSetConsumption> }
 export interface DeviceSelector { cel?: CELDeviceSelector }
-export interface DeviceSubRequest { name: string; deviceClassName: string; selectors?: Array<DeviceSelector>; allocationMode?: string; count?: number; tolerations?: Array<DeviceToleration>; capacity?: CapacityRequirements }
+export interface DeviceSubRequest { name: string; deviceClassName: string; selectors?: Array<DeviceSelector>; allocationMode?: string; count?: number; tolerations?: Array<DeviceToleration>; capacity?: CapacityRequirements; derivedAttributes?: Array<DeviceDerivedAttribute> }
 export interface DeviceTaint { key: string; value?: string; effect: string; timeAdded?: string }
+export interface DeviceTaintRule { apiVersion: string; kind: string; metadata: ObjectMeta; spec: DeviceTaintRuleSpec; status: DeviceTaintRuleStatus }
+export interface DeviceTaintRuleSpec { deviceSelector?: DeviceTaintSelector; taint: DeviceTaint }
+export interface DeviceTaintRuleStatus { conditions?: Array<Condition> }
+export interface DeviceTaintSelector { driver?: string; pool?: string; device?: string; all?: boolean }
 export interface DeviceToleration { key?: string; operator?: string; value?: string; effect?: string; tolerationSeconds?: number }
-export interface ExactDeviceRequest { deviceClassName: string; selectors?: Array<DeviceSelector>; allocationMode?: string; count?: number; adminAccess?: boolean; tolerations?: Array<DeviceToleration>; capacity?: CapacityRequirements }
+export interface ExactDeviceRequest { deviceClassName: string; selectors?: Array<DeviceSelector>; allocationMode?: string; count?: number; adminAccess?: boolean; tolerations?: Array<DeviceToleration>; capacity?: CapacityRequirements; derivedAttributes?: Array<DeviceDerivedAttribute> }
+export interface ExtendedResourceRequest { capacity?: CapacityRequirements }
 export interface NetworkDeviceData { interfaceName?: string; ips?: Array<string>; hardwareAddress?: string }
+export interface NodeAllocatableMapping { capacityKey?: string; capacityMultiplier?: string; deviceMultiplier?: string }
+export interface NodeAllocatableOverhead { perPod?: string; perContainer?: string }
+export interface NodeAllocatableResource { mapping?: NodeAllocatableMapping; overhead?: NodeAllocatableOverhead }
 export interface NodeAllocatableResourceMapping { capacityKey?: string; allocationMultiplier?: string }
 export interface OpaqueDeviceConfiguration { driver: string; parameters?: unknown }
 export interface ResourceResourceClaim { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceClaimSpec; status: ResourceClaimStatus }
@@ -581,11 +611,20 @@ export interface ResourceClaimTemplate { apiVersion: string; kind: string; metad
 export interface ResourceClaimTemplateSpec { metadata: ObjectMeta; spec: ResourceClaimSpec }
 export interface ResourcePool { name: string; generation: number; resourceSliceCount: number }
 export interface ResourceSlice { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ResourceSliceSpec }
-export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; devices?: Array<Device>; perDeviceNodeSelection?: boolean; sharedCounters?: Array<CounterSet> }
+export interface ResourceSliceSpec { driver: string; pool: ResourcePool; nodeName?: string; nodeSelector?: NodeSelector; allNodes?: boolean; devices?: Array<Device>; perDeviceNodeSelection?: boolean; sharedCounters?: Array<CounterSet>; partitionTypeAttribute?: string; skipNodeOperations?: Array<string> }
 export interface PriorityClass { apiVersion: string; kind: string; metadata: ObjectMeta; value: number; globalDefault?: boolean; description?: string; preemptionPolicy?: string }
+export interface WorkloadPodGroupAllDisruptionMode {  }
+export interface WorkloadPodGroupBasicSchedulingPolicy {  }
+export interface WorkloadPodGroupDisruptionMode { single?: WorkloadPodGroupSingleDisruptionMode; all?: WorkloadPodGroupAllDisruptionMode }
+export interface WorkloadPodGroupGangSchedulingPolicy { minCount?: number }
+export interface WorkloadPodGroupResourceClaim { name: string; resourceClaimName?: string; resourceClaimTemplateName?: string }
+export interface WorkloadPodGroupSchedulingConstraints { topology?: Array<WorkloadTopologyConstraint> }
+export interface WorkloadPodGroupSchedulingPolicy { basic?: WorkloadPodGroupBasicSchedulingPolicy; gang?: WorkloadPodGroupGangSchedulingPolicy }
+export interface WorkloadPodGroupSingleDisruptionMode {  }
+export interface WorkloadTopologyConstraint { key: string }
 export interface BackupSchedule { destination?: string; everySeconds?: number; keep?: number; volumes?: boolean; claimTimeoutSeconds?: number }
 export interface ClusterSettings { apiVersion: string; kind: string; metadata: ObjectMeta; spec: ClusterSettingsSpec; status: ClusterSettingsStatus }
-export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string; acmeEmail?: string; acmeAgree?: boolean; acmeDomains?: Array<string>; acmeDirectory?: string; acmeCA?: string; acmeCheck?: boolean; acmeWeeklyLimit?: number; replacePodsEarly?: boolean; movePodsAtShutdown?: boolean; ingressAddress?: string; testRequests?: boolean; measureCalls?: boolean; ingressExtendedAnnotations?: boolean; ingressDefaultCertificate?: string }
+export interface ClusterSettingsSpec { undecided?: Array<string>; backupSchedules?: Array<BackupSchedule>; schedulable?: boolean; apiNames?: Array<string>; loadBalancerRange?: string; loadBalancerOnNodes?: boolean; cloudProvider?: string; allowSubscriptionAddresses?: string; subscriptionProxy?: boolean; subscriptionSource?: string; dashboardURL?: string; podEvictionSeconds?: number; streamEvents?: boolean; streamMaxBytes?: number; streamDeleted?: number; keepHours?: number; keepRevisions?: number; keepMiB?: number; keepChangesDays?: number; keepChangesMiB?: number; auditAccess?: boolean; keepAuditMiB?: number; keepKinds?: Record<string, string>; keepVolumeHours?: number; oidcIssuerURL?: string; oidcClientID?: string; oidcCA?: string; oidcUsernameClaim?: string; oidcUsernamePrefix?: string; oidcGroupsClaim?: string; oidcGroupsPrefix?: string; oidcRequiredClaims?: Array<string>; oidcSigningAlgs?: Array<string>; authenticationConfig?: string; loginGroupsTime?: string; serviceAccountIssuers?: Array<string>; serviceAccountJWKSURI?: string; dnsHosts?: Array<string>; dnsForwards?: Array<string>; serviceNodePortRange?: string; loginScopes?: string; loginSecretName?: string; acmeEmail?: string; acmeAgree?: boolean; acmeDomains?: Array<string>; acmeDirectory?: string; acmeCA?: string; acmeCheck?: boolean; acmeWeeklyLimit?: number; replacePodsEarly?: boolean; movePodsAtShutdown?: boolean; ingressAddress?: string; testRequests?: boolean; measureCalls?: boolean; ingressExtendedAnnotations?: boolean; ingressDefaultCertificate?: string; guests?: boolean }
 export interface ClusterSettingsStatus { machines?: Array<MachineSettings> }
 export interface MachineSettings { name?: string; state?: string; observedGeneration?: number; message?: string; inForce?: Record<string, string>; backupDestination?: string }
 export interface LocalSnapshot { apiVersion: string; kind: string; metadata: ObjectMeta; spec: LocalSnapshotSpec; status: LocalSnapshotStatus }
@@ -597,11 +636,15 @@ export interface VolumeRevertSpec { snapshot?: string; workloads?: Array<string>
 export interface VolumeRevertStatus { phase?: string; message?: string; snapshotId?: string; volumes?: Array<SnapshotVolume>; setAside?: string; restore?: string }
 export interface CSIDriver { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSIDriverSpec }
 export interface CSIDriverSpec { attachRequired?: boolean; podInfoOnMount?: boolean; volumeLifecycleModes?: Array<string>; storageCapacity?: boolean; fsGroupPolicy?: string; tokenRequests?: Array<TokenRequest>; requiresRepublish?: boolean; seLinuxMount?: boolean; nodeAllocatableUpdatePeriodSeconds?: number; serviceAccountTokenInSecrets?: boolean; preventPodSchedulingIfMissing?: boolean }
-export interface CSINode { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSINodeSpec }
+export interface CSINode { apiVersion: string; kind: string; metadata: ObjectMeta; spec: CSINodeSpec; status?: CSINodeStatus }
 export interface CSINodeDriver { name: string; nodeID: string; topologyKeys?: Array<string>; allocatable?: VolumeNodeResources }
-export interface CSINodeSpec { drivers?: Array<CSINodeDriver> }
+export interface CSINodeDriverRegistration { name: string; nodeID: string }
+export interface CSINodeSpec { drivers?: Array<CSINodeDriver>; driverRegistrations?: Array<CSINodeDriverRegistration> }
+export interface CSINodeStatus { storageHealth?: Array<StorageHealth> }
 export interface CSIStorageCapacity { apiVersion: string; kind: string; metadata: ObjectMeta; nodeTopology?: LabelSelector; storageClassName: string; capacity?: string; maximumVolumeSize?: string }
 export interface StorageClass { apiVersion: string; kind: string; metadata: ObjectMeta; provisioner: string; parameters?: Record<string, string>; reclaimPolicy?: string; mountOptions?: Array<string>; allowVolumeExpansion?: boolean; volumeBindingMode?: string; allowedTopologies?: Array<TopologySelectorTerm> }
+export interface StorageHealth { name: string; healthConditions?: Array<StorageHealthCondition> }
+export interface StorageHealthCondition { status: string; reason: string; message?: string; accessMode?: string; volumeMode?: string; lastTransitionTime?: string }
 export interface TokenRequest { audience: string; expirationSeconds?: number }
 export interface VolumeAttachment { apiVersion: string; kind: string; metadata: ObjectMeta; spec: VolumeAttachmentSpec; status: VolumeAttachmentStatus }
 export interface VolumeAttachmentSource { persistentVolumeName?: string; inlineVolumeSpec?: PersistentVolumeSpec }
@@ -610,6 +653,9 @@ export interface VolumeAttachmentStatus { attached: boolean; attachmentMetadata?
 export interface VolumeAttributesClass { apiVersion: string; kind: string; metadata: ObjectMeta; driverName: string; parameters?: Record<string, string> }
 export interface VolumeError { time?: string; message?: string; errorCode?: number }
 export interface VolumeNodeResources { count?: number }
+export interface StorageVersionMigration { apiVersion: string; kind: string; metadata: ObjectMeta; spec: StorageVersionMigrationSpec; status: StorageVersionMigrationStatus }
+export interface StorageVersionMigrationSpec { resource: GroupResource }
+export interface StorageVersionMigrationStatus { conditions?: Array<Condition>; resourceVersion?: string }
 export interface Subscription { apiVersion: string; kind: string; metadata: ObjectMeta; spec: SubscriptionSpec; status: SubscriptionStatus }
 export interface SubscriptionImpersonator { name?: string; groups?: Array<string>; uid?: string; credential?: WriterCredential }
 export interface SubscriptionSpec { kinds?: Array<string>; namespaces?: Array<string>; names?: Array<string>; labels?: string; changed?: Array<string>; where?: Array<string>; only?: Array<string>; by?: string; target?: SubscriptionTarget; explain?: boolean; severity?: string; group?: boolean; since?: string }
@@ -696,7 +742,8 @@ export const layouts = {
   DaemonSetUpdateStrategy: '0:type:string 1:rollingUpdate:RollingUpdateDaemonSet',
   Deployment: '0:metadata:ObjectMeta:0 1:spec:DeploymentSpec:0 2:status:DeploymentStatus:0',
   DeploymentCondition: '0:type:string:0 1:status:string:0 2:lastUpdateTime:time 3:lastTransitionTime:time 4:reason:string 5:message:string',
-  DeploymentSpec: '0:replicas:i32 1:selector:LabelSelector 2:template:PodTemplateSpec:0 3:strategy:DeploymentStrategy:0 4:minReadySeconds:i32 5:revisionHistoryLimit:i32 6:paused:bool 7:progressDeadlineSeconds:i32',
+  DeploymentSchedulingConfiguration: '0:schedulingPolicy:WorkloadPodGroupSchedulingPolicy 1:schedulingConstraints:WorkloadPodGroupSchedulingConstraints 2:disruptionMode:WorkloadPodGroupDisruptionMode 3:resourceClaims:*WorkloadPodGroupResourceClaim',
+  DeploymentSpec: '0:replicas:i32 1:selector:LabelSelector 2:template:PodTemplateSpec:0 3:strategy:DeploymentStrategy:0 4:minReadySeconds:i32 5:revisionHistoryLimit:i32 6:paused:bool 7:progressDeadlineSeconds:i32 8:scheduling:DeploymentSchedulingConfiguration',
   DeploymentStatus: '0:observedGeneration:i64 1:replicas:i32 2:updatedReplicas:i32 3:readyReplicas:i32 4:availableReplicas:i32 5:unavailableReplicas:i32 6:terminatingReplicas:i32 7:conditions:*DeploymentCondition 8:collisionCount:i32',
   DeploymentStrategy: '0:type:string 1:rollingUpdate:RollingUpdateDeployment',
   ReplicaSet: '0:metadata:ObjectMeta:0 1:spec:ReplicaSetSpec:0 2:status:ReplicaSetStatus:0',
@@ -719,6 +766,7 @@ export const layouts = {
   TokenReviewSpec: '0:token:string 1:audiences:*string',
   TokenReviewStatus: '0:authenticated:bool 1:user:UserInfo:0 2:audiences:*string 3:error:string',
   UserInfo: '0:username:string 1:uid:string 2:groups:*string 3:extra:%*string',
+  AuthorizationOptions: '0:handledDecisionTypes:*string',
   FieldSelectorAttributes: '0:rawSelector:string 1:requirements:*FieldSelectorRequirement',
   LabelSelectorAttributes: '0:rawSelector:string 1:requirements:*LabelSelectorRequirement',
   LocalSubjectAccessReview: '0:metadata:ObjectMeta:0 1:spec:SubjectAccessReviewSpec:0 2:status:SubjectAccessReviewStatus:0',
@@ -727,11 +775,11 @@ export const layouts = {
   ResourceAttributes: '0:namespace:string 1:verb:string 2:group:string 3:version:string 4:resource:string 5:subresource:string 6:name:string 7:fieldSelector:FieldSelectorAttributes 8:labelSelector:LabelSelectorAttributes',
   ResourceRule: '0:verbs:*string 1:apiGroups:*string 2:resources:*string 3:resourceNames:*string',
   SelfSubjectAccessReview: '0:metadata:ObjectMeta:0 1:spec:SelfSubjectAccessReviewSpec:0 2:status:SubjectAccessReviewStatus:0',
-  SelfSubjectAccessReviewSpec: '0:resourceAttributes:ResourceAttributes 1:nonResourceAttributes:NonResourceAttributes',
+  SelfSubjectAccessReviewSpec: '0:resourceAttributes:ResourceAttributes 1:nonResourceAttributes:NonResourceAttributes 2:authorizationOptions:AuthorizationOptions',
   SelfSubjectRulesReview: '0:metadata:ObjectMeta:0 1:spec:SelfSubjectRulesReviewSpec:0 2:status:SubjectRulesReviewStatus:0',
   SelfSubjectRulesReviewSpec: '0:namespace:string',
   SubjectAccessReview: '0:metadata:ObjectMeta:0 1:spec:SubjectAccessReviewSpec:0 2:status:SubjectAccessReviewStatus:0',
-  SubjectAccessReviewSpec: '0:resourceAttributes:ResourceAttributes 1:nonResourceAttributes:NonResourceAttributes 2:user:string 3:groups:*string 4:extra:%*string 5:uid:string',
+  SubjectAccessReviewSpec: '0:resourceAttributes:ResourceAttributes 1:nonResourceAttributes:NonResourceAttributes 2:user:string 3:groups:*string 4:extra:%*string 5:uid:string 6:authorizationOptions:AuthorizationOptions',
   SubjectAccessReviewStatus: '0:allowed:bool:0 1:denied:bool 2:reason:string 3:evaluationError:string',
   SubjectRulesReviewStatus: '0:resourceRules:*ResourceRule 1:nonResourceRules:*NonResourceRule 2:incomplete:bool:0 3:evaluationError:string',
   ContainerResourceMetricSource: '0:name:string:0 1:target:MetricTarget:0 2:container:string:0',
@@ -743,7 +791,7 @@ export const layouts = {
   HPAScalingRules: '0:stabilizationWindowSeconds:i32 1:selectPolicy:string 2:policies:*HPAScalingPolicy 3:tolerance:string',
   HorizontalPodAutoscaler: '0:metadata:ObjectMeta:0 1:spec:HorizontalPodAutoscalerSpec:0 2:status:HorizontalPodAutoscalerStatus:0',
   HorizontalPodAutoscalerBehavior: '0:scaleUp:HPAScalingRules 1:scaleDown:HPAScalingRules',
-  HorizontalPodAutoscalerCondition: '0:type:string:0 1:status:string:0 2:lastTransitionTime:time 3:reason:string 4:message:string',
+  HorizontalPodAutoscalerCondition: '0:type:string:0 1:status:string:0 2:lastTransitionTime:time 3:reason:string 4:message:string 5:observedGeneration:i64',
   HorizontalPodAutoscalerSpec: '0:scaleTargetRef:CrossVersionObjectReference:0 1:minReplicas:i32 2:maxReplicas:i32:0 3:metrics:*MetricSpec 4:behavior:HorizontalPodAutoscalerBehavior',
   HorizontalPodAutoscalerStatus: '0:observedGeneration:i64 1:lastScaleTime:time 2:currentReplicas:i32 3:desiredReplicas:i32:0 4:currentMetrics:*MetricStatus 5:conditions:*HorizontalPodAutoscalerCondition',
   MetricIdentifier: '0:name:string:0 1:selector:LabelSelector',
@@ -762,13 +810,14 @@ export const layouts = {
   CronJobStatus: '0:active:*ObjectReference 1:lastScheduleTime:time 2:lastSuccessfulTime:time',
   Job: '0:metadata:ObjectMeta:0 1:spec:JobSpec:0 2:status:JobStatus:0',
   JobCondition: '0:type:string:0 1:status:string:0 2:lastProbeTime:time 3:lastTransitionTime:time 4:reason:string 5:message:string',
-  JobSpec: '0:parallelism:i32 1:completions:i32 2:activeDeadlineSeconds:i64 3:podFailurePolicy:PodFailurePolicy 4:successPolicy:SuccessPolicy 5:backoffLimit:i32 6:backoffLimitPerIndex:i32 7:maxFailedIndexes:i32 8:selector:LabelSelector 9:manualSelector:bool 10:template:PodTemplateSpec:0 11:ttlSecondsAfterFinished:i32 12:completionMode:string 13:suspend:bool 14:podReplacementPolicy:string 15:managedBy:string',
+  JobSchedulingConfiguration: '0:schedulingPolicy:WorkloadPodGroupSchedulingPolicy 1:schedulingConstraints:WorkloadPodGroupSchedulingConstraints 2:disruptionMode:WorkloadPodGroupDisruptionMode 3:resourceClaims:*WorkloadPodGroupResourceClaim',
+  JobSpec: '0:parallelism:i32 1:completions:i32 2:activeDeadlineSeconds:i64 3:podFailurePolicy:PodFailurePolicy 4:successPolicy:SuccessPolicy 5:backoffLimit:i32 6:backoffLimitPerIndex:i32 7:maxFailedIndexes:i32 8:selector:LabelSelector 9:manualSelector:bool 10:template:PodTemplateSpec:0 11:ttlSecondsAfterFinished:i32 12:completionMode:string 13:suspend:bool 14:podReplacementPolicy:string 15:managedBy:string 16:scheduling:JobSchedulingConfiguration',
   JobStatus: '0:conditions:*JobCondition 1:startTime:time 2:completionTime:time 3:active:i32 4:succeeded:i32 5:failed:i32 6:terminating:i32 7:completedIndexes:string 8:failedIndexes:string 9:uncountedTerminatedPods:UncountedTerminatedPods 10:ready:i32',
   JobTemplateSpec: '0:metadata:ObjectMeta:0 1:spec:JobSpec:0',
   PodFailurePolicy: '0:rules:*PodFailurePolicyRule',
   PodFailurePolicyOnExitCodesRequirement: '0:containerName:string 1:operator:string:0 2:values:*i32',
   PodFailurePolicyOnPodConditionsPattern: '0:type:string:0 1:status:string:0',
-  PodFailurePolicyRule: '0:action:string:0 1:onExitCodes:PodFailurePolicyOnExitCodesRequirement 2:onPodConditions:*PodFailurePolicyOnPodConditionsPattern',
+  PodFailurePolicyRule: '0:action:string:0 1:onExitCodes:PodFailurePolicyOnExitCodesRequirement 2:onPodConditions:*PodFailurePolicyOnPodConditionsPattern 3:name:string',
   SuccessPolicy: '0:rules:*SuccessPolicyRule',
   SuccessPolicyRule: '0:succeededIndexes:string 1:succeededCount:i32',
   UncountedTerminatedPods: '0:succeeded:*string 1:failed:*string',
@@ -776,6 +825,11 @@ export const layouts = {
   CertificateSigningRequestCondition: '0:type:string:0 1:status:string:0 2:reason:string 3:message:string 4:lastUpdateTime:time 5:lastTransitionTime:time',
   CertificateSigningRequestSpec: '0:request:bytes:0 1:signerName:string:0 2:expirationSeconds:i32 3:usages:*string 4:username:string 5:uid:string 6:groups:*string 7:extra:%*string',
   CertificateSigningRequestStatus: '0:conditions:*CertificateSigningRequestCondition 1:certificate:bytes',
+  ClusterTrustBundle: '0:metadata:ObjectMeta:0 1:spec:ClusterTrustBundleSpec:0',
+  ClusterTrustBundleSpec: '0:signerName:string 1:trustBundle:string:0',
+  PodCertificateRequest: '0:metadata:ObjectMeta:0 1:spec:PodCertificateRequestSpec:0 2:status:PodCertificateRequestStatus:0',
+  PodCertificateRequestSpec: '0:signerName:string:0 1:podName:string:0 2:podUID:string:0 3:serviceAccountName:string:0 4:serviceAccountUID:string:0 5:nodeName:string:0 6:nodeUID:string:0 7:maxExpirationSeconds:i32 8:stubPKCS10Request:bytes:0 9:unverifiedUserAnnotations:%string',
+  PodCertificateRequestStatus: '0:conditions:*Condition 1:certificateChain:string 2:notBefore:time 3:beginRefreshAt:time 4:notAfter:time',
   Lease: '0:metadata:ObjectMeta:0 1:spec:LeaseSpec:0',
   LeaseSpec: '0:holderIdentity:string 1:leaseDurationSeconds:i32 2:acquireTime:microtime 3:renewTime:microtime 4:leaseTransitions:i32 5:strategy:string 6:preferredHolder:string',
   AWSElasticBlockStoreVolumeSource: '0:volumeID:string:0 1:fsType:string 2:partition:i32 3:readOnly:bool',
@@ -790,10 +844,11 @@ export const layouts = {
   Capabilities: '0:add:*string 1:drop:*string',
   CephFSPersistentVolumeSource: '0:monitors:*string 1:path:string 2:user:string 3:secretFile:string 4:secretRef:SecretReference 5:readOnly:bool',
   CephFSVolumeSource: '0:monitors:*string 1:path:string 2:user:string 3:secretFile:string 4:secretRef:LocalObjectReference 5:readOnly:bool',
+  CgroupOptions: '0:mountMode:string',
   CinderPersistentVolumeSource: '0:volumeID:string:0 1:fsType:string 2:readOnly:bool 3:secretRef:SecretReference',
   CinderVolumeSource: '0:volumeID:string:0 1:fsType:string 2:readOnly:bool 3:secretRef:LocalObjectReference',
   ClientIPConfig: '0:timeoutSeconds:i32',
-  ClusterTrustBundleProjection: '0:name:string 1:signerName:string 2:labelSelector:LabelSelector 3:optional:bool 4:path:string:0',
+  ClusterTrustBundleProjection: '0:name:string 1:signerName:string 2:labelSelector:LabelSelector 3:optional:bool 4:path:string:0 5:user:i64',
   ComponentCondition: '0:type:string:0 1:status:string:0 2:message:string 3:error:string',
   ComponentStatus: '0:metadata:ObjectMeta:0 1:conditions:*ComponentCondition',
   ConfigMap: '0:metadata:ObjectMeta:0 1:immutable:bool 2:data:%string 3:binaryData:%bytes',
@@ -801,8 +856,8 @@ export const layouts = {
   ConfigMapKeySelector: '0:name:string 1:key:string:0 2:optional:bool',
   ConfigMapNodeConfigSource: '0:namespace:string:0 1:name:string:0 2:uid:string 3:resourceVersion:string 4:kubeletConfigKey:string:0',
   ConfigMapProjection: '0:name:string 1:items:*KeyToPath 2:optional:bool',
-  ConfigMapVolumeSource: '0:name:string 1:items:*KeyToPath 2:defaultMode:i32 3:optional:bool',
-  Container: '0:name:string:0 1:image:string 2:command:*string 3:args:*string 4:workingDir:string 5:ports:*ContainerPort 6:envFrom:*EnvFromSource 7:env:*EnvVar 8:resources:ResourceRequirements:0 9:resizePolicy:*ContainerResizePolicy 10:restartPolicy:string 11:restartPolicyRules:*ContainerRestartRule 12:volumeMounts:*VolumeMount 13:volumeDevices:*VolumeDevice 14:livenessProbe:Probe 15:readinessProbe:Probe 16:startupProbe:Probe 17:lifecycle:Lifecycle 18:terminationMessagePath:string 19:terminationMessagePolicy:string 20:imagePullPolicy:string 21:securityContext:SecurityContext 22:stdin:bool 23:stdinOnce:bool 24:tty:bool',
+  ConfigMapVolumeSource: '0:name:string 1:items:*KeyToPath 2:defaultMode:i32 3:optional:bool 4:defaultUser:i64',
+  Container: '0:name:string:0 1:image:string 2:command:*string 3:args:*string 4:workingDir:string 5:ports:*ContainerPort 6:envFrom:*EnvFromSource 7:env:*EnvVar 8:resources:ResourceRequirements:0 9:resizePolicy:*ContainerResizePolicy 10:restartPolicy:string 11:restartPolicyRules:*ContainerRestartRule 12:volumeMounts:*VolumeMount 13:volumeDevices:*VolumeDevice 14:livenessProbe:Probe 15:readinessProbe:Probe 16:startupProbe:Probe 17:lifecycle:Lifecycle 18:terminationMessagePath:string 19:terminationMessagePolicy:string 20:imagePullPolicy:string 21:securityContext:SecurityContext 22:stdin:bool 23:stdinOnce:bool 24:tty:bool 25:hostCgroupNamespace:bool',
   ContainerExtendedResourceRequest: '0:containerName:string:0 1:resourceName:string:0 2:requestName:string:0',
   ContainerImage: '0:names:*string 1:sizeBytes:i64',
   ContainerPort: '0:name:string 1:hostPort:i32 2:containerPort:i32:0 3:protocol:string 4:hostIP:string',
@@ -817,9 +872,9 @@ export const layouts = {
   ContainerUser: '0:linux:LinuxContainerUser',
   DaemonEndpoint: '0:Port:i32:0',
   DownwardAPIProjection: '0:items:*DownwardAPIVolumeFile',
-  DownwardAPIVolumeFile: '0:path:string:0 1:fieldRef:ObjectFieldSelector 2:resourceFieldRef:ResourceFieldSelector 3:mode:i32',
-  DownwardAPIVolumeSource: '0:items:*DownwardAPIVolumeFile 1:defaultMode:i32',
-  EmptyDirVolumeSource: '0:medium:string 1:sizeLimit:string',
+  DownwardAPIVolumeFile: '0:path:string:0 1:fieldRef:ObjectFieldSelector 2:resourceFieldRef:ResourceFieldSelector 3:mode:i32 4:user:i64',
+  DownwardAPIVolumeSource: '0:items:*DownwardAPIVolumeFile 1:defaultMode:i32 2:defaultUser:i64',
+  EmptyDirVolumeSource: '0:medium:string 1:sizeLimit:string 2:mode:i32',
   EndpointAddress: '0:ip:string:0 1:hostname:string 2:nodeName:string 3:targetRef:ObjectReference',
   EndpointPort: '0:name:string 1:port:i32:0 2:protocol:string 3:appProtocol:string',
   EndpointSubset: '0:addresses:*EndpointAddress 1:notReadyAddresses:*EndpointAddress 2:ports:*EndpointPort',
@@ -827,23 +882,25 @@ export const layouts = {
   EnvFromSource: '0:prefix:string 1:configMapRef:ConfigMapEnvSource 2:secretRef:SecretEnvSource',
   EnvVar: '0:name:string:0 1:value:string 2:valueFrom:EnvVarSource',
   EnvVarSource: '0:fieldRef:ObjectFieldSelector 1:resourceFieldRef:ResourceFieldSelector 2:configMapKeyRef:ConfigMapKeySelector 3:secretKeyRef:SecretKeySelector 4:fileKeyRef:FileKeySelector',
-  EphemeralContainer: '0:name:string:0 1:image:string 2:command:*string 3:args:*string 4:workingDir:string 5:ports:*ContainerPort 6:envFrom:*EnvFromSource 7:env:*EnvVar 8:resources:ResourceRequirements:0 9:resizePolicy:*ContainerResizePolicy 10:restartPolicy:string 11:restartPolicyRules:*ContainerRestartRule 12:volumeMounts:*VolumeMount 13:volumeDevices:*VolumeDevice 14:livenessProbe:Probe 15:readinessProbe:Probe 16:startupProbe:Probe 17:lifecycle:Lifecycle 18:terminationMessagePath:string 19:terminationMessagePolicy:string 20:imagePullPolicy:string 21:securityContext:SecurityContext 22:stdin:bool 23:stdinOnce:bool 24:tty:bool 25:targetContainerName:string',
+  EphemeralContainer: '0:name:string:0 1:image:string 2:command:*string 3:args:*string 4:workingDir:string 5:ports:*ContainerPort 6:envFrom:*EnvFromSource 7:env:*EnvVar 8:resources:ResourceRequirements:0 9:resizePolicy:*ContainerResizePolicy 10:restartPolicy:string 11:restartPolicyRules:*ContainerRestartRule 12:volumeMounts:*VolumeMount 13:volumeDevices:*VolumeDevice 14:livenessProbe:Probe 15:readinessProbe:Probe 16:startupProbe:Probe 17:lifecycle:Lifecycle 18:terminationMessagePath:string 19:terminationMessagePolicy:string 20:imagePullPolicy:string 21:securityContext:SecurityContext 22:stdin:bool 23:stdinOnce:bool 24:tty:bool 25:targetContainerName:string 26:hostCgroupNamespace:bool',
   EphemeralVolumeSource: '0:volumeClaimTemplate:PersistentVolumeClaimTemplate',
   Event: '0:metadata:ObjectMeta:0 1:involvedObject:ObjectReference:0 2:reason:string 3:message:string 4:source:EventSource:0 5:firstTimestamp:time 6:lastTimestamp:time 7:count:i32 8:type:string 9:eventTime:microtime 10:series:EventSeries 11:action:string 12:related:ObjectReference 13:reportingComponent:string:0 14:reportingInstance:string:0',
   EventSeries: '0:count:i32 1:lastObservedTime:microtime',
   EventSource: '0:component:string 1:host:string',
+  EvictionResponder: '0:name:string:0 1:priority:i32',
   ExecAction: '0:command:*string',
+  ExtraNodeAllocatableResource: '0:containerName:string:0 1:requests:%string 2:limits:%string',
   FCVolumeSource: '0:targetWWNs:*string 1:lun:i32 2:fsType:string 3:readOnly:bool 4:wwids:*string',
   FileKeySelector: '0:volumeName:string:0 1:path:string:0 2:key:string:0 3:optional:bool',
   FlexPersistentVolumeSource: '0:driver:string:0 1:fsType:string 2:secretRef:SecretReference 3:readOnly:bool 4:options:%string',
   FlexVolumeSource: '0:driver:string:0 1:fsType:string 2:secretRef:LocalObjectReference 3:readOnly:bool 4:options:%string',
   FlockerVolumeSource: '0:datasetName:string 1:datasetUUID:string',
   GCEPersistentDiskVolumeSource: '0:pdName:string:0 1:fsType:string 2:partition:i32 3:readOnly:bool',
-  GRPCAction: '0:port:i32:0 1:service:string',
+  GRPCAction: '0:port:i32:0 1:service:string 2:mode:string',
   GitRepoVolumeSource: '0:repository:string:0 1:revision:string 2:directory:string',
   GlusterfsPersistentVolumeSource: '0:endpoints:string:0 1:path:string:0 2:readOnly:bool 3:endpointsNamespace:string',
   GlusterfsVolumeSource: '0:endpoints:string:0 1:path:string:0 2:readOnly:bool',
-  HTTPGetAction: '0:path:string 1:port:intorstring 2:host:string 3:scheme:string 4:httpHeaders:*HTTPHeader',
+  HTTPGetAction: '0:path:string 1:port:intorstring 2:host:string 3:scheme:string 4:httpHeaders:*HTTPHeader 5:protocol:string',
   HTTPHeader: '0:name:string:0 1:value:string:0',
   HostAlias: '0:ip:string:0 1:hostnames:*string',
   HostIP: '0:ip:string:0',
@@ -852,7 +909,7 @@ export const layouts = {
   ISCSIVolumeSource: '0:targetPortal:string:0 1:iqn:string:0 2:lun:i32:0 3:iscsiInterface:string 4:fsType:string 5:readOnly:bool 6:portals:*string 7:chapAuthDiscovery:bool 8:chapAuthSession:bool 9:secretRef:LocalObjectReference 10:initiatorName:string',
   ImageVolumeSource: '0:reference:string 1:pullPolicy:string',
   ImageVolumeStatus: '0:imageRef:string',
-  KeyToPath: '0:key:string:0 1:path:string:0 2:mode:i32',
+  KeyToPath: '0:key:string:0 1:path:string:0 2:mode:i32 3:user:i64',
   Lifecycle: '0:postStart:LifecycleHandler 1:preStop:LifecycleHandler 2:stopSignal:string',
   LifecycleHandler: '0:exec:ExecAction 1:httpGet:HTTPGetAction 2:tcpSocket:TCPSocketAction 3:sleep:SleepAction',
   LimitRange: '0:metadata:ObjectMeta:0 1:spec:LimitRangeSpec:0',
@@ -878,22 +935,23 @@ export const layouts = {
   NodeConfigStatus: '0:assigned:NodeConfigSource 1:active:NodeConfigSource 2:lastKnownGood:NodeConfigSource 3:error:string',
   NodeDaemonEndpoints: '0:kubeletEndpoint:DaemonEndpoint:0',
   NodeFeatures: '0:supplementalGroupsPolicy:bool',
+  NodePodPreemptionPolicy: '0:disableResizePreemption:*string',
   NodeRuntimeHandler: '0:name:string:0 1:features:NodeRuntimeHandlerFeatures',
-  NodeRuntimeHandlerFeatures: '0:recursiveReadOnlyMounts:bool 1:userNamespaces:bool',
+  NodeRuntimeHandlerFeatures: '0:recursiveReadOnlyMounts:bool 1:userNamespaces:bool 2:cgroupNamespaces:bool',
   NodeSelector: '0:nodeSelectorTerms:*NodeSelectorTerm',
   NodeSelectorRequirement: '0:key:string:0 1:operator:string:0 2:values:*string',
   NodeSelectorTerm: '0:matchExpressions:*NodeSelectorRequirement 1:matchFields:*NodeSelectorRequirement',
-  NodeSpec: '0:podCIDR:string 1:podCIDRs:*string 2:providerID:string 3:unschedulable:bool 4:taints:*Taint 5:configSource:NodeConfigSource 6:externalID:string',
+  NodeSpec: '0:podCIDR:string 1:podCIDRs:*string 2:providerID:string 3:unschedulable:bool 4:taints:*Taint 5:configSource:NodeConfigSource 6:externalID:string 7:podPreemptionPolicy:NodePodPreemptionPolicy',
   NodeStatus: '0:capacity:%string 1:allocatable:%string 2:phase:string 3:conditions:*NodeCondition 4:addresses:*NodeAddress 5:daemonEndpoints:NodeDaemonEndpoints:0 6:nodeInfo:NodeSystemInfo:0 7:images:*ContainerImage 8:volumesInUse:*string 9:volumesAttached:*AttachedVolume 10:config:NodeConfigStatus 11:runtimeHandlers:*NodeRuntimeHandler 12:features:NodeFeatures 13:declaredFeatures:*string',
   NodeSwapStatus: '0:capacity:i64',
-  NodeSystemInfo: '0:machineID:string:0 1:systemUUID:string:0 2:bootID:string:0 3:kernelVersion:string:0 4:osImage:string:0 5:containerRuntimeVersion:string:0 6:kubeletVersion:string:0 7:kubeProxyVersion:string:0 8:operatingSystem:string:0 9:architecture:string:0 10:swap:NodeSwapStatus',
+  NodeSystemInfo: '0:machineID:string:0 1:systemUUID:string:0 2:bootID:string:0 3:kernelVersion:string:0 4:osImage:string:0 5:containerRuntimeVersion:string:0 6:kubeletVersion:string:0 7:kubeProxyVersion:string:0 8:operatingSystem:string:0 9:architecture:string:0 10:swap:NodeSwapStatus 11:runningInUserNamespace:bool',
   ObjectFieldSelector: '0:apiVersion:string 1:fieldPath:string:0',
   ObjectReference: '0:kind:string 1:namespace:string 2:name:string 3:uid:string 4:apiVersion:string 5:resourceVersion:string 6:fieldPath:string',
   PersistentVolume: '0:metadata:ObjectMeta:0 1:spec:PersistentVolumeSpec:0 2:status:PersistentVolumeStatus:0',
   PersistentVolumeClaim: '0:metadata:ObjectMeta:0 1:spec:PersistentVolumeClaimSpec:0 2:status:PersistentVolumeClaimStatus:0',
   PersistentVolumeClaimCondition: '0:type:string:0 1:status:string:0 2:lastProbeTime:time 3:lastTransitionTime:time 4:reason:string 5:message:string',
   PersistentVolumeClaimSpec: '0:accessModes:*string 1:selector:LabelSelector 2:resources:VolumeResourceRequirements:0 3:volumeName:string 4:storageClassName:string 5:volumeMode:string 6:dataSource:TypedLocalObjectReference 7:dataSourceRef:TypedObjectReference 8:volumeAttributesClassName:string',
-  PersistentVolumeClaimStatus: '0:phase:string 1:accessModes:*string 2:capacity:%string 3:conditions:*PersistentVolumeClaimCondition 4:allocatedResources:%string 5:allocatedResourceStatuses:%string 6:currentVolumeAttributesClassName:string 7:modifyVolumeStatus:ModifyVolumeStatus',
+  PersistentVolumeClaimStatus: '0:phase:string 1:accessModes:*string 2:capacity:%string 3:conditions:*PersistentVolumeClaimCondition 4:allocatedResources:%string 5:allocatedResourceStatuses:%string 6:currentVolumeAttributesClassName:string 7:modifyVolumeStatus:ModifyVolumeStatus 8:healthStatus:VolumeHealthStatus',
   PersistentVolumeClaimTemplate: '0:metadata:ObjectMeta:0 1:spec:PersistentVolumeClaimSpec:0',
   PersistentVolumeClaimVolumeSource: '0:claimName:string:0 1:readOnly:bool',
   PersistentVolumeSpec: '0:capacity:%string 1:gcePersistentDisk:GCEPersistentDiskVolumeSource 2:awsElasticBlockStore:AWSElasticBlockStoreVolumeSource 3:hostPath:HostPathVolumeSource 4:glusterfs:GlusterfsPersistentVolumeSource 5:nfs:NFSVolumeSource 6:rbd:RBDPersistentVolumeSource 7:iscsi:ISCSIPersistentVolumeSource 8:cinder:CinderPersistentVolumeSource 9:cephfs:CephFSPersistentVolumeSource 10:fc:FCVolumeSource 11:flocker:FlockerVolumeSource 12:flexVolume:FlexPersistentVolumeSource 13:azureFile:AzureFilePersistentVolumeSource 14:vsphereVolume:VsphereVirtualDiskVolumeSource 15:quobyte:QuobyteVolumeSource 16:azureDisk:AzureDiskVolumeSource 17:photonPersistentDisk:PhotonPersistentDiskVolumeSource 18:portworxVolume:PortworxVolumeSource 19:scaleIO:ScaleIOPersistentVolumeSource 20:local:LocalVolumeSource 21:storageos:StorageOSPersistentVolumeSource 22:csi:CSIPersistentVolumeSource 23:accessModes:*string 24:claimRef:ObjectReference 25:persistentVolumeReclaimPolicy:string 26:storageClassName:string 27:mountOptions:*string 28:volumeMode:string 29:nodeAffinity:VolumeNodeAffinity 30:volumeAttributesClassName:string',
@@ -903,7 +961,7 @@ export const layouts = {
   PodAffinity: '0:requiredDuringSchedulingIgnoredDuringExecution:*PodAffinityTerm 1:preferredDuringSchedulingIgnoredDuringExecution:*WeightedPodAffinityTerm',
   PodAffinityTerm: '0:labelSelector:LabelSelector 1:namespaces:*string 2:topologyKey:string:0 3:namespaceSelector:LabelSelector 4:matchLabelKeys:*string 5:mismatchLabelKeys:*string',
   PodAntiAffinity: '0:requiredDuringSchedulingIgnoredDuringExecution:*PodAffinityTerm 1:preferredDuringSchedulingIgnoredDuringExecution:*WeightedPodAffinityTerm',
-  PodCertificateProjection: '0:signerName:string 1:keyType:string 2:maxExpirationSeconds:i32 3:credentialBundlePath:string 4:keyPath:string 5:certificateChainPath:string 6:userAnnotations:%string',
+  PodCertificateProjection: '0:signerName:string 1:keyType:string 2:maxExpirationSeconds:i32 3:credentialBundlePath:string 4:keyPath:string 5:certificateChainPath:string 6:userAnnotations:%string 7:user:i64',
   PodCondition: '0:type:string:0 1:observedGeneration:i64 2:status:string:0 3:lastProbeTime:time 4:lastTransitionTime:time 5:reason:string 6:message:string',
   PodDNSConfig: '0:nameservers:*string 1:searches:*string 2:options:*PodDNSConfigOption',
   PodDNSConfigOption: '0:name:string 1:value:string',
@@ -916,15 +974,16 @@ export const layouts = {
   PodSchedulingGate: '0:name:string:0',
   PodSchedulingGroup: '0:podGroupName:string',
   PodSecurityContext: '0:seLinuxOptions:SELinuxOptions 1:windowsOptions:WindowsSecurityContextOptions 2:runAsUser:i64 3:runAsGroup:i64 4:runAsNonRoot:bool 5:supplementalGroups:*i64 6:supplementalGroupsPolicy:string 7:fsGroup:i64 8:sysctls:*Sysctl 9:fsGroupChangePolicy:string 10:seccompProfile:SeccompProfile 11:appArmorProfile:AppArmorProfile 12:seLinuxChangePolicy:string',
-  PodSpec: '0:volumes:*Volume 1:initContainers:*Container 2:containers:*Container 3:ephemeralContainers:*EphemeralContainer 4:restartPolicy:string 5:terminationGracePeriodSeconds:i64 6:activeDeadlineSeconds:i64 7:dnsPolicy:string 8:nodeSelector:%string 9:serviceAccountName:string 10:serviceAccount:string 11:automountServiceAccountToken:bool 12:nodeName:string 13:hostNetwork:bool 14:hostPID:bool 15:hostIPC:bool 16:shareProcessNamespace:bool 17:securityContext:PodSecurityContext 18:imagePullSecrets:*LocalObjectReference 19:hostname:string 20:subdomain:string 21:affinity:Affinity 22:schedulerName:string 23:tolerations:*Toleration 24:hostAliases:*HostAlias 25:priorityClassName:string 26:priority:i32 27:dnsConfig:PodDNSConfig 28:readinessGates:*PodReadinessGate 29:runtimeClassName:string 30:enableServiceLinks:bool 31:preemptionPolicy:string 32:overhead:%string 33:topologySpreadConstraints:*TopologySpreadConstraint 34:setHostnameAsFQDN:bool 35:os:PodOS 36:hostUsers:bool 37:schedulingGates:*PodSchedulingGate 38:resourceClaims:*PodResourceClaim 39:resources:ResourceRequirements 40:hostnameOverride:string 41:schedulingGroup:PodSchedulingGroup',
-  PodStatus: '0:observedGeneration:i64 1:phase:string 2:conditions:*PodCondition 3:message:string 4:reason:string 5:nominatedNodeName:string 6:hostIP:string 7:hostIPs:*HostIP 8:podIP:string 9:podIPs:*PodIP 10:startTime:time 11:initContainerStatuses:*ContainerStatus 12:containerStatuses:*ContainerStatus 13:qosClass:string 14:ephemeralContainerStatuses:*ContainerStatus 15:resize:string 16:resourceClaimStatuses:*PodResourceClaimStatus 17:extendedResourceClaimStatus:PodExtendedResourceClaimStatus 18:allocatedResources:%string 19:resources:ResourceRequirements 20:nodeAllocatableResourceClaimStatuses:*NodeAllocatableResourceClaimStatus',
+  PodSpec: '0:volumes:*Volume 1:initContainers:*Container 2:containers:*Container 3:ephemeralContainers:*EphemeralContainer 4:restartPolicy:string 5:terminationGracePeriodSeconds:i64 6:activeDeadlineSeconds:i64 7:dnsPolicy:string 8:nodeSelector:%string 9:serviceAccountName:string 10:serviceAccount:string 11:automountServiceAccountToken:bool 12:nodeName:string 13:hostNetwork:bool 14:hostPID:bool 15:hostIPC:bool 16:shareProcessNamespace:bool 17:securityContext:PodSecurityContext 18:imagePullSecrets:*LocalObjectReference 19:hostname:string 20:subdomain:string 21:affinity:Affinity 22:schedulerName:string 23:tolerations:*Toleration 24:hostAliases:*HostAlias 25:priorityClassName:string 26:priority:i32 27:dnsConfig:PodDNSConfig 28:readinessGates:*PodReadinessGate 29:runtimeClassName:string 30:enableServiceLinks:bool 31:preemptionPolicy:string 32:overhead:%string 33:topologySpreadConstraints:*TopologySpreadConstraint 34:setHostnameAsFQDN:bool 35:os:PodOS 36:hostUsers:bool 37:schedulingGates:*PodSchedulingGate 38:resourceClaims:*PodResourceClaim 39:resources:ResourceRequirements 40:hostnameOverride:string 41:schedulingGroup:PodSchedulingGroup 42:evictionResponders:*EvictionResponder 43:podNetwork:string',
+  PodStatus: '0:observedGeneration:i64 1:phase:string 2:conditions:*PodCondition 3:message:string 4:reason:string 5:nominatedNodeName:string 6:hostIP:string 7:hostIPs:*HostIP 8:podIP:string 9:podIPs:*PodIP 10:startTime:time 11:initContainerStatuses:*ContainerStatus 12:containerStatuses:*ContainerStatus 13:qosClass:string 14:ephemeralContainerStatuses:*ContainerStatus 15:resize:string 16:resourceClaimStatuses:*PodResourceClaimStatus 17:extendedResourceClaimStatus:PodExtendedResourceClaimStatus 18:allocatedResources:%string 19:resources:ResourceRequirements 20:nodeAllocatableResourceClaimStatuses:*NodeAllocatableResourceClaimStatus 21:extraNodeAllocatableResources:*ExtraNodeAllocatableResource 22:volumeStatuses:*PodVolumeStatus',
   PodTemplate: '0:metadata:ObjectMeta:0 1:template:PodTemplateSpec:0',
   PodTemplateSpec: '0:metadata:ObjectMeta:0 1:spec:PodSpec:0',
+  PodVolumeStatus: '0:name:string:0 1:healthStatus:VolumeHealthStatus 2:hostPhase:string',
   PortStatus: '0:port:i32:0 1:protocol:string:0 2:error:string',
   PortworxVolumeSource: '0:volumeID:string:0 1:fsType:string 2:readOnly:bool',
   PreferredSchedulingTerm: '0:weight:i32:0 1:preference:NodeSelectorTerm:0',
   Probe: '0:exec:ExecAction 1:httpGet:HTTPGetAction 2:tcpSocket:TCPSocketAction 3:grpc:GRPCAction 4:initialDelaySeconds:i32 5:timeoutSeconds:i32 6:periodSeconds:i32 7:successThreshold:i32 8:failureThreshold:i32 9:terminationGracePeriodSeconds:i64',
-  ProjectedVolumeSource: '0:sources:*VolumeProjection 1:defaultMode:i32',
+  ProjectedVolumeSource: '0:sources:*VolumeProjection 1:defaultMode:i32 2:defaultUser:i64',
   QuobyteVolumeSource: '0:registry:string:0 1:volume:string:0 2:readOnly:bool 3:user:string 4:group:string 5:tenant:string',
   RBDPersistentVolumeSource: '0:monitors:*string 1:image:string:0 2:fsType:string 3:pool:string 4:user:string 5:keyring:string 6:secretRef:SecretReference 7:readOnly:bool',
   RBDVolumeSource: '0:monitors:*string 1:image:string:0 2:fsType:string 3:pool:string 4:user:string 5:keyring:string 6:secretRef:LocalObjectReference 7:readOnly:bool',
@@ -945,17 +1004,19 @@ export const layouts = {
   ScaleIOVolumeSource: '0:gateway:string:0 1:system:string:0 2:secretRef:LocalObjectReference 3:sslEnabled:bool 4:protectionDomain:string 5:storagePool:string 6:storageMode:string 7:volumeName:string 8:fsType:string 9:readOnly:bool',
   ScopeSelector: '0:matchExpressions:*ScopedResourceSelectorRequirement',
   ScopedResourceSelectorRequirement: '0:scopeName:string:0 1:operator:string:0 2:values:*string',
-  SeccompProfile: '0:type:string:0 1:localhostProfile:string',
+  SeccompProfile: '0:type:string:0 1:localhostProfile:string 2:oci:SecurityProfileOCI',
   Secret: '0:metadata:ObjectMeta:0 1:immutable:bool 2:data:%bytes 3:stringData:%string 4:type:string',
   SecretEnvSource: '0:name:string 1:optional:bool',
   SecretKeySelector: '0:name:string 1:key:string:0 2:optional:bool',
   SecretProjection: '0:name:string 1:items:*KeyToPath 2:optional:bool',
   SecretReference: '0:name:string 1:namespace:string',
-  SecretVolumeSource: '0:secretName:string 1:items:*KeyToPath 2:defaultMode:i32 3:optional:bool',
-  SecurityContext: '0:capabilities:Capabilities 1:privileged:bool 2:seLinuxOptions:SELinuxOptions 3:windowsOptions:WindowsSecurityContextOptions 4:runAsUser:i64 5:runAsGroup:i64 6:runAsNonRoot:bool 7:readOnlyRootFilesystem:bool 8:allowPrivilegeEscalation:bool 9:procMount:string 10:seccompProfile:SeccompProfile 11:appArmorProfile:AppArmorProfile',
+  SecretVolumeSource: '0:secretName:string 1:items:*KeyToPath 2:defaultMode:i32 3:optional:bool 4:defaultUser:i64',
+  SecurityContext: '0:capabilities:Capabilities 1:privileged:bool 2:seLinuxOptions:SELinuxOptions 3:windowsOptions:WindowsSecurityContextOptions 4:runAsUser:i64 5:runAsGroup:i64 6:runAsNonRoot:bool 7:readOnlyRootFilesystem:bool 8:allowPrivilegeEscalation:bool 9:procMount:string 10:seccompProfile:SeccompProfile 11:appArmorProfile:AppArmorProfile 12:cgroupOptions:CgroupOptions',
+  SecurityProfileOCI: '0:ref:string:0 1:baseProfile:SecurityProfileOCIBase',
+  SecurityProfileOCIBase: '0:type:string:0 1:localhostProfile:string',
   Service: '0:metadata:ObjectMeta:0 1:spec:ServiceSpec:0 2:status:ServiceStatus:0',
   ServiceAccount: '0:metadata:ObjectMeta:0 1:secrets:*ObjectReference 2:imagePullSecrets:*LocalObjectReference 3:automountServiceAccountToken:bool',
-  ServiceAccountTokenProjection: '0:audience:string 1:expirationSeconds:i64 2:path:string:0',
+  ServiceAccountTokenProjection: '0:audience:string 1:expirationSeconds:i64 2:path:string:0 3:user:i64',
   ServicePort: '0:name:string 1:protocol:string 2:appProtocol:string 3:port:i32:0 4:targetPort:intorstring 5:nodePort:i32',
   ServiceSpec: '0:ports:*ServicePort 1:selector:%string 2:clusterIP:string 3:clusterIPs:*string 4:type:string 5:externalIPs:*string 6:sessionAffinity:string 7:loadBalancerIP:string 8:loadBalancerSourceRanges:*string 9:externalName:string 10:externalTrafficPolicy:string 11:healthCheckNodePort:i32 12:publishNotReadyAddresses:bool 13:sessionAffinityConfig:SessionAffinityConfig 14:ipFamilies:*string 15:ipFamilyPolicy:string 16:allocateLoadBalancerNodePorts:bool 17:loadBalancerClass:string 18:internalTrafficPolicy:string 19:trafficDistribution:string',
   ServiceStatus: '0:loadBalancer:LoadBalancerStatus:0 1:conditions:*Condition',
@@ -974,7 +1035,9 @@ export const layouts = {
   TypedObjectReference: '0:apiGroup:string 1:kind:string:0 2:name:string:0 3:namespace:string',
   Volume: '0:name:string:0 1:hostPath:HostPathVolumeSource 2:emptyDir:EmptyDirVolumeSource 3:gcePersistentDisk:GCEPersistentDiskVolumeSource 4:awsElasticBlockStore:AWSElasticBlockStoreVolumeSource 5:gitRepo:GitRepoVolumeSource 6:secret:SecretVolumeSource 7:nfs:NFSVolumeSource 8:iscsi:ISCSIVolumeSource 9:glusterfs:GlusterfsVolumeSource 10:persistentVolumeClaim:PersistentVolumeClaimVolumeSource 11:rbd:RBDVolumeSource 12:flexVolume:FlexVolumeSource 13:cinder:CinderVolumeSource 14:cephfs:CephFSVolumeSource 15:flocker:FlockerVolumeSource 16:downwardAPI:DownwardAPIVolumeSource 17:fc:FCVolumeSource 18:azureFile:AzureFileVolumeSource 19:configMap:ConfigMapVolumeSource 20:vsphereVolume:VsphereVirtualDiskVolumeSource 21:quobyte:QuobyteVolumeSource 22:azureDisk:AzureDiskVolumeSource 23:photonPersistentDisk:PhotonPersistentDiskVolumeSource 24:projected:ProjectedVolumeSource 25:portworxVolume:PortworxVolumeSource 26:scaleIO:ScaleIOVolumeSource 27:storageos:StorageOSVolumeSource 28:csi:CSIVolumeSource 29:ephemeral:EphemeralVolumeSource 30:image:ImageVolumeSource',
   VolumeDevice: '0:name:string:0 1:devicePath:string:0',
-  VolumeMount: '0:name:string:0 1:readOnly:bool 2:recursiveReadOnly:string 3:mountPath:string:0 4:subPath:string 5:mountPropagation:string 6:subPathExpr:string',
+  VolumeHealthCondition: '0:status:string:0 1:reason:string:0 2:message:string',
+  VolumeHealthStatus: '0:healthConditions:*VolumeHealthCondition 1:lastTransitionTime:time',
+  VolumeMount: '0:name:string:0 1:readOnly:bool 2:recursiveReadOnly:string 3:mountPath:string:0 4:subPath:string 5:mountPropagation:string 6:subPathExpr:string 7:bindMountOptions:*string',
   VolumeMountStatus: '0:name:string:0 1:mountPath:string:0 2:readOnly:bool 3:recursiveReadOnly:string 4:volumeStatus:VolumeStatus',
   VolumeNodeAffinity: '0:required:NodeSelector',
   VolumeProjection: '0:secret:SecretProjection 1:downwardAPI:DownwardAPIProjection 2:configMap:ConfigMapProjection 3:serviceAccountToken:ServiceAccountTokenProjection 4:clusterTrustBundle:ClusterTrustBundleProjection 5:podCertificate:PodCertificateProjection',
@@ -1087,6 +1150,8 @@ export const layouts = {
   TestPath: '0:host:string 1:path:string 2:text:string',
   TestPlan: '0:paths:*TestPath 1:baselines:*TestBaseline',
   TestTarget: '0:resource:string 1:name:string 2:host:string 3:path:string 4:text:string 5:port:i32',
+  GuestNode: '0:metadata:ObjectMeta:0 1:spec:GuestNodeSpec:0',
+  GuestNodeSpec: '0:address:string 1:tokenId:string',
   Image: '0:metadata:ObjectMeta:0 1:spec:ImageSpec:0',
   ImageHolder: '0:node:string 1:address:string',
   ImageSpec: '0:image:string 1:digest:string 2:size:i64 3:nodes:%string',
@@ -1095,6 +1160,7 @@ export const layouts = {
   PushedImageStatus: '0:keepers:*string 1:holders:*ImageHolder',
   Condition: '0:type:string:0 1:status:string:0 2:observedGeneration:i64 3:lastTransitionTime:time 4:reason:string:0 5:message:string:0',
   FieldSelectorRequirement: '0:key:string:0 1:operator:string:0 2:values:*string',
+  GroupResource: '0:group:string:0 1:resource:string:0',
   LabelSelector: '0:matchLabels:%string 1:matchExpressions:*LabelSelectorRequirement',
   LabelSelectorRequirement: '0:key:string:0 1:operator:string:0 2:values:*string',
   ObjectMeta: '0:name:string 1:generateName:string 2:namespace:string 3:selfLink:string 4:uid:string 5:resourceVersion:decimal 6:generation:i64 7:creationTimestamp:time 8:deletionTimestamp:time 9:deletionGracePeriodSeconds:i64 10:labels:%string 11:annotations:%string 12:ownerReferences:*OwnerReference 13:finalizers:*string',
@@ -1172,7 +1238,8 @@ export const layouts = {
   CapacityRequirements: '0:requests:%string',
   Counter: '0:value:string',
   CounterSet: '0:name:string:0 1:counters:%Counter',
-  Device: '0:name:string:0 1:attributes:%DeviceAttribute 2:capacity:%DeviceCapacity 3:consumesCounters:*DeviceCounterConsumption 4:nodeName:string 5:nodeSelector:NodeSelector 6:allNodes:bool 7:taints:*DeviceTaint 8:bindsToNode:bool 9:bindingConditions:*string 10:bindingFailureConditions:*string 11:allowMultipleAllocations:bool 12:nodeAllocatableResourceMappings:%NodeAllocatableResourceMapping',
+  CounterSetConsumption: '0:counterSet:string:0 1:counters:%string',
+  Device: '0:name:string:0 1:attributes:%DeviceAttribute 2:capacity:%DeviceCapacity 3:consumesCounters:*DeviceCounterConsumption 4:nodeName:string 5:nodeSelector:NodeSelector 6:allNodes:bool 7:taints:*DeviceTaint 8:bindsToNode:bool 9:bindingConditions:*string 10:bindingFailureConditions:*string 11:allowMultipleAllocations:bool 12:nodeAllocatableResourceMappings:%NodeAllocatableResourceMapping 13:nodeAllocatableResources:%NodeAllocatableResource',
   DeviceAllocationConfiguration: '0:source:string:0 1:requests:*string 2:opaque:OpaqueDeviceConfiguration',
   DeviceAllocationResult: '0:results:*DeviceRequestAllocationResult 1:config:*DeviceAllocationConfiguration',
   DeviceAttribute: '0:int:i64 1:bool:bool 2:string:string 3:version:string 4:ints:*i64 5:bools:*bool 6:strings:*string 7:versions:*string',
@@ -1181,17 +1248,26 @@ export const layouts = {
   DeviceClaimConfiguration: '0:requests:*string 1:opaque:OpaqueDeviceConfiguration',
   DeviceClass: '0:metadata:ObjectMeta:0 1:spec:DeviceClassSpec:0',
   DeviceClassConfiguration: '0:opaque:OpaqueDeviceConfiguration',
-  DeviceClassSpec: '0:selectors:*DeviceSelector 1:config:*DeviceClassConfiguration 2:extendedResourceName:string',
+  DeviceClassSpec: '0:selectors:*DeviceSelector 1:config:*DeviceClassConfiguration 2:extendedResourceName:string 3:extendedResourceRequest:ExtendedResourceRequest',
   DeviceConstraint: '0:requests:*string 1:matchAttribute:string 2:distinctAttribute:string',
-  DeviceCounterConsumption: '0:counterSet:string:0 1:counters:%Counter',
+  DeviceCounterConsumption: '0:counterSet:string:0 1:counters:%Counter 2:compatibilityGroups:*string',
+  DeviceDerivedAttribute: '0:name:string:0 1:expression:string:0',
   DeviceRequest: '0:name:string:0 1:exactly:ExactDeviceRequest 2:firstAvailable:*DeviceSubRequest',
-  DeviceRequestAllocationResult: '0:request:string:0 1:driver:string:0 2:pool:string:0 3:device:string:0 4:adminAccess:bool 5:tolerations:*DeviceToleration 6:bindingConditions:*string 7:bindingFailureConditions:*string 8:shareID:string 9:consumedCapacity:%string',
+  DeviceRequestAllocationResult: '0:request:string:0 1:driver:string:0 2:pool:string:0 3:device:string:0 4:adminAccess:bool 5:tolerations:*DeviceToleration 6:bindingConditions:*string 7:bindingFailureConditions:*string 8:shareID:string 9:consumedCapacity:%string 10:skipNodeOperations:*string 11:consumedCounters:*CounterSetConsumption',
   DeviceSelector: '0:cel:CELDeviceSelector',
-  DeviceSubRequest: '0:name:string:0 1:deviceClassName:string:0 2:selectors:*DeviceSelector 3:allocationMode:string 4:count:i64 5:tolerations:*DeviceToleration 6:capacity:CapacityRequirements',
+  DeviceSubRequest: '0:name:string:0 1:deviceClassName:string:0 2:selectors:*DeviceSelector 3:allocationMode:string 4:count:i64 5:tolerations:*DeviceToleration 6:capacity:CapacityRequirements 7:derivedAttributes:*DeviceDerivedAttribute',
   DeviceTaint: '0:key:string:0 1:value:string 2:effect:string:0 3:timeAdded:time',
+  DeviceTaintRule: '0:metadata:ObjectMeta:0 1:spec:DeviceTaintRuleSpec:0 2:status:DeviceTaintRuleStatus:0',
+  DeviceTaintRuleSpec: '0:deviceSelector:DeviceTaintSelector 1:taint:DeviceTaint:0',
+  DeviceTaintRuleStatus: '0:conditions:*Condition',
+  DeviceTaintSelector: '0:driver:string 1:pool:string 2:device:string 3:all:bool',
   DeviceToleration: '0:key:string 1:operator:string 2:value:string 3:effect:string 4:tolerationSeconds:i64',
-  ExactDeviceRequest: '0:deviceClassName:string:0 1:selectors:*DeviceSelector 2:allocationMode:string 3:count:i64 4:adminAccess:bool 5:tolerations:*DeviceToleration 6:capacity:CapacityRequirements',
+  ExactDeviceRequest: '0:deviceClassName:string:0 1:selectors:*DeviceSelector 2:allocationMode:string 3:count:i64 4:adminAccess:bool 5:tolerations:*DeviceToleration 6:capacity:CapacityRequirements 7:derivedAttributes:*DeviceDerivedAttribute',
+  ExtendedResourceRequest: '0:capacity:CapacityRequirements',
   NetworkDeviceData: '0:interfaceName:string 1:ips:*string 2:hardwareAddress:string',
+  NodeAllocatableMapping: '0:capacityKey:string 1:capacityMultiplier:string 2:deviceMultiplier:string',
+  NodeAllocatableOverhead: '0:perPod:string 1:perContainer:string',
+  NodeAllocatableResource: '0:mapping:NodeAllocatableMapping 1:overhead:NodeAllocatableOverhead',
   NodeAllocatableResourceMapping: '0:capacityKey:string 1:allocationMultiplier:string',
   OpaqueDeviceConfiguration: '0:driver:string:0 1:parameters:json',
   ResourceResourceClaim: '0:metadata:ObjectMeta:0 1:spec:ResourceClaimSpec:0 2:status:ResourceClaimStatus:0',
@@ -1202,11 +1278,20 @@ export const layouts = {
   ResourceClaimTemplateSpec: '0:metadata:ObjectMeta:0 1:spec:ResourceClaimSpec:0',
   ResourcePool: '0:name:string:0 1:generation:i64:0 2:resourceSliceCount:i64:0',
   ResourceSlice: '0:metadata:ObjectMeta:0 1:spec:ResourceSliceSpec:0',
-  ResourceSliceSpec: '0:driver:string:0 1:pool:ResourcePool:0 2:nodeName:string 3:nodeSelector:NodeSelector 4:allNodes:bool 5:devices:*Device 6:perDeviceNodeSelection:bool 7:sharedCounters:*CounterSet',
+  ResourceSliceSpec: '0:driver:string:0 1:pool:ResourcePool:0 2:nodeName:string 3:nodeSelector:NodeSelector 4:allNodes:bool 5:devices:*Device 6:perDeviceNodeSelection:bool 7:sharedCounters:*CounterSet 8:partitionTypeAttribute:string 9:skipNodeOperations:*string',
   PriorityClass: '0:metadata:ObjectMeta:0 1:value:i32:0 2:globalDefault:bool 3:description:string 4:preemptionPolicy:string',
+  WorkloadPodGroupAllDisruptionMode: '',
+  WorkloadPodGroupBasicSchedulingPolicy: '',
+  WorkloadPodGroupDisruptionMode: '0:single:WorkloadPodGroupSingleDisruptionMode 1:all:WorkloadPodGroupAllDisruptionMode',
+  WorkloadPodGroupGangSchedulingPolicy: '0:minCount:i32',
+  WorkloadPodGroupResourceClaim: '0:name:string:0 1:resourceClaimName:string 2:resourceClaimTemplateName:string',
+  WorkloadPodGroupSchedulingConstraints: '0:topology:*WorkloadTopologyConstraint',
+  WorkloadPodGroupSchedulingPolicy: '0:basic:WorkloadPodGroupBasicSchedulingPolicy 1:gang:WorkloadPodGroupGangSchedulingPolicy',
+  WorkloadPodGroupSingleDisruptionMode: '',
+  WorkloadTopologyConstraint: '0:key:string:0',
   BackupSchedule: '0:destination:string 1:everySeconds:i64 2:keep:i64 3:volumes:bool 4:claimTimeoutSeconds:i64',
   ClusterSettings: '0:metadata:ObjectMeta:0 1:spec:ClusterSettingsSpec:0 2:status:ClusterSettingsStatus:0',
-  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string 42:acmeEmail:string 43:acmeAgree:bool 44:acmeDomains:*string 45:acmeDirectory:string 46:acmeCA:string 47:acmeCheck:bool 48:acmeWeeklyLimit:i64 49:replacePodsEarly:bool 50:movePodsAtShutdown:bool 51:ingressAddress:string 52:testRequests:bool 53:measureCalls:bool 54:ingressExtendedAnnotations:bool 55:ingressDefaultCertificate:string',
+  ClusterSettingsSpec: '0:undecided:*string 1:backupSchedules:*BackupSchedule 2:schedulable:bool 3:apiNames:*string 4:loadBalancerRange:string 5:loadBalancerOnNodes:bool 6:cloudProvider:string 7:allowSubscriptionAddresses:string 8:subscriptionProxy:bool 9:subscriptionSource:string 10:dashboardURL:string 11:podEvictionSeconds:i64 12:streamEvents:bool 13:streamMaxBytes:i64 14:streamDeleted:i64 15:keepHours:i64 16:keepRevisions:i64 17:keepMiB:i64 18:keepChangesDays:i64 19:keepChangesMiB:i64 20:auditAccess:bool 21:keepAuditMiB:i64 22:keepKinds:%string 23:keepVolumeHours:i64 24:oidcIssuerURL:string 25:oidcClientID:string 26:oidcCA:string 27:oidcUsernameClaim:string 28:oidcUsernamePrefix:string 29:oidcGroupsClaim:string 30:oidcGroupsPrefix:string 31:oidcRequiredClaims:*string 32:oidcSigningAlgs:*string 33:authenticationConfig:string 34:loginGroupsTime:string 35:serviceAccountIssuers:*string 36:serviceAccountJWKSURI:string 37:dnsHosts:*string 38:dnsForwards:*string 39:serviceNodePortRange:string 40:loginScopes:string 41:loginSecretName:string 42:acmeEmail:string 43:acmeAgree:bool 44:acmeDomains:*string 45:acmeDirectory:string 46:acmeCA:string 47:acmeCheck:bool 48:acmeWeeklyLimit:i64 49:replacePodsEarly:bool 50:movePodsAtShutdown:bool 51:ingressAddress:string 52:testRequests:bool 53:measureCalls:bool 54:ingressExtendedAnnotations:bool 55:ingressDefaultCertificate:string 56:guests:bool',
   ClusterSettingsStatus: '0:machines:*MachineSettings',
   MachineSettings: '0:name:string 1:state:string 2:observedGeneration:i64 3:message:string 4:inForce:%string 5:backupDestination:string',
   LocalSnapshot: '0:metadata:ObjectMeta:0 1:spec:LocalSnapshotSpec:0 2:status:LocalSnapshotStatus:0',
@@ -1218,11 +1303,15 @@ export const layouts = {
   VolumeRevertStatus: '0:phase:string 1:message:string 2:snapshotId:string 3:volumes:*SnapshotVolume 4:setAside:string 5:restore:string',
   CSIDriver: '0:metadata:ObjectMeta:0 1:spec:CSIDriverSpec:0',
   CSIDriverSpec: '0:attachRequired:bool 1:podInfoOnMount:bool 2:volumeLifecycleModes:*string 3:storageCapacity:bool 4:fsGroupPolicy:string 5:tokenRequests:*TokenRequest 6:requiresRepublish:bool 7:seLinuxMount:bool 8:nodeAllocatableUpdatePeriodSeconds:i64 9:serviceAccountTokenInSecrets:bool 10:preventPodSchedulingIfMissing:bool',
-  CSINode: '0:metadata:ObjectMeta:0 1:spec:CSINodeSpec:0',
+  CSINode: '0:metadata:ObjectMeta:0 1:spec:CSINodeSpec:0 2:status:CSINodeStatus',
   CSINodeDriver: '0:name:string:0 1:nodeID:string:0 2:topologyKeys:*string 3:allocatable:VolumeNodeResources',
-  CSINodeSpec: '0:drivers:*CSINodeDriver',
+  CSINodeDriverRegistration: '0:name:string:0 1:nodeID:string:0',
+  CSINodeSpec: '0:drivers:*CSINodeDriver 1:driverRegistrations:*CSINodeDriverRegistration',
+  CSINodeStatus: '0:storageHealth:*StorageHealth',
   CSIStorageCapacity: '0:metadata:ObjectMeta:0 1:nodeTopology:LabelSelector 2:storageClassName:string:0 3:capacity:string 4:maximumVolumeSize:string',
   StorageClass: '0:metadata:ObjectMeta:0 1:provisioner:string:0 2:parameters:%string 3:reclaimPolicy:string 4:mountOptions:*string 5:allowVolumeExpansion:bool 6:volumeBindingMode:string 7:allowedTopologies:*TopologySelectorTerm',
+  StorageHealth: '0:name:string:0 1:healthConditions:*StorageHealthCondition',
+  StorageHealthCondition: '0:status:string:0 1:reason:string:0 2:message:string 3:accessMode:string 4:volumeMode:string 5:lastTransitionTime:time',
   TokenRequest: '0:audience:string:0 1:expirationSeconds:i64',
   VolumeAttachment: '0:metadata:ObjectMeta:0 1:spec:VolumeAttachmentSpec:0 2:status:VolumeAttachmentStatus:0',
   VolumeAttachmentSource: '0:persistentVolumeName:string 1:inlineVolumeSpec:PersistentVolumeSpec',
@@ -1231,6 +1320,9 @@ export const layouts = {
   VolumeAttributesClass: '0:metadata:ObjectMeta:0 1:driverName:string:0 2:parameters:%string',
   VolumeError: '0:time:time 1:message:string 2:errorCode:i32',
   VolumeNodeResources: '0:count:i32',
+  StorageVersionMigration: '0:metadata:ObjectMeta:0 1:spec:StorageVersionMigrationSpec:0 2:status:StorageVersionMigrationStatus:0',
+  StorageVersionMigrationSpec: '0:resource:GroupResource:0',
+  StorageVersionMigrationStatus: '0:conditions:*Condition 1:resourceVersion:string',
   Subscription: '0:metadata:ObjectMeta:0 1:spec:SubscriptionSpec:0 2:status:SubscriptionStatus:0',
   SubscriptionImpersonator: '0:name:string 1:groups:*string 2:uid:string 3:credential:WriterCredential',
   SubscriptionSpec: '0:kinds:*string 1:namespaces:*string 2:names:*string 3:labels:string 4:changed:*string 5:where:*string 6:only:*string 7:by:string 8:target:SubscriptionTarget 9:explain:bool 10:severity:string 11:group:bool 12:since:string',
@@ -1304,6 +1396,10 @@ export interface Resources {
   'jobs.batch': Job;
   'certificatesigningrequests': CertificateSigningRequest;
   'certificatesigningrequests.certificates.k8s.io': CertificateSigningRequest;
+  'clustertrustbundles': ClusterTrustBundle;
+  'clustertrustbundles.certificates.k8s.io': ClusterTrustBundle;
+  'podcertificaterequests': PodCertificateRequest;
+  'podcertificaterequests.certificates.k8s.io': PodCertificateRequest;
   'leases': Lease;
   'leases.coordination.k8s.io': Lease;
   'endpointslices': EndpointSlice;
@@ -1336,6 +1432,8 @@ export interface Resources {
   'customkinds.kubus.io': CustomKind;
   'guards': Guard;
   'guards.kubus.io': Guard;
+  'guestnodes': GuestNode;
+  'guestnodes.kubus.io': GuestNode;
   'images': Image;
   'images.kubus.io': Image;
   'lastoutputs': LastOutput;
@@ -1392,6 +1490,8 @@ export interface Resources {
   'roles.rbac.authorization.k8s.io': Role;
   'deviceclasses': DeviceClass;
   'deviceclasses.resource.k8s.io': DeviceClass;
+  'devicetaintrules': DeviceTaintRule;
+  'devicetaintrules.resource.k8s.io': DeviceTaintRule;
   'resourceclaims': ResourceResourceClaim;
   'resourceclaims.resource.k8s.io': ResourceResourceClaim;
   'resourceclaimtemplates': ResourceClaimTemplate;
@@ -1412,6 +1512,8 @@ export interface Resources {
   'volumeattachments.storage.k8s.io': VolumeAttachment;
   'volumeattributesclasses': VolumeAttributesClass;
   'volumeattributesclasses.storage.k8s.io': VolumeAttributesClass;
+  'storageversionmigrations': StorageVersionMigration;
+  'storageversionmigrations.storagemigration.k8s.io': StorageVersionMigration;
 }
 
 /** @internal */
@@ -1455,6 +1557,8 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["batch", "cronjobs", "CronJob", "batch/v1", true, "CronJob", ["cronjob", "cj"]],
   ["batch", "jobs", "Job", "batch/v1", true, "Job", ["job"]],
   ["certificates.k8s.io", "certificatesigningrequests", "CertificateSigningRequest", "certificates.k8s.io/v1", false, "CertificateSigningRequest", ["certificatesigningrequest", "csr"]],
+  ["certificates.k8s.io", "clustertrustbundles", "ClusterTrustBundle", "certificates.k8s.io/v1", false, "ClusterTrustBundle", ["clustertrustbundle"]],
+  ["certificates.k8s.io", "podcertificaterequests", "PodCertificateRequest", "certificates.k8s.io/v1", true, "PodCertificateRequest", ["podcertificaterequest"]],
   ["coordination.k8s.io", "leases", "Lease", "coordination.k8s.io/v1", true, "Lease", ["lease"]],
   ["discovery.k8s.io", "endpointslices", "EndpointSlice", "discovery.k8s.io/v1", true, "EndpointSlice", ["endpointslice"]],
   ["flowcontrol.apiserver.k8s.io", "flowschemas", "FlowSchema", "flowcontrol.apiserver.k8s.io/v1", false, "FlowSchema", ["flowschema"]],
@@ -1471,6 +1575,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["kubus.io", "clustersettings", "ClusterSettings", "kubus.io/v1", false, "ClusterSettings", ["clustersettings"]],
   ["kubus.io", "customkinds", "CustomKind", "kubus.io/v1", false, "CustomKind", ["customkind"]],
   ["kubus.io", "guards", "Guard", "kubus.io/v1", true, "Guard", ["guard"]],
+  ["kubus.io", "guestnodes", "GuestNode", "kubus.io/v1", false, "GuestNode", ["guestnode"]],
   ["kubus.io", "images", "Image", "kubus.io/v1", false, "Image", ["image"]],
   ["kubus.io", "lastoutputs", "LastOutput", "kubus.io/v1", true, "LastOutput", ["lastoutput"]],
   ["kubus.io", "loadbalanceraddresses", "LoadBalancerAddress", "kubus.io/v1", false, "LoadBalancerAddress", ["loadbalanceraddress", "lba"]],
@@ -1500,6 +1605,7 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["rbac.authorization.k8s.io", "rolebindings", "RoleBinding", "rbac.authorization.k8s.io/v1", true, "RoleBinding", ["rolebinding"]],
   ["rbac.authorization.k8s.io", "roles", "Role", "rbac.authorization.k8s.io/v1", true, "Role", ["role"]],
   ["resource.k8s.io", "deviceclasses", "DeviceClass", "resource.k8s.io/v1", false, "DeviceClass", ["deviceclass"]],
+  ["resource.k8s.io", "devicetaintrules", "DeviceTaintRule", "resource.k8s.io/v1", false, "DeviceTaintRule", ["devicetaintrule"]],
   ["resource.k8s.io", "resourceclaims", "ResourceClaim", "resource.k8s.io/v1", true, "ResourceResourceClaim", ["resourceclaim"]],
   ["resource.k8s.io", "resourceclaimtemplates", "ResourceClaimTemplate", "resource.k8s.io/v1", true, "ResourceClaimTemplate", ["resourceclaimtemplate"]],
   ["resource.k8s.io", "resourceslices", "ResourceSlice", "resource.k8s.io/v1", false, "ResourceSlice", ["resourceslice"]],
@@ -1510,4 +1616,5 @@ export const kinds: [group: string, resource: string, kind: string, apiVersion: 
   ["storage.k8s.io", "storageclasses", "StorageClass", "storage.k8s.io/v1", false, "StorageClass", ["storageclass", "sc"]],
   ["storage.k8s.io", "volumeattachments", "VolumeAttachment", "storage.k8s.io/v1", false, "VolumeAttachment", ["volumeattachment"]],
   ["storage.k8s.io", "volumeattributesclasses", "VolumeAttributesClass", "storage.k8s.io/v1", false, "VolumeAttributesClass", ["volumeattributesclass", "vac"]],
+  ["storagemigration.k8s.io", "storageversionmigrations", "StorageVersionMigration", "storagemigration.k8s.io/v1", false, "StorageVersionMigration", ["storageversionmigration"]],
 ];
