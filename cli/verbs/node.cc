@@ -4,6 +4,7 @@
 #include <boost/json/serialize.hpp>
 #include <cstdio>
 
+#include "agents/machine/interface/commands.h"
 #include "agents/machine/interface/local_cluster.h"
 #include "bus/kit/requests.h"
 #include "cli/command/verb.h"
@@ -14,6 +15,7 @@
 #include "cli/objects/data_losses.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/words.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/history/inquiry/claim_standbys.h"
 #include "services/history/inquiry/only_copies.h"
 
@@ -70,6 +72,14 @@ void print_restore_command(Session& session, const std::string& name, const Invo
               name.c_str(), state.c_str());
 }
 
+// The store deletes the Node with it.
+Status remove_guest(Session& session, const std::string& name) {
+  if (auto removed = remove_object(session, guests::kind(), name); !removed) return removed.error();
+  fmt::print("node/{} removed, and its certificates ended; stop its programs on that machine\n",
+             name);
+  return {};
+}
+
 Status remove(Session& session, const std::string& name, const Invocation& call) {
   if (Status s = check_can_leave(session.layout(), name); !s) return s;
   if (Status s = review_standbys_for_removal(session, name, call.options.flag("lost")); !s)
@@ -78,6 +88,7 @@ Status remove(Session& session, const std::string& name, const Invocation& call)
       !s)
     return s;
   if (Status s = drain_if_ready(session, name, call); !s) return s;
+  if (session.get({&guests::kind(), "", name})) return remove_guest(session, name);
   auto member = leave_control_plane(session, name);
   if (!member) return member.error();
   auto access = remove_object(session, schema::builtin_kind("kubus.io", "nodecredentials"), name);
@@ -96,6 +107,10 @@ void declare(Options* options) {
   options->flag("yes,y", "failover: don't ask");
   declare_drain_options(options);
   add_pause_option(options);
+  options->text("address", "ADDRESS", "invite: the machine's IPv4 address");
+  options->text("dir", "DIR", "invite: a new folder for the machine's files");
+  options->text("os", "linux|windows", "invite: the machine's operating system", "linux");
+  options->text("ttl", "DURATION", "invite: how long the machine can join", "24h");
 }
 
 // `failover` and `switchover`, which work from anywhere.
@@ -119,11 +134,17 @@ Status run_switch(const Invocation& call) {
 }
 
 Status run(const Invocation& call) {
+  if (!call.words.empty() && call.words[0] == "invite") {
+    auto session = open_machine_session(call);
+    if (!session) return session.error();
+    return commands::run_invite({call.options, call.words, call.exit_code}, **session);
+  }
   if (call.words.size() == 2 && (call.words[0] == "failover" || call.words[0] == "switchover"))
     return run_switch(call);
   if (call.words.size() < 2 || call.words[0] != "remove")
     return Error(Code::kBadRequest,
-                 "usage: kubus node remove NAME…\n  kubus node switchover|failover NAME");
+                 "usage: kubus node remove NAME…\n  kubus node switchover|failover NAME\n"
+                 "  kubus node invite NAME --address ADDRESS --dir DIR");
   auto session = open_machine_session(call);
   if (!session) return session.error();
   for (size_t i = 1; i < call.words.size(); ++i) {
@@ -137,9 +158,10 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "node",
     .group = VerbGroup::kNodes,
-    .summary = "Remove machines from the cluster, or switch to their standbys",
+    .summary = "Remove machines, switch to their standbys, or invite guests",
     .usage = {"node remove NAME… [options]", "node switchover NAME [options]",
-              "node failover NAME [--force] [--yes]"},
+              "node failover NAME [--force] [--yes]",
+              "node invite NAME --address ADDRESS --dir DIR [--os windows]"},
     .details =
         "`remove` drains the node, deletes it, and disconnects its machine from the cluster at "
         "once. A machine of the control plane also loses its member. Run it on the control "
@@ -149,12 +171,14 @@ extern const Verb kVerb{
         "`failover` starts the applications of a dead node on the standbys of their claims, and "
         "loses all writes since the last copies. It shows their age, asks, and waits up to 10 "
         "minutes for the Pods. With --force it also switches if the node still answers, or the "
-        "Pods don't "
-        "fit.",
+        "Pods don't fit.\n\n"
+        "`invite` admits a machine with Kubernetes' own kubelet as a guest node, and writes the "
+        "files that it needs. Repeat it for a new token. Run it on the control plane.",
     .examples = {{"kubus node remove n2 --ignore-daemonsets"},
                  {"kubus node remove n2 --lost"},
                  {"kubus node switchover n2", "before a reboot"},
-                 {"kubus node failover n2"}},
+                 {"kubus node failover n2"},
+                 {"kubus node invite g1 --address 10.0.0.9 --dir g1"}},
     .declare = declare,
     .run = run,
 };

@@ -14,7 +14,6 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/rotations.h"
 #include "bus/kit/requests.h"
-#include "schemas/lib/base/duration.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
@@ -26,6 +25,7 @@
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/ca_hash.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::machine::commands {
 namespace verb_token {
@@ -58,13 +58,6 @@ std::string facts_of(const ClusterConfig& c, const MachineList& plane) {
                                       {"bus", json::array(servers.begin(), servers.end())},
                                       {"podCIDR", c.pod_cidr},
                                       {"serviceCIDR", c.service_cidr}});
-}
-
-std::string random_text(bus::Random& random, size_t length) {
-  constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyz0123456789";
-  std::string out;
-  while (out.size() < length) out += kLetters[random.below(kLetters.size())];
-  return out;
 }
 
 // The `up` that created the cluster may have ended before it did this.
@@ -101,15 +94,15 @@ void warn_of_host_paths(Session& session) {
 }
 
 Status create(const Command& call) {
-  auto ttl = parse_duration(call.options.text("ttl"));
-  if (!ttl || ttl->count() <= 0)
-    return Error(Code::kBadRequest, "--ttl must be a duration such as 24h");
   bool for_plane = call.options.flag("control-plane");
   const std::string& api_address = call.options.text("api-address");
   if (!for_plane && !api_address.empty())
     return Error(Code::kBadRequest, "--api-address needs --control-plane");
   auto session = open_session(call);
   if (!session) return session.error();
+  auto made = new_join_token(**session, call.options.text("ttl"));
+  if (!made) return made.error();
+  token::JoinToken& token = *made;
   auto config = read_config((*session)->layout());
   if (!config) return config.error();
   auto ca = read_file((*session)->layout().pki("ca.crt"));
@@ -127,10 +120,6 @@ Status create(const Command& call) {
   if (Status s = accept_others(**session, &*config); !s) return s;
   auto machines = read_machine_list((*session)->layout());
   if (!machines) return machines.error();
-  bus::Ports ports = (*session)->host().ports();
-  token::JoinToken token{random_text(ports.random, 6), random_text(ports.random, 16)};
-  token.expires =
-      ports.clock.wall_seconds() + std::chrono::duration_cast<std::chrono::seconds>(*ttl).count();
   token.nodes = call.options.number("nodes");
   token.cluster = facts_of(*config, *machines);
   json::object secret = token::secret_of(token);
@@ -155,10 +144,11 @@ Status list(const Command& call) {
   for (const Object& secret : page->items) {
     auto token = token::read_join_token(secret);
     if (!token) continue;
+    std::string nodes = token->nodes == 0 ? "any" : std::to_string(token->nodes);
+    if (std::ranges::count(token->groups, guests::kTokenGroup) > 0) nodes = "1 (guest)";
     std::printf("%-8s %-22s %s%s\n", token->id.c_str(),
                 token->expires == 0 ? "never" : codec::format_time(token->expires).c_str(),
-                token->nodes == 0 ? "any" : std::to_string(token->nodes).c_str(),
-                is_plane_token(secret) ? " (control plane)" : "");
+                nodes.c_str(), is_plane_token(secret) ? " (control plane)" : "");
   }
   return {};
 }

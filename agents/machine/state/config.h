@@ -49,6 +49,7 @@ struct ClusterConfig {
   bool ingress_ipv6 = false;
   bool ingress_extended_annotations = false;
   std::string ingress_default_certificate;  // a Secret, as NAMESPACE/NAME
+  bool guests = false;
   std::string runtime_endpoint;  // CRI socket of an existing runtime; "": a private containerd
   bool prefer_crun = false;      // that containerd then uses it in place of runc, if it can
   // Of this machine's node and the simulated ones. Each item has the form of the option's value.

@@ -1,6 +1,7 @@
 #include "schemas/lib/token/join.h"
 
 #include <algorithm>
+#include <boost/algorithm/string/join.hpp>
 #include <charconv>
 #include <sstream>
 
@@ -49,6 +50,7 @@ json::object secret_of(const JoinToken& token) {
                     {"usage-bootstrap-authentication", "true"}};
   if (token.expires != 0) data["expiration"] = codec::format_time(token.expires);
   if (token.nodes != 0) data[kNodes] = std::to_string(token.nodes);
+  if (!token.groups.empty()) data["auth-extra-groups"] = boost::algorithm::join(token.groups, ",");
   if (!token.cluster.empty()) data[kCluster] = token.cluster;
   return {{"metadata", {{"name", secret_name_of(token.id)}, {"namespace", "kube-system"}}},
           {"type", kType},

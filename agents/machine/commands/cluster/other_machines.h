@@ -7,6 +7,7 @@
 
 #include "agents/machine/session/session.h"
 #include "agents/machine/state/control_plane.h"
+#include "schemas/lib/token/join.h"
 
 namespace kubus::machine::commands {
 
@@ -25,5 +26,8 @@ Status accept_others(Session& session, machine::ClusterConfig* config);
 // Returns the URLs of that server on each machine of the control plane.
 std::vector<std::string> tls_servers(const machine::ClusterConfig& config,
                                      const machine::MachineList& plane);
+
+// Returns a random token, which isn't stored yet. kBadRequest: `ttl` is no duration.
+Result<token::JoinToken> new_join_token(Session& session, const std::string& ttl);
 
 }  // namespace kubus::machine::commands
