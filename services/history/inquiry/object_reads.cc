@@ -34,6 +34,13 @@ Result<std::vector<Object>> read_names(Source& source, const Selection& s, Revis
   return out;
 }
 
+// Whether a cluster without the kind counts as one without such objects.
+bool may_be_unknown(const schema::KindInfo& kind) {
+  constexpr uint16_t kGuestNode = 202;  // the kinds of Kubernetes 1.38 follow it
+  return schema::is_late_gateway_kind(kind) ||
+         (kind.number >= kGuestNode && kind.number < schema::kFirstCustomNumber);
+}
+
 }  // namespace
 
 Result<Object> object_in(const kit::Answer& answer, const schema::KindInfo& kind,
@@ -67,7 +74,7 @@ Result<std::vector<Object>> read_objects(Source& source, const Selection& s,
     request.operations[0]->field_selector = fields;
     request.operations[0]->continue_token = token;
     auto answer = source.call(std::move(request));
-    if (!answer && answer.error().code == Code::kNotFound && schema::is_late_gateway_kind(*s.kind))
+    if (!answer && answer.error().code == Code::kNotFound && may_be_unknown(*s.kind))
       break;  // a cluster of 0.3.0
     if (!answer) return answer.error();
     const auto* items = answer->outcome().items();
