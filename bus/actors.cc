@@ -18,7 +18,9 @@ std::vector<Permit> gateway_permits() {
           {{"list"}, {"secrets"}, "kube-system"},      // for the client secrets of logins
           {{"list"}, {"nodes"}},                       // for their image servers
           {{"get"}, {"clustersettings"}, "", kKubus},  // for the default of test requests
-          {{"list"}, {"revocations", "pushedimages"}, "", kKubus}};
+          {{"list"}, {"pods"}},                        // to check the usage that a guest reports
+          {{"create", "patch"}, {"leases"}, "kube-system"},  // one gateway serves the guests
+          {{"list"}, {"revocations", "pushedimages", "guestnodes"}, "", kKubus}};
 }
 
 std::vector<Permit> supervisor_permits() {
@@ -117,7 +119,8 @@ const std::vector<ActorInfo>& actors() {
       // Copies the cluster's lane, and writes as "stream-writer" in the stream's account.
       {.name = "stream", .place = kOnDemand, .role = Role::kReader, .lanes = {LaneId()}, .single = true},
       {.name = "kubelet", .place = kNode, .role = Role::kKubelet,
-       .lanes = {{.node = ActorInfo::kOwnNode}, kServices, kSlices, {kKubus, "clustersettings"}},
+       .lanes = {{.node = ActorInfo::kOwnNode}, kServices, kSlices, {kKubus, "clustersettings"},
+                 {"certificates.k8s.io", "clustertrustbundles"}},
        .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
                    {{"get"}, {"namespaces/*", "runtimeclasses"}}, {{"list"}, {"networkpolicies"}, "", kNetworking},
                    {{"apply"}, {"lastoutputs"}, "", kKubus}, {{"list"}, {"pushedimages"}, "", kKubus},

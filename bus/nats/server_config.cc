@@ -109,6 +109,12 @@ void add_webhook_caller(const Subjects& s, Permissions* p) {
   p->publish.push_back(s.replies(Actor("store")).str());
 }
 
+// A gateway answers in place of the kubelets of guests.
+void add_stand_in(const Subjects& s, Permissions* p) {
+  p->subscribe.push_back(s.prefix() + "node.*.command.>");
+  p->subscribe.push_back(s.stats_of("kubelet").str());
+}
+
 void add_member_keeper(const Subjects& s, Permissions* p) {
   p->publish.insert(p->publish.end(), {machine_list(s).str(), machine_status(s).str(),
                                        new_leader(s).str(), member_returned(s).str()});
@@ -189,6 +195,7 @@ Permissions permissions_of(const Subjects& s, const BusUser& user) {
       }
       if (user.role == Role::kAdmin) add_admin(s, &p);
       if (user.actor == "gateway") add_webhook_caller(s, &p);
+      if (user.actor == "gateway") add_stand_in(s, &p);
       break;
     case Role::kKubelet:
       p.publish = {prefix + "api." + escape_actor(user.actor) + ".>",

@@ -1,8 +1,10 @@
+#include "bus/host/candidate.h"
 #include "bus/kit/past_clock.h"
 #include "services/common/host/os/files.h"
 #include "services/common/net/bytestream/client.h"
 #include "services/dashboard/serve/page.h"
 #include "services/gateway/gateway.h"
+#include "services/gateway/guests/stand_in.h"
 #include "services/gateway/history/bus_questions.h"
 #include "services/gateway/history/history_api.h"
 #include "services/gateway/options.h"
@@ -32,11 +34,25 @@ std::unique_ptr<gateway::registry::Registry> serve_images(const OptionValues& gi
   return registry;
 }
 
+// Returns null while guests are off.
+std::unique_ptr<gateway::StandIn> serve_guests(const bus::HostProgram& program, bus::Host& host,
+                                               gateway::Gateway& gateway,
+                                               stream::StreamDialer& streams) {
+  const OptionValues& given = program.values();
+  if (!given.has("guest-streams")) return nullptr;
+  const gateway::StandInOptions options{
+      .address = given.text("guest-streams"),
+      .files = {given.text("client-ca"), given.text("guest-cert"), given.text("guest-key")}};
+  return std::make_unique<gateway::StandIn>(host.loop(), host.ports(), gateway.client().options(),
+                                            streams, bus::as_candidate(program, options));
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   bus::HostProgram program("kubus-gateway", "Serves the Kubernetes API");
   gateway::declare_options(&program.options);
+  bus::declare_member_option(&program);
   if (auto end = program.parse(argc, argv)) return *end;
   auto options = gateway::read_options(program.values());
   if (!options) return program.fail(options.error(), 2);
@@ -84,6 +100,7 @@ int main(int argc, char** argv) {
   gateway.serve_history(
       [&](std::shared_ptr<gateway::Exchange> e) { history.answer(std::move(e)); });
   auto images = is_live ? serve_images(program.values(), host, gateway, &options->http) : nullptr;
+  auto stand_in = is_live ? serve_guests(program, host, gateway, streams) : nullptr;
   dashboard::PageSession page{"gateway", credentials.cluster, ""};
   gateway::Sessions sessions(host.ports().clock, host.ports().random, gateway.https(),
                              gateway::providers_for_sessions(gateway.id_tokens()),

@@ -45,6 +45,9 @@ void declare_options(Options* options) {
   options->text("front-proxy-key", "FILE", "Private key of that certificate, PEM");
   options->text("node-cert", "FILE", "Certificate that is shown to the nodes' image servers, PEM");
   options->text("node-key", "FILE", "Private key of that certificate, PEM");
+  options->text("guest-streams", "ADDRESS", "Address at which it serves the streams of guests");
+  options->text("guest-cert", "FILE", "Certificate that is shown to the kubelets of guests, PEM");
+  options->text("guest-key", "FILE", "Private key of that certificate, PEM");
   options->number("exported-at", "NANOSECONDS", "Unix time of the export that a replay serves", 0);
 }
 

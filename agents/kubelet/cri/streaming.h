@@ -1,5 +1,4 @@
-// Streams that a runtime serves at a URL of its own (exec, attach, port-forward): HTTP upgraded to
-// SPDY/3.1, the only protocol there that can close standard input alone. Loop thread only.
+// Streams that a runtime serves at a URL of its own (exec, attach, port-forward). Loop thread only.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -27,8 +26,5 @@ using StreamDone = std::function<void(Result<std::unique_ptr<stream::Stream>>)>;
 // the runtime's own. Calls nothing after `owner` has ended.
 void open_streaming(boost::asio::io_context& loop, StreamingTarget target, Lifetime::Watch owner,
                     StreamDone done);
-
-// Parses the runtime's status text about the end of a process. Pure.
-stream::End end_of_status(const std::string& text);
 
 }  // namespace kubus::kubelet

@@ -2,10 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include "services/common/net/streaming/streaming.h"
+
 namespace kubus::kubelet {
 namespace {
 
 TEST(EndOfStatus, ExitCodesAndReasons) {
+  using streaming::end_of_status;
   EXPECT_TRUE(end_of_status(R"({"metadata":{},"status":"Success"})").status.ok());
   auto seven = end_of_status(R"({"status":"Failure","reason":"NonZeroExitCode","message":"m",
       "details":{"causes":[{"reason":"Other"},{"reason":"ExitCode","message":"7"}]}})");

@@ -33,9 +33,10 @@ std::vector<std::string> secrets_key_ids(const std::string& folder) {
 // Also moves what the key has signed.
 Status set_key_aside(const Layout& layout, const SigningKey& key) {
   using Stems = std::vector<std::string>;
-  const Stems stems = &key == &kAuthority
-                          ? Stems{"ca", "admin", "gateway", "node", "route", "rotation-ca"}
-                          : Stems{"sa", "front-proxy", "front-proxy-ca", "rotation-sa"};
+  const Stems stems =
+      &key == &kAuthority
+          ? Stems{"ca", "admin", "gateway", "node", "guest-client", "route", "rotation-ca"}
+          : Stems{"sa", "front-proxy", "front-proxy-ca", "rotation-sa"};
   if (Status s = make_durable_directory(layout.pki("dropped")); !s) return s;
   for (const std::string& stem : stems) {
     for (const char* suffix : {".key", ".crt", ".pub", ".json"}) {

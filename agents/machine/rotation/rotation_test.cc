@@ -129,6 +129,7 @@ TEST(Rotations, WhatKnowsOnlyTheOldKeysWorksUntilTheDrop) {
     bool works = phase != kDropped && phase != kNone;
     EXPECT_EQ(accepts(old.file("ca.crt"), a.file("gateway.crt")), works);
     EXPECT_EQ(accepts(old.file("ca.crt"), a.file("node.crt")), works);
+    EXPECT_EQ(accepts(old.file("ca.crt"), a.file("guest-client.crt")), works);
     EXPECT_EQ(accepts(old.file("front-proxy-ca.crt"), a.file("front-proxy.crt")), works);
     EXPECT_EQ(accepts(a.file("ca.crt"), old.file("admin.crt")), works);
     EXPECT_EQ(accepts(a.file("front-proxy-ca.crt"), old.file("front-proxy.crt")), works);

@@ -15,6 +15,7 @@
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/bundles.h"
 #include "services/common/host/pki/pki.h"
+#include "services/common/kinds/guests/stand_in.h"
 
 namespace kubus::machine {
 namespace {
@@ -247,8 +248,8 @@ Status update_front_proxy_pair(const Layout& layout, int64_t now) {
 // `changed`: set if the kubeconfig has one of the backdated certificates.
 Status backdate_certificates(const Layout& layout, int64_t now, bool* changed) {
   constexpr std::pair<const char*, const char*> kIssuers[] = {
-      {"ca", "ca"},    {"gateway", "ca"},          {"node", "ca"},
-      {"admin", "ca"}, {"routes-ca", "routes-ca"}, {"route", "routes-ca"}};
+      {"ca", "ca"},           {"gateway", "ca"},          {"node", "ca"},        {"admin", "ca"},
+      {"guest-client", "ca"}, {"routes-ca", "routes-ca"}, {"route", "routes-ca"}};
   for (auto [name, issuer] : kIssuers) {
     auto ca = load_pair(layout, issuer);
     if (!ca) continue;
@@ -277,7 +278,11 @@ Status update(const ClusterConfig& config, const Layout& layout, int64_t now, bo
   // A cluster of an earlier version whose key is elsewhere can't have one.
   auto node = node_pair(config, layout, *ca, now);
   if (!node && node.error().code != Code::kNotFound) return node.error();
-  for (const char* name : {"gateway", "node"}) {
+  auto client =
+      pair(layout, *ca, "guest-client",
+           {.common_name = guests::kStandInUser, .now_unix_seconds = now, .days = kServerDays});
+  if (!client && client.error().code != Code::kNotFound) return client.error();
+  for (const char* name : {"gateway", "node", "guest-client"}) {
     if (Status s = update_chain(layout, kAuthority, name, ca->certificate_pem); !s) return s;
   }
   auto revoked = read_revocations(layout);

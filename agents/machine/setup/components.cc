@@ -17,6 +17,7 @@
 #include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/known_nodes.h"
+#include "agents/machine/state/known_users.h"
 #include "agents/machine/state/needs.h"
 #include "agents/machine/state/ranges.h"
 #include "agents/machine/state/settings.h"
@@ -25,6 +26,7 @@
 #include "agents/machine/state/usual_ports.h"
 #include "bus/nats/server_config.h"
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/node/dns_ports.h"
@@ -34,6 +36,7 @@
 #include "services/common/host/secrets/sha256.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/images/pushed.h"
+#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/requests/names.h"
 
 namespace kubus::machine {
@@ -166,6 +169,7 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
     spec.argv.insert(spec.argv.end(), {"--api-names", fmt::to_string(fmt::join(names, ","))});
   if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
   if (!c.cloud_provider.empty()) spec.argv.emplace_back("--cloud-provider");
+  if (c.cloud_provider == cloud_controller::kProvider) spec.argv.emplace_back("--external-cloud");
   if (!c.service_account_issuers.empty())
     spec.argv.insert(spec.argv.end(), {"--service-account-issuer", c.service_account_issuers[0]});
   if (c.hollow == 0)
@@ -398,6 +402,14 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
                             {"--trusted-proxies", c.ingress_trusted_proxies});
 }
 
+bool has_cloud_controller(const ClusterConfig& c, const Layout& layout) {
+  if (c.cloud_provider != cloud_controller::kProvider) return false;
+  auto users = read_known_users(layout);
+  return !users || std::ranges::none_of(*users, [](const KnownUser& user) {
+    return is_among(user.may, cloud_controller::kBusRight);
+  });
+}
+
 // Also the server of Queues, if there are any and it can run.
 void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   Needs needs = read_needs(layout);
@@ -415,6 +427,7 @@ void add_cloud(const ClusterConfig& c, const Layout& layout, std::vector<ChildSp
                                 "--node",
                                 c.node};
   if (on_nodes) more.emplace_back("--load-balancer-on-nodes");
+  if (has_cloud_controller(c, layout)) more.emplace_back("--cloud-controller");
   if (needs.queues) {
     std::string problem = queue_server_problem(c);
     if (problem.empty()) {
@@ -626,6 +639,12 @@ ChildSpec gateway_of(const ClusterConfig& c, const Layout& layout) {
   if (c.address != c.listen) more.insert(more.end(), {"--listen", c.address + port});
   if (std::string shared = shared_api_address(layout); !shared.empty())
     more.insert(more.end(), {"--listen", shared + port});
+  if (c.guests) {
+    more.insert(more.end(),
+                {"--guest-streams", c.address, "--guest-cert", layout.pki("guest-client.crt"),
+                 "--guest-key", layout.pki("guest-client.key")});
+    if (auto plane = plane_of(layout)) more.insert(more.end(), {"--member", plane->member});
+  }
   ChildSpec spec = own("gateway", layout, "gateway", std::move(more));
   spec.niceness = kFirst;
   spec.batched = true;  // like the bus server
@@ -664,7 +683,8 @@ std::vector<ChildSpec> components_of(const ClusterConfig& c, const Layout& layou
                        std::to_string(c.stream_max_bytes)}));
   }
   if (!c.node.empty()) add_node(c, layout, &out);
-  if (replicated && !c.node.empty()) out.push_back(keeper_with_proxies("machine", layout));
+  if ((replicated || c.guests) && !c.node.empty())
+    out.push_back(keeper_with_proxies("machine", layout));
   out.push_back(gateway_of(c, layout));
   // A member stops before its gateway, so the API's address moves to one that runs.
   if (replicated) out.push_back(store_of(c, layout));

@@ -114,7 +114,8 @@ Status install_rotated_keys(const Layout& layout) {
 }
 
 std::string chain_of(const Layout& layout, const std::string& name) {
-  if (name != "gateway" && name != "node" && name != "front-proxy") return "";
+  if (name != "gateway" && name != "node" && name != "guest-client" && name != "front-proxy")
+    return "";
   auto r = read_rotation(layout, name == "front-proxy" ? kAccountKey : kAuthority);
   if (!r || !r->needs_cross_certificate()) return "";
   // A machine that joins knows the CA only by its hash, and needs it at the end of the chain.

@@ -19,7 +19,8 @@ bool is_visitors_port(int64_t port) {
 
 // The usual ones, as in docs/concepts/ports.md.
 bool is_control_plane_port(int64_t port) {
-  static const std::set<int64_t> kPorts{4223, 4224, 4225, 4226, 4227, 4229, 6443, 10250, 10270};
+  static const std::set<int64_t> kPorts{4223, 4224, 4225, 4226,  4227,
+                                        4229, 4230, 6443, 10250, 10270};
   return kPorts.contains(port);
 }
 

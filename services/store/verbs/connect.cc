@@ -12,6 +12,8 @@
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/backups/user_names.h"
 #include "services/common/kinds/backups/user_order.h"
+#include "services/common/kinds/guests/guests.h"
+#include "services/common/kinds/guests/stand_in.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -76,11 +78,29 @@ bool is_lost_node(const Object& node) {
   return status_of_condition(node.as<core::v1::Node>()->status(), "Ready") == "Unknown";
 }
 
+// A gateway serves the streams of guests. The annotations of their Nodes don't count.
+Result<Place> place_of_guest(const Scope& s, std::string_view node) {
+  const std::string guest = "the node " + in_quotes(node) + " is a guest";
+  if (connects_to_kept(s))
+    return Error(Code::kUnavailable, guest + ", which keeps no past logs, usage or calls");
+  if (s.kind->builtin_resource() != "pods" && s.kind->builtin_resource() != "services")
+    return Error(Code::kBadRequest, guest + ", which serves streams only for its Pods");
+  const schema::KindInfo& leases = schema::builtin_kind("coordination.k8s.io", "leases");
+  if (Stored stored = s.find(leases, "kube-system", guests::kStandInLease)) {
+    const Object lease = stored.object(leases);
+    auto endpoint = lease.annotation(stream::kEndpointAnnotation);
+    auto key = lease.annotation(stream::kKeyAnnotation);
+    if (endpoint && key) return Place{std::string(*endpoint), std::string(*key)};
+  }
+  return Error(Code::kUnavailable, guest + ", and no gateway serves guests yet");
+}
+
 Result<Place> place_of(const Scope& s, std::string_view node) {
   const schema::KindInfo& kind = schema::builtin_kind("", "nodes");
   Stored stored = s.find(kind, "", node);
   if (!stored) return Error(Code::kUnavailable, "the node " + in_quotes(node) + " does not exist");
   Object object = stored.object(kind);
+  if (s.find(guests::kind(), "", node)) return place_of_guest(s, node);
   if (s.subresource == kept::kCalls) {
     if (Status st = kept::check_measures_calls(object); !st) return st.error();
     if (is_lost_node(object))

@@ -12,6 +12,7 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/ip.h"
 #include "services/common/host/pki/chains.h"
+#include "services/common/host/pki/identify.h"
 
 namespace kubus::stream {
 namespace {
@@ -57,7 +58,8 @@ bool show_certificate(SSL_CTX* context, const TlsClient::Options& options) {
 
 class TlsSession : public std::enable_shared_from_this<TlsSession> {
  public:
-  TlsSession(SSL_CTX* context, std::string name) : ssl_(SSL_new(context), &SSL_free) {
+  TlsSession(SSL_CTX* context, std::string name, TlsClient::Check check)
+      : ssl_(SSL_new(context), &SSL_free), check_(std::move(check)) {
     KUBUS_CHECK(ssl_ && in_ != nullptr && out_ != nullptr);
     if (!name.empty()) SSL_set_tlsext_host_name(ssl_.get(), name.data());
     SSL_set_bio(ssl_.get(), in_, out_);
@@ -131,6 +133,7 @@ class TlsSession : public std::enable_shared_from_this<TlsSession> {
       if (problem == SSL_ERROR_ZERO_RETURN && established_) return finish({});
       if (problem != SSL_ERROR_NONE) return fail(failure_reason());
       if (!std::exchange(established_, true)) {
+        if (Status accepted = check_server(); !accepted) return finish({accepted});
         flush();
         if (h->opened) h->opened();
         continue;
@@ -138,6 +141,14 @@ class TlsSession : public std::enable_shared_from_this<TlsSession> {
       unconsumed_ += static_cast<size_t>(n);
       if (h->data) h->data(Channel::kOut, {plain.data(), static_cast<size_t>(n)});
     }
+  }
+
+  Status check_server() const {
+    if (!check_) return {};
+    X509* shown = SSL_get0_peer_certificate(ssl_.get());
+    auto certificate = shown == nullptr ? std::nullopt : pki::identify(shown);
+    if (!certificate) return Error(Code::kUnavailable, "its certificate is malformed");
+    return check_(*certificate);
   }
 
   void flush() {
@@ -174,6 +185,7 @@ class TlsSession : public std::enable_shared_from_this<TlsSession> {
   }
 
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
+  TlsClient::Check check_;
   BIO *in_ = BIO_new(BIO_s_mem()), *out_ = BIO_new(BIO_s_mem());  // owned by ssl_
   std::unique_ptr<Stream> inner_;
   std::shared_ptr<Stream::Handlers> handlers_;
@@ -228,8 +240,9 @@ Result<TlsClient> TlsClient::create(const Options& options) {
   return out;
 }
 
-std::unique_ptr<Stream> TlsClient::connect(const Open& open, Stream::Handlers handlers) const {
-  auto session = std::make_shared<TlsSession>(context_.get(), name_);
+std::unique_ptr<Stream> TlsClient::connect(const Open& open, Stream::Handlers handlers,
+                                           Check check) const {
+  auto session = std::make_shared<TlsSession>(context_.get(), name_, std::move(check));
   session->listen(std::move(handlers));
   session->connect(open);
   return std::make_unique<TlsClientStream>(std::move(session));

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "schemas/lib/token/certificate.h"
 #include "services/common/net/bytestream/ports.h"
 
 struct ssl_ctx_st;
@@ -26,7 +27,10 @@ class TlsClient {
   // Returns a stream whose kIn is encrypted and whose kOut is decrypted, inside the one that `open`
   // returns. `opened` follows the handshake.
   using Open = std::function<std::unique_ptr<Stream>(Stream::Handlers)>;
-  std::unique_ptr<Stream> connect(const Open& open, Stream::Handlers handlers) const;
+  // Can refuse the server's verified certificate, before any byte of kIn is sent.
+  using Check = std::function<Status(const token::Certificate&)>;
+  std::unique_ptr<Stream> connect(const Open& open, Stream::Handlers handlers,
+                                  Check check = {}) const;
 
  private:
   std::shared_ptr<ssl_ctx_st> context_;
