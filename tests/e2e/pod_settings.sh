@@ -164,11 +164,20 @@ umount "$work/outer/inner"
 
 say "resources of a Pod, and other ones for a running container"
 group() { cat "/sys/fs/cgroup/memory/kubus/$1/memory.limit_in_bytes" 2>/dev/null || cat "/sys/fs/cgroup/kubus/$1/memory.max"; }
-own_limit() { kubus exec "$1" -- sh -c 'busybox cat /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || busybox cat /sys/fs/cgroup/memory.max'; }
-run whole '{"resources":{"limits":{"cpu":"500m","memory":"48Mi"}}}' 'busybox sleep 1000'
+own_limit() { kubus exec "$@" -- sh -c 'busybox cat /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || busybox cat /sys/fs/cgroup/memory.max'; }
+run whole '{"resources":{"limits":{"cpu":"500m","memory":"48Mi"}}}' 'busybox sleep 1000' \
+  '{"env":[{"name":"LIMIT","valueFrom":{"resourceFieldRef":{"resource":"limits.memory"}}}]}'
+run starting '{"initContainers":[{"name":"i","image":"kubus.local/web:1","command":["busybox","sleep","1000"],"resources":{"limits":{"memory":"32Mi"}}}]}' true
 run sized '{}' 'busybox sleep 1000' '{"resources":{"requests":{"cpu":"50m"},"limits":{"memory":"32Mi"}}}'
 eventually 30 Running kubus get pod whole
 expect 50331648 group "$(field whole metadata.uid)"
+expect 50331648 own_limit whole
+expect LIMIT=50331648 kubus exec whole -- busybox env
+refuse "can't resize Pod-level" kubus patch pod whole --subresource resize -p '{"spec":{"resources":{"limits":{"cpu":"1"}}}}'
+eventually 30 33554432 own_limit starting -c i
+expect patched kubus patch pod starting --subresource resize -p '{"spec":{"initContainers":[{"name":"i","resources":{"limits":{"memory":"64Mi"}}}]}}'
+eventually 10 67108864 own_limit starting -c i
+expect InPlacePodVerticalScalingInitContainers kubus get nodes -o json
 eventually 30 Running kubus get pod sized
 if command -v kubectl >/dev/null; then
   expect patched kubectl --kubeconfig "$KUBUS_STATE/kubeconfig" --cache-dir "$work/cache" patch pod sized --subresource resize \

@@ -13,9 +13,11 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/host/node/node_route.h"
 #include "services/common/host/secrets/sha256.h"
 #include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/kept/calls.h"
+#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/os.h"
 #include "services/common/kinds/storage/moves.h"
@@ -188,12 +190,16 @@ json::object status_of(const NodeReport& r, int64_t now_seconds) {
       addresses.push_back(json::object{{"type", "InternalIP"}, {"address", address}});
   }
   addresses.push_back(json::object{{"type", "Hostname"}, {"address", r.name}});
+  // Kubernetes' scheduler and autoscalers use these features only on nodes that declare them.
+  json::array features{"InPlacePodVerticalScalingInitContainers",
+                       "RestartAllContainersOnContainerExits"};
   return {{"capacity", std::move(capacity)},
           {"allocatable", std::move(allocatable)},
           {"images", images_of(r.images)},
           {"conditions", conditions_of(r, codec::format_time(now_seconds))},
           {"addresses", std::move(addresses)},
           {"daemonEndpoints", {{"kubeletEndpoint", {{"Port", port_of(r.stream_endpoint)}}}}},
+          {"declaredFeatures", std::move(features)},
           {"nodeInfo", std::move(info)}};
 }
 
@@ -246,6 +252,14 @@ void keep_foreign_types(const json::object& old, const char* field, json::object
     });
     if (!ours) reported.push_back(before);
   }
+}
+
+// A vendor's cloud controller manages the addresses, until the machine's own ones change.
+bool has_vendors_addresses(const Object& node, const NodeReport& r) {
+  return node.annotation(cloud_controller::kProvidedAddress) &&
+         agents::internal_address_of(node, ip::Family::kV4) == ip::parse_address(r.address) &&
+         (r.ipv6_address.empty() ||
+          agents::internal_address_of(node, ip::Family::kV6) == ip::parse_address(r.ipv6_address));
 }
 
 // Extended resources that somebody has added to the capacity are all for Pods.
@@ -353,12 +367,14 @@ std::string node_status_patch(const Object& node, const NodeReport& r, int64_t n
   bool news = merge_conditions(old, &status["conditions"].as_array());
   if (r.pool && r.pool->reason.empty()) news |= drop_condition(nodes::kPoolCondition, &old);
   for (const char* field : {"conditions", "addresses"}) keep_foreign_types(old, field, &status);
+  if (has_vendors_addresses(node, r)) status["addresses"] = old["addresses"];
   keep_foreign_resources(old, &status);
   bool has_handlers = r.handlers && (!r.handlers->empty() || old.contains("runtimeHandlers"));
   if (has_handlers) status["runtimeHandlers"] = handlers_of(*r.handlers);
   json::object kept = as_kept(node.kind(), status);
   news |= has_handlers && !same_part(old, kept, "runtimeHandlers");
-  for (const char* field : {"capacity", "allocatable", "images", "addresses", "daemonEndpoints"})
+  for (const char* field :
+       {"capacity", "allocatable", "images", "addresses", "daemonEndpoints", "declaredFeatures"})
     news |= !same_part(old, kept, field);
   const json::value *info = kept.if_contains("nodeInfo"), *old_info = old.if_contains("nodeInfo");
   if (info && info->is_object()) {

@@ -218,6 +218,13 @@ Result<Security> security_of(const PodSpec& spec, const Container& c, const Imag
 
 Resources resources_of(const Object& pod, const Container& c, int64_t node_memory) {
   Resources out = amounts_of(c.resources());
+  // Programs such as the JVM size themselves by their own cgroup, and can't see the Pod's.
+  const Resources shared = pod_resources_of(pod).value_or(Resources());
+  if (out.memory_limit_bytes == 0) out.memory_limit_bytes = shared.memory_limit_bytes;
+  if (out.cpu_quota_us == 0) {
+    out.cpu_quota_us = shared.cpu_quota_us;
+    out.cpu_period_us = shared.cpu_period_us;
+  }
   auto memory = c.resources() ? amount(c.resources()->requests(), "memory") : std::nullopt;
   if (!memory && c.resources()) memory = amount(c.resources()->limits(), "memory");
   out.oom_score_adj = oom_score(pod, memory, node_memory);

@@ -105,6 +105,15 @@ TEST(Resources, BecomeSharesQuotaAndMemory) {
   EXPECT_EQ(resources(R"("requests":{"cpu":"1000000"})").cpu_shares, 262'144);
 }
 
+TEST(Resources, AContainerWithoutALimitHasThePodsLimit) {
+  const std::string spec = R"("resources":{"limits":{"cpu":"500m","memory":"1Gi"}},)";
+  Object pod = pod_with(spec, R"(,"resources":{"limits":{"cpu":"100m"}})");
+  EXPECT_EQ(resources_of(pod, first(pod), kGiB).cpu_quota_us, 10'000);
+  EXPECT_EQ(resources_of(pod, first(pod), kGiB).memory_limit_bytes, kGiB);
+  pod = pod_with(spec);
+  EXPECT_EQ(resources_of(pod, first(pod), kGiB).cpu_quota_us, 50'000);
+}
+
 TEST(Resources, OomScoreFollowsTheQosClass) {
   EXPECT_EQ(resources(R"("limits":{"cpu":"1","memory":"1Mi"})", "Guaranteed").oom_score_adj, -997);
   EXPECT_EQ(resources("", "BestEffort").oom_score_adj, 1000);

@@ -142,6 +142,8 @@ Result<std::string> resource_text(const Object& pod, const PodFacts& facts,
   std::optional<Quantity> value;
   if (c->resources() && list == "limits") value = amount(c->resources()->limits(), resource);
   if (c->resources() && list == "requests") value = amount(c->resources()->requests(), resource);
+  if (!value && list == "limits" && spec->resources())
+    value = amount(spec->resources()->limits(), resource);
   if (!value && list == "limits" && resource == "cpu") value = Quantity::of_milli(facts.cpu_milli);
   if (!value && list == "limits" && resource == "memory") value = Quantity::of(facts.memory_bytes);
   if (!value && list == "requests" && !resource.empty()) value = Quantity();

@@ -40,8 +40,8 @@ std::string described(const RefKey& key);
 Result<std::string> field_text(const Object& pod, const PodFacts& facts,
                                const core::v1::ObjectFieldSelector& selector);
 // Returns a resource such as "limits.cpu" in units of the divisor, rounded up. A limit that isn't
-// set is the node's capacity, a request 0. `own`: the container that the selector belongs to, if
-// there is one.
+// set is the Pod's limit or else the node's capacity, a request 0. `own`: the container that the
+// selector belongs to, if there is one.
 Result<std::string> resource_text(const Object& pod, const PodFacts& facts,
                                   const core::v1::Container* own,
                                   const core::v1::ResourceFieldSelector& selector);

@@ -43,8 +43,8 @@ std::string amount_text(Signal signal, int64_t amount) {
 }
 
 // Inodes and process IDs can't be requested.
-int64_t request_of(const core::v1::Container& c, Signal signal) {
-  const auto* requests = c.resources() ? c.resources()->requests() : nullptr;
+int64_t request_of(const core::v1::ResourceRequirements* resources, Signal signal) {
+  const auto* requests = resources ? resources->requests() : nullptr;
   for (size_t i = 0; requests && i < requests->size(); ++i) {
     const auto* entry = requests->Get(i);
     if (text_of(entry->key()) != resource_of(signal)) continue;
@@ -89,7 +89,7 @@ Candidate candidate_of(const Object& pod, const PodsUse& use, Signal signal) {
   for (const auto* list : {spec->init_containers(), spec->containers()}) {
     if (!list) continue;
     for (const auto* c : *list) {
-      ContainerUse each{string_of(c->name()), 0, request_of(*c, signal)};
+      ContainerUse each{string_of(c->name()), 0, request_of(c->resources(), signal)};
       bool runs = false;
       for (const Usage& u : use.containers) {
         if (!is_of(u, uid, each.name)) continue;
@@ -102,6 +102,7 @@ Candidate candidate_of(const Object& pod, const PodsUse& use, Signal signal) {
       out.containers.push_back(std::move(each));
     }
   }
+  out.requested = std::max(out.requested, request_of(spec->resources(), signal));
   return out;
 }
 

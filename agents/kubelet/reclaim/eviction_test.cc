@@ -51,6 +51,18 @@ std::string order_of(std::vector<PodCase> pods) {
   }
 }
 
+TEST(Eviction, CountsPodLevelRequests) {
+  const PodCase within{"within", 500}, above{"above", 110, 100};
+  std::vector<Object> objects{pod_of(within, R"("resources":{"requests":{"memory":"1Gi"}},)"),
+                              pod_of(above)};
+  PodsUse use;
+  use.containers = {usage_of(within), usage_of(above)};
+  auto chosen =
+      choose_eviction(objects, use, (*parse_thresholds({"memory.available<100Mi"}))[0], kLow);
+  ASSERT_TRUE(chosen);
+  EXPECT_EQ(chosen->pod.name(), "above");
+}
+
 TEST(Eviction, Order) {
   constexpr int32_t kCritical = 2'000'000'000;
   EXPECT_EQ(order_of({{"within", 90, 100}, {"above", 110, 100}}), "above within");

@@ -123,6 +123,9 @@ class Planner {
 
   Plan run() {
     out_.status = object_in(o_.value, "status");
+    // An autoscaler from an earlier release has no generation until its spec changes.
+    if (o_.autoscaler.generation() > 0)
+      out_.status["observedGeneration"] = o_.autoscaler.generation();
     if (!o_.scale) {
       warn("FailedGetScale", o_.scale.error().message);
       set_condition("AbleToScale", false, "FailedGetScale",

@@ -170,7 +170,7 @@ TEST(AutoscalerLimits, FollowWindowsAndPolicies) {
 struct AutoscalerPlan : ::testing::Test {
   Plan run(const std::string& pods, const std::string& metrics, Result<Scale> scale) {
     json::value value = json::parse(
-        R"({"metadata":{"name":"a","namespace":"d"},
+        R"({"metadata":{"name":"a","namespace":"d","generation":3},
             "spec":{"minReplicas":2,"maxReplicas":6,"metrics":[)" +
         metrics + "]}}");
     Object object = stored("autoscaling", "horizontalpodautoscalers", value);
@@ -323,6 +323,10 @@ TEST(AutoscalerAdapters, AreAskedInTheNamespaceOfTheAutoscaler) {
   EXPECT_TRUE(query(R"({"type":"Object","object":{"metric":{"name":"m"},"describedObject":
       {"kind":"Namespace","name":"other"}}})")
                   .ends_with(R"(/namespaces/d/metrics/m"})"));
+}
+
+TEST_F(AutoscalerPlan, ReportsTheObservedGeneration) {
+  EXPECT_EQ(run("50 50", cpu, scale(2)).status.at("observedGeneration").to_number<int>(), 3);
 }
 
 TEST_F(AutoscalerPlan, ScalesByOneContainer) {

@@ -75,6 +75,8 @@ ApiGroup group_rule(const json::object* before, const json::object& target) {
 
 class HorizontalPodAutoscaler final : public KindBehaviour {
  public:
+  bool has_generation() const override { return true; }
+
   void default_before(json::object& object) const override {
     json::object& spec = make_object(object, "spec");
     if (array_in(spec, "metrics").empty()) spec["metrics"] = default_metrics();

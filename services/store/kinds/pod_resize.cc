@@ -28,14 +28,10 @@ json::object fixed_part(const json::object& resources) {
   return out;
 }
 
-void check_container(const json::object& before, const Checked& container, bool runs_to_end) {
+void check_container(const json::object& before, const Checked& container) {
   const json::object& old = object_in(before, "resources");
   const Checked now = container.at("resources");
   if (old == now.value()) return;
-  if (runs_to_end)
-    return container.forbidden("resources",
-                               "only those of sidecars can change, not of other init "
-                               "containers");
   for (const char* list : kAmounts) {
     for (const auto& [name, v] : object_in(old, list)) {
       if (!object_in(now.value(), list).contains(name))
@@ -51,6 +47,7 @@ void check_container(const json::object& before, const Checked& container, bool 
 void keep_resizes(const json::object& before, json::object& after) {
   json::object whole(before, after.storage());
   json::object& spec = make_object(whole, "spec");
+  carry(object_in(after, "spec"), spec, "resources");  // check_resize() reports a change
   for (const char* list : kLists) {
     json::array* containers = array_at(spec, list);
     const json::array& given = array_in(object_in(after, "spec"), list);
@@ -71,14 +68,18 @@ void check_resize(const json::object& before, const json::object& after, FieldEr
   const Checked spec(object_in(after, "spec"), "spec", errors);
   if (text_in(object_in(old, "os"), "name") == "windows")
     return spec.forbidden("", "Windows Pods cannot be resized");
+  if (object_in(old, "resources") != object_in(spec.value(), "resources")) {
+    return spec.forbidden("resources",
+                          "Kubus can't resize Pod-level resources; resize the containers, or "
+                          "replace the Pod");
+  }
   for (const char* list : kLists) {
     const json::array& containers = array_in(old, list);
     if (!same_names(containers, array_in(spec.value(), list)))
       return spec.forbidden(list,
                             "containers can be neither added, removed, renamed nor reordered");
     spec.each(list, [&](const Checked& container, size_t i) {
-      bool runs_to_end = list == kLists[1] && container.text("restartPolicy") != "Always";
-      check_container(object_of(containers[i]), container, runs_to_end);
+      check_container(object_of(containers[i]), container);
     });
   }
   std::string_view quality = qos_class(spec.value());

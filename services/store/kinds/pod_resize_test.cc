@@ -45,6 +45,7 @@ TEST_F(ResizeTest, ChangesCpuAndMemoryOnly) {
   ASSERT_TRUE(other);
   EXPECT_EQ(*other, before_) << "other changes are dropped";
   EXPECT_TRUE(resize("/spec/initContainers/0/resources", R"({"requests":{"cpu":"1m"}})"));
+  EXPECT_TRUE(resize("/spec/initContainers/1/resources", R"({"requests":{"cpu":"1"}})"));
 }
 
 TEST_F(ResizeTest, WhatItCannotChange) {
@@ -57,8 +58,7 @@ TEST_F(ResizeTest, WhatItCannotChange) {
                                   "limits":{"cpu":"1","memory":"1Mi"}})"),
             "spec.containers[0].resources.requests")
       << "the usual rules apply";
-  EXPECT_EQ(field("/spec/initContainers/1/resources", R"({"requests":{"cpu":"1"}})"),
-            "spec.initContainers[1].resources");
+  EXPECT_EQ(field("/spec/resources", R"({"requests":{"cpu":"1"}})"), "spec.resources");
   EXPECT_EQ(field("/spec/containers/0/name", R"("d")"), "spec.containers");
   EXPECT_EQ(field("/spec/initContainers", "[]"), "spec.initContainers");
 }
