@@ -61,6 +61,7 @@ class Suite:
     def start(self, names: list[str]) -> subprocess.Popen[str]:
         command = [self.options.e2e_test, "--provider=skeleton", f"--kubeconfig={os.environ['KUBECONFIG']}",
                    f"--kubectl-path={shutil.which('kubectl')}", "--disable-log-dump", "--ginkgo.v", "--ginkgo.no-color",
+                   "--non-blocking-taints=node-role.kubernetes.io/control-plane,kubus.io/guest",
                    "--ginkgo.silence-skips", "--ginkgo.grace-period=10s", *(f"--ginkgo.focus={pattern_of(name)} *$" for name in names)]
         return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
 
@@ -114,8 +115,11 @@ class Suite:
 
 def main() -> None:
     options = parse_options()
-    shutil.rmtree(options.out, ignore_errors=True)
-    options.out.mkdir(parents=True)
+    os.environ.setdefault("GOGC", "400")  # the collector takes a third of e2e.test's start
+    options.out.mkdir(parents=True, exist_ok=True)
+    for result in ("passed", "failed", "skipped"):
+        for log in options.out.glob(f"{result}-*.log"):
+            log.unlink()
     rules = [line.split(maxsplit=1) for line in EXPECTED.read_text().splitlines() if line and not line.startswith("#")]
     names = select(options)
     expected = {name: kind for kind, pattern in rules for name in names if re.search(pattern, name)}
