@@ -16,6 +16,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/image/content.h"
 #include "services/common/host/image/name.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/images/uses.h"
 
 namespace kubus::cli::compose {
@@ -151,7 +152,7 @@ class ImageChooser {
 
   // Returns a node that can't run pushed images, such as one of 0.2.0; "": there is none.
   std::string node_without_pushes() {
-    auto nodes = session_.list_all(schema::builtin_kind("", "nodes"), "", "", "");
+    auto nodes = session_.list_all(schema::builtin_kind("", "nodes"), "", guests::kOtherNodes, "");
     if (!nodes) return "";
     for (const Object& node : nodes->items) {
       if (!node.annotation(pushed::kPortAnnotation)) return std::string(node.name());

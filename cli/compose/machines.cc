@@ -12,6 +12,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -66,7 +67,7 @@ json::object present_fields(Session& session, const Place& place, const Workload
 }
 
 bool has_one_node(Session& session) {
-  auto nodes = session.list_all(schema::builtin_kind("", "nodes"), "", "", "");
+  auto nodes = session.list_all(schema::builtin_kind("", "nodes"), "", guests::kOtherNodes, "");
   return nodes && nodes->items.size() <= 1;
 }
 

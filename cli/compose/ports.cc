@@ -11,6 +11,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -201,7 +202,7 @@ Status check_ports(Session& session, const Translation& translation, PortSurroun
   for (auto [resource, out] :
        {std::pair("nodes", &around.nodes), std::pair("pods", &around.pods)}) {
     const schema::KindInfo& kind = schema::builtin_kind("", resource);
-    auto page = session.list_all(kind, "", "", "");
+    auto page = session.list_all(kind, "", kind.namespaced ? "" : guests::kOtherNodes, "");
     if (!page && kind.namespaced) page = session.list_all(kind, around.ns, "", "");
     if (!page) return page.error().code == Code::kForbidden ? Status() : Status(page.error());
     for (const Object& object : page->items) out->push_back(codec::to_value(kind, object.bytes()));

@@ -68,6 +68,30 @@ TEST(Engine, CountsAPlacedPodBeforeItsEvent) {
   EXPECT_EQ(w.decide(), "q->n");
 }
 
+TEST(Engine, NeitherPlacesNorPreemptsOnAGuestThatCannotRunThePod) {
+  const std::string named = R"("tolerations":[{"key":"kubus.io/guest","operator":"Exists"}])";
+  const Object policy =
+      testing::make("networkpolicies", R"({"metadata":{"namespace":"d","name":"deny"},
+      "spec":{"podSelector":{"matchLabels":{"app":"db"}}}})",
+                    "networking.k8s.io");
+  World w;
+  w.node({.name = "g",
+          .labels = R"("kubus.io/guest":"true")",
+          .taints = R"({"key":"kubus.io/guest","effect":"NoSchedule"})",
+          .pods = "1"});
+  w.engine.on_object({}, policy, {}, w.at);
+  w.pod({.name = "low", .spec = named, .node = "g"});
+  w.pod({.name = "blanket", .spec = R"("tolerations":[{"operator":"Exists"}])", .priority = 9});
+  w.pod({.name = "db", .spec = named, .labels = R"("app":"db")", .priority = 5});
+  const std::vector<Decision> decisions = w.engine.decide(10, w.at);
+  ASSERT_EQ(decisions.size(), 2u);
+  for (const Decision& d : decisions) EXPECT_TRUE(d.node.empty() && !d.preempts) << d.key;
+  w.drop_pod("low");
+  w.engine.on_object(policy, {}, {}, w.at);
+  w.at = w.at + seconds(5);
+  EXPECT_EQ(w.decide(), "db->g");
+}
+
 TEST(Engine, ReleasesTheNodeOfAFailedBinding) {
   World w;
   w.node({.name = "n", .pods = "1"});

@@ -11,6 +11,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/backups/hooks.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/pools.h"
@@ -92,6 +93,8 @@ Status ClusterStorage::check_pool(const std::string& node,
 Status ClusterStorage::check_node(const std::string& name) const {
   auto at = nodes.find(name);
   if (at == nodes.end()) return Error(Code::kUnavailable, "the node " + name + " doesn't exist");
+  if (guests::is_guest(at->second))
+    return Error(Code::kBadRequest, "the node " + name + " is a guest, which has no backups");
   const auto* status = at->second.as<core::v1::Node>()->status();
   if (status_of_condition(status, "Ready") == "True") return {};
   return Error(Code::kUnavailable, "the node " + name + " isn't Ready");
@@ -126,8 +129,11 @@ BackupPlan plan_backup(const ClusterStorage& cluster) {
     if (entry.error.empty() && entry.left_out.empty()) {
       auto node = cluster.node_of(claim);
       if (node) entry.node = *node;
-      if (Status s = node ? cluster.check_node(*node) : node.error(); !s)
+      if (Object on = value_or_empty(cluster.nodes, entry.node); on && guests::is_guest(on)) {
+        entry.left_out = "its volume is on a guest node";
+      } else if (Status s = node ? cluster.check_node(*node) : node.error(); !s) {
         entry.error = s.error().message;
+      }
     }
     if (entry.error.empty() && entry.left_out.empty()) {
       group_of[entry.ns + "/" + entry.name] = out.groups.size();

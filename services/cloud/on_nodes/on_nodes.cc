@@ -15,6 +15,7 @@
 #include "services/cloud/pool/address.h"
 #include "services/cloud/provider/nodes_json.h"
 #include "services/cloud/shared/endpoints.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::cloud {
 namespace {
@@ -51,7 +52,8 @@ std::vector<int64_t> unusual_node_ports(const Object& service) {
 
 // None if load balancers don't use the node.
 std::vector<std::string> usable_addresses(const Object& node) {
-  bool usable = node && is_ready(node) && !node.terminating() && !node.label(kExcluded);
+  bool usable = node && is_ready(node) && !node.terminating() && !node.label(kExcluded) &&
+                !guests::is_guest(node);
   return usable ? balancing::addresses_of(node) : std::vector<std::string>();
 }
 

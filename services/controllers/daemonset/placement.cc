@@ -9,6 +9,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guests/limits.h"
 #include "services/common/kinds/pods/os.h"
 #include "services/controllers/pod_control.h"
 #include "services/controllers/pods.h"
@@ -121,6 +122,8 @@ Fit fit_of(const Object& set, const Object& node) {
   const auto* pod_template = set_spec ? set_spec->template_() : nullptr;
   const PodSpec* spec = pod_template ? pod_template->spec() : nullptr;
   if (!spec || !selects(*spec, node)) return Fit::kNone;
+  // With any other obstacle the Pod is created, and stays Pending with the scheduler's reason.
+  if (guests::is_guest(node) && !guests::accepts_guests(spec)) return Fit::kNone;
   const auto* node_spec = node.as<core::v1::Node>()->spec();
   const auto* taints = node_spec ? node_spec->taints() : nullptr;
   Fit out = Fit::kRun;

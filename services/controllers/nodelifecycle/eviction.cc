@@ -4,6 +4,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "bus/kit/requests.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/strings.h"
@@ -117,6 +118,20 @@ json::object not_ready_condition() {
 json::object disruption_condition(std::string_view reason, std::string_view message) {
   return {
       {"type", "DisruptionTarget"}, {"status", "True"}, {"reason", reason}, {"message", message}};
+}
+
+wire::RequestT eviction_request(const Object& pod, std::vector<boost::json::object> conditions,
+                                int64_t now) {
+  // One transaction: a Job must not count the Pod without its condition.
+  kit::WriteOptions options;
+  options.uid = pod.uid();
+  auto removal = kit::delete_request(pod.key(), std::nullopt, options);
+  options.subresource = "status";
+  auto request = kit::merge_patch_request(
+      pod.key(), condition_patch(pod, std::move(conditions), now), options);
+  request.operations.push_back(std::move(removal.operations.front()));
+  request.atomic = true;
+  return request;
 }
 
 }  // namespace kubus::controllers::nodelifecycle

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "bus/ports/clock.h"
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/object.h"
 #include "services/controllers/nodelifecycle/heartbeats.h"
 
@@ -46,6 +47,9 @@ std::optional<bus::Instant> eviction_time(const Object& pod,
 // Returns a merge patch of the Pod's status that sets the conditions and keeps the others.
 std::string condition_patch(const Object& pod, std::vector<boost::json::object> conditions,
                             int64_t now);
+// Returns the request that sets the conditions and deletes the Pod.
+wire::RequestT eviction_request(const Object& pod, std::vector<boost::json::object> conditions,
+                                int64_t now);
 // Conditions for condition_patch().
 boost::json::object not_ready_condition();
 boost::json::object disruption_condition(std::string_view reason, std::string_view message);

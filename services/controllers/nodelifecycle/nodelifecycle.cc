@@ -6,10 +6,10 @@
 #include <string>
 
 #include "bus/kit/reconciler.h"
-#include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/coordination/v1/coordination_generated.h"
 #include "schemas/core/v1/node_generated.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/nodelifecycle/control_plane.h"
 #include "services/controllers/nodelifecycle/eviction.h"
@@ -207,7 +207,8 @@ void NodeLifecycle::on_node(const kit::Informer::Change& change) {
   }
   const Object& node = change.now;
   heartbeats_.put(node.name(), zone_of(node), condition_of(node, "Ready") == "True", now);
-  if (reachability_) reachability_->put(node.name(), facts_of(node));
+  // A guest has only its Lease, so probes can't tell more.
+  if (reachability_ && !guests::is_guest(node)) reachability_->put(node.name(), facts_of(node));
   note_writer(change);
   if (change.before && confirmed(change.before) != confirmed(node)) heard(node.name());
   ages_.update(node, now, ports_.clock.wall_seconds());
@@ -311,7 +312,10 @@ void NodeLifecycle::reconcile_node(kit::Pass& pass) {
   if (patch.empty() && control_plane_.contains(node.name())) {
     if (!pods_.synced() || !volumes_.synced())
       return pass.again_after(std::chrono::milliseconds(100));
-    patch = control_plane_patch(node, nodes_.all().size() > 1, settings_.schedulable, [&] {
+    const bool has_others = std::ranges::any_of(nodes_.all(), [&](const auto& other) {
+      return other.second.name() != node.name() && !guests::is_guest(other.second);
+    });
+    patch = control_plane_patch(node, has_others, settings_.schedulable, [&] {
       auto is_here = [&](const auto& volume) { return inquiry::lies_on(volume.second, node); };
       return !bound_.on_node(node.name()).empty() || std::ranges::any_of(volumes_.all(), is_here);
     });
@@ -351,16 +355,7 @@ void NodeLifecycle::evict(kit::Pass& pass, const Object& pod) {
       "DeletionByTaintManager", "Taint manager: deleting due to NoExecute taint")};
   bool silent = heartbeats_.presence(node_of(pod), ports_.clock.now()) == Presence::kSilent;
   if (silent && ready(pod)) conditions.push_back(not_ready_condition());
-  // One transaction: a Job must not count the Pod without its condition.
-  kit::WriteOptions options;
-  options.uid = pod.uid();
-  auto removal = kit::delete_request(pod.key(), std::nullopt, options);
-  options.subresource = "status";
-  auto request = kit::merge_patch_request(
-      pod.key(), condition_patch(pod, std::move(conditions), ports_.clock.wall_seconds()), options);
-  request.operations.push_back(std::move(removal.operations.front()));
-  request.atomic = true;
-  pass.send(std::move(request));
+  pass.send(eviction_request(pod, std::move(conditions), ports_.clock.wall_seconds()));
 }
 
 std::unique_ptr<Controller> create(Shared& shared) {

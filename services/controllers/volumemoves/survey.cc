@@ -7,6 +7,7 @@
 
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/lookup.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/placement/view.h"
 #include "services/common/kinds/pods/eviction.h"
@@ -246,6 +247,7 @@ Status Survey::check_pool(const moves::Move& move) const {
 std::string Survey::check_node(const std::string& name, const moves::Move& move) const {
   Object node = find("nodes", name);
   if (!node) return "there is no node " + name;
+  if (guests::is_guest(node)) return "node " + name + " is a guest, which keeps no local volumes";
   const auto can_move = node.annotation(moves::kCanMove);
   if (!can_move || !node.annotation(storage::kVolumesDirectory) ||
       (move.involves_pools() && can_move != moves::kKnowsPools))

@@ -9,6 +9,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/storage/csi.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/pool_room.h"
@@ -228,12 +229,9 @@ class ClaimPlanner {
 
   // ---- claims that take any volume ----
   std::string default_class() const {
-    Object newest;
-    auto created = [](const Object& o) { return o.meta().creation_timestamp().value_or(0); };
-    for (const auto& [key, c] : v_.classes) {
-      if (storage::is_default(c) && (!newest || created(c) > created(newest))) newest = c;
-    }
-    return newest ? std::string(newest.name()) : "";
+    std::vector<Object> all;
+    for (const auto& [key, c] : v_.classes) all.push_back(c);
+    return storage::default_class_among(all);
   }
 
   Plan find_volume(const std::string& class_name) const {
@@ -293,6 +291,7 @@ class ClaimPlanner {
     // An outside provisioner removes the selection if it can't serve the node.
     bool refused =
         provisioner != storage::kLocalProvisioner && claim_.annotation(storage::kClaimProvisioner);
+    refused |= provisioner == storage::kLocalProvisioner && guests::is_guest(node);
     if (provisioner == storage::kNoProvisioner || refused || !storage::allows(c, view))
       return waiting({"FailedBinding",
                       "the claim's Pod names the node " + in_quotes(node.name()) +
@@ -323,6 +322,7 @@ class ClaimPlanner {
     Object node = selected ? object_in_cache(v_.nodes, std::string(*selected))
                            : choose_node(c, v_.nodes, v_.volumes, has_room);
     if (!node) return retrying("ProvisioningFailed", refusal);
+    if (guests::is_guest(node)) return select_again("a guest node can't keep a local volume");
     if (!has_room(node)) return select_again(refusal);
     return create(c, node);
   }

@@ -7,6 +7,7 @@
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/pods/os.h"
 #include "services/common/kinds/storage/directories.h"
 #include "services/common/kinds/storage/kept.h"
@@ -22,7 +23,7 @@ namespace json = boost::json;
 constexpr std::string_view kDefaultDirectory = "/var/lib/kubus/volumes";
 
 bool accepts_volumes(const Object& node) {
-  if (node.label(pods::kOsLabel) == pods::kWindows) return false;
+  if (node.label(pods::kOsLabel) == pods::kWindows || guests::is_guest(node)) return false;
   const auto& n = *node.as<core::v1::Node>();
   if (node.terminating() || (n.spec() && n.spec()->unschedulable().value_or(false))) return false;
   if (!n.status() || !n.status()->conditions()) return false;

@@ -19,6 +19,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/images/uses.h"
 #include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/kinds/storage/csi.h"
@@ -106,6 +107,7 @@ class StartCheck {
     for (const auto* entry : listed) {
       if (is_among(strings_of(entry->names()), name)) return false;
     }
+    if (guests::is_guest(node)) return true;  // imports don't reach it
     return !present_.find(
         {&schema::builtin_kind("kubus.io", "images"), "", agents::image_object_name(name)});
   }
@@ -189,6 +191,7 @@ void run_containers(const kubelet::DesiredPod& pod, const PodRun& run, int64_t n
 Status check_on_node(const Object& pod, const Present& present) {
   Object node = present.find(
       {&schema::builtin_kind("", "nodes"), "", pod.field("spec.nodeName").value_or("")});
+  if (node && guests::is_guest(node)) return {};  // its kubelet has other limits
   std::string sysctls(node ? node.annotation(nodes::kAllowedSysctls).value_or("") : "");
   Status allowed =
       kubelet::check_without_node(*pod.as<core::v1::Pod>()->spec(), split(sysctls, ','));

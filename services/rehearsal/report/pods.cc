@@ -7,6 +7,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/guests/limits.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/pods/replacement.h"
 #include "services/controllers/pods.h"
@@ -39,6 +40,8 @@ Note& note_about_pods(Trial& trial, std::string_view type, Level level, const Ob
 
 struct Turnover {
   uint64_t started = 0, preempted = 0, evicted = 0, deleted = 0;
+  uint64_t unfit = 0;  // of the evicted ones: for their guest
+  std::string why_unfit;
   int64_t replaced_at = 0;  // when the last early replacement became ready, in unix seconds
 };
 
@@ -63,6 +66,9 @@ void count_pod(const Span& span, Turnover* turnover) {
     ++turnover->preempted;
   } else {
     ++turnover->evicted;
+    if (text_of(disrupted->reason()) != guests::kEvictionReason) return;
+    ++turnover->unfit;
+    turnover->why_unfit = printable(text_of(disrupted->message()));
   }
 }
 
@@ -81,6 +87,7 @@ void note_turnover(Trial& trial, const ObjectKey& workload, Turnover t) {
   uint64_t moved = succeeded(t.evicted), replaced = succeeded(t.deleted);
   succeeded(t.preempted);
   note("PodsPreempted", Level::kWarning, t.preempted, "be preempted");
+  note("PodsLeaveGuest", Level::kWarning, t.unfit, "be evicted, because " + t.why_unfit);
   note("PodsEvicted", Level::kWarning, t.evicted - moved, "be evicted, and start nowhere else");
   note("PodsMoved", Level::kInfo, moved, "move to another node");
   if (t.replaced_at != 0 && !trial.lost_node.empty()) {

@@ -10,6 +10,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/backups/names.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::machine::commands {
 namespace {
@@ -38,6 +39,7 @@ class TrialObjects {
     boost::json::object labels;
     for_each("", "nodes", [&](const Object& other) {
       if (other.name() == node) return Status();
+      if (guests::is_guest(other)) return remove(other);
       const boost::json::value meta = codec::part_to_value(other.kind(), other.bytes(), "metadata");
       for (const auto& label : object_in(meta, "labels")) labels.insert(label);
       return remove(other);

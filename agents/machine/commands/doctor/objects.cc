@@ -14,6 +14,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/repair.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/source_view.h"
@@ -191,7 +192,7 @@ std::vector<Object> other_working_nodes(Session& session, const ClusterConfig& c
     return status && status->node_info() ? string_of(status->node_info()->kubelet_version()) : "";
   };
   std::vector<Object> out;
-  auto all = session.list_all(schema::builtin_kind("", "nodes"), "", "", "");
+  auto all = session.list_all(schema::builtin_kind("", "nodes"), "", guests::kOtherNodes, "");
   if (!all) return out;
   diagnosis::Moment moment;
   moment.now = session.host().ports().clock.wall_seconds();

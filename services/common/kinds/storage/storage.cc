@@ -170,6 +170,15 @@ bool is_default(const Object& c) {
          c.annotation("storageclass.beta.kubernetes.io/is-default-class") == "true";
 }
 
+std::string default_class_among(const std::vector<Object>& classes) {
+  Object newest;
+  auto created = [](const Object& o) { return o.meta().creation_timestamp().value_or(0); };
+  for (const Object& c : classes) {
+    if (is_default(c) && (!newest || created(c) > created(newest))) newest = c;
+  }
+  return newest ? std::string(newest.name()) : "";
+}
+
 std::string provisioner_of(const Object& c) {
   return string_of(c.as<v1::StorageClass>()->provisioner());
 }

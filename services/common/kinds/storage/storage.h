@@ -65,6 +65,8 @@ bool has_access_mode(const Object& claim, std::string_view mode);
 // ---- classes ----
 bool waits_for_consumer(const Object& storage_class);
 bool is_default(const Object& storage_class);
+// Returns the name of the newest default class; "" if there is none.
+std::string default_class_among(const std::vector<Object>& classes);
 std::string provisioner_of(const Object& storage_class);
 
 // ---- volumes ----

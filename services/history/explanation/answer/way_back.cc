@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/kinds/guests/limits.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/common/kinds/storage/pool_room.h"
@@ -38,6 +39,8 @@ std::string placement_advice(const diagnosis::Finding& finding) {
         "a claim reserves {} times its size: request less, delete Released PersistentVolumes, or "
         "grow a pool with `kubus up --pool SIZE`",
         storage::kShareFactor);
+  if (has_phrase(finding.message, guests::kCannot))
+    return "do without what guests lack, or let the Pods run on another node";
   // A node's room is checked after its labels, so a full node has them.
   if (has_phrase(finding.message, phrase::kTooManyPods))
     return "raise `--max-pods` on a full node, or add a node with `kubus token create`";
@@ -77,12 +80,29 @@ std::optional<std::string> pool_advice(const diagnosis::Finding& finding) {
   return std::nullopt;
 }
 
+// Not set: the usual advice holds.
+std::optional<std::string> guest_advice(const Case& problem) {
+  const diagnosis::Finding& finding = problem.finding;
+  if (finding.reason == Reason::kImageUnavailable && !finding.missing && finding.pod &&
+      guests::Needs::of(finding.pod).accepts_guests)
+    return "check the image's name and pull secrets; `kubus image import` doesn't reach guests";
+  const bool is_down =
+      finding.reason == Reason::kNodeLost || finding.reason == Reason::kNodeNotReady;
+  if (!is_down || finding.subject.kind->namespaced || !problem.workload ||
+      !guests::is_guest(problem.workload))
+    return std::nullopt;
+  return fmt::format(
+      "check the guest's kubelet; if the machine is gone, `kubus node remove {} --lost`",
+      finding.subject.name);
+}
+
 constexpr std::string_view kNoWayKnown = "none is known; ";
 
 std::string advice_for(const Case& problem) {
   const diagnosis::Finding& finding = problem.finding;
   std::string subject = name_in(finding.subject, "");
   if (auto advice = pool_advice(finding)) return *advice;
+  if (auto advice = guest_advice(problem)) return *advice;
   if (finding.missing && !finding.missing_key.empty()) {
     return fmt::format("add the key {} to {}", finding.missing_key,
                        name_in(*finding.missing, finding.subject.ns));

@@ -10,6 +10,7 @@
 #include "services/common/kinds/admission/limits.h"
 #include "services/common/kinds/admission/quota.h"
 #include "services/common/kinds/admission/security.h"
+#include "services/common/kinds/guests/limits.h"
 #include "services/common/kinds/placement/view.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/explanation/cause/decisions.h"
@@ -91,7 +92,8 @@ bool all_fit(const Scene& scene, const Case& problem, const std::vector<Object>&
     snapshot.set_node(std::ranges::count(changed, node.key()) > 0 ? without_cordon_taint(node)
                                                                   : node);
   for (const scheduler::Profile::Entry& entry : profile.plugins) {
-    if (storage::claims_of(pod).empty()) break;
+    scheduler::Signature unused;
+    if (!entry.plugin->compile(pod, snapshot.names(), &unused)) continue;  // not about this Pod
     for (const schema::KindInfo* kind : entry.plugin->follows()) {
       if (kind->group == "kubus.io") continue;  // moves and reverts only delay a Pod
       for (const Object& object : scene.list(*kind, std::string(pod.ns())))
@@ -210,6 +212,10 @@ Check placement_check(Reader& reader, const Case& problem, Period period) {
   add_changed(reader, core_kind("nodes"), "", period.first, period.last, &out.inputs);
   add_changed(reader, core_kind("limitranges"), problem.finding.subject.ns, period.first,
               period.last, &out.inputs);
+  if (has_phrase(problem.finding.message, guests::kCannot)) {
+    add_changed(reader, schema::builtin_kind("networking.k8s.io", "networkpolicies"),
+                problem.finding.subject.ns, period.first, period.last, &out.inputs);
+  }
   std::vector<Object> pods = some_pods_of(reader, problem.workload, {});
   if (competes(problem) || all_fit(Scene(reader), problem, pods, {}))
     pods = reader.list(core_kind("pods"), "", "", kMaxCountedPods);

@@ -3,6 +3,7 @@
 
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/placement/model/snapshot.h"
 #include "services/common/net/bytestream/keys.h"
@@ -60,6 +61,7 @@ Facts facts_of(const Object& node, Names& names) {
   out.present = true;
   add_labels(node, names, &out);
   out.os = out.label(names.intern(kOs)).value_or(kNoName);
+  out.is_guest = guests::is_guest(node);
   // Simulated nodes have no byte streams, and run any image.
   out.lacks_pushed_images =
       node.annotation(stream::kEndpointAnnotation) && !node.annotation(pushed::kPortAnnotation);

@@ -52,6 +52,7 @@ struct Facts {
   NameId name = kNoName;
   bool present = false;  // false: Pods are bound to it, but there is no such Node
   bool unschedulable = false;
+  bool is_guest = false;
   bool lacks_pushed_images = false;  // it has no image server for them
   NameId os = kNoName;
   std::string zone;                               // "" : none

@@ -5,7 +5,7 @@ namespace kubus::scheduler {
 // Each is defined in the file of its name.
 std::unique_ptr<Plugin> node_unschedulable(), taint_toleration(), node_affinity(), node_os(),
     node_ports(), node_resources_fit(), node_resources_balanced(), image_locality(),
-    volume_binding(), pushed_images();
+    volume_binding(), pushed_images(), guest_limits();
 
 Profile default_profile() {
   Profile out;
@@ -13,6 +13,7 @@ Profile default_profile() {
   out.add(taint_toleration(), 3);
   out.add(node_affinity(), 2);
   out.add(node_os());
+  out.add(guest_limits());
   out.add(pushed_images());
   out.add(node_ports());
   out.add(node_resources_fit());

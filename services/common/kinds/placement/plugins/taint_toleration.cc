@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "schemas/lib/base/numbers.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/placement/plugins/plugin.h"
 
 namespace kubus::scheduler {
@@ -16,7 +17,8 @@ bool exceeds(const std::string& a, const std::string& b) {
 bool tolerates(const Toleration& t, const Taint& taint, const Names& names) {
   using Op = Toleration::Op;
   if (t.effect != Effect::kAny && t.effect != taint.effect) return false;
-  if (t.key == kNoName) return t.op == Op::kExists;
+  // Only a Pod that names guests is entrusted to them.
+  if (t.key == kNoName) return t.op == Op::kExists && names.text(taint.key) != guests::kMark;
   if (t.key != taint.key) return false;
   switch (t.op) {
     case Op::kExists:
