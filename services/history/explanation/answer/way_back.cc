@@ -91,6 +91,8 @@ std::optional<std::string> guest_advice(const Case& problem) {
   if (!is_down || finding.subject.kind->namespaced || !problem.workload ||
       !guests::is_guest(problem.workload))
     return std::nullopt;
+  if (finding.impact.starts_with("The guest's Pods"))
+    return "repair or remove the node that the report names";
   return fmt::format(
       "check the guest's kubelet; if the machine is gone, `kubus node remove {} --lost`",
       finding.subject.name);
