@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "schemas/lib/base/lookup.h"
+#include "services/common/kinds/guests/guests.h"
+
 namespace kubus::images {
 namespace {
 
@@ -20,6 +23,8 @@ RevocationGate::RevocationGate(bus::Ports ports, kit::ClientOptions options,
 
 void RevocationGate::handle(std::shared_ptr<http::Exchange> exchange) {
   const http::Peer& peer = exchange->request().peer;
+  if (is_among(peer.groups, guests::kGroup))
+    return exchange->respond(403, "text/plain", "a guest can't read the cluster's images\n");
   if (!revocations::certificate_in(peer.user, peer.extra)) return next_(std::move(exchange));
   if (revoked_ && clock_.now() - listed_ < kListLasts) return decide(std::move(exchange));
   waiting_.push_back(std::move(exchange));

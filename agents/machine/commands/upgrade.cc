@@ -13,8 +13,10 @@
 #include "agents/machine/upgrade/restart.h"
 #include "bus/kit/informer.h"
 #include "schemas/lib/base/architecture.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/options/program.h"
 #include "schemas/lib/token/machine.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/net/http/http.h"
 
 namespace kubus::machine::commands {
@@ -126,7 +128,8 @@ Result<std::unique_ptr<http::HttpServer>> offer(Session& session, const std::str
   auto answer = [layout, path = kProgramsPath + order.digest,
                  archive = *std::move(packed)](const std::shared_ptr<http::Exchange>& exchange) {
     const http::HttpRequest& request = exchange->request();
-    if (std::ranges::count(request.peer.groups, "system:nodes") == 0)
+    if (!is_among(request.peer.groups, "system:nodes") ||
+        is_among(request.peer.groups, guests::kGroup))
       return exchange->respond(403, "text/plain", "only nodes can fetch the programs\n");
     auto revoked = machine::read_revocations(layout);
     auto certificate = revocations::certificate_in(request.peer.user, request.peer.extra);
@@ -257,6 +260,10 @@ Status run(const Command& call) {
   auto all = joined_machines(session, *config);
   if (!all) return all.error();
   if (Status s = add_members(session, &*all); !s) return s;
+  for (const std::string& name : call.words) {
+    if (auto node = session.get(node_key(name)); node && guests::is_guest(*node))
+      return Error(Code::kBadRequest, name + " is a guest; upgrade its kubelet on that machine");
+  }
   auto selected = select_machines(*all, call.words, config->node);
   if (!selected) return selected.error();
   std::printf("Kubus %s in %s\n", version(), own_installation().c_str());

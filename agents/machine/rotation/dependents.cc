@@ -15,6 +15,7 @@
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/token.h"
 #include "services/common/host/pki/bundles.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::machine {
 namespace {
@@ -102,6 +103,15 @@ void add_logins(Session& session, const Rotation& rotation, DependentList* out) 
                pki::key_hash(rotation.new_public));
 }
 
+void add_guests(Session& session, DependentList* out) {
+  auto all = session.list_all(guests::kind(), "", "", "");
+  if (!all && all.error().code == Code::kNotFound) return;  // the store of an earlier release
+  out->add(
+      "These guests, unless they were invited again after the rotation", all,
+      [](const Object&, const boost::json::value&) { return true; },
+      "repeat `kubus node invite` for each, copy the files, and restart its programs");
+}
+
 void add_for_authority(Session& session, const Rotation& rotation, DependentList* out) {
   std::string since = codec::format_time(rotation.since);
   int64_t now = session.host().ports().clock.wall_seconds();
@@ -115,6 +125,7 @@ void add_for_authority(Session& session, const Rotation& rotation, DependentList
                " and pki/ca.crt again, and issue new certificates");
   add_users(session, since, out);
   add_logins(session, rotation, out);
+  add_guests(session, out);
   out->add(
       "The certificates of these CertificateSigningRequests",
       all("certificates.k8s.io", "certificatesigningrequests"),

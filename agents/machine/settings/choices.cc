@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <boost/json/serialize.hpp>
 #include <csignal>
 
 #include "agents/machine/session/waiting.h"
@@ -13,6 +14,7 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/supervisor.h"
+#include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -53,6 +55,24 @@ std::string await_shared_settings(const Layout& layout) {
       return "the settings are in force here, and reach the cluster when its store accepts them";
   }
   return "";
+}
+
+Status check_against_guests(const Layout& layout, const ClusterConfig& running,
+                            const ClusterConfig& next) {
+  const boost::json::object before = shared_values(running), after = shared_values(next);
+  boost::json::object patch;
+  for (const char* key : {"guests", "apiNames", "ingressAddress", "loadBalancerRange"}) {
+    if (value_in(before, key) != value_in(after, key))
+      make_object(patch, "spec")[key] = value_in(after, key);
+  }
+  if (!running.guests || patch.empty()) return {};
+  auto session = Session::open(layout);
+  if (!session) return {};
+  auto request = kit::merge_patch_request(settings::key(), boost::json::serialize(patch), {});
+  request.dry_run = true;
+  auto answer = (*session)->call(std::move(request));
+  if (answer || answer.error().code != Code::kForbidden) return {};
+  return answer.error();
 }
 
 Status choose_backup_schedule(const Layout& layout, const std::optional<BackupSchedule>& schedule,

@@ -15,6 +15,11 @@ namespace kubus::machine {
 // sentence for the user if they don't yet; "": they do.
 std::string await_shared_settings(const Layout& layout);
 
+// kForbidden: the store would refuse these settings because of a guest. Passes if the store doesn't
+// answer, because a restart may be the remedy.
+Status check_against_guests(const Layout& layout, const ClusterConfig& running,
+                            const ClusterConfig& next);
+
 // Sets or ends this machine's schedule, whose destination becomes the machine's. `name` "": it
 // keeps its name.
 Status choose_backup_schedule(const Layout& layout, const std::optional<BackupSchedule>& schedule,

@@ -109,6 +109,11 @@ UndoStep as_lost(UndoStep step, std::string why) {
   return nothing(std::move(step), std::move(why));
 }
 
+bool admits_machine(const UndoStep& step) {
+  std::string_view resource = step.key.kind->builtin_resource();
+  return resource == "nodecredentials" || resource == "guestnodes";
+}
+
 UndoStep undo_creation(const ChangedObject& t, UndoStep step) {
   if (t.now.is_null()) return nothing(std::move(step), "it doesn't exist any more");
   if (t.after.is_null() || (step.uid != metadata_text(t.after, "uid") && !t.restored))
@@ -423,16 +428,14 @@ std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
   using Action = UndoStep::Action;
   std::set<std::string> deleted, created, machines;
   for (const UndoStep& s : steps) {
-    if (s.key.kind->builtin_resource() == "nodecredentials" && s.action == Action::kCreate)
-      machines.insert(s.key.name);
+    if (admits_machine(s) && s.action == Action::kCreate) machines.insert(s.key.name);
     if (s.key.kind->builtin_resource() != "namespaces") continue;
     if (s.action == Action::kDelete) deleted.insert(s.key.name);
     if (s.action == Action::kCreate) created.insert(s.key.name);
   }
   for (UndoStep& s : steps) {
     // Its Node would keep it from joining.
-    bool of_machine = s.key.kind->builtin_resource() == "nodes" ||
-                      s.key.kind->builtin_resource() == "nodecredentials";
+    bool of_machine = s.key.kind->builtin_resource() == "nodes" || admits_machine(s);
     if (s.action == Action::kCreate && of_machine && machines.contains(s.key.name))
       s = as_lost(std::move(s), "a removed machine must join again");
     if (s.action == Action::kDelete && deleted.contains(s.key.ns))

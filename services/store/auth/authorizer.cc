@@ -22,8 +22,10 @@
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/standbys.h"
 #include "services/store/auth/certificates.h"
+#include "services/store/auth/guests.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/auth/outside.h"
+#include "services/store/auth/pod_certificates.h"
 #include "services/store/errors/errors.h"
 
 namespace kubus::store {
@@ -122,6 +124,8 @@ class FixedRoles final : public Authorizer {
   }
 
  private:
+  friend bool store::may_kubelet(const Access& access, std::string_view node, const View& view);
+
   // Whether the actor is no agent of a machine that was removed from the cluster.
   bool is_member(std::string_view actor, const View& view) const {
     if (!own_node_) return true;
@@ -167,11 +171,13 @@ class FixedRoles final : public Authorizer {
   }
 
   bool may_user(const Access& a, const View& view) const {
+    const Subject user = subject_of(*a.identity);
+    if (may_guest(user, a, view)) return true;
+    if (is_guest_token(user)) return false;
     // The answer to a write shows the output, too.
-    if (a.kind == &pods::last_output_kind() &&
-        !roles_.allows(subject_of(*a.identity), log_attributes(a.ns), view))
+    if (a.kind == &pods::last_output_kind() && !roles_.allows(user, log_attributes(a.ns), view))
       return false;
-    return reads_own_token(a) || roles_.allows(subject_of(*a.identity), attributes_of(a), view);
+    return reads_own_token(a) || roles_.allows(user, attributes_of(a), view);
   }
 
   // A token for the control plane has the cluster's keys in its Secret, encrypted.
@@ -225,8 +231,6 @@ class FixedRoles final : public Authorizer {
            a.name == agents::refusal_event_name(bus::node_of_agent(a.actor), uid);
   }
 
-  // Node restriction: a kubelet can access its own Node and Lease, the Pods bound to it, and the
-  // objects that these refer to.
   static bool may_kubelet(const Access& a, std::string_view node, const View& view) {
     std::string_view r = a.kind->builtin_resource();
     if (r == "pods") return may_pods(a, node, view);
@@ -249,7 +253,7 @@ class FixedRoles final : public Authorizer {
     bool refers = a.verb == Verb::Get && a.subresource.empty() && is_among(kNodeReferences, r);
     if ((token || refers) && view.refers(node, *a.kind, a.ns, a.name)) return true;
     if (refers && r == "secrets" && is_pull_secret_of_standby(a, node, view)) return true;
-    return may_mount_csi(a, node, view);
+    return may_mount_certificates(a, node, view) || may_mount_csi(a, node, view);
   }
 
   // A kubelet maintains the volumes on its own disk, and reads those whose claims its Pods use. It
@@ -329,6 +333,10 @@ class FixedRoles final : public Authorizer {
 };
 
 }  // namespace
+
+bool may_kubelet(const Access& access, std::string_view node, const View& view) {
+  return FixedRoles::may_kubelet(access, node, view);
+}
 
 std::string user_of(const Access& a) {
   if (a.identity == nullptr) return std::string(a.actor);

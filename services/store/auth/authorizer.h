@@ -42,6 +42,10 @@ std::string user_of(const Access& access);
 // The access in the words of rules.
 Attributes attributes_of(const Access& access);
 
+// Node restriction: a kubelet can access its own Node and Lease, the Pods bound to it, and the
+// objects that these refer to. The access must have a kind, and be a present read or a write.
+bool may_kubelet(const Access& access, std::string_view node, const View& view);
+
 // Components have fixed roles. Users and service accounts for whom a gateway speaks have `roles`,
 // which must outlive the result; the group system:masters may do everything. An actor "user:NAME"
 // has the rights that the User of that name lists (bus/grants.h).

@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/kinds/pods/last_output.h"
 #include "services/common/kinds/storage/storage.h"
@@ -107,6 +108,25 @@ std::string forbidden_on_claim(const NodeWrite& w) {
   return "";
 }
 
+// Our components take these keys for the reports of our agents, or for users' orders.
+std::string forbidden_to_guest(const NodeWrite& w) {
+  static const json::object kNothing;
+  const json::object& was = w.before == nullptr ? kNothing : object_in(*w.before, "metadata");
+  const json::object& is = object_in(w.after, "metadata");
+  if (!kinds::same(was, is, "finalizers")) return "modify finalizers";
+  for (const char* field : {"labels", "annotations"}) {
+    const json::object &before = object_in(was, field), &after = object_in(is, field);
+    for (const json::object* side : {&before, &after}) {
+      for (const auto& entry : *side) {
+        const std::string_view key = entry.key();
+        const bool is_ours = key.find("kubus.io/") != key.npos && key != guests::kMark;
+        if (is_ours && !kinds::same(before, after, key)) return "modify " + std::string(key);
+      }
+    }
+  }
+  return "";
+}
+
 std::string forbidden_action(const NodeWrite& w) {
   std::string_view resource = w.kind.builtin_resource();
   if (resource == "nodes") return forbidden_on_node(w);
@@ -186,10 +206,12 @@ bool may_mount_csi(const Access& a, std::string_view node, const View& view) {
 }
 
 std::string_view node_of_user(const wire::Identity& user) {
-  constexpr std::string_view kPrefix = "system:node:";
-  Subject subject = subject_of(user);
-  bool node = subject.user.starts_with(kPrefix) && subject.in_group("system:nodes");
-  return node ? subject.user.substr(kPrefix.size()) : std::string_view();
+  return node_of_user(subject_of(user));
+}
+
+std::string_view node_of_user(const Subject& user) {
+  bool node = user.user.starts_with(kNodeUserPrefix) && user.in_group("system:nodes");
+  return node ? user.user.substr(kNodeUserPrefix.size()) : std::string_view();
 }
 
 bool is_hidden_from(std::string_view actor, const schema::KindInfo& kind) {
@@ -198,6 +220,7 @@ bool is_hidden_from(std::string_view actor, const schema::KindInfo& kind) {
 
 Status check_node_write(const NodeWrite& write) {
   std::string action = forbidden_action(write);
+  if (action.empty() && write.by_guest) action = forbidden_to_guest(write);
   if (action.empty()) return {};
   return kinds::forbidden(write.kind, write.name,
                           "node \"" + std::string(write.node) + "\" is not allowed to " + action);

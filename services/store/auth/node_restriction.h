@@ -14,8 +14,12 @@ struct Identity;
 
 namespace kubus::store {
 
+struct Subject;
+
+inline constexpr std::string_view kNodeUserPrefix = "system:node:";
 // Returns NAME for the user system:node:NAME in the group system:nodes; "" for other users.
 std::string_view node_of_user(const wire::Identity& user);
+std::string_view node_of_user(const Subject& user);
 
 // Whether the answer to the actor's write lacks the object: a LastOutput has the output of Pods on
 // other nodes.
@@ -28,10 +32,12 @@ struct NodeWrite {
   const boost::json::object* before;  // null: a create
   const boost::json::object& after;
   bool of_status = false;  // the spec is unchanged, and `before` may lack it
+  bool by_guest = false;
 };
 
 // Returns kForbidden if the write concerns another node, or changes a field that only the control
 // plane may set: the taints, owners and reserved labels of its Node, the labels and claims of Pods.
+// A guest also can't change finalizers, or the labels and annotations of kubus.io.
 Status check_node_write(const NodeWrite& write);
 
 struct Access;

@@ -11,6 +11,7 @@
 #include "services/common/host/pki/pki.h"
 #include "services/store/kinds/checked.h"
 #include "services/store/kinds/kinds.h"
+#include "services/store/kinds/meta.h"
 
 namespace kubus::store::kinds {
 namespace {
@@ -41,11 +42,6 @@ constexpr std::array<std::string_view, 23> kUsages = {"any",
                                                       "signing",
                                                       "timestamping"};
 
-std::string pem_in(const json::object& spec) {
-  auto bytes = codec::from_base64(text_in(spec, "request"));
-  return bytes ? std::string(as_text(*bytes)) : "";
-}
-
 bool decides(const json::value& condition) {
   std::string_view type = text_in(object_of(condition), "type");
   return type == "Approved" || type == "Denied";
@@ -61,15 +57,6 @@ json::array combined(const json::object& from, const json::object& rest) {
     if (!decides(c)) out.push_back(c);
   }
   return out;
-}
-
-// "example.com/serving"
-std::string check_signer(std::string_view name) {
-  size_t slash = name.find('/');
-  bool good = slash != std::string_view::npos &&
-              validation::check_fqdn(name.substr(0, slash)).empty() &&
-              validation::check_dns1123_subdomain(name.substr(slash + 1)).empty();
-  return good ? "" : "must be a domain and a name, such as example.com/serving";
 }
 
 void set_creator(const Context& ctx, json::object& spec) {
@@ -93,6 +80,7 @@ void set_creator(const Context& ctx, json::object& spec) {
 
 class CertificateSigningRequest final : public KindBehaviour {
  public:
+  std::string check_name(std::string_view name) const override { return check_path_segment(name); }
   void prepare_create(Context& ctx, json::object& object) const override {
     object.erase("status");
     set_creator(ctx, make_object(object, "spec"));
@@ -150,6 +138,19 @@ class CertificateSigningRequest final : public KindBehaviour {
 };
 
 }  // namespace
+
+std::string check_signer(std::string_view name) {
+  size_t slash = name.find('/');
+  bool good = slash != std::string_view::npos &&
+              validation::check_fqdn(name.substr(0, slash)).empty() &&
+              validation::check_dns1123_subdomain(name.substr(slash + 1)).empty();
+  return good ? "" : "must be a domain and a name, such as example.com/serving";
+}
+
+std::string pem_in(const json::object& spec) {
+  auto bytes = codec::from_base64(text_in(spec, "request"));
+  return bytes ? std::string(as_text(*bytes)) : "";
+}
 
 bool has_condition(const json::object& csr, std::string_view type) {
   const json::array& all = array_in(object_in(csr, "status"), "conditions");

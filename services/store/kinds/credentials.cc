@@ -35,7 +35,7 @@ class Revocation final : public KindBehaviour {
   // After a restore, the supervisor repeats Revocations with their own times.
   Status admit(Context& ctx, json::object& object) const override {
     if (seconds_at(object_in(object, "spec"), "issuedUntil") <= ctx.now_unix_seconds ||
-        is_sent_by(ctx, "supervisor"))
+        is_sent_by(ctx, "supervisor") || ctx.actor == "store")
       return {};
     return forbidden(ctx.kind, object, "spec.issuedUntil can't be in the future");
   }

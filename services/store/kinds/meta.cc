@@ -228,4 +228,10 @@ void check_meta(const KindBehaviour& kind, const json::object* before, const jso
   check_owners(array_in(meta, "ownerReferences"), errors);
 }
 
+std::string check_path_segment(std::string_view name) {
+  if (name == "." || name == "..") return "may not be '.' or '..'";
+  if (name.find('/') != std::string_view::npos) return "may not contain '/'";
+  return name.find('%') == std::string_view::npos ? "" : "may not contain '%'";
+}
+
 }  // namespace kubus::store::kinds

@@ -26,4 +26,8 @@ void check_labels(const json::object& labels, const std::string& path, FieldErro
 void check_annotations(const json::object& annotations, const std::string& path,
                        FieldErrors* errors);
 
+// Returns the rule that the name breaks, or "". It permits names such as system:discovery: anything
+// that can be part of a path.
+std::string check_path_segment(std::string_view name);
+
 }  // namespace kubus::store::kinds

@@ -1,6 +1,7 @@
 // Roles and their bindings: rules about resources and URLs, subjects, the role that is granted.
 #include "services/store/kinds/checked.h"
 #include "services/store/kinds/kinds.h"
+#include "services/store/kinds/meta.h"
 #include "services/store/kinds/pod_rules.h"
 
 namespace kubus::store::kinds {
@@ -46,13 +47,6 @@ void check_role_ref(const Checked& ref, bool namespaced) {
   ref.one_of("apiGroup", {kRoleGroup});
   ref.one_of("kind", namespaced ? std::vector<std::string>{"ClusterRole", "Role"}
                                 : std::vector<std::string>{"ClusterRole"});
-}
-
-// Names such as system:discovery: anything that can be part of a path.
-std::string check_path_segment(std::string_view name) {
-  if (name == "." || name == "..") return "may not be '.' or '..'";
-  if (name.find('/') != std::string_view::npos) return "may not contain '/'";
-  return name.find('%') == std::string_view::npos ? "" : "may not contain '%'";
 }
 
 class PolicyRole : public KindBehaviour {

@@ -15,6 +15,7 @@
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/standbys.h"
 #include "services/store/auth/credentials.h"
+#include "services/store/auth/guests.h"
 #include "services/store/auth/impersonation.h"
 #include "services/store/auth/provider_names.h"
 #include "services/store/errors/errors.h"
@@ -268,11 +269,15 @@ Status authorize(const Scope& s) {
     name = selected_name(text_of(s.op.field_selector()));
     access.name = name;
   }
-  if (s.op.verb() == Verb::List)
+  const bool by_guest = access.kind != nullptr && !guest_of(s.caller.identity).empty();
+  const bool selects = s.op.verb() == Verb::Heads || s.op.verb() == Verb::DeleteCollection;
+  if (s.op.verb() == Verb::List || (by_guest && selects))
     node = selected_node(*s.kind, text_of(s.op.field_selector()), text_of(s.op.label_selector()));
   access.selected_node = node;
   access.label_selector = text_of(s.op.label_selector());
   access.past = reads_past(s.op);
+  // A continue token can name an earlier revision, and a list of one object needs none.
+  access.past |= by_guest && !name.empty() && !text_of(s.op.continue_token()).empty();
   if (auto decided = authorize_delivery(access, s.env.authorizer, s.env.roles, s.view()))
     return *decided;
   return s.env.authorizer.authorize(access, s.view());

@@ -54,6 +54,7 @@ bool is_access(const Incoming& incoming, const wire::Operation& op, const Outcom
     // Events have no values. But a gateway names the version when it asks whether a client may
     // watch, and then reads the values with its own rights.
     case Verb::EventsAfter:
+    case Verb::Heads:
       return incoming.identity() != nullptr && !text_of(op.api_version()).empty() &&
              is_on_secrets(op, kinds);
     case Verb::DeleteCollection:  // some of them may have been terminating already
@@ -131,11 +132,11 @@ wire::AccessRecordT record_of(const Incoming& incoming, const wire::Operation& o
   }
   r.source = source_of(request);
   r.request_id = bounded(request.id());
-  r.verb = op.verb();
+  r.verb = op.verb() == Verb::Heads ? Verb::EventsAfter : op.verb();  // both begin a watch
   r.dry_run = request.dry_run() && wire::is_write(op.verb());
   // A record has only what restricts the answer: other fields could mislead its reader.
   if (op.verb() == Verb::Archive) return r;
-  const wire::Lane* lane = op.verb() == Verb::EventsAfter ? op.lane() : nullptr;
+  const wire::Lane* lane = r.verb == Verb::EventsAfter ? op.lane() : nullptr;
   r.namespace_ = bounded(lane != nullptr ? lane->namespace_() : op.namespace_());
   if (wire::info(op.verb()).target == wire::Target::kCollection) {
     r.label_selector = bounded(op.label_selector());

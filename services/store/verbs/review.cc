@@ -10,6 +10,7 @@
 #include "schemas/lib/token/token.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/store/auth/credentials.h"
+#include "services/store/auth/guests.h"
 #include "services/store/verbs/verbs.h"
 
 namespace kubus::store {
@@ -94,8 +95,10 @@ Result<json::object> answer_access(const Scope& s, const json::object& review) {
   if (!self && is_for_revoked(s, spec))
     return json::object{{"allowed", false}, {"denied", true}, {"reason", revocations::kRefusal}};
   std::string reason;
-  bool allowed = s.env.roles.allows(self ? subject_of_caller(s) : subject_in(spec), access_in(spec),
-                                    s.view(), &reason);
+  const Subject user = self ? subject_of_caller(s) : subject_in(spec);
+  const Attributes asked = access_in(spec);
+  bool allowed = may_guest(user, asked, s.view()) ||
+                 (!is_guest_token(user) && s.env.roles.allows(user, asked, s.view(), &reason));
   json::object status{{"allowed", allowed}};
   if (!reason.empty()) status["reason"] = reason;
   return status;
@@ -115,7 +118,7 @@ json::object answer_rules(const Scope& s, const json::object& review) {
   }
   return {{"resourceRules", std::move(resources)},
           {"nonResourceRules", std::move(urls)},
-          {"incomplete", false}};
+          {"incomplete", !guest_of(s.caller.identity).empty()}};
 }
 
 // ---- identity ----

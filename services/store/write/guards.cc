@@ -8,6 +8,7 @@
 #include "services/common/kinds/backups/names.h"
 #include "services/store/admission/phases.h"
 #include "services/store/auth/escalation.h"
+#include "services/store/auth/guests.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/kinds/indexed.h"
 #include "services/store/kinds/kinds.h"
@@ -112,7 +113,8 @@ Step check_node_restriction(Scope& s, Draft* draft) {
                                                        : node_of_user(*s.caller.identity);
   if (node.empty()) return {};
   return check_node_write({node, *draft->kind, draft->name, draft->old.if_object(),
-                           draft->now.get_object(), s.subresource == "status"});
+                           draft->now.get_object(), s.subresource == "status",
+                           !guest_of(s.caller.identity).empty()});
 }
 
 Step charge_quotas(Scope& s, Draft* draft) {

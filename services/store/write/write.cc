@@ -10,11 +10,15 @@
 #include "services/store/admission/without_phase.h"
 #include "services/store/operation/access.h"
 #include "services/store/operation/audit.h"
+#include "services/store/write/cloud_nodes.h"
+#include "services/store/write/guest_identity.h"
+#include "services/store/write/guest_pods.h"
 #include "services/store/write/image_use.h"
 #include "services/store/write/kind_table.h"
 #include "services/store/write/moves.h"
 #include "services/store/write/new_kinds.h"
 #include "services/store/write/private_network.h"
+#include "services/store/write/signers.h"
 #include "services/store/write/snapshots.h"
 #include "services/store/write/stages.h"
 
@@ -89,6 +93,7 @@ Step write_object(Scope& s, Draft* draft) {
       {check_given_version, kIfProposed},
       {mutate_object, kIfProposed},        // admission: policies, webhooks, subscribers
       {rename_pushed_images, kIfUpdated},  // before the rules compare the images
+      {check_chosen_range, kIfProposed},
       {apply_kind_rules, kIfProposed},
       {take_subscribers_patches, kIfProposed},  // which an earlier run has asked for
       {rename_pushed_images, kIfCreated},       // after the rules have added pull secrets
@@ -96,6 +101,8 @@ Step write_object(Scope& s, Draft* draft) {
       {prepare_join, kIfCreated},
       {fill_token_secret, kIfUpdated},
       {check_policy_write, kIfProposed},
+      {check_guest_identity, kAlways},
+      {prepare_cloud_node, kIfProposed},
       {check_private_network, kIfProposed},
       {check_image_use, kIfProposed},
       {check_upgrade_order, kIfProposed},
@@ -107,6 +114,7 @@ Step write_object(Scope& s, Draft* draft) {
       {check_guard, kAlways},
       {check_moves, kAlways},
       {check_snapshots, kAlways},
+      {check_signers, kIfProposed},
       {add_warnings, kIfUpdated},  // also for one that is refused below
 
       // It gets its stored form. An update that takes the last finalizer becomes a removal.
@@ -120,6 +128,7 @@ Step write_object(Scope& s, Draft* draft) {
       {check_grants, kIfChanged},
       {check_backup_hooks, kIfChanged},
       {check_node_restriction, kIfChanged},
+      {check_guest_pods, kIfChanged},
       {ask_subscribers, kIfChanged},   // admission: subscribers without a phase
       {validate_object, kIfProposed},  // admission: policies, webhooks, subscribers
       {charge_quotas, kIfChanged},
@@ -132,6 +141,9 @@ Step write_object(Scope& s, Draft* draft) {
       {update_aggregates, kIfChanged},
       {follow_definition, kIfChanged},
       {create_companions, kIfCreated},
+      {end_access_of_server, kIfRemoved},
+      {sign_for_guest, kIfCreated},
+      {end_guest, kIfChanged},
 
       {add_warnings, kIfCreated},
       {warn_of_stopped_subscriptions, kIfChanged},

@@ -13,6 +13,7 @@
 #include <ctime>
 #include <memory>
 
+#include "schemas/lib/base/ip.h"
 #include "services/common/host/pki/identify.h"
 
 namespace kubus::pki {
@@ -137,6 +138,14 @@ std::vector<std::string> entries(X509_NAME* name, int nid) {
     OPENSSL_free(text);
   }
   return out;
+}
+
+std::string host_in(const GENERAL_NAME& name) {
+  const auto* value = static_cast<const ASN1_STRING*>(GENERAL_NAME_get0_value(&name, nullptr));
+  const unsigned char* bytes = ASN1_STRING_get0_data(value);
+  const auto size = static_cast<size_t>(ASN1_STRING_length(value));
+  if (name.type == GEN_IPADD) return ip::text_of(ip::from_bytes(bytes, size));
+  return std::string(bytes, bytes + size);
 }
 
 // Copies the alternative names of a request.
@@ -347,7 +356,9 @@ Result<SigningRequest> read_request(const std::string& pem) {
   Names others(static_cast<GENERAL_NAMES*>(
       all ? X509V3_get_d2i(all.get(), NID_subject_alt_name, nullptr, nullptr) : nullptr));
   for (int i = 0; others && i < sk_GENERAL_NAME_num(others.get()); ++i) {
-    int type = sk_GENERAL_NAME_value(others.get(), i)->type;
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(others.get(), i);
+    int type = name->type;
+    if (type == GEN_DNS || type == GEN_IPADD) out.hosts.push_back(host_in(*name));
     ++(type == GEN_DNS ? out.dns_names : type == GEN_IPADD ? out.ip_addresses : out.other_names);
   }
   return out;

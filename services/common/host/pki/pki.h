@@ -72,6 +72,7 @@ struct SigningRequest {
   std::string common_name;
   std::vector<std::string> organizations;
   size_t dns_names = 0, ip_addresses = 0, other_names = 0;  // alternative names
+  std::vector<std::string> hosts;                           // the DNS names and IP addresses
 };
 // kInvalid: it is malformed, or not signed with its own key.
 Result<SigningRequest> read_request(const std::string& pem);
