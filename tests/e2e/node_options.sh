@@ -45,3 +45,10 @@ lacks dropped node .metadata.labels
 eventually 20 edge node .spec.taints
 expect gpu node .spec.taints
 lacks lifted node .spec.taints
+
+say "a deleted Node returns with the Pod range that its runtime has"
+range=$(node .spec.podCIDR)
+for _ in 1 2; do # after a restart, the store offers the lowest range first
+  kubus delete node hollow-0 >/dev/null
+  eventually 20 "$range" node .spec.podCIDR
+done

@@ -7,6 +7,7 @@
 #include "bus/full_second.h"
 #include "bus/node_heartbeat.h"
 #include "schemas/lib/base/phrases.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/node/added_ranges.h"
 
@@ -20,6 +21,7 @@ constexpr std::chrono::seconds kCheckRuntimeEvery{10}, kNetworkRetry{1}, kCheckL
     kListImagesEvery{30};
 // One Pod whose status can't be written must not keep the others out of service.
 constexpr std::chrono::seconds kMaxStarting{30};
+constexpr std::chrono::seconds kAskForRangeFor{10};
 constexpr int64_t kStatusHeartbeatSeconds = 300, kLeaseSeconds = 40;
 constexpr const char* kLeaseNamespace = "kube-node-lease";
 
@@ -58,6 +60,10 @@ NodeAgent::NodeAgent(bus::Ports ports, kit::Client& client, kit::Recorder& recor
   nodes_.on_change([this](const kit::Informer::Change& c) {
     if (c.before || c.now)
       reconciler_.add(report_.name, c.event ? c.event->revision() : Revision());
+    if (c.before && !c.now) {
+      deleted_cidr_ = pod_cidr_of(c.before);
+      deleted_ = ports_.clock.now();
+    }
     if (waits_for_range_ && c.now && !pod_cidr_of(c.now).empty())
       runtime_timer_ = ports_.clock.after(bus::Duration(0), [this] { on_runtime_timeout(); });
   });
@@ -185,11 +191,22 @@ void NodeAgent::judge() {
 
 // ---- the Node ----
 
+// The runtime keeps the range of a deleted Node, so the new one asks for it. It gives up in case
+// another node has taken the range.
+void NodeAgent::create_node(kit::Pass& pass) {
+  json::object created = new_node(report_, ports_.clock.wall_seconds());
+  if (!deleted_cidr_.empty() && ports_.clock.now() - deleted_ < kAskForRangeFor) {
+    json::array& ranges = created["spec"].as_object()["podCIDRs"].emplace_array();
+    for (std::string_view range : split_text(deleted_cidr_, ',')) ranges.emplace_back(range);
+  }
+  pass.create(nodes_.options().kind[0], "", created);
+}
+
 void NodeAgent::reconcile(kit::Pass& pass) {
   pass.again_after(std::chrono::seconds(kStatusHeartbeatSeconds));
   Object now = node();
   int64_t seconds = ports_.clock.wall_seconds();
-  if (!now) return pass.create(nodes_.options().kind[0], "", new_node(report_, seconds));
+  if (!now) return create_node(pass);
   std::string metadata = node_metadata_patch(now, report_);
   std::string patch = node_status_patch(now, report_, seconds, kStatusHeartbeatSeconds);
   // A policy may refuse either patch, so they take turns while the Node stays the same.

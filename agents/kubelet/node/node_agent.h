@@ -70,6 +70,7 @@ class NodeAgent {
 
  private:
   void reconcile(kit::Pass& pass);
+  void create_node(kit::Pass& pass);
   void on_version(Result<RuntimeVersion> version);
   void on_runtime_timeout();
   void refresh_images();
@@ -93,7 +94,8 @@ class NodeAgent {
   Status prepared_;
   RuntimeState state_;
   std::string sent_cidr_, cni_conf_dir_;
-  bus::Instant images_listed_;
+  std::string deleted_cidr_;  // of the Node that was deleted at `deleted_`
+  bus::Instant deleted_, images_listed_;
   bus::Duration renew_every_;
   std::optional<bus::Instant> renewed_;
   std::function<bool()> pods_checked_;  // null once they are
