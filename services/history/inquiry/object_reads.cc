@@ -36,9 +36,9 @@ Result<std::vector<Object>> read_names(Source& source, const Selection& s, Revis
 
 // Whether a cluster without the kind counts as one without such objects.
 bool may_be_unknown(const schema::KindInfo& kind) {
-  constexpr uint16_t kGuestNode = 202;  // the kinds of Kubernetes 1.38 follow it
+  constexpr uint16_t kLocalSnapshot = 197;  // the first kind that 0.3.0 lacks
   return schema::is_late_gateway_kind(kind) ||
-         (kind.number >= kGuestNode && kind.number < schema::kFirstCustomNumber);
+         (kind.number >= kLocalSnapshot && kind.number < schema::kFirstCustomNumber);
 }
 
 }  // namespace
