@@ -10,6 +10,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/dns_slices.h"
+#include "services/common/host/node/guest_network.h"
 #include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/settings/values.h"
@@ -138,6 +139,7 @@ void Dns::update(const std::string& key) {
   Object service = services_.find(key);
   std::vector<Record> records;
   std::vector<Object> slices = services_.slices_of(key);
+  std::erase_if(slices, agents::is_guest_dns_slice);
   if (!services_.has_all_slices()) std::erase_if(slices, std::not_fn(agents::is_dns_slice));
   if (service) records = records_of(service, slices, zone_.domain());
   lenders_.erase(key);
@@ -168,7 +170,9 @@ void Dns::borrow_address(const std::string& key, const Object& service,
 
 void Dns::choose_address(const Object& service) {
   std::string wanted;
-  if (service && !has_endpoints(services_.slices_of(kOwnService)))
+  std::vector<Object> slices = services_.slices_of(kOwnService);
+  std::erase_if(slices, agents::is_guest_dns_slice);
+  if (service && !has_endpoints(slices))
     wanted = string_of(service.as<core::v1::Service>()->spec()->cluster_ip());
   if (wanted == "None") wanted.clear();
   if (wanted == wanted_) return;

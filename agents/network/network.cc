@@ -6,6 +6,7 @@
 #include "bus/selections.h"
 #include "services/common/host/node/node_route.h"
 #include "services/common/host/node/pod_range.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::network {
 namespace {
@@ -20,9 +21,12 @@ std::optional<Machine> machine_of(const Object& node) {
   auto address = agents::internal_address_of(node, ip::Family::kV4);
   auto pods = agents::pod_range_of(node, ip::Family::kV4);
   if (!address || !pods) return std::nullopt;
-  return Machine{*address, *pods, agents::pod_range_of(node, ip::Family::kV6),
+  return Machine{*address,
+                 *pods,
+                 agents::pod_range_of(node, ip::Family::kV6),
                  agents::internal_address_of(node, ip::Family::kV6),
-                 agents::wireguard_peer_of(node)};
+                 agents::wireguard_peer_of(node),
+                 guests::is_guest(node)};
 }
 
 size_t nodes_in(const State& state) {

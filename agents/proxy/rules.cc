@@ -9,6 +9,7 @@
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/node/endpoints.h"
+#include "services/common/host/node/guest_network.h"
 #include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/balancing/node_addresses.h"
 
@@ -226,6 +227,25 @@ class Writer {
   ServiceRules out_;
 };
 
+// Leads this node's entry in the guests' slice to its DNS agent. That needs no interface with the
+// address. `hides_pods` marks the packets, and firewalls are open for marked ones.
+void add_guest_dns(const Object& service, const Object& slice, const Place& here,
+                   ServiceRules* to) {
+  if (service.name() != "kube-dns" || to->frontends.empty()) return;
+  const Endpoint agent{string_of(service.as<core::v1::Service>()->spec()->cluster_ip()),
+                       here.dns_port};
+  for (const auto& e : agents::endpoints_of_port({slice}, "dns", "UDP", ip::Family::kV4).ready) {
+    if (text_of(e.endpoint->node_name()) != here.node) continue;
+    for (const char* protocol : {"udp", "tcp"}) {
+      to->frontends.push_back({.address = e.address,
+                               .protocol = protocol,
+                               .port = agents::kOwnDnsPort,
+                               .endpoints = {agent},
+                               .hides_pods = true});
+    }
+  }
+}
+
 }  // namespace
 
 ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, const Place& here,
@@ -233,9 +253,12 @@ ServiceRules rules_of(const Object& service, const std::vector<Object>& slices, 
   if (service.label("service.kubernetes.io/service-proxy-name")) return {};  // another proxy's
   std::vector<Object> proxied = slices;
   std::erase_if(proxied, [](const Object& slice) {
-    return slice.label("service.kubernetes.io/headless").has_value();
+    return slice.label("service.kubernetes.io/headless") || agents::is_guest_dns_slice(slice);
   });
-  return Writer(service, proxied, here, own).run();
+  ServiceRules out = Writer(service, proxied, here, own).run();
+  if (auto slice = std::ranges::find_if(slices, agents::is_guest_dns_slice); slice != slices.end())
+    add_guest_dns(service, *slice, here, &out);
+  return out;
 }
 
 uint64_t stable_hash(std::string_view text, uint64_t seed) {

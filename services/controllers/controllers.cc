@@ -14,13 +14,16 @@
   X(endpointslice)           \
   X(endpoints)               \
   X(networkpolicy)           \
+  X(guestnetwork)            \
   X(fencedpods)              \
   X(namespaces)              \
   X(clusterinfo)             \
   X(apiservices)             \
+  X(migrations)              \
   X(gc)                      \
   X(nodelifecycle)           \
   X(shutdowns)               \
+  X(guestpods)               \
   X(podgc)                   \
   X(imagecopies)             \
   X(lastoutputs)             \

@@ -198,6 +198,7 @@ Status check_restart(const Command& call, const Layout& layout, const ClusterCon
     if (Status s = accept_machines(next->nodes_port, &trial, &claims); !s) return s;
   }
   if (auto plane = read_control_plane(layout); !plane) return plane.error();
+  if (Status s = check_against_guests(layout, running, *next); !s) return s;
   return check_ready(*next, layout);
 }
 

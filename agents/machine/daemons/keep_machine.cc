@@ -4,6 +4,7 @@
 #include "agents/machine/daemons/daemons.h"
 #include "agents/machine/join/keeper.h"
 #include "agents/machine/join/range_keeper.h"
+#include "agents/machine/state/control_plane.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/order.h"
 #include "agents/machine/upgrade/programs.h"
@@ -39,10 +40,13 @@ Status keep_machine(const Layout& layout) {
     signal_supervisor(layout.lock(), SIGTERM);
     host.stop();
   };
+  // A control plane on one machine runs this only to report its networks for guests.
+  auto upgrade = [&] {
+    return config->joined() || is_replicated(layout) ? start_upgrade(layout) : Status();
+  };
   RangeKeeper ranges(host.ports(), client, *config, layout);
   NodeKeeper keeper(host.ports(),
-                    {real_disk(), [&] { return start_upgrade(layout); }, stop,
-                     [&](const Object& node) { ranges.on_node(node); }},
+                    {real_disk(), upgrade, stop, [&](const Object& node) { ranges.on_node(node); }},
                     {client, layout, config->node, config->joined(), *digest});
   host.run();
   return outcome;

@@ -72,7 +72,7 @@ Status keep_users(const Layout& layout) {
         shared.emplace(host.ports(), client, layout,
                        SettingsKeeperEdges{[&] { return root.client(); }, reload});
       });
-  // The process `machine` does this elsewhere. A control plane on one machine doesn't run it.
+  // The process `machine` does this elsewhere. A control plane on one machine may not run it.
   kit::Informer cluster(host.ports(), client,
                         {.kind = &schema::builtin_kind("", "namespaces"),
                          .field_selector = "metadata.name=kube-system"});

@@ -12,6 +12,7 @@
 #include "schemas/lib/base/range_list.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/guest_network.h"
 #include "services/common/host/node/wireguard.h"
 
 namespace kubus::machine {
@@ -84,12 +85,15 @@ void RangeKeeper::read_ranges() {
 void RangeKeeper::report_networks() {
   report_timer_ = ports_.clock.after(kCheckNetworksEvery, [this] { report_networks(); });
   std::string networks = ip::cidrs_of(other_networks(config_, layout_));
-  std::string support = wireguard_support(config_);
+  std::string support = wireguard_support(config_), obstacle = guest_network_lack(config_);
   if (!node_ || (node_.annotation(agents::kNetworksAnnotation) == networks &&
+                 node_.annotation(agents::kGuestObstacleAnnotation).value_or("") == obstacle &&
                  node_.annotation(agents::kWireguardSupportAnnotation) == support))
     return;
   boost::json::object annotations{{agents::kNetworksAnnotation, networks},
-                                  {agents::kWireguardSupportAnnotation, support}};
+                                  {agents::kWireguardSupportAnnotation, support},
+                                  {agents::kGuestObstacleAnnotation, nullptr}};
+  if (!obstacle.empty()) annotations[agents::kGuestObstacleAnnotation] = obstacle;
   boost::json::object patch{{"metadata", {{"annotations", annotations}}}};
   client_.merge_patch(node_.key(), boost::json::serialize(patch), {.return_object = false},
                       lifetime_.bind([this](const Result<Object>& answer) {

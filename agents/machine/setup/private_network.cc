@@ -62,6 +62,11 @@ std::string wireguard_support(const ClusterConfig& config) {
   return lack.empty() ? agents::kHasWireguard : lack;
 }
 
+std::string guest_network_lack(const ClusterConfig& config) {
+  if (config.network == "none" || config.network == "vxlan") return "--network " + config.network;
+  return config.proxy_mode == "ipvs" ? "--proxy-mode ipvs" : "";
+}
+
 Status choose_wireguard_port(const Layout& layout, ClusterConfig* config) {
   constexpr int kTries = 100;
   if (!uses_wireguard(*config) || config->node.empty()) return {};

@@ -17,6 +17,9 @@ std::string wireguard_lack(const ClusterConfig& config);
 // The same as the value of the annotation.
 std::string wireguard_support(const ClusterConfig& config);
 
+// Returns this machine's option that doesn't work with guests, such as "--network vxlan"; or "".
+std::string guest_network_lack(const ClusterConfig& config);
+
 // Keeps the UDP port if the cluster's interface has it or it is free, else takes the next free one.
 // Does nothing without WireGuard.
 Status choose_wireguard_port(const Layout& layout, ClusterConfig* config);

@@ -201,6 +201,9 @@ Status check_fixed_settings(const Settings& changed, const ClusterConfig& before
 Status check_changed_settings(const Layout& layout, const ClusterConfig& before,
                               const ClusterConfig& after) {
   if (Status s = check_settings(after); !s) return s;
+  // The cluster leaves WireGuard only after it has taken the other settings.
+  if (after.guests && !before.guests && before.network == "wireguard")
+    return Error(Code::kBadRequest, "leave the private network first, and then turn guests on");
   if (std::string added = read_added_ranges(layout); overlap(after.load_balancer_range, added))
     return Error(Code::kBadRequest, "--load-balancer-range " + after.load_balancer_range +
                                         " overlaps the added Pod ranges " + added);

@@ -1,4 +1,5 @@
 #include "agents/network/netlink/netlink.h"
+#include "services/common/host/interface/machines.h"
 
 #include <linux/if_arp.h>
 #include <linux/neighbour.h>
@@ -146,8 +147,9 @@ Status Netlink::read_machines(State* to) {
 
 bool Netlink::is_own(rtnl_route* route) const {
   ip::Address first = address_of(rtnl_route_get_dst(route));
-  if (rtnl_route_get_protocol(route) != kProtocol || rtnl_route_get_table(route) != RT_TABLE_MAIN ||
-      rtnl_route_get_nnexthops(route) != 1)
+  const uint8_t protocol = rtnl_route_get_protocol(route);
+  if ((protocol != kProtocol && protocol != agents::kRoutesOfGuests) ||
+      rtnl_route_get_table(route) != RT_TABLE_MAIN || rtnl_route_get_nnexthops(route) != 1)
     return false;
   if (cluster_.pods.contains({first, first})) return true;
   // The addresses of machines behind NAT.
@@ -168,6 +170,7 @@ Status Netlink::read_routes(int family, State* to) {
     route.device = name_of(rtnl_route_nh_get_ifindex(hop));
     route.gateway = address_of(rtnl_route_nh_get_gateway(hop));
     rtnl_route_get_metric(r, RTAX_MTU, &route.mtu);
+    route.to_guest = rtnl_route_get_protocol(r) == agents::kRoutesOfGuests;
   });
   return {};
 }
@@ -291,18 +294,18 @@ Status Netlink::remove_machine(const ip::Address& gateway) {
   return {};
 }
 
-RoutePointer Netlink::route_to(const ip::Range& range) const {
+RoutePointer Netlink::route_to(const ip::Range& range, bool to_guest) const {
   RoutePointer out(rtnl_route_alloc());
   rtnl_route_set_family(out.get(), ip::socket_family(range.family()));
   rtnl_route_set_table(out.get(), RT_TABLE_MAIN);
-  rtnl_route_set_protocol(out.get(), kProtocol);
+  rtnl_route_set_protocol(out.get(), to_guest ? agents::kRoutesOfGuests : kProtocol);
   rtnl_route_set_priority(out.get(), kMetric);
   rtnl_route_set_dst(out.get(), nl_network(range).get());
   return out;
 }
 
 Status Netlink::set_route(const ip::Range& range, const Route& route) {
-  RoutePointer out = route_to(range);
+  RoutePointer out = route_to(range, route.to_guest);
   rtnl_nexthop* hop = rtnl_route_nh_alloc();
   rtnl_route_nh_set_ifindex(hop, static_cast<int>(::if_nametoindex(route.device.c_str())));
   bool six = range.family() == ip::Family::kV6, has_gateway = route.gateway.number != 0;
@@ -323,8 +326,8 @@ Status Netlink::set_route(const ip::Range& range, const Route& route) {
 }
 
 Status Netlink::remove_route(const ip::Range& range) {
-  own_routes_.erase(range);
-  RoutePointer out = route_to(range);
+  auto known = own_routes_.extract(range);
+  RoutePointer out = route_to(range, known && known.mapped().to_guest);
   rtnl_route_set_scope(out.get(), RT_SCOPE_NOWHERE);  // any
   int error = rtnl_route_delete(socket_.get(), out.get(), 0);
   return status_of(ignore_absent(error), "remove the route to " + ip::cidr_of(range));

@@ -44,7 +44,7 @@ class Netlink : public Kernel {
   std::vector<NeighbourPointer> entries_of(const ip::Address& gateway,
                                            const ip::Address& machine) const;
   RoutePointer find_route(const ip::Address& address);
-  RoutePointer route_to(const ip::Range& range) const;
+  RoutePointer route_to(const ip::Range& range, bool to_guest) const;
   void wait();
   bool take_events();
   void skip_own_events(const ip::Address& gateway);

@@ -32,6 +32,7 @@ struct Route {
   std::string device;
   ip::Address gateway;  // 0.0.0.0: none
   uint32_t mtu = 0;     // 0: that of the device
+  bool to_guest = false;
   friend bool operator==(const Route&, const Route&) = default;
 };
 

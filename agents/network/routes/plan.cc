@@ -112,7 +112,10 @@ State plan(const Cluster& cluster, const Machines& machines,
     Path path = path_to(machine.address);
     if (path.kind == Path::Kind::kHere) continue;  // simulated Nodes
     if (self != machines.end()) out.tunnel = tunnel_of(cluster, self->second);
-    if (is_direct(path)) {
+    if (machine.is_guest) {
+      if (path.kind == Path::Kind::kSegment)
+        out.routes[machine.pods] = {path.device, machine.address, 0, true};
+    } else if (is_direct(path)) {
       out.routes[machine.pods] = {path.device, machine.address, 0};
     } else {
       route_through_tunnel(machine.pods, machine, path, &out);
@@ -163,7 +166,7 @@ Status change_routes(const State& present, const State& wanted, Kernel& kernel) 
 }
 
 // Lines: "NAME ADDRESS FIRST-POD LAST-POD [IPV6-PODS [IPV6-ADDRESS]]", and after it
-// "NAME wireguard KEY PORT [TUNNEL-ADDRESS [LOCAL-ADDRESS]]".
+// "NAME wireguard KEY PORT [TUNNEL-ADDRESS [LOCAL-ADDRESS]]" or "NAME guest".
 std::string to_text(const Machines& machines) {
   std::string out;
   for (const auto& [name, machine] : machines) {
@@ -173,6 +176,7 @@ std::string to_text(const Machines& machines) {
     if (machine.ipv6_pods) out += " " + ip::cidr_of(*machine.ipv6_pods);
     if (machine.ipv6_pods && machine.ipv6_address) out += " " + ip::text_of(*machine.ipv6_address);
     out += "\n";
+    if (machine.is_guest) out += name + " guest\n";
     const agents::WireguardPeer& peer = machine.wireguard;
     if (peer.key.empty()) continue;
     out += name + " wireguard " + peer.key + " " + std::to_string(peer.port);
@@ -190,6 +194,7 @@ Machines machines_from(std::string_view text) {
     std::istringstream words(line);
     std::string name, address, first, last, ipv6_pods, ipv6_address;
     words >> name >> address;
+    if (address == "guest" && out.contains(name)) out[name].is_guest = true;
     if (auto known = out.find(name); known != out.end() && address == "wireguard") {
       std::string key, port, tunnel, local;
       words >> key >> port >> tunnel >> local;

@@ -19,6 +19,7 @@ struct Machine {
   std::optional<ip::Range> ipv6_pods = {};
   std::optional<ip::Address> ipv6_address = {};
   agents::WireguardPeer wireguard = {};
+  bool is_guest = false;  // it has no tunnel, so its route is direct or missing
   friend bool operator==(const Machine&, const Machine&) = default;
 };
 using Machines = std::map<std::string, Machine>;  // by name

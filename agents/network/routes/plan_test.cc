@@ -53,6 +53,16 @@ TEST_F(PlanTest, TheTunnelCanBeUsedForAll) {
   EXPECT_EQ(state.routes[range("10.244.2.0/24")], (Route{"vx", ip("10.244.2.0"), 1450}));
 }
 
+TEST_F(PlanTest, AGuestHasADirectRouteOrNone) {
+  machines["b"].is_guest = machines["c"].is_guest = true;
+  Cluster cluster = kCluster;
+  cluster.vxlan_only = true;
+  State state = plan(cluster, machines, [this](const auto& to) { return kernel.path_to(to); });
+  EXPECT_EQ(state.routes.size(), 1u);
+  EXPECT_EQ(state.routes[range("10.244.2.0/24")], (Route{"eth0", ip("10.0.0.2"), 0, true}));
+  EXPECT_EQ(machines_from(to_text(machines)), machines);
+}
+
 TEST_F(PlanTest, AMachineAloneNeedsNothing) {
   machines.erase("b");
   machines.erase("c");

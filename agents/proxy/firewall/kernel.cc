@@ -172,8 +172,8 @@ std::set<ip::Address> peer_addresses(const ip::ClusterRanges& pods, const std::s
   auto index = static_cast<int>(::if_nametoindex(tunnel.c_str()));
   if (index == 0) return out;
   ask_kernel(NETLINK_ROUTE, RTM_GETROUTE, NLM_F_DUMP, rtmsg{}, [&](nlmsghdr* message) {
-    if (static_cast<const rtmsg*>(nlmsg_data(message))->rtm_protocol != agents::kRoutesOfNodes)
-      return;
+    const uint8_t protocol = static_cast<const rtmsg*>(nlmsg_data(message))->rtm_protocol;
+    if (protocol != agents::kRoutesOfNodes && protocol != agents::kRoutesOfGuests) return;
     auto to = address_attribute(message, sizeof(rtmsg), RTA_DST),
          via = address_attribute(message, sizeof(rtmsg), RTA_GATEWAY);
     nlattr* interface = nlmsg_find_attr(message, sizeof(rtmsg), RTA_OIF);

@@ -1,11 +1,15 @@
 #include "services/gateway/watch/watcher.h"
 
+#include <algorithm>
 #include <boost/json.hpp>
 
 #include "bus/kit/past_clock.h"
+#include "bus/selections.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/numbers.h"
+#include "services/common/host/node/node_route.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/gateway/api/answers.h"
 #include "services/gateway/api/requests.h"
 #include "services/gateway/watch/custom_events.h"
@@ -16,6 +20,7 @@ namespace {
 constexpr auto kBookmarkEvery = std::chrono::seconds(60);
 // The deletions of a kind's objects may arrive after the deletion of its definition.
 constexpr auto kRetireAfter = std::chrono::seconds(1);
+constexpr auto kRecheckEvery = std::chrono::seconds(10);
 constexpr int kMaxSeconds = 3600;
 
 class Watcher final : public Watch,
@@ -38,6 +43,8 @@ class Watcher final : public Watch,
       custom_ = std::make_shared<CustomEvents>(client_, custom, format_, converted_fields(r, path_),
                                                custom_handlers());
     }
+    for_flannel_ = is_by_guest() && path_.kind->builtin_resource() == "nodes" &&
+                   filter_.identity() == WatchFilter::Identity();
     bookmarks_ = r.query_flag("allowWatchBookmarks");
     send_initial_end_ = r.query_flag("sendInitialEvents");
     skip_initial_ = !send_initial_end_ && r.query.contains("sendInitialEvents");
@@ -122,6 +129,22 @@ class Watcher final : public Watch,
     return request;
   }
 
+  wire::RequestT lane_request(wire::Verb verb) const {
+    wire::RequestT r = request(verb);
+    r.operations[0]->lane = std::make_unique<wire::LaneT>();
+    wire::LaneT& lane = *r.operations[0]->lane;
+    if (for_flannel_) {
+      lane.node = bus::kNetworkSelection;
+      return r;
+    }
+    lane.group = stored_kind().group;
+    lane.resource = stored_kind().resource;
+    lane.namespace_ = path_.ns;
+    // Some clients may watch certain objects only.
+    if (!path_.kind->namespaced || !path_.ns.empty()) lane.name = filter_.name();
+    return r;
+  }
+
   template <class F>
   void call(wire::RequestT request, F&& then) {
     client_.call(std::move(request), on_success(then));
@@ -202,22 +225,54 @@ class Watcher final : public Watch,
   // It only requests the permission if there is a cheaper source than the kind's lane.
   void authorize_and_catch_up() {
     catching_up_ = true;
+    if (depends_on_guests_pods()) return authorize_by_head();
     const WatchChannel* ring = channel_ ? channel_.get() : hub_.find(stored_kind());
     bool in_ring = ring && ring->base() <= position_ && position_ <= ring->position();
     bool by_node = !selected_node().empty() && !(ring && ring->base() <= position_);
-    wire::RequestT r = request(by_node ? wire::Verb::Heads : wire::Verb::EventsAfter);
+    wire::RequestT r = lane_request(by_node ? wire::Verb::Heads : wire::Verb::EventsAfter);
     r.operations[0]->after = (in_ring ? ring->position() : position_).value();
-    r.operations[0]->lane = std::make_unique<wire::LaneT>();
-    r.operations[0]->lane->group = stored_kind().group;
-    r.operations[0]->lane->resource = stored_kind().resource;
-    r.operations[0]->lane->namespace_ = path_.ns;
-    // Some clients may watch certain objects only.
-    if (!path_.kind->namespaced || !path_.ns.empty()) r.operations[0]->lane->name = filter_.name();
     call(std::move(r), [=](Watcher& self, const kit::Answer& answer) {
       if (by_node) return self.read_node_lane();
       if (!in_ring) return self.on_missed(answer);
       self.listen(self.position_);
       self.pump();
+    });
+  }
+
+  bool is_by_guest() const {
+    return std::ranges::count(exchange_->request().peer.groups, guests::kGroup) > 0;
+  }
+
+  // Whether the client is a guest, which may watch these objects only for its present Pods.
+  bool depends_on_guests_pods() const {
+    std::string_view r = path_.kind->builtin_resource();
+    return is_by_guest() &&
+           (r == "pods" || r == "secrets" || r == "configmaps" || r == "podcertificaterequests");
+  }
+
+  wire::RequestT head_request() const {
+    wire::RequestT r = lane_request(wire::Verb::Heads);
+    r.operations[0]->field_selector = filter_.fields().str();
+    return r;
+  }
+
+  // The kind's lane has earlier versions, and the objects of other nodes.
+  void authorize_by_head() {
+    call(head_request(), [](Watcher& self, const kit::Answer& answer) {
+      if (!self.selected_node().empty()) return self.read_node_lane();
+      if (Revision(answer.outcome().head()) > self.position_) return self.fail_confidential();
+      self.position_ = std::max(self.position_, Revision(answer.outcome().revision()));
+      self.recheck_later();
+      self.listen(self.position_);
+      self.pump();
+    });
+  }
+
+  void recheck_later() {
+    recheck_timer_ = ports_.clock.after(kRecheckEvery, [this] {
+      wire::RequestT r = head_request();
+      r.operations[0]->api_version.clear();  // the audit has this watch already
+      call(std::move(r), [](Watcher& self, const kit::Answer&) { self.recheck_later(); });
     });
   }
 
@@ -327,6 +382,7 @@ class Watcher final : public Watch,
   }
 
   void write_event(SharedEvent& event, WatchEventType type) {
+    if (for_flannel_) return write_object_event(type, agents::flannel_part_of(event.object()));
     if (custom_ && !custom_->can_bypass(event.object())) {
       const wire::Event& e = event.event().event();
       bool modified = e.type() == wire::EventType::Modified;
@@ -416,6 +472,7 @@ class Watcher final : public Watch,
     waiting_ = nullptr;
     end_timer_.reset();
     bookmark_timer_.reset();
+    recheck_timer_.reset();
     hub_.drop(place_);
   }
 
@@ -434,7 +491,8 @@ class Watcher final : public Watch,
   std::function<void()> waiting_;         // requests the next page
   std::vector<Payload> held_;             // frames, while holding_
   std::shared_ptr<void> listening_;
-  std::unique_ptr<bus::Timer> end_timer_, bookmark_timer_;
+  std::unique_ptr<bus::Timer> end_timer_, bookmark_timer_, recheck_timer_;
+  bool for_flannel_ = false;  // a guest watches all Nodes
   bool bookmarks_ = false, send_initial_end_ = false, skip_initial_ = false, streaming_ = false,
        columns_sent_ = false, catching_up_ = false, live_ = false, over_ = false, retired_ = false,
        holding_ = false;

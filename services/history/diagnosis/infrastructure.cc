@@ -11,6 +11,7 @@
 #include "schemas/core/v1/volume_generated.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/host/node/guest_network.h"
 #include "services/common/host/pki/pki.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/backups/consistency.h"
@@ -243,6 +244,10 @@ Verdict check_node(View& view, const Object& node) {
     if (view.moment().lasted(creation_of(node), kNodeStartSeconds) &&
         view.moment().lasted(out.start, kOrderSeconds))
       return out;
+  }
+  if (const auto* c = condition_in(status, agents::kPodNetworkIncomplete, "True")) {
+    Finding out = found(Reason::kNodeNotReady, "The guest's Pods may not reach others, or DNS", c);
+    if (view.moment().lasted(out.start, kOrderSeconds)) return out;
   }
   return check_room(node);
 }

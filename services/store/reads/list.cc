@@ -4,6 +4,8 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/concealed.h"
+#include "services/common/host/node/node_route.h"
+#include "services/store/auth/guests.h"
 #include "services/store/operation/selection.h"
 #include "services/store/reads/page_text.h"
 #include "services/store/reads/reads.h"
@@ -84,6 +86,26 @@ Status conceal_page(const schema::KindInfo& kind, ListPage* page) {
   return {};
 }
 
+bool guest_lists_others(const Scope& s) {
+  if (s.kind->builtin_resource() != "nodes") return false;
+  auto guest = guest_of(s.caller.identity);
+  return !guest.empty() && selected_name(text_of(s.op.field_selector())) != guest;
+}
+
+// Returns objects also in place of text, which the gateway then writes.
+Status list_for_flannel(Scope& s, size_t limit) {
+  // A selector would reveal the fields that are left out.
+  if (!text_of(s.op.label_selector()).empty() || !text_of(s.op.field_selector()).empty())
+    return Error(Code::kForbidden, "a guest can select only its own Node, by its name");
+  ListPage page;
+  if (Status st = select_page(s, {limit, kListPageBytes, false, nullptr}, &page); !st) return st;
+  for (Stored& node : page.items)
+    node.bytes = agents::flannel_part_of(node.object(*s.kind)).payload();
+  s.out->count = page.items.size();
+  fill_outcome(std::move(page), nullptr, s.out);
+  return {};
+}
+
 }  // namespace
 
 Status select_page(Scope& s, const PageLimits& limits, ListPage* page) {
@@ -142,6 +164,7 @@ Status run_list(Scope& s) {
       return Error(Code::kNotFound, "this list needs all members of the store to be upgraded");
   }
   size_t limit = s.op.limit() == 0 ? kListPage : s.op.limit();
+  if (guest_lists_others(s)) return list_for_flannel(s, limit);
   ListPage page;
   Status listed = select_page(
       s, {limit, conceals ? kConcealedPageBytes : kListPageBytes, false, text->get()}, &page);

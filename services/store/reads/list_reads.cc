@@ -8,6 +8,7 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/writer/packed_text.h"
+#include "services/store/auth/guests.h"
 #include "services/store/errors/errors.h"
 #include "services/store/operation/access.h"
 #include "services/store/operation/accesses.h"
@@ -118,6 +119,8 @@ std::shared_ptr<ListReads::Job> ListReads::plan(const Incoming& incoming) const 
   if (!kind || (*kind)->transient) return nullptr;
   // Only run_list() removes values.
   if ((*kind)->confidential && incoming.actor == bus::kRehearsalActor) return nullptr;
+  if ((*kind)->builtin_resource() == "nodes" && !guest_of(incoming.identity()).empty())
+    return nullptr;
   if (lists_authorities(incoming.actor, **kind)) return nullptr;
   auto selection = Selection::of(op, **kind);
   std::string_view ns = text_of(op.namespace_()), token = text_of(op.continue_token());

@@ -13,7 +13,12 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/token/join.h"
 #include "schemas/lib/token/machine.h"
+#include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/guest_network.h"
 #include "services/common/host/node/wireguard.h"
+#include "services/common/kinds/guests/guests.h"
+#include "services/common/kinds/settings/cluster_settings.h"
+#include "services/store/allocator/allocator.h"
 #include "services/store/allocator/each_object.h"
 #include "services/store/auth/node_restriction.h"
 #include "services/store/intake/incoming.h"
@@ -100,9 +105,50 @@ std::string first_of(std::vector<std::string> items) {
   return fmt::format("{}", fmt::join(items, ", "));
 }
 
+std::string guest_names(const Scope& s) {
+  std::vector<std::string> names;
+  each_object(s.view(), guests::kind(), [&](const Object& one) { names.emplace_back(one.name()); });
+  return first_of(std::move(names));
+}
+
+bool turns_guests_on(const json::value& settings) {
+  return flag_in(object_in(settings, "spec"), "guests");
+}
+
 // Each of the following functions returns why the write is refused; "" if it isn't.
 
+std::string wrong_with_guest(const Scope& s, const Draft& draft) {
+  if (uses_wireguard(s)) return kGuestsExcludeWireguard;
+  if (s.env.allocator.pod_ranges().v6) return "a dual-stack cluster can't have guests";
+  if (!added_pod_ranges(s.view()).empty())
+    return "the cluster has added Pod ranges, and a guest's Flannel supports only one range";
+  auto address = ip::parse_address(text_in(object_in(draft.now, "spec"), "address"));
+  std::string wrong;
+  each_object(s.view(), nodes(), [&](const Object& node) {
+    if (address && wrong.empty()) wrong = obstacle_to_guest(node, *address);
+  });
+  return wrong;
+}
+
+std::string wrong_with_settings(const Scope& s, const Draft& draft) {
+  bool begins = turns_guests_on(draft.now) && !turns_guests_on(draft.old);
+  return begins && uses_wireguard(s) ? kGuestsExcludeWireguard : "";
+}
+
+std::string wrong_with_ranges(const Scope& s, const Draft& draft) {
+  if (text_in(annotations_in(draft.now), kAddedRangesAnnotation) ==
+      text_in(annotations_in(draft.old), kAddedRangesAnnotation))
+    return "";
+  std::string names = guest_names(s);
+  return names.empty() ? "" : "Flannel on these guests supports only one Pod range: " + names;
+}
+
 std::string obstacle_to_wireguard(const Scope& s) {
+  if (std::string names = guest_names(s); !names.empty())
+    return fmt::format("{}. Remove {} with `kubus node remove`", kGuestsExcludeWireguard, names);
+  Object shared = find(s, *settings::key().kind, "", settings::key().name);
+  if (shared && turns_guests_on(codec::to_value(shared.kind(), shared.bytes())))
+    return fmt::format("{}. Run `kubus up --restart --guests off`", kGuestsExcludeWireguard);
   std::vector<std::string> lacks;
   auto check = [&](const Object& node, const Object& credential) {
     auto support = node ? node.annotation(kWireguardSupportAnnotation) : std::nullopt;
@@ -239,6 +285,11 @@ Step check_private_network(Scope& s, Draft* draft) {
     wrong = private_network::wrong_with_join(s, draft);
   } else if (resource == "namespaces" && draft->name == "kube-system") {
     wrong = private_network::wrong_with_switch(s, *draft);
+    if (wrong.empty()) wrong = private_network::wrong_with_ranges(s, *draft);
+  } else if (resource == "guestnodes" && !draft->before) {
+    wrong = private_network::wrong_with_guest(s, *draft);
+  } else if (resource == "clustersettings") {
+    wrong = private_network::wrong_with_settings(s, *draft);
   }
   if (wrong.empty()) return {};
   return kinds::forbidden(*draft->kind, draft->name, wrong);

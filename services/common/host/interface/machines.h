@@ -13,6 +13,8 @@ namespace kubus::agents {
 
 // The protocol of the network agent's routes.
 inline constexpr uint8_t kRoutesOfNodes = 107;
+// The protocol of its routes to guests, which aren't probed: a living one needn't answer.
+inline constexpr uint8_t kRoutesOfGuests = 108;
 // Proxies refuse connections to this TCP port of their bridge before any firewall can drop them.
 inline constexpr uint16_t kProbePort = 9;
 
