@@ -11,6 +11,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/acme/tls_entries.h"
+#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 
@@ -67,7 +68,7 @@ Controller::Controller(bus::Ports ports, Dataplane& dataplane, ControllerOptions
   });
   cluster_settings_.on_change(std::bind_front(&Controller::on_settings, this));
   cluster_settings_.on_synced([this] { on_objects(); });
-  nodes_.set_shared(options_.settings.shared_address);
+  publish_shared_address();
   quarantine_.restore(parse_exclusions(options_.exclusions));
   follow_settings();
   resume();
@@ -93,13 +94,21 @@ void Controller::on_settings(const kit::Informer::Change& change) {
   if (!change.now) return;
   const boost::json::object spec = settings::spec_of(change.now);
   const std::string address = ip::canonical(text_in(spec, "ingressAddress"), ip::Family::kV4);
-  nodes_.set_shared(address);
   options_.settings.shared_address = address;
+  publish_shared_address();
   extends_annotations_ = flag_in(spec, "ingressExtendedAnnotations");
   default_certificate_ = text_in(spec, "ingressDefaultCertificate");
   load_balancer_range_ =
       ip::parse_range_list(text_in(spec, "loadBalancerRange")).value_or(std::vector<ip::Range>());
   on_objects();
+}
+
+void Controller::publish_shared_address() {
+  if (!options_.settings.shared_address.empty())
+    return nodes_.set_shared(options_.settings.shared_address);
+  if (!services_ || !services_->synced()) return;
+  const Object service = services_->find(std::string(cloud_controller::kIngressService));
+  nodes_.set_shared(balancer_address(service));
 }
 
 void Controller::resume() {
@@ -146,7 +155,7 @@ void Controller::follow_services() {
   if (services_) return;
   services_ = std::make_unique<agents::ServiceWatch>(ports_, client_);
   services_->on_change([this](const std::string& service) {
-    if (used_services_.contains(service)) arm();
+    if (used_services_.contains(service) || service == cloud_controller::kIngressService) arm();
   });
   services_->on_synced([this] { arm(); });
   services_->start();
@@ -193,6 +202,7 @@ void Controller::on_turn() {
     busy_ = true;
     return dataplane_.stop([this](const Status& s) { on_applied({}, s); });
   }
+  publish_shared_address();
   gateways_.find_own_addresses(load_balancer_range_);
   if (!gateways_.synced() || !services_->synced() || !secrets_.complete() || nodes_.is_listing() ||
       checks_ports())

@@ -48,6 +48,7 @@ class Controller {
   void follow_settings();
   bool has_listed() const;
   void on_settings(const kit::Informer::Change& change);
+  void publish_shared_address();
   void resume();
   void on_resumed(Result<Running> running);
   void on_objects();

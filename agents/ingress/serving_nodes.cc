@@ -149,9 +149,10 @@ void ServingNodes::reconcile(kit::Pass& pass) {
   bool confirms = !answered_.empty() && (!lease || lease.annotation(acme::kAnswered) != answered_);
   if (confirms)
     make_object(make_object(value, "metadata"), "annotations")[acme::kAnswered] = answered_;
-  const bool renames = shared_address_in(lease) != shared_;
+  const std::string shared = shared_.value_or(addresses_.shared);
+  const bool renames = shared_address_in(lease) != shared;
   if (renames)
-    make_object(make_object(value, "metadata"), "annotations")[kSharedAnnotation] = shared_;
+    make_object(make_object(value, "metadata"), "annotations")[kSharedAnnotation] = shared;
   const bool upgrades = !lease || !lease.annotation(gateways::kOwnAddresses);
   make_object(make_object(value, "metadata"), "annotations")[gateways::kOwnAddresses] = "true";
   bool due = std::exchange(renewal_due_, false);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "agents/ingress/routing/addresses.h"
@@ -30,7 +31,8 @@ class ServingNodes {
   std::vector<Object> leases() const;
   // Whether this node's haproxy runs.
   void set_serving(bool serving);
-  // Names the visitors' address in this node's Lease. "": there is none.
+  // Names the visitors' address in this node's Lease. "": there is none. Until the first call, the
+  // Lease has the address that all nodes name, so a restart changes no status.
   void set_shared(const std::string& address);
   // Deletes this node's Lease, because its haproxy doesn't start. set_serving(true) ends that.
   void withdraw();
@@ -58,7 +60,7 @@ class ServingNodes {
   kit::Reconciler writer_;  // keys are addresses
   // For each other node: how often this one has renewed its Lease since the other did.
   std::map<std::string, int> missed_;
-  std::string shared_;
+  std::optional<std::string> shared_;
   std::string answered_;  // the revision of the last challenges with hosts
   bool started_ = false, renewal_due_ = false, withdrawn_ = false;
   std::unique_ptr<bus::Timer> timer_;  // while this node serves

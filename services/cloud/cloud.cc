@@ -7,6 +7,7 @@ namespace {
 
 constexpr bus::Duration kRepeat = std::chrono::minutes(5);
 constexpr std::string_view kLease = "cloud-controller-manager";
+constexpr std::string_view kLeaseBesideVendor = "kubus-cloud";  // its controller takes kLease
 constexpr std::string_view kClassPrefix = "kubus.io/", kOwnClass = "kubus.io/local";
 
 }  // namespace
@@ -17,7 +18,8 @@ Cloud::Own::Own(Shared& shared, const Options& options)
       gateways(shared.ports, shared.client,
                {.kind = &schema::builtin_kind("gateway.networking.k8s.io", "gateways")}),
       pool(shared, addresses, options.ranges),
-      services(shared, pool, {.name = std::string(kOwnClass), .is_default = true}),
+      services(shared, pool,
+               {.name = std::string(kOwnClass), .is_default = !options.cloud_controller}),
       gateway_addresses(shared, pool, addresses, gateways),
       placement(shared, addresses, gateways, options.node) {
   addresses.on_change([this](const kit::Informer::Change& c) {
@@ -58,9 +60,12 @@ Cloud::Cloud(bus::Ports ports, Options options)
       shared_{ports, client_, services_, nodes_, recorder_, {}},
       nfs_(ports.workers) {
   if (!options.ranges.empty()) own_ = std::make_unique<Own>(shared_, options);
-  if (!options.provider.empty()) outside_ = std::make_unique<Outside>(shared_, options);
+  if (options.cloud_controller)
+    ingress_endpoints_ = std::make_unique<IngressEndpoints>(shared_);
+  else if (!options.provider.empty())
+    outside_ = std::make_unique<Outside>(shared_, options);
   std::optional<BalancerClass> on_nodes;
-  if (options.on_nodes && !own_) on_nodes = {std::string(kOwnClass), !outside_};
+  if (options.on_nodes && !own_) on_nodes = {std::string(kOwnClass), options.provider.empty()};
   on_nodes_ = std::make_unique<OnNodes>(shared_, on_nodes);
   Volumes::Provisioners provisioners{{std::string(storage::kNfsProvisioner), &nfs_}};
   if (outside_)
@@ -69,14 +74,15 @@ Cloud::Cloud(bus::Ports ports, Options options)
   if (options.queues.server) queues_ = std::make_unique<Queues>(shared_, options.queues);
   set_fence(std::nullopt);
   services_.start();
-  if (own_ || outside_ || on_nodes) nodes_.start();
+  if (own_ || !options.provider.empty() || on_nodes) nodes_.start();
   election_ = std::make_unique<kit::Election>(
       ports, client_,
-      kit::ElectionOptions{.lease = std::string(kLease),
-                           .identity = options.identity,
-                           .ttl = options.lease_ttl,
-                           .renew = options.lease_ttl / 3,
-                           .expects_no_rival = options.expects_no_rival},
+      kit::ElectionOptions{
+          .lease = std::string(options.cloud_controller ? kLeaseBesideVendor : kLease),
+          .identity = options.identity,
+          .ttl = options.lease_ttl,
+          .renew = options.lease_ttl / 3,
+          .expects_no_rival = options.expects_no_rival},
       [this](const kit::Fence& fence) { set_fence(fence); }, [this] { set_fence(std::nullopt); });
 }
 
@@ -93,6 +99,7 @@ void Cloud::set_fence(const std::optional<kit::Fence>& fence) {
     outside_->routes.restart();
   }
   on_nodes_->set_fence(fence);
+  if (ingress_endpoints_) ingress_endpoints_->set_fence(fence);
   volumes_->set_fence(fence);
   if (queues_) queues_->set_fence(fence);
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "bus/kit/election.h"
+#include "services/cloud/balancers/ingress_endpoints.h"
 #include "services/cloud/balancers/services.h"
 #include "services/cloud/nfs/volumes.h"
 #include "services/cloud/nodes/nodes.h"
@@ -30,6 +31,7 @@ struct Options {
   std::string provider;           // name of an outside provider; "" : none
   std::string node;               // the control plane's; "" : none
   bool on_nodes = false;          // without ranges, load balancers get the nodes' addresses
+  bool cloud_controller = false;  // the provider is a vendor's controller, and isn't on the bus
   QueueOptions queues = {};
   bus::Duration lease_ttl = std::chrono::seconds(15);
   bool expects_no_rival = false;  // see kit::ElectionOptions
@@ -73,6 +75,7 @@ class Cloud {
   std::unique_ptr<Own> own_;
   std::unique_ptr<Outside> outside_;
   std::unique_ptr<OnNodes> on_nodes_;
+  std::unique_ptr<IngressEndpoints> ingress_endpoints_;
   NfsVolumes nfs_;
   std::unique_ptr<Volumes> volumes_;
   std::unique_ptr<Queues> queues_;

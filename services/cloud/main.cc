@@ -18,6 +18,7 @@ void declare(Options* options) {
   options->flag("load-balancer-on-nodes",
                 "Without a range, give load balancers the nodes' addresses");
   options->text("provider", "NAME", "Name of an outside provider on the bus");
+  options->flag("cloud-controller", "That provider is a vendor's cloud controller instead");
   options->text("node", "NAME", "Name of the control plane's node");
   options->text("queues", "DIR", "Directory of the server of Queues");
   options->text("queues-credentials", "FILE", "Credentials of that server's administrator");
@@ -70,7 +71,8 @@ int main(int argc, char** argv) {
       .ranges = *std::move(ranges),
       .provider = given.text("provider"),
       .node = given.text("node"),
-      .on_nodes = given.flag("load-balancer-on-nodes")};
+      .on_nodes = given.flag("load-balancer-on-nodes"),
+      .cloud_controller = given.flag("cloud-controller")};
   std::unique_ptr<bus::NatsBus> queues;
   if (std::string file = given.text("queues-credentials"); !file.empty()) {
     auto admin = bus::read_credentials(file);

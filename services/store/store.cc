@@ -111,6 +111,7 @@ Store::Store(bus::Ports ports, StoreOptions options, std::unique_ptr<State> stat
                   .audit = &audit_,
                   .accesses = &accesses_,
                   .cloud_provider = options_.cloud_provider,
+                  .external_cloud = options_.external_cloud,
                   .pod_eviction_seconds = options_.pod_eviction_seconds};
   executor_ = std::make_unique<Executor>(std::move(env), subjects_, intake_->queues(), replier_,
                                          options_.executor);

@@ -7,13 +7,14 @@ examples=$(cd "$(dirname "$0")/../../compose/examples/python" && pwd)
 "$(dirname "$0")/client_drivers/python/install" "$work/installed" >"$work/pip.log" 2>&1 ||
   { say "skipped: packages cannot be had"; tail -n 3 "$work/pip.log"; exit 77; }
 
-kubus up --api-port 0 --bus-port 0 --cloud-provider metal >/dev/null
+# This name means a vendor's cloud controller, until a User may answer for it.
+kubus up --api-port 0 --bus-port 0 --cloud-provider external >/dev/null
 node=$(kubus get nodes -o name | sed 's,.*/,,')
 node_json() { kubus get node "$node" -o json; }
 expect node.cloudprovider.kubernetes.io/uninitialized node_json
 
 say "the provider describes the machine"
-kubus user create metal --local --may provider:metal --out "$work/metal.json" >/dev/null
+kubus user create metal --local --may provider:external --out "$work/metal.json" >/dev/null
 machines() { printf '%s' "$1" >"$work/machines.json"; }
 this="\"$node\": {\"region\": \"europe\", \"zone\": \"rack-1\", \"instanceType\": \"small\", \"externalIP\": \"198.51.100.7\"}"
 machines "{$this}"
@@ -72,7 +73,7 @@ cat >"$work/volume.yaml" <<'YAML'
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: metal}
-provisioner: kubus.io/metal
+provisioner: kubus.io/external
 volumeBindingMode: WaitForFirstConsumer
 ---
 apiVersion: v1

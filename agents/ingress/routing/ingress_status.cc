@@ -2,7 +2,9 @@
 
 #include <boost/json.hpp>
 
+#include "schemas/core/v1/service_generated.h"
 #include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "schemas/networking/v1/networking_generated.h"
@@ -54,6 +56,17 @@ std::string ingress_status_patch(const Object& ingress, const Addresses& address
   std::set<std::string> wanted = addresses.updated(listed, true);
   if (!addresses.shared.empty()) wanted = {addresses.shared};
   return wanted == listed && error == listed_error ? "" : balancer_patch(wanted, error, http_port);
+}
+
+std::string balancer_address(const Object& service) {
+  if (!service) return "";
+  const auto* balancer =
+      get(service.as<core::v1::Service>()->status(), &core::v1::ServiceStatus::load_balancer);
+  for (const auto* entry : Elements(get(balancer, &core::v1::LoadBalancerStatus::ingress))) {
+    std::string address = ip::canonical(text_of(entry->ip()), ip::Family::kV4);
+    if (!address.empty()) return address;
+  }
+  return "";
 }
 
 std::string no_proxy_status_patch(const Object& ingress, uint16_t http_port) {

@@ -13,6 +13,9 @@ namespace kubus::ingress {
 std::string ingress_status_patch(const Object& ingress, const Addresses& addresses,
                                  const std::set<Problem>& problems, uint16_t http_port);
 
+// Returns the first IPv4 address of a Service's load balancer; "" for none, or an empty Object.
+std::string balancer_address(const Object& service);
+
 // The reason in the status of each route while haproxy starts on no node.
 inline constexpr const char* kNoProxyReason = "NoProxy";
 inline constexpr const char* kNoProxyMessage =

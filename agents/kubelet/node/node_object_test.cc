@@ -46,6 +46,19 @@ TEST(NodeStatus, IsOnlySentAfterAChange) {
   }
 }
 
+TEST(NodeStatus, KeepsTheAddressesOfACloudControllerUntilItsOwnChanges) {
+  NodeReport r = report();
+  json::value node = new_node(r, kNow);
+  node.at("metadata").at("annotations").as_object()["alpha.kubernetes.io/provided-node-ip"] =
+      r.address;
+  node.at("status").at("addresses") = json::parse(R"([
+      {"type":"InternalIP","address":"192.0.2.1"}, {"type":"InternalIP","address":"10.0.0.2"},
+      {"type":"Hostname","address":"server-1"}])");
+  EXPECT_EQ(node_status_patch(stored(node), r, kNow, kHeartbeat), "");
+  r.address = "192.0.2.2";
+  EXPECT_NE(node_status_patch(stored(node), r, kNow, kHeartbeat), "");
+}
+
 TEST(NodeStatus, ListsTheChanges) {
   Object node = stored(new_node(report(), kNow));
   NodeReport more = report(), none = report(), later = report(), full = report();

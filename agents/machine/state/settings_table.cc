@@ -16,6 +16,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/words.h"
 #include "schemas/lib/validation/validation.h"
+#include "services/common/host/node/guest_network.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/pki/pki.h"
@@ -451,7 +452,8 @@ std::vector<Setting> control_plane() { return {
    "(default: on for a new cluster without a provider)", 0, 0, {"on", "off"}},
   {"cloud-provider", "cloudProvider", field<&C::cloud_provider>(), kCluster, kWithRestart, "NAME",
    "Name of the program on the bus that knows the machines of this cluster and creates load "
-   "balancers and volumes. off: none", 0, 0, {}, accept_provider},
+   "balancers and volumes. external: a vendor's cloud controller. off: none",
+   0, 0, {}, accept_provider},
   {"allow-subscription-addresses", "allowSubscriptionAddresses", field<&C::subscription_addresses>(),
    kCluster, kWithRestart, "RANGE",
    "Loopback, link-local and machines' addresses to which Subscriptions may send, as FIRST-LAST or "
@@ -541,6 +543,8 @@ std::vector<Setting> names_and_ports() { return {
    field<&C::ingress_default_certificate>(), kCluster, kWithRestart, "NAMESPACE/NAME",
    "Secret with the certificate for hosts that have none. off (default): a self-signed one", 0, 0,
    {}, accept_text<&C::ingress_default_certificate, settings::check_secret_reference>},
+  {"guests", "guests", field<&C::guests>(), kCluster, kWithRestart, "on|off",
+   "Whether machines with Kubernetes' own kubelet may join (default: off)", 0, 0, {"on", "off"}},
   {"dns-host", "dnsHosts", field<&C::dns_hosts>(), kCluster, kWithRestart, "NAME=ADDRESS",
    "Name that all Pods resolve to this address; can be repeated. off: none", 0, 0, {},
    accept_items<&C::dns_hosts, settings::parse_dns_host>},
@@ -691,6 +695,8 @@ Status check_node_name(const std::string& name) {
 }
 
 Status check_settings(const ClusterConfig& c) {
+  if (c.guests && c.network == "wireguard" && !c.joined())
+    return Error(Code::kBadRequest, agents::kGuestsExcludeWireguard);
   using settings_table::unless;
   if (c.hollow_windows > c.hollow)
     return Error(Code::kBadRequest, "--hollow-windows can't be more than --hollow");

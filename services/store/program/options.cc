@@ -87,6 +87,7 @@ void declare_options(Options* options) {
       .range(0, INT32_MAX);
   options->flag("cloud-provider",
                 "Keep Pods from new nodes until a cloud provider has described their machine");
+  options->flag("external-cloud", "That provider has the name external");
   options->text(
       "service-account-key", "FILE",
       "P-256 or RSA key that signs service account tokens, PEM; without it there are no tokens");
@@ -182,6 +183,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
         std::filesystem::path(given.text("revocations")).replace_filename(credentials::kEndedFile));
   }
   store.cloud_provider = given.flag("cloud-provider");
+  store.external_cloud = given.flag("external-cloud");
   if (given.given("own-node")) store.own_node = given.text("own-node");
   store.maintenance = {.event_ttl = std::chrono::minutes(given.number("event-ttl-minutes")),
                        .max_events = number("most-events")};
