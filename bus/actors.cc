@@ -108,7 +108,7 @@ const std::vector<ActorInfo>& actors() {
        .single = true},
       // Configures the bus servers, runs the components that objects need, and notes ended credentials.
       {.name = "supervisor", .place = kControlPlane, .role = Role::kReader,
-       .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "queues"},
+       .lanes = {{kKubus, "users"}, {kKubus, "nodecredentials"}, {kKubus, "guestnodes"}, {kKubus, "queues"},
                  {"storage.k8s.io", "storageclasses"}, {"", "persistentvolumes"},
                  {kKubus, "subscriptions"}, kServices, {"", "namespaces"}, {"", "nodes"}, {kKubus, "revocations"}, {"", "secrets", "kube-system"}, {kKubus, "clustersettings"}},
        .permits = supervisor_permits(), .single = true},

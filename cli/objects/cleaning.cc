@@ -43,10 +43,11 @@ bool among(std::string_view word, std::initializer_list<std::string_view> words)
 bool describes_cluster(const schema::KindInfo& kind) {
   std::string_view resource = kind.builtin_resource();
   return inquiry::is_record(resource) || kind.group == "metrics.k8s.io" ||
-         among(resource, {"nodes", "csinodes", "componentstatuses", "certificatesigningrequests",
-                          "ipaddresses", "servicecidrs", "volumeattachments", "resourceslices",
-                          "csistoragecapacities", "nodecredentials", "clustersettings",
-                          "pushedimages", "localsnapshots", "podcertificaterequests"});
+         among(resource,
+               {"nodes", "csinodes", "componentstatuses", "certificatesigningrequests",
+                "ipaddresses", "servicecidrs", "volumeattachments", "resourceslices",
+                "csistoragecapacities", "nodecredentials", "clustersettings", "pushedimages",
+                "localsnapshots", "podcertificaterequests", "guestnodes"});
 }
 
 bool is_created_by_cluster(const Object& object, const json::value& value) {

@@ -11,6 +11,7 @@
 #include "bus/kit/requests.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/pki/pki.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 
@@ -63,7 +64,14 @@ Status record(Session& session, const Invitation& invitation, bool dry_run) {
       {"spec", {{"address", invitation.address}, {"tokenId", invitation.token.id}}}};
   auto request = kit::create_request(guests::kind(), "", guest, {});
   if (!request) return request.error();
-  if (session.get(key)) *request = kit::merge_patch_request(key, boost::json::serialize(guest), {});
+  if (const auto known = session.get(key)) {
+    const std::string address = known->field("spec.address").value_or("");
+    if (address != invitation.address)
+      return Error(Code::kConflict, fmt::format("{0} was invited with the address {1}; to change "
+                                                "that, run `kubus node remove {0}` first",
+                                                invitation.name, address));
+    *request = kit::merge_patch_request(key, boost::json::serialize(guest), {});
+  }
   auto secret = kit::create_request(schema::builtin_kind("", "secrets"), "kube-system",
                                     token::secret_of(invitation.token), {});
   if (!secret) return secret.error();
@@ -103,6 +111,10 @@ Status run(const Command& call, Session& session) {
   const auto invitation = invitation_for(call, session, *config);
   if (!invitation) return invitation.error();
   if (Status s = record(session, *invitation, /*dry_run=*/true); !s) return s;
+  // The store doesn't know this machine's host name.
+  const std::string gateway = read_or_empty(session.layout().pki("gateway.crt"));
+  if (pki::covers(gateway, {.dns_names = {invitation->name}}))
+    return Error(Code::kForbidden, invitation->name + " belongs to the API's certificate");
 
   const std::string& dir = call.options.text("dir");
   Status done = write_files(*invitation, dir);

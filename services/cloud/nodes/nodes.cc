@@ -2,6 +2,7 @@
 
 #include "services/cloud/nodes/plan.h"
 #include "services/cloud/provider/nodes_json.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::cloud {
 namespace {
@@ -30,7 +31,7 @@ bus::Duration Nodes::interval(const Object& node) const {
 
 void Nodes::reconcile(kit::Pass& pass) {
   Object node = shared_.nodes.find("", pass.key());
-  if (!node || node.terminating()) return void(work_.erase(pass.key()));
+  if (!node || node.terminating() || guests::is_guest(node)) return void(work_.erase(pass.key()));
   Work& work = work_[pass.key()];
   if (work.uid != node.uid()) work = {.uid = std::string(node.uid())};
   if (work.busy) return;

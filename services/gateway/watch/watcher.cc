@@ -253,6 +253,7 @@ class Watcher final : public Watch,
   wire::RequestT head_request() const {
     wire::RequestT r = lane_request(wire::Verb::Heads);
     r.operations[0]->field_selector = filter_.fields().str();
+    r.operations[0]->after = position_.value();
     return r;
   }
 

@@ -3,7 +3,10 @@
 #include <array>
 
 #include "bus/selections.h"
+#include "schemas/core/v1/event_generated.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/strings.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/guests/stand_in.h"
 #include "services/store/auth/node_restriction.h"
@@ -15,7 +18,6 @@ namespace {
 using wire::Verb;
 
 constexpr std::array kGuestReads = {Verb::Get, Verb::List, Verb::EventsAfter, Verb::Heads};
-constexpr std::array kGuestWrites = {Verb::Create, Verb::Update, Verb::Patch};
 // The kubelet and kube-proxy follow all objects of these kinds.
 constexpr std::array<std::string_view, 5> kFollowedByGuests = {
     "csidrivers", "endpointslices", "runtimeclasses", "servicecidrs", "services"};
@@ -35,11 +37,24 @@ bool may_request_certificate(const Subject& user, const Access& a, const View& v
   return request && request.object(*a.kind).field("spec.username") == user.user;
 }
 
+// The answer to a change reveals the Event.
+bool may_write_event(const Access& a, std::string_view node, const View& view) {
+  static const schema::KindInfo& kEvents = schema::builtin_kind("", "events");
+  if (a.verb != Verb::Update && a.verb != Verb::Patch) return a.verb == Verb::Create;
+  const Stored stored = a.name.empty() ? Stored() : view.find(kEvents, a.ns, a.name);
+  if (!stored) return true;  // NotFound makes the kubelet create it again
+  const Object object = stored.object(kEvents);
+  const auto* event = object.as<core::v1::Event>();
+  const std::string_view instance = text_of(event->reporting_instance());
+  return instance == node || instance == std::string("kube-proxy-").append(node) ||
+         (event->source() && text_of(event->source()->host()) == node);
+}
+
 // The permissions that our agents have by their rows in the table of actors, or don't need.
-bool is_open_to_guest(const Access& a, std::string_view node) {
+bool is_open_to_guest(const Access& a, std::string_view node, const View& view) {
   const std::string_view resource = a.kind->builtin_resource();
   if (!a.subresource.empty()) return false;
-  if (resource == "events") return is_among(kGuestWrites, a.verb);
+  if (resource == "events") return may_write_event(a, node, view);
   if (resource == "tokenreviews" || resource == "subjectaccessreviews")
     return a.verb == Verb::Create;
   // For flanneld. A guest's list has only the addresses and ranges.
@@ -90,7 +105,7 @@ bool may_guest(const Subject& user, const Access& a, const View& view) {
   const std::string_view node = guest_named_by(user);
   if (!find_guest(node, view)) return false;
   if (a.kind == nullptr) return a.verb == Verb::EventsAfter && a.node == bus::kNetworkSelection;
-  if (may_request_certificate(user, a, view) || is_open_to_guest(a, node)) return true;
+  if (may_request_certificate(user, a, view) || is_open_to_guest(a, node, view)) return true;
   if (a.kind->group == "kubus.io" || !(is_among(kGuestReads, a.verb) || wire::is_write(a.verb)))
     return false;
   if (!a.subresource.empty() && a.subresource != "status" && a.subresource != "token") return false;

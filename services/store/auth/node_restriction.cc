@@ -114,6 +114,11 @@ std::string forbidden_to_guest(const NodeWrite& w) {
   const json::object& was = w.before == nullptr ? kNothing : object_in(*w.before, "metadata");
   const json::object& is = object_in(w.after, "metadata");
   if (!kinds::same(was, is, "finalizers")) return "modify finalizers";
+  // A drain skips a Pod that poses as a mirror Pod, or as a DaemonSet's.
+  for (const char* field : {"annotations", "ownerReferences"}) {
+    if (w.kind.builtin_resource() == "pods" && !kinds::same(was, is, field))
+      return std::string("modify metadata.") + field;
+  }
   for (const char* field : {"labels", "annotations"}) {
     const json::object &before = object_in(was, field), &after = object_in(is, field);
     for (const json::object* side : {&before, &after}) {

@@ -11,6 +11,7 @@
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/backups/user_names.h"
 #include "services/common/kinds/guards/guards.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/standbys.h"
@@ -22,6 +23,7 @@
 #include "services/store/guards/rights.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/operation/selection.h"
+#include "services/store/state/continue_token.h"
 #include "services/store/subscriptions/rights.h"
 
 namespace kubus::store {
@@ -89,6 +91,16 @@ Status authorize_backup_stream(const Scope& s) {
     return Error(Code::kForbidden, "only a machine of the control plane can back up the volumes");
   return s.env.authorizer.authorize(
       {s.caller.actor, nullptr, Verb::Create, s.kind, "", s.name, "exec"}, s.view());
+}
+
+// An earlier node may have had the guest's name.
+bool reads_pods_before_invitation(const Scope& s) {
+  if (s.kind->builtin_resource() != "pods") return false;
+  const Revision invited = s.find(guests::kind(), "", guest_of(s.caller.identity)).created;
+  if (s.op.verb() == Verb::Heads) return Revision(s.op.after()) < invited;
+  const auto token =
+      decode_continue_token(text_of(s.op.continue_token()), s.env.state.cluster_id());
+  return token && token->revision != 0 && Revision(token->revision) < invited;
 }
 
 }  // namespace
@@ -280,7 +292,10 @@ Status authorize(const Scope& s) {
   access.past |= by_guest && !name.empty() && !text_of(s.op.continue_token()).empty();
   if (auto decided = authorize_delivery(access, s.env.authorizer, s.env.roles, s.view()))
     return *decided;
-  return s.env.authorizer.authorize(access, s.view());
+  if (Status st = s.env.authorizer.authorize(access, s.view()); !st) return st;
+  if (by_guest && reads_pods_before_invitation(s))
+    return Error(Code::kExpired, "this revision is from before the guest's invitation; list again");
+  return {};
 }
 
 Revision needed_revision(const wire::Request& request) {

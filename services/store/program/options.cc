@@ -49,6 +49,18 @@ bool has_fixed_number(const schema::KindInfo* builtin) {
   return builtin != nullptr && !schema::is_late_gateway_kind(*builtin);
 }
 
+Status read_ended_access(const OptionValues& given, StoreOptions* store) {
+  if (!given.has("revocations")) return {};
+  const std::string& path = given.text("revocations");
+  store->ended_credentials =
+      read_or_empty(std::filesystem::path(path).replace_filename(credentials::kEndedFile));
+  if (!exists(path)) return {};
+  auto text = read_file(path, Code::kBadRequest);
+  if (!text) return text.error();
+  store->revocations = *std::move(text);
+  return {};
+}
+
 }  // namespace
 
 void declare_options(Options* options) {
@@ -173,15 +185,7 @@ Result<ProgramOptions> read_options(const bus::HostProgram& program) {
   auto login_time = parse_duration(given.text("login-groups-time"));
   if (!login_time) return Error(Code::kBadRequest, "--login-groups-time takes a time such as 12h");
   store.login_groups_time = *login_time;
-  if (given.has("revocations") && exists(given.text("revocations"))) {
-    auto text = read_file(given.text("revocations"), Code::kBadRequest);
-    if (!text) return text.error();
-    store.revocations = *std::move(text);
-  }
-  if (given.has("revocations")) {
-    store.ended_credentials = read_or_empty(
-        std::filesystem::path(given.text("revocations")).replace_filename(credentials::kEndedFile));
-  }
+  if (Status s = read_ended_access(given, &store); !s) return s.error();
   store.cloud_provider = given.flag("cloud-provider");
   store.external_cloud = given.flag("external-cloud");
   if (given.given("own-node")) store.own_node = given.text("own-node");

@@ -137,6 +137,9 @@ Step end_guest(Scope& s, Draft* written) {
   using guest_certificates::remove_if_present;
   const std::string_view resource = written->kind->builtin_resource();
   if (resource != "nodes" && resource != "guestnodes") return {};
+  // A restore can drop an earlier guest of this name without revoking its certificates.
+  if (resource == "guestnodes" && written->type == ChangeType::kAdded)
+    return guest_certificates::revoke(s, written->name);
   const bool ends = written->type == ChangeType::kDeleted ||
                     object_in(written->now, "metadata").contains("deletionTimestamp");
   if (object_in(written->old, "metadata").contains("deletionTimestamp")) return {};

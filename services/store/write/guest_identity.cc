@@ -10,6 +10,7 @@
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/images/pushed.h"
+#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/store/auth/guests.h"
 #include "services/store/kinds/own_addresses.h"
@@ -131,9 +132,12 @@ bool has_taint(const json::value& node) {
 
 void add_marks(json::value* node) {
   make_object(make_object(node->get_object(), "metadata"), "labels")[guests::kMark] = "true";
-  if (has_taint(*node)) return;
-  make_array(make_object(node->get_object(), "spec"), "taints")
-      .push_back(json::object{{"key", guests::kMark}, {"effect", "NoSchedule"}});
+  json::array& taints = make_array(make_object(node->get_object(), "spec"), "taints");
+  // No cloud provider initializes a guest.
+  auto waits = [](const json::value& t) { return text_in(t, "key") == cloud_controller::kTaint; };
+  taints.erase(std::remove_if(taints.begin(), taints.end(), waits), taints.end());
+  if (!has_taint(*node))
+    taints.push_back(json::object{{"key", guests::kMark}, {"effect", "NoSchedule"}});
 }
 
 std::string wrong_with_node(const Scope& s, Draft* draft) {

@@ -20,7 +20,8 @@ Step check_guest_identity(Scope& s, Draft* draft);
 // or somebody else requests a guest's.
 Step sign_for_guest(Scope& s, Draft* created);
 // When the deletion of a GuestNode or its Node begins, removes the other one and the token, and
-// revokes the guest's certificates. Also removes a token that another has replaced.
+// revokes the guest's certificates. Also removes a token that another has replaced. A new
+// GuestNode revokes the earlier certificates of its name.
 Step end_guest(Scope& s, Draft* written);
 
 }  // namespace kubus::store

@@ -59,6 +59,8 @@ refuse "hostIP must be" report pod/own '"hostIP": "10.77.0.1", "hostIPs": [{"ip"
 refuse "own Pods only" g1 create token default
 refuse "own Pods only" g1 create token default --bound-object-kind Pod --bound-object-name foreign
 refuse Forbidden g1 logs own
+refuse metadata.annotations g1 patch pod own --subresource status -p '{"metadata": {"annotations": {"kubernetes.io/config.mirror": "x"}}}'
+early_page=$(k get --raw "$in_default/pods?limit=1" | jq -r '.metadata.continue | @uri')
 k delete pod own --wait=false >/dev/null
 
 say "it gets nothing of other nodes"
@@ -73,6 +75,19 @@ refuse no g1 auth can-i get secret/foreign
 refuse forbidden guests_kubus get secret foreign
 refuse Forbidden create_as v1 Pod mirror "nodeName: g1, $to_guest, $reads [{secretRef: {name: foreign}}]}]" g1
 refuse Forbidden create_as v1 Node other "" g1
+event_of() { k get events --field-selector "involvedObject.name=$1,reason=$2" -o 'jsonpath={.items[0].metadata.name}'; }
+# `kubectl patch` would read the Event first.
+patch_event() {
+  on g1 curl -s --noproxy '*' --cacert "$work/n1/pki/ca.crt" --cert "$(guest_pki g1)/kubelet-client-current.pem" -X PATCH -d '{}' \
+    -H 'Content-Type: application/merge-patch+json' "https://10.77.0.1:6443/$1/namespaces/default/events/$2"
+}
+eventually 10 own event_of own Started
+eventually 30 foreign event_of foreign Started
+for group in api/v1 apis/events.k8s.io/v1; do
+  expect Started patch_event $group "$(event_of own Started)"
+  expect Forbidden patch_event $group "$(event_of foreign Started)"
+  expect NotFound patch_event $group expired
+done
 
 say "its Node keeps its marks and its address"
 for client in g1 k; do
@@ -131,6 +146,15 @@ certify first g2 "" with_token "$token"
 refuse "can't choose its Pod range" create_as v1 Node g2 "podCIDR: 10.77.0.0/24" with_key first
 create_as v1 Node g2 "" with_key first >/dev/null
 
+say "a guest reads no Pods of an earlier node of its name"
+for past in "watch=1&timeoutSeconds=1&resourceVersion=$first" "continue=$early_page"; do
+  refuse "before the guest's invitation" with_key first get --raw "$in_default/pods?fieldSelector=spec.nodeName=g2&$past"
+done
+
+say "an export has no guests"
+n1 export --manifests "$work/manifests" >"$keys/export" 2>&1
+equal "" find "$work/manifests" "$keys/export" -type f ! -name inviter.yaml -exec grep -il guestnode {} ';'
+
 say "a watch ends with its right"
 eventually 30 Forbidden cat "$keys/watch"
 
@@ -139,13 +163,31 @@ k delete guestnode g2 >/dev/null
 certify second g2 "" with_token "$(token_for g2 10.77.0.9)"
 create_as v1 Node g2 "" with_key second >/dev/null
 refuse revoked with_key first get --raw /api/v1/nodes/g2
+n1 backup "$work/guests.kubus" >/dev/null 2>&1
 n1 node remove g2 >/dev/null
 refuse revoked with_key second get --raw /api/v1/nodes/g2
 refuse NotFound k get secret -n kube-system "bootstrap-token-${token%.*}"
 k delete node g1 >/dev/null
-refuse "must join again" n1 undo last --yes
+refuse "kubus node invite" n1 undo last --yes
 refuse NotFound k get guestnode g1
 refuse revoked g1 get --raw /api/v1/nodes/g1
 refuse revoked with_key renewed get --raw /api/v1/nodes/g1
 refuse "nobody else" certify refused g1 "" with_token "$(token_in "$work/g1/etc/kubus-guest")"
 expect patched k patch clustersettings cluster --type merge -p '{"spec": {"guests": false}}' --dry-run=server
+
+say "a restore brings back neither a removed guest nor the certificates of a later one"
+certify lost g3 "" with_token "$(token_for g3 10.77.0.8)"
+n1 down >/dev/null
+n1 restore "$work/guests.kubus" --replace >/dev/null
+on n1 hostname first-host
+n1 up --cloud-provider absent >/dev/null
+refuse NotFound k get guestnode g2
+refuse NotFound k get node g2
+certify later g3 "" with_token "$(token_for g3 10.77.0.8)"
+create_as v1 Node g3 "" with_key later >/dev/null
+refuse revoked with_key lost get --raw /api/v1/nodes/g3
+
+say "a guest waits for no cloud provider, and can't have the API's host name"
+lacks uninitialized k get node g3 -o 'jsonpath={.spec.taints}'
+refuse "belongs to the API's certificate" invite first-host 10.77.0.7
+n1 node remove g3 >/dev/null

@@ -24,6 +24,8 @@ std::set<std::string> credential_ids(const Object& holder) {
   for (const char* field : {"passwordHash", "tokenDigest", "expiringTokenDigest"})
     add(text_in(object_in(whole, "spec"), field));
   add(text_in(object_in(whole, "data"), "token-secret"));
+  // A guest outlasts its tokens, and no undo brings it back.
+  if (holder.kind().builtin_resource() == "guestnodes") add(holder.uid());
   return out;
 }
 

@@ -1,5 +1,5 @@
 // The credentials that were deleted or replaced, so that a restore doesn't bring them back: those
-// of Users, of joined machines, and tokens for machines. Pure.
+// of Users, of joined machines and guests, and tokens for machines. Pure.
 #pragma once
 
 #include <array>
@@ -23,6 +23,7 @@ struct Holders {
 };
 inline constexpr std::array kHolders{
     Holders{"kubus.io", "nodecredentials", "", "", "machine"},
+    Holders{"kubus.io", "guestnodes", "", "", "guest"},
     Holders{"kubus.io", "users", "", "", "user"},
     Holders{"", "secrets", "kube-system", "type=bootstrap.kubernetes.io/token", "join token"}};
 
