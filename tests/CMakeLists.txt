@@ -200,6 +200,7 @@ foreach(machines access api_address backups boot_alone bundle calls certificates
 endforeach()
 e2e_test(e2e_external_cloud ${CMAKE_CURRENT_SOURCE_DIR}/e2e/cloud/external.sh SKIP)
 e2e_test(e2e_pod_certificates ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_certificates.sh SKIP)
+e2e_test(e2e_lost_fields ${CMAKE_CURRENT_SOURCE_DIR}/e2e/lost_fields.sh)
 e2e_test(e2e_migrations ${CMAKE_CURRENT_SOURCE_DIR}/e2e/migrations.sh)
 e2e_test(kubernetes_api ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/api/compare SKIP DOWNLOADS)
 e2e_test(e2e_guests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/guests/guests.sh SKIP)

@@ -95,6 +95,7 @@ void Controller::on_settings(const kit::Informer::Change& change) {
   const boost::json::object spec = settings::spec_of(change.now);
   const std::string address = ip::canonical(text_in(spec, "ingressAddress"), ip::Family::kV4);
   options_.settings.shared_address = address;
+  has_external_cloud_ = text_in(spec, "cloudProvider") == cloud_controller::kProvider;
   publish_shared_address();
   extends_annotations_ = flag_in(spec, "ingressExtendedAnnotations");
   default_certificate_ = text_in(spec, "ingressDefaultCertificate");
@@ -104,9 +105,11 @@ void Controller::on_settings(const kit::Informer::Change& change) {
 }
 
 void Controller::publish_shared_address() {
-  if (!options_.settings.shared_address.empty())
+  const bool has_no_cloud =
+      (cluster_settings_.synced() || are_settings_forbidden_) && !has_external_cloud_;
+  if (!options_.settings.shared_address.empty() || has_no_cloud)
     return nodes_.set_shared(options_.settings.shared_address);
-  if (!services_ || !services_->synced()) return;
+  if (!has_external_cloud_ || !services_ || !services_->synced()) return;
   const Object service = services_->find(std::string(cloud_controller::kIngressService));
   nodes_.set_shared(balancer_address(service));
 }

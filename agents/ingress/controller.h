@@ -87,6 +87,7 @@ class Controller {
   // From the ClusterSettings.
   bool are_settings_forbidden_ = false;
   bool extends_annotations_ = false;
+  bool has_external_cloud_ = false;
   std::vector<ip::Range> load_balancer_range_;
   std::string default_certificate_;  // a Secret, as NAMESPACE/NAME
   std::string certificate_trouble_;  // why it can't be used; reported once

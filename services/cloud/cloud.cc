@@ -21,7 +21,8 @@ Cloud::Own::Own(Shared& shared, const Options& options)
       services(shared, pool,
                {.name = std::string(kOwnClass), .is_default = !options.cloud_controller}),
       gateway_addresses(shared, pool, addresses, gateways),
-      placement(shared, addresses, gateways, options.node) {
+      placement(shared, addresses, gateways, options.node,
+                {std::string(kOwnClass), !options.cloud_controller}) {
   addresses.on_change([this](const kit::Informer::Change& c) {
     if (!c.now) services.refresh();
   });

@@ -43,6 +43,10 @@ expect 308 ask http shop.example
 expect 127.0.0.1 kubus get ingress shop
 [[ $(stat -c %a "$KUBUS_STATE"/ingress/*.pem | sort -u) == 600 ]] || { say "FAILED: others can read the keys"; exit 1; }
 
+kubus create -n kube-system -f - >/dev/null <<<'{apiVersion: v1, kind: Service, metadata: {name: kubus-ingress},
+  spec: {type: LoadBalancer, loadBalancerClass: example.com/other, ports: [{port: 81}]}}'
+expect patched kubus patch -n kube-system service kubus-ingress --subresource status -p '{"status":{"loadBalancer":{"ingress":[{"ip":"203.0.113.10"}]}}}'
+
 say "a neighbour's keys harm no other namespace"
 kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Namespace, metadata: {name: odd}}'
 kubus apply -n odd -f - >/dev/null <<<'{apiVersion: v1, kind: Service, metadata: {name: blog}, spec: {ports: [{port: 80}]}}'
@@ -92,6 +96,9 @@ read -r verdict <&"$load_out"
 wait "$load_pid"
 say "load: $verdict"
 grep -q ", 0 failed$" <<<"$verdict" || { say "FAILED: requests failed"; exit 1; }
+
+say "without a vendor's cloud, the Service kubus-ingress means nothing"
+lacks 203.0.113.10 kubus get ingress -o yaml
 
 say "an Event names what is missing"
 eventually 10 "there is no Service default/nothing" kubus describe ingress bye

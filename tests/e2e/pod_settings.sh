@@ -173,7 +173,14 @@ eventually 30 Running kubus get pod whole
 expect 50331648 group "$(field whole metadata.uid)"
 expect 50331648 own_limit whole
 expect LIMIT=50331648 kubus exec whole -- busybox env
-refuse "can't resize Pod-level" kubus patch pod whole --subresource resize -p '{"spec":{"resources":{"limits":{"cpu":"1"}}}}'
+for limits in '1 67108864' '200m 41943040'; do
+  read -r cpu bytes <<<"$limits"
+  amounts="{\"cpu\":\"$cpu\",\"memory\":\"$bytes\"}"
+  expect patched kubus patch pod whole --subresource resize -p "{\"spec\":{\"resources\":{\"limits\":$amounts,\"requests\":$amounts}}}"
+  eventually 10 "$bytes" field whole status.resources.limits.memory
+  expect "$bytes" group "$(field whole metadata.uid)"
+  expect "$bytes" own_limit whole
+done
 eventually 30 33554432 own_limit starting -c i
 expect patched kubus patch pod starting --subresource resize -p '{"spec":{"initContainers":[{"name":"i","resources":{"limits":{"memory":"64Mi"}}}]}}'
 eventually 10 67108864 own_limit starting -c i

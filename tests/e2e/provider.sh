@@ -108,4 +108,10 @@ eventually 20 metal://spare kubus get node spare -o json
 machines "{$this}"
 eventually_gone 20 kubus get node spare
 expect Ready kubus get node "$node"
+
+say "the name keeps its meaning without the User"
+expect deleted kubus delete user metal
+eventually 10 gone eval 'grep -rqs provider:external "$KUBUS_STATE"/bus/*.json || echo gone'
+expect created kubus create -f - <<<'{apiVersion: v1, kind: Service, metadata: {name: late}, spec: {type: LoadBalancer, ports: [{port: 80}]}}'
+eventually 10 load-balancer-cleanup kubus get service late -o json
 say "ok"

@@ -191,7 +191,8 @@ json::object status_of(const NodeReport& r, int64_t now_seconds) {
   }
   addresses.push_back(json::object{{"type", "Hostname"}, {"address", r.name}});
   // Kubernetes' scheduler and autoscalers use these features only on nodes that declare them.
-  json::array features{"InPlacePodVerticalScalingInitContainers",
+  json::array features{"InPlacePodLevelResourcesVerticalScaling",
+                       "InPlacePodVerticalScalingInitContainers",
                        "RestartAllContainersOnContainerExits"};
   return {{"capacity", std::move(capacity)},
           {"allocatable", std::move(allocatable)},

@@ -121,9 +121,15 @@ void PodCertificates::follow(std::unique_ptr<kit::Informer>& informer,
                              kit::InformerOptions options) {
   if (informer) return;
   informer = std::make_unique<kit::Informer>(ports_, client_, std::move(options));
-  informer->on_change([this](const kit::Informer::Change& change) {
-    if (change.before || change.now) update_after({});
-  });
+  informer->on_change(
+      [this, of_bundles = &informer == &bundles_](const kit::Informer::Change& change) {
+        if (!change.before && !change.now) return;
+        update_after({});
+        if (!of_bundles) return;
+        for (auto& [uid, sources] : pods_) {
+          for (auto& [key, source] : sources) source.is_current = false;
+        }
+      });
   informer->on_synced([this] { update_after({}); });
   informer->start();
 }
@@ -146,7 +152,8 @@ void PodCertificates::update() {
         continue;
       }
       follow(bundles_, {.kind = &certificates_kind("clustertrustbundles")});
-      if (bundles_->synced()) set(source, trusted_certificates(source.spec, *bundles_));
+      if (bundles_->synced() && !std::exchange(source.is_current, true))
+        set(source, trusted_certificates(source.spec, *bundles_));
     }
   }
 }
@@ -170,7 +177,11 @@ void PodCertificates::create_key(Source& source) {
   auto key = std::make_shared<Result<pki::PodKey>>(pki::PodKey());
   auto on_key = [this, &source, key] {
     constexpr size_t kMaxPrefix = 63, kDigits = 10;
-    if (!*key) return set(source, key->error());
+    if (!*key) {
+      source.retry_at = ports_.clock.now() + kCheckCertificatesEvery;
+      source.order.reset();
+      return set(source, key->error());
+    }
     const std::string hash = pki::key_hash((*key)->pem);
     const std::string_view prefix = source.pod.name().substr(0, kMaxPrefix);
     source.order->name = fmt::format("{}-{}", prefix.substr(0, prefix.find('.')),

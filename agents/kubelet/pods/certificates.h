@@ -54,6 +54,7 @@ class PodCertificates {
     std::string volume, file;
     boost::json::object spec;
     bool is_bundle = false;
+    bool is_current = false;  // of a bundle: none has changed since it was computed
     std::optional<std::string> content;
     std::string trouble;
     int64_t refresh_at = 0;   // of a certificate, in unix seconds

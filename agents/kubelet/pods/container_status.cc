@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 
+#include "agents/kubelet/pods/pod_level.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/pods/units.h"
 #include "schemas/lib/base/phrases.h"
@@ -97,7 +98,7 @@ void add_resources(const DesiredContainer& c, const ContainerStatus* last, const
   auto applied = last ? applied_resources(*last, m) : std::nullopt;
   if (const json::value* requests = granted.as_object().if_contains("requests"))
     (*out)["allocatedResources"] = *requests;
-  if (applied && !applied->empty()) (*out)["resources"] = json::parse(*applied);
+  if (applied && !applied->empty()) (*out)["resources"] = json::parse(without_pod_level(*applied));
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "agents/kubelet/pods/desired.h"
 
+#include "agents/kubelet/pods/pod_level.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/pods/units.h"
 #include "schemas/core/v1/pod_generated.h"
@@ -119,6 +120,7 @@ DesiredPod read_pod(const Object& pod) {
     add_containers(spec->init_containers(), true, &out);
     add_containers(spec->containers(), false, &out);
     add_ephemeral(*spec, &out);
+    for (DesiredContainer& c : out.containers) c.resources = with_pod_level(pod, c.resources);
   }
   read_requests(pod, &out);
   if (auto grace = pod.meta().deletion_grace_period_seconds()) out.grace_seconds = *grace;

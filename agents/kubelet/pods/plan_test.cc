@@ -504,6 +504,16 @@ TEST(Plan, AnEphemeralContainerRunsOnce) {
       << "it doesn't keep its Pod alive";
 }
 
+TEST(Plan, OnlyAChangeOfAnInheritedLimitRestartsForPodLevelResources) {
+  const DesiredContainer c{.resources = R"({"Pod":{"limits":{"cpu":"2"}}})",
+                           .restarts_for = {"cpu"}};
+  ContainerStatus run;
+  run.annotations[kResources] = "";
+  EXPECT_EQ(resize_of(c, run, {}), Resize::kInPlace) << "a run of 0.3.0";
+  run.annotations[kResources] = R"({"Pod":{"limits":{"cpu":"1"}}})";
+  EXPECT_EQ(resize_of(c, run, {}), Resize::kRestart);
+}
+
 TEST(Plan, AResizeHappensInPlaceOrByARestart) {
   DesiredPod pod = pod_of({container("c")}, "OnFailure");
   DesiredContainer& c = pod.containers[0];

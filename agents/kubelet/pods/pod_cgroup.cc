@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <fstream>
 
 #include "services/common/host/os/files.h"
 
@@ -31,6 +32,16 @@ int64_t weight_of(int64_t shares) {
   return 1 + (shares - 2) * 9999 / 262142;
 }
 
+// Returns the memory that the kernel could free only by killing. Version 1 refuses that itself.
+int64_t unreclaimable_bytes(const std::string& cgroup) {
+  std::ifstream stat(cgroup + "/memory.stat");
+  int64_t sum = 0, bytes = 0;
+  for (std::string name; stat >> name >> bytes;) {
+    if (name == "anon" || name == "shmem") sum += bytes;
+  }
+  return sum;
+}
+
 Status limit_unified(const std::string& root, const std::string& path, const Resources& r,
                      bool with_memory) {
   const char* controllers = with_memory ? "+cpu +memory" : "+cpu";
@@ -46,6 +57,8 @@ Status limit_unified(const std::string& root, const std::string& path, const Res
     if (Status s = write(at + "/cpu.max", most); !s) return s;
   }
   if (!with_memory || r.memory_limit_bytes <= 0) return {};
+  if (unreclaimable_bytes(at) > r.memory_limit_bytes)
+    return Error(Code::kInvalid, "attempting to set the Pod's memory limit below current usage");
   return write(at + "/memory.max", std::to_string(r.memory_limit_bytes));
 }
 

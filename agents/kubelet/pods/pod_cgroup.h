@@ -11,7 +11,7 @@
 namespace kubus::kubelet {
 
 std::string pod_cgroup(const std::string& uid);
-// Creates it with these limits. `root`: where the kernel's cgroups are mounted.
+// Creates or updates it. `root`: where the kernel's cgroups are mounted.
 Status create_pod_cgroup(const std::string& uid, const Resources& limits,
                          const std::string& root = kCgroups);
 // Does nothing if it doesn't exist.

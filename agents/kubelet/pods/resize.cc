@@ -7,7 +7,9 @@
 #include <boost/json/serialize.hpp>
 
 #include "agents/kubelet/pods/desired.h"
+#include "agents/kubelet/pods/pod_level.h"
 #include "schemas/core/v1/pod_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/quantity.h"
@@ -57,7 +59,15 @@ bool changes(const json::value& a, const json::value& b, const std::string& reso
     const json::value* found = v.find_pointer("/" + std::string(list) + "/" + resource, code);
     return found ? *found : json::value();
   };
+  const bool inherits = find(b, "limits").is_null() && a.as_object().contains(kPodLevel);
+  if (inherits && find(a.at(kPodLevel), "limits") != find(value_in(b, kPodLevel), "limits"))
+    return true;
   return find(a, "limits") != find(b, "limits") || find(a, "requests") != find(b, "requests");
+}
+
+std::string pod_level_text(const Object& pod) {
+  const auto* spec = pod.as<core::v1::Pod>()->spec();
+  return spec ? text_of_resources(spec->resources()) : "";
 }
 
 }  // namespace
@@ -86,8 +96,23 @@ std::string resources_text(const Container& container) {
   return text_of_resources(container.resources());
 }
 
+std::string with_pod_level(const Object& pod, const std::string& text) {
+  const std::string own = pod_level_text(pod);
+  if (own.empty()) return text;
+  json::value both = parsed(text);
+  both.as_object()[kPodLevel] = parsed(own);
+  return json::serialize(both);
+}
+
+std::string without_pod_level(const std::string& text) {
+  json::value rest = parsed(text);
+  rest.as_object().erase(kPodLevel);
+  return json::serialize(rest);
+}
+
 Grants grants_of(const Object& pod) {
   Grants out;
+  if (std::string own = pod_level_text(pod); !own.empty()) out[kPodLevel] = std::move(own);
   for (const Container* c : containers_of(pod)) out[string_of(c->name())] = resources_text(*c);
   return out;
 }
@@ -96,6 +121,7 @@ Grants reported_grants(const Object& pod) {
   Grants out;
   const auto* status = pod.as<core::v1::Pod>()->status();
   if (!status) return out;
+  if (status->resources()) out[kPodLevel] = text_of_resources(status->resources());
   for (const auto* list : {status->init_container_statuses(), status->container_statuses()}) {
     if (!list) continue;
     for (const auto* s : *list) {
@@ -115,6 +141,7 @@ bool differ(const Grants& a, const Grants& b) {
 Object with_grants(const Object& pod, const Grants& grants) {
   json::value whole = codec::to_value(pod.kind(), pod.bytes());
   json::object& spec = whole.at("spec").as_object();
+  if (grants.contains(kPodLevel)) spec["resources"] = parsed(grants.at(kPodLevel));
   for (const char* list : {"containers", "initContainers"}) {
     json::value* containers = spec.if_contains(list);
     if (!containers || !containers->is_array()) continue;

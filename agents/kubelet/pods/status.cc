@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <boost/json/array.hpp>
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "agents/kubelet/pods/container_status.h"
 #include "agents/kubelet/pods/desired.h"
+#include "agents/kubelet/pods/pod_level.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/pods/units.h"
 #include "schemas/core/v1/pod_generated.h"
@@ -251,6 +253,14 @@ class StatusBuilder {
     set({"AllContainersRestarting", restarting, restarting ? "RestartAllContainersStarted" : ""});
   }
 
+  void set_pod_resources(bool resizing) {
+    const std::string text = with_pod_level(object_, "");
+    if (text.empty()) return;
+    const json::value granted = json::parse(text).at(kPodLevel);
+    status_["allocatedResources"] = object_in(granted, "requests");
+    if (!resizing) status_["resources"] = granted;
+  }
+
   void set_resize_conditions() {
     if (const auto& why = memory_.resize_pending) {
       set({"PodResizePending", true, why->reason, why->message});
@@ -266,6 +276,7 @@ class StatusBuilder {
       resizing = true;
       if (m.resized.id == run->id && !m.resized.error.empty()) error = m.resized.error;
     }
+    set_pod_resources(resizing);
     if (!resizing) return unset("PodResizeInProgress");
     set({"PodResizeInProgress", true, error.empty() ? "" : "Error", error});
   }

@@ -450,15 +450,19 @@ Result<std::map<std::string, std::string>> prepare_volumes(
     const PemSources& pem) {
   std::map<std::string, std::string> out;
   if (!volumes_of(pod)) return out;
+  Status first;  // one volume must not let the tokens in the others expire
   for (const Volume* v : *volumes_of(pod)) {
     if (is_persistent(*v)) continue;
     auto path =
         Preparation(pod, dir, facts, lookup, tokens, pem, secrets_in_memory).path_of(*v, state_dir);
-    if (!path)
-      return Error(path.error().code,
-                   "volume \"" + string_of(v->name()) + "\": " + path.error().message);
-    out[string_of(v->name())] = *std::move(path);
+    if (path) {
+      out[string_of(v->name())] = *std::move(path);
+    } else if (first) {
+      first = Error(path.error().code,
+                    "volume \"" + string_of(v->name()) + "\": " + path.error().message);
+    }
   }
+  if (!first) return first.error();
   return out;
 }
 

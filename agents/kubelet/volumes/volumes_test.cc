@@ -94,6 +94,11 @@ TEST_F(Volumes, OnlyThoseOfAnEarlierReleaseAreOutsideTheDirectoryOfTheirKind) {
   EXPECT_EQ(*prepare(config), dir_ + "/v/v");
 }
 
+TEST_F(Volumes, AMissingSourceStopsNoLaterVolume) {
+  EXPECT_FALSE(prepare(R"("configMap":{"name":"gone"}},{"name":"w","configMap":{"name":"c"})"));
+  EXPECT_EQ(read(dir_ + "/v/kubernetes.io~configmap/w/one"), "1");
+}
+
 TEST_F(Volumes, AConfigMapFollowsItsSource) {
   auto path = prepare(R"("configMap":{"name":"c"})");
   ASSERT_TRUE(path) << path.error().message;

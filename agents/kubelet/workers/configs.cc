@@ -4,6 +4,7 @@
 
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/pod_cgroup.h"
+#include "agents/kubelet/pods/pod_level.h"
 #include "agents/kubelet/pods/pod_options.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/pods/security.h"
@@ -183,7 +184,7 @@ Result<ContainerConfig> container_config(const ContainerInput& in, const Identit
   std::string role = role_of(in.pod, *c);
   if (!role.empty()) out.annotations[kRole] = role;
   if (role == "init") out.annotations[kFailsOnOom] = "true";
-  out.annotations[kResources] = resources_text(*c);
+  out.annotations[kResources] = with_pod_level(in.pod, resources_text(*c));
   if (c->lifecycle() && c->lifecycle()->stop_signal())
     out.annotations[kStopSignal] = string_of(c->lifecycle()->stop_signal());
   out.log_path = in.name + "/" + std::to_string(in.attempt) + ".log";

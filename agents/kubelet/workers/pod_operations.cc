@@ -9,6 +9,7 @@
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/images.h"
 #include "agents/kubelet/pods/pod_cgroup.h"
+#include "agents/kubelet/pods/pod_level.h"
 #include "agents/kubelet/pods/pod_options.h"
 #include "agents/kubelet/pods/security.h"
 #include "agents/kubelet/pods/trial.h"
@@ -380,8 +381,13 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
 
 void PodWorkers::create_in_runtime(const std::string& uid, const Action& action,
                                    const ContainerConfig& config) {
+  ContainerConfig noted = config;
+  // The Pod may have been resized. After a failure, a resize in place tries again and reports it.
+  const auto own = pod_resources_of(*workers_[uid].pod);
+  if (own && identity_.on_disk() && !create_pod_cgroup(uid, *own))
+    noted.annotations[kResources] = without_pod_level(noted.annotations[kResources]);
   std::string container = action.container;
-  ContainerStatus made = status_of_new(config, action.id);
+  ContainerStatus made = status_of_new(noted, action.id);
   auto created = [this, uid, container, made = std::move(made)](Result<std::string> id) {
     if (!id) return settle(uid, container, id.error(), "CreateContainerError");
     record(uid, container, false, "Created", "Created container: " + container);
@@ -395,7 +401,7 @@ void PodWorkers::create_in_runtime(const std::string& uid, const Action& action,
   const SandboxStatus* now = observed->sandbox();
   SandboxConfig sandbox = sandbox_config(*workers_[uid].pod, identity_, now ? now->attempt : 0);
   sandbox.sharing.root_id = config.security.sharing.root_id;
-  runtime_.create_container(action.id, config, sandbox, lifetime_.bind(std::move(created)));
+  runtime_.create_container(action.id, noted, sandbox, lifetime_.bind(std::move(created)));
 }
 
 void PodWorkers::start_container(const std::string& uid, const Action& action) {

@@ -2,6 +2,8 @@
 #include <algorithm>
 
 #include "agents/kubelet/pods/desired.h"
+#include "agents/kubelet/pods/pod_cgroup.h"
+#include "agents/kubelet/pods/pod_level.h"
 #include "agents/kubelet/pods/security.h"
 #include "agents/kubelet/pods/units.h"
 #include "agents/kubelet/workers/pod_workers.h"
@@ -100,7 +102,7 @@ void PodWorkers::resize_container(const std::string& uid, const Action& action) 
   if (!c) return;
   memory_of(uid, action.container).busy = true;
   Resources to = resources_of(pod, *c, identity_.memory_bytes);
-  std::string text = resources_text(*c);
+  std::string text = with_pod_level(pod, resources_text(*c));
   if (to.memory_limit_bytes == 0) return apply_resources(uid, action, to, text);
   Labels one = identity_.labels();
   one[kPodUid] = uid;
@@ -122,10 +124,21 @@ void PodWorkers::resize_container(const std::string& uid, const Action& action) 
 
 void PodWorkers::apply_resources(const std::string& uid, const Action& action,
                                  const Resources& resources, const std::string& text) {
-  runtime_.update_resources(action.id, resources,
-                            lifetime_.bind([this, uid, action, text](const Status& s) {
-                              on_resized(uid, action, text, s);
-                            }));
+  auto limit_pod = [this, uid] {
+    const Worker* now = find(uid);
+    if (!now || !now->pod || !identity_.on_disk()) return Status();
+    const auto own = pod_resources_of(*now->pod);
+    return own ? create_pod_cgroup(uid, *own) : Status();
+  };
+  // With cgroups v1, the Pod's CPU limit must rise before its containers', and fall after them.
+  (void)limit_pod();
+  auto on_updated = [this, uid, action, text, limit_pod](const Status& s) {
+    const Status whole = s ? limit_pod() : s;
+    on_resized(uid, action, text, whole);
+    if (Worker* now = find(uid); now && s && !whole)
+      now->memory.containers[action.container].resized.applied = without_pod_level(text);
+  };
+  runtime_.update_resources(action.id, resources, lifetime_.bind(on_updated));
 }
 
 void PodWorkers::on_resized(const std::string& uid, const Action& action, const std::string& text,

@@ -9,6 +9,7 @@
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/images.h"
 #include "agents/kubelet/pods/old_crun.h"
+#include "agents/kubelet/pods/pod_level.h"
 #include "agents/kubelet/pods/resize.h"
 #include "agents/kubelet/volumes/volumes.h"
 #include "bus/kit/aside.h"
@@ -53,7 +54,7 @@ std::string metadata_text(const Object& pod) {
     out += '\1';
   }
   for (const auto* c : containers_of(pod)) out += resources_text(*c) + '\1';
-  return out;
+  return out + with_pod_level(pod, "");
 }
 
 // Volumes without a directory, for a runtime without processes.

@@ -3,9 +3,12 @@
 #include "agents/machine/state/known_nodes.h"
 #include "agents/machine/state/needs.h"
 #include "schemas/access/v1/access_generated.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/storage/v1/storage_generated.h"
+#include "services/common/host/os/files.h"
 #include "services/common/kinds/balancing/node_addresses.h"
+#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/storage/provisioning.h"
 
 namespace kubus::machine {
@@ -122,6 +125,11 @@ Result<bool> UserKeeper::update_nodes() {
 
 // Returns whether the file changed.
 Result<bool> UserKeeper::update_needs() {
+  for (const auto& [key, user] : users_.all()) {
+    const std::string mark = bus_provider_mark(layout_);
+    if (!is_among(known(user).may, cloud_controller::kBusRight) || exists(mark)) continue;
+    if (Status s = disk_.write(mark, "", kSecretMode); !s) return s.error();
+  }
   if (!queues_.synced() || !classes_.synced() || !volumes_.synced()) return false;
   Needs needs{.queues = !queues_.all().empty(), .volumes = !volumes_.all().empty()};
   for (const auto& [key, c] : classes_.all())

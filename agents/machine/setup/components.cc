@@ -42,6 +42,15 @@
 namespace kubus::machine {
 namespace {
 
+bool has_cloud_controller(const ClusterConfig& c, const Layout& layout) {
+  if (c.cloud_provider != cloud_controller::kProvider || exists(bus_provider_mark(layout)))
+    return false;
+  auto users = read_known_users(layout);
+  return !users || std::ranges::none_of(*users, [](const KnownUser& user) {
+    return is_among(user.may, cloud_controller::kBusRight);
+  });
+}
+
 // Everything else waits for these.
 constexpr int kFirst = -5;
 // Real nodes have processors of their own: simulated ones must not take those of people's commands.
@@ -169,7 +178,7 @@ ChildSpec store_of(const ClusterConfig& c, const Layout& layout) {
     spec.argv.insert(spec.argv.end(), {"--api-names", fmt::to_string(fmt::join(names, ","))});
   if (c.ingress || (plane && plane->ingress)) spec.argv.emplace_back("--ingress");
   if (!c.cloud_provider.empty()) spec.argv.emplace_back("--cloud-provider");
-  if (c.cloud_provider == cloud_controller::kProvider) spec.argv.emplace_back("--external-cloud");
+  if (has_cloud_controller(c, layout)) spec.argv.emplace_back("--external-cloud");
   if (!c.service_account_issuers.empty())
     spec.argv.insert(spec.argv.end(), {"--service-account-issuer", c.service_account_issuers[0]});
   if (c.hollow == 0)
@@ -400,14 +409,6 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   if (!c.ingress_trusted_proxies.empty())
     out->back().argv.insert(out->back().argv.end(),
                             {"--trusted-proxies", c.ingress_trusted_proxies});
-}
-
-bool has_cloud_controller(const ClusterConfig& c, const Layout& layout) {
-  if (c.cloud_provider != cloud_controller::kProvider) return false;
-  auto users = read_known_users(layout);
-  return !users || std::ranges::none_of(*users, [](const KnownUser& user) {
-    return is_among(user.may, cloud_controller::kBusRight);
-  });
 }
 
 // Also the server of Queues, if there are any and it can run.

@@ -18,6 +18,12 @@ struct Needs {
   friend bool operator==(const Needs&, const Needs&) = default;
 };
 
+// Exists once a User has had cloud_controller::kBusRight, so that a change of the provider's
+// credentials doesn't hand the cluster to a vendor's controller.
+inline std::string bus_provider_mark(const Layout& layout) {
+  return layout.dir + "/bus/external-provider";
+}
+
 Needs read_needs(const Layout& layout);
 Status write_needs(const Layout& layout, const Needs& needs, Disk& disk = real_disk());
 

@@ -12,6 +12,21 @@ namespace kubus::cloud {
 
 namespace json = boost::json;
 
+namespace {
+
+bool affects_ingress_endpoints(const kit::Informer::Change& c) {
+  const Object& any = c.now ? c.now : c.before;
+  if (!any) return false;
+  const std::string_view resource = any.kind().builtin_resource();
+  const bool stays = c.now && c.before;
+  if (resource == "leases") return !stays && any.name().starts_with(requests::kServingLeasePrefix);
+  if (resource != "nodes") return key_of(any) == cloud_controller::kIngressService;
+  return !stays || kubelet_address(*c.now.as<core::v1::Node>()).address !=
+                       kubelet_address(*c.before.as<core::v1::Node>()).address;
+}
+
+}  // namespace
+
 IngressEndpoints::IngressEndpoints(Shared& shared)
     : shared_(shared),
       leases_(
@@ -25,7 +40,8 @@ IngressEndpoints::IngressEndpoints(Shared& shared)
                   [this](kit::Pass& pass) { reconcile(pass); }) {
   for (kit::Informer* informer : {&shared.services, &shared.nodes, &leases_, &slices_}) {
     informer->on_change([this](const kit::Informer::Change& c) {
-      reconciler_.add(std::string(cloud_controller::kIngressService), revision_of(c));
+      if (affects_ingress_endpoints(c))
+        reconciler_.add(std::string(cloud_controller::kIngressService), revision_of(c));
     });
   }
   leases_.start();

@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "schemas/coordination/v1/coordination_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/cloud/pool/address.h"
 #include "services/cloud/shared/endpoints.h"
 #include "services/common/kinds/gateways/own_address.h"
@@ -47,11 +49,12 @@ std::string choose_announcer(const std::vector<Announcer>& nodes, const std::str
 }
 
 Placement::Placement(Shared& shared, kit::Informer& addresses, kit::Informer& gateways,
-                     std::string own_node)
+                     std::string own_node, BalancerClass served)
     : shared_(shared),
       addresses_(addresses),
       gateways_(gateways),
       own_node_(std::move(own_node)),
+      served_(std::move(served)),
       slices_(shared.ports, shared.client,
               {.kind = &schema::builtin_kind("discovery.k8s.io", "endpointslices")}),
       leases_(
@@ -62,6 +65,11 @@ Placement::Placement(Shared& shared, kit::Informer& addresses, kit::Informer& ga
   addresses_.on_change([this](const kit::Informer::Change& c) { on_address(c); });
   gateways_.on_change([this](const kit::Informer::Change& c) {
     if (!c.now || !c.before || c.now.uid() != c.before.uid()) add_all(revision_of(c));
+  });
+  shared_.services.on_change([this](const kit::Informer::Change& c) {
+    if (c.before && need_of(c.before, served_) != Need::kNone &&
+        (!c.now || need_of(c.now, served_) == Need::kNone))
+      add_all(revision_of(c));
   });
   gateways_.on_synced([this] { add_all(); });
   leases_.on_change([this](const kit::Informer::Change& c) {
@@ -181,6 +189,17 @@ void Placement::reconcile(kit::Pass& pass) {
   const kit::Informer& owners = spec_of(address).of_gateway ? gateways_ : shared_.services;
   Object owner = find(owners, spec_of(address).owner);
   if (!owner || owner.uid() != spec_of(address).uid) return remove_orphan(address, owners);
+  if (!may_keep(owner, address)) {
+    pass.again_after(std::chrono::seconds(1));
+    // The finalizer and any other addresses belong to the vendor's controller now.
+    const auto status = codec::part_to_value(owner.kind(), owner.bytes(), "status");
+    for (const auto& entry : array_in(value_in(status, "loadBalancer"), "ingress")) {
+      if (ip::parse_address(text_in(entry, "ip")) == ip::parse_address(address.name()))
+        return pass.merge_patch(owner.key(), ingress_patch({}), "status", owner.uid(),
+                                owner.revision());
+    }
+    return remove_orphan(address, owners);
+  }
   std::string present(spec_of(address).node);
   std::vector<Announcer> heard = announcers_for(address, owner);
   std::string node = choose_announcer(heard, present);
@@ -202,6 +221,11 @@ void Placement::reconcile(kit::Pass& pass) {
                    address.uid());
 }
 
+bool Placement::may_keep(const Object& owner, const Object& address) const {
+  return owner.uid() == spec_of(address).uid &&
+         (spec_of(address).of_gateway || need_of(owner, served_) != Need::kNone);
+}
+
 // The cache of owners may be behind that of addresses, so the store decides.
 void Placement::remove_orphan(const Object& address, const kit::Informer& owners) {
   std::string_view key = spec_of(address).owner;
@@ -210,8 +234,7 @@ void Placement::remove_orphan(const Object& address, const kit::Informer& owners
       {owners.options().kind, std::string(key.substr(0, slash)),
        std::string(key.substr(slash + 1))},
       lifetime_.bind([this, address](const Result<Object>& found) {
-        bool gone =
-            found ? found->uid() != spec_of(address).uid : found.error().code == Code::kNotFound;
+        bool gone = found ? !may_keep(*found, address) : found.error().code == Code::kNotFound;
         if (!gone || !shared_.fence) return;
         kit::WriteOptions options{.fence = shared_.fence, .uid = std::string(address.uid())};
         shared_.client.remove(address.key(), {}, std::move(options), [](const Status&) {});

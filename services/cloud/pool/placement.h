@@ -9,6 +9,7 @@
 
 #include "bus/kit/reconciler.h"
 #include "schemas/lib/base/lifetime.h"
+#include "services/cloud/balancers/plan.h"
 #include "services/cloud/pool/announcers.h"
 #include "services/cloud/shared/shared.h"
 
@@ -28,8 +29,8 @@ std::string choose_announcer(const std::vector<Announcer>& nodes, const std::str
 class Placement {
  public:
   // `own_node`: the control plane's; "" : it is none.
-  Placement(Shared& shared, kit::Informer& addresses, kit::Informer& gateways,
-            std::string own_node);
+  Placement(Shared& shared, kit::Informer& addresses, kit::Informer& gateways, std::string own_node,
+            BalancerClass served);
   Placement(const Placement&) = delete;
 
   void set_fence(const std::optional<kit::Fence>& fence) { reconciler_.set_fence(fence); }
@@ -41,6 +42,7 @@ class Placement {
   void on_tick_timeout();
   void add_all(Revision revision = {}, bus::Duration delay = {});
   void reconcile(kit::Pass& pass);
+  bool may_keep(const Object& owner, const Object& address) const;
   void remove_orphan(const Object& address, const kit::Informer& owners);
   std::set<std::string> nodes_for_gateways() const;
   std::vector<Announcer> announcers_for(const Object& address, const Object& owner);
@@ -49,6 +51,7 @@ class Placement {
   kit::Informer& addresses_;
   kit::Informer& gateways_;
   std::string own_node_;
+  BalancerClass served_;
   kit::Informer slices_;
   kit::Informer leases_;  // of kube-system, from the first address of a Gateway on
   bool follows_leases_ = false;

@@ -1,5 +1,8 @@
 // The stages of each verb. They are the same for all kinds; KindBehaviour has the differences.
 #include "services/store/kinds/kinds.h"
+#include "schemas/core/v1/node_generated.h"
+#include "schemas/lib/base/lookup.h"
+#include "schemas/lib/base/strings.h"
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
@@ -270,6 +273,17 @@ Status admit_ephemeral_containers(Context& ctx, const json::object& before, json
 
 Status admit_resize(Context& ctx, const json::object& before, json::object& after) {
   keep_resizes(before, after);
+  constexpr std::string_view kFeature = "InPlacePodLevelResourcesVerticalScaling";
+  const json::object& spec = object_in(before, "spec");
+  const std::string name(text_in(spec, "nodeName"));
+  if (!name.empty() && !same(spec, object_in(after, "spec"), "resources")) {
+    const auto node = ctx.lookup.get({&schema::builtin_kind("", "nodes"), "", name});
+    const auto* status = node ? node->as<core::v1::Node>()->status() : nullptr;
+    if (!status || !is_among(kubus::strings_of(status->declared_features()), kFeature))
+      return Error(
+          Code::kForbidden,
+          "the node " + name + " can't resize Pod-level resources; upgrade it, or replace the Pod");
+  }
   return admit_update_as(resize_behaviour(), ctx, before, after);
 }
 

@@ -1,4 +1,4 @@
-// Subresource resize of a Pod: CPU and memory of its containers.
+// Subresource resize of a Pod: CPU and memory of the Pod and its containers.
 #include "services/common/kinds/admission/pod_resources.h"
 #include "services/store/kinds/pod_rules.h"
 #include "services/store/kinds/pod_update.h"
@@ -47,7 +47,7 @@ void check_container(const json::object& before, const Checked& container) {
 void keep_resizes(const json::object& before, json::object& after) {
   json::object whole(before, after.storage());
   json::object& spec = make_object(whole, "spec");
-  carry(object_in(after, "spec"), spec, "resources");  // check_resize() reports a change
+  carry(object_in(after, "spec"), spec, "resources");
   for (const char* list : kLists) {
     json::array* containers = array_at(spec, list);
     const json::array& given = array_in(object_in(after, "spec"), list);
@@ -68,11 +68,10 @@ void check_resize(const json::object& before, const json::object& after, FieldEr
   const Checked spec(object_in(after, "spec"), "spec", errors);
   if (text_in(object_in(old, "os"), "name") == "windows")
     return spec.forbidden("", "Windows Pods cannot be resized");
-  if (object_in(old, "resources") != object_in(spec.value(), "resources")) {
-    return spec.forbidden("resources",
-                          "Kubus can't resize Pod-level resources; resize the containers, or "
-                          "replace the Pod");
-  }
+  // Its containers have no common cgroup.
+  if (object_in(old, "resources").empty() && !object_in(spec.value(), "resources").empty())
+    return spec.forbidden("resources", "can't be added to a Pod that has none; replace the Pod");
+  check_container(old, spec);
   for (const char* list : kLists) {
     const json::array& containers = array_in(old, list);
     if (!same_names(containers, array_in(spec.value(), list)))

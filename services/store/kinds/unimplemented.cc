@@ -20,6 +20,7 @@ constexpr Unimplemented kRefusedFields[] = {
 constexpr Unimplemented kIgnoredFields[] = {
     {"HTTPGetAction", "protocol", "HTTP1"},
     {"GRPCAction", "mode", "Plaintext"},
+    {"NodeSpec", "podPreemptionPolicy"},
     {"DeploymentSpec", "scheduling"},
     {"JobSpec", "scheduling"},
     {"PodFailurePolicyRule", "name"},
@@ -76,8 +77,9 @@ void refuse_unimplemented(const Checked& spec) {
 void warn_about_unimplemented(const schema::KindInfo& kind, const json::object& object,
                               std::vector<std::string>* warnings) {
   const schema::FieldInfo* field = kind.type->find("spec");
-  // In the core group, only PodSpecs have such fields.
-  if (kind.group.empty() || kind.custom || field == nullptr || field->type == nullptr) return;
+  // In the core group, only Nodes and PodSpecs have such fields.
+  if (kind.group.empty() && kind.builtin_resource() != "nodes") return;
+  if (kind.custom || field == nullptr || field->type == nullptr) return;
   const Checked spec(object_in(object, "spec"), "spec", nullptr);
   warn_about_ignored(spec, *field->type, warnings);
 }

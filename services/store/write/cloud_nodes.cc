@@ -1,6 +1,5 @@
 #include "services/store/write/cloud_nodes.h"
 
-#include "schemas/access/v1/access_generated.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/lookup.h"
@@ -8,7 +7,6 @@
 #include "services/common/host/node/node_route.h"
 #include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/net/bytestream/keys.h"
-#include "services/store/allocator/each_object.h"
 #include "services/store/auth/authorizer.h"
 #include "services/store/write/write.h"
 
@@ -16,13 +14,7 @@ namespace kubus::store {
 namespace {
 
 bool is_cloud_node(const Scope& s, const Draft& draft) {
-  if (!s.env.external_cloud || draft.kind->builtin_resource() != "nodes") return false;
-  bool is_on_bus = false;
-  each_object(s.view(), schema::builtin_kind("kubus.io", "users"), [&](const Object& user) {
-    const auto* spec = user.as<kubus::access::v1::User>()->spec();
-    is_on_bus |= spec && is_among(kubus::strings_of(spec->may()), cloud_controller::kBusRight);
-  });
-  return !is_on_bus;
+  return s.env.external_cloud && draft.kind->builtin_resource() == "nodes";
 }
 
 // The Pod network, probes and image servers use the first InternalIP of each family. A vendor may

@@ -15,6 +15,7 @@
 #include "services/store/write/guest_pods.h"
 #include "services/store/write/image_use.h"
 #include "services/store/write/kind_table.h"
+#include "services/store/write/lost_fields.h"
 #include "services/store/write/moves.h"
 #include "services/store/write/new_kinds.h"
 #include "services/store/write/private_network.h"
@@ -85,73 +86,75 @@ constexpr auto kIfRemoved = [](const Draft& d) { return d.type == ChangeType::kD
 constexpr auto kUnlessRemoved = [](const Draft& d) { return !kIfRemoved(d); };
 constexpr auto kIfChanged = [](const Draft& d) { return !d.unchanged; };
 
+constexpr WriteStage kWriteStages[] = {
+    // Input becomes a valid object.
+    {check_given_version, kIfProposed},
+    {mutate_object, kIfProposed},        // admission: policies, webhooks, subscribers
+    {rename_pushed_images, kIfUpdated},  // before the rules compare the images
+    {check_chosen_range, kIfProposed},
+    {warn_of_lost_fields, kIfProposed},
+    {apply_kind_rules, kIfProposed},
+    {take_subscribers_patches, kIfProposed},  // which an earlier run has asked for
+    {rename_pushed_images, kIfCreated},       // after the rules have added pull secrets
+    {claim_name, kIfCreated},
+    {prepare_join, kIfCreated},
+    {fill_token_secret, kIfUpdated},
+    {check_policy_write, kIfProposed},
+    {check_guest_identity, kAlways},
+    {prepare_cloud_node, kIfProposed},
+    {check_private_network, kIfProposed},
+    {check_image_use, kIfProposed},
+    {check_upgrade_order, kIfProposed},
+    {check_image_folder, kIfProposed},
+    {check_settings_range, kIfUpdated},
+    {record_owners, kIfProposed},
+    {check_pod_ranges, kIfUpdated},
+    {check_subscription, kIfProposed},
+    {check_guard, kAlways},
+    {check_moves, kAlways},
+    {check_snapshots, kAlways},
+    {check_signers, kIfProposed},
+    {add_warnings, kIfUpdated},  // also for one that is refused below
+
+    // It gets its stored form. An update that takes the last finalizer becomes a removal.
+    {encode_object, kUnlessRemoved},
+    {encode_removal, kIfRemoved},
+
+    // These judge it, and leave it as it is.
+    {check_sizes, kIfChanged},
+    {check_readable, kIfChanged},
+    {check_members_know, kIfChanged},
+    {check_grants, kIfChanged},
+    {check_backup_hooks, kIfChanged},
+    {check_node_restriction, kIfChanged},
+    {check_guest_pods, kIfChanged},
+    {ask_subscribers, kIfChanged},   // admission: subscribers without a phase
+    {validate_object, kIfProposed},  // admission: policies, webhooks, subscribers
+    {charge_quotas, kIfChanged},
+    {heed_brake, kIfChanged},  // last, so that it counts no write that the others refuse
+
+    {find_running_subscriptions, kIfChanged},
+    {emit, kIfChanged},
+
+    // Other writes follow from it, each through this function.
+    {update_aggregates, kIfChanged},
+    {follow_definition, kIfChanged},
+    {create_companions, kIfCreated},
+    {end_access_of_server, kIfRemoved},
+    {sign_for_guest, kIfCreated},
+    {end_guest, kIfChanged},
+
+    {add_warnings, kIfCreated},
+    {warn_of_stopped_subscriptions, kIfChanged},
+    {audit_violation, kIfProposed},
+    {add_tickets, kIfCreated},
+    {answer_write, kAlways},
+};
+
 }  // namespace
 
 Step write_object(Scope& s, Draft* draft) {
-  static constexpr WriteStage kStages[] = {
-      // Input becomes a valid object.
-      {check_given_version, kIfProposed},
-      {mutate_object, kIfProposed},        // admission: policies, webhooks, subscribers
-      {rename_pushed_images, kIfUpdated},  // before the rules compare the images
-      {check_chosen_range, kIfProposed},
-      {apply_kind_rules, kIfProposed},
-      {take_subscribers_patches, kIfProposed},  // which an earlier run has asked for
-      {rename_pushed_images, kIfCreated},       // after the rules have added pull secrets
-      {claim_name, kIfCreated},
-      {prepare_join, kIfCreated},
-      {fill_token_secret, kIfUpdated},
-      {check_policy_write, kIfProposed},
-      {check_guest_identity, kAlways},
-      {prepare_cloud_node, kIfProposed},
-      {check_private_network, kIfProposed},
-      {check_image_use, kIfProposed},
-      {check_upgrade_order, kIfProposed},
-      {check_image_folder, kIfProposed},
-      {check_settings_range, kIfUpdated},
-      {record_owners, kIfProposed},
-      {check_pod_ranges, kIfUpdated},
-      {check_subscription, kIfProposed},
-      {check_guard, kAlways},
-      {check_moves, kAlways},
-      {check_snapshots, kAlways},
-      {check_signers, kIfProposed},
-      {add_warnings, kIfUpdated},  // also for one that is refused below
-
-      // It gets its stored form. An update that takes the last finalizer becomes a removal.
-      {encode_object, kUnlessRemoved},
-      {encode_removal, kIfRemoved},
-
-      // These judge it, and leave it as it is.
-      {check_sizes, kIfChanged},
-      {check_readable, kIfChanged},
-      {check_members_know, kIfChanged},
-      {check_grants, kIfChanged},
-      {check_backup_hooks, kIfChanged},
-      {check_node_restriction, kIfChanged},
-      {check_guest_pods, kIfChanged},
-      {ask_subscribers, kIfChanged},   // admission: subscribers without a phase
-      {validate_object, kIfProposed},  // admission: policies, webhooks, subscribers
-      {charge_quotas, kIfChanged},
-      {heed_brake, kIfChanged},  // last, so that it counts no write that the others refuse
-
-      {find_running_subscriptions, kIfChanged},
-      {emit, kIfChanged},
-
-      // Other writes follow from it, each through this function.
-      {update_aggregates, kIfChanged},
-      {follow_definition, kIfChanged},
-      {create_companions, kIfCreated},
-      {end_access_of_server, kIfRemoved},
-      {sign_for_guest, kIfCreated},
-      {end_guest, kIfChanged},
-
-      {add_warnings, kIfCreated},
-      {warn_of_stopped_subscriptions, kIfChanged},
-      {audit_violation, kIfProposed},
-      {add_tickets, kIfCreated},
-      {answer_write, kAlways},
-  };
-  for (const WriteStage& stage : kStages) {
+  for (const WriteStage& stage : kWriteStages) {
     if (!stage.applies(*draft)) continue;
     if (Step step = stage.run(s, draft); !step) return step;
   }

@@ -41,6 +41,9 @@ equal "<>" value .metadata.finalizers -n kube-system service kubus-ingress
 lacks kubus-ingress k get events -n kube-system
 lacks "isn't connected" cat "$work/m1/logs/cloud.log"
 refuse "not found" k get lease -n kube-system cloud-controller-manager
+expect 10.77.0.20 k get loadbalanceraddresses
+expect patched k patch service own -p '{"spec": {"type": "ClusterIP"}}'
+eventually 10 "<>" value '.items[*].metadata.name' loadbalanceraddresses
 
 step "the load balancer reaches the Ingress, whose status has its address"
 eventually 20 "<m1 m2>" ingress_endpoints

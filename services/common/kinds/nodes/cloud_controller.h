@@ -7,7 +7,7 @@
 namespace kubus::cloud_controller {
 
 inline constexpr std::string_view kProvider = "external";
-// While a User has this right, kProvider is the name of a provider on the bus, like any other.
+// Once a User has had this right, kProvider is the name of a provider on the bus, like any other.
 inline constexpr std::string_view kBusRight = "provider:external";
 
 inline constexpr std::string_view kTaint = "node.cloudprovider.kubernetes.io/uninitialized";

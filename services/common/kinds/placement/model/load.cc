@@ -114,6 +114,11 @@ class Adder {
     const auto* own = spec_.resources() ? spec_.resources()->requests() : nullptr;
     if (!own) return;
     set(*own, total);
+    if (status_ && status_->allocated_resources()) {
+      const Sum wanted = *total;
+      set(*status_->allocated_resources(), total);
+      if (!never_resized()) total->raise_to(wanted);
+    }
     for (const auto* e : *own) {
       if (text_of(e->key()) == "cpu") total->scored_cpu = total->amounts[kCpu];
       if (text_of(e->key()) == "memory") total->scored_memory = total->amounts[kMemory];
