@@ -14,6 +14,7 @@
 #include "services/common/host/node/node_route.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/guests/guests.h"
+#include "services/common/kinds/nodes/control_plane.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/nodelifecycle/plan.h"
 #include "services/controllers/values.h"
@@ -54,8 +55,10 @@ class GuestNetwork : public Controller {
   explicit GuestNetwork(Shared& shared)
       : clock_(shared.ports.clock),
         nodes_(shared.informers.of("", "nodes")),
+        invitations_(shared.informers.of("kubus.io", "guestnodes")),
         slices_(shared.informers.of("discovery.k8s.io", "endpointslices")),
-        reconciler_(shared.ports, shared.client, {.name = "guestnetwork"}, {&nodes_, &slices_},
+        reconciler_(shared.ports, shared.client, {.name = "guestnetwork"},
+                    {&nodes_, &invitations_, &slices_},
                     [this](kit::Pass& pass) { reconcile(pass); }) {
     nodes_.on_change([this](const kit::Informer::Change& c) {
       has_guests_ |= c.now && guests::is_guest(c.now);
@@ -106,9 +109,11 @@ class GuestNetwork : public Controller {
   json::array dns_servers() const {
     constexpr size_t kMaxServers = 16;
     json::array out;
+    std::vector<std::string_view> members;
     for (const auto& [key, node] : nodes_.all()) {
       // Such a node would give up its own DNS for these endpoints.
       if (agents::predates_guests(node)) return {};
+      if (node.label(control_plane::kRole)) members.push_back(node.name());
       auto pods = agents::pod_range_of(node, ip::Family::kV4);
       if (!pods || !serves_dns(node) || out.size() == kMaxServers) continue;
       out.push_back(
@@ -116,12 +121,22 @@ class GuestNetwork : public Controller {
                        {"conditions", json::object{{"ready", true}}},
                        {"nodeName", node.name()}});
     }
+    // If the only machine of the control plane dies, nobody can take it out of the slice.
+    if (members.size() == 1 && out.size() > 1) {
+      auto is_member = [&](const json::value& e) { return text_in(e, "nodeName") == members[0]; };
+      out.erase(std::remove_if(out.begin(), out.end(), is_member), out.end());
+    }
     return out;
   }
 
   std::string obstacle_to(const Object& guest) const {
     auto address = agents::internal_address_of(guest, ip::Family::kV4);
-    if (!address) return "it reports no InternalIP";
+    if (!address) {
+      const Object invitation = invitations_.find("", guest.name());
+      if (!invitation) return "";
+      return "its kubelet doesn't report the invited address " +
+             invitation.field("spec.address").value_or("");
+    }
     for (const auto& [key, node] : nodes_.all()) {
       if (std::string found = agents::obstacle_to_guest(node, *address); !found.empty())
         return found;
@@ -141,6 +156,7 @@ class GuestNetwork : public Controller {
 
   bus::Clock& clock_;
   kit::Informer& nodes_;
+  kit::Informer& invitations_;
   kit::Informer& slices_;
   kit::Reconciler reconciler_;
   bool has_guests_ = false;

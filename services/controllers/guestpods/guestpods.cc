@@ -1,10 +1,13 @@
 // Evicts the Pods of guests that a later change has made unfit for them, such as a NetworkPolicy.
-// No disruption budget delays that, because a protection is missing meanwhile. Loop thread only.
+// No disruption budget delays that, because a protection is missing meanwhile. Also deletes the
+// Pods that have an address from an earlier Node of the same name. Loop thread only.
 #include <set>
 
 #include "bus/kit/reconciler.h"
 #include "bus/kit/recorder.h"
+#include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/guests/limits.h"
+#include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/nodelifecycle/eviction.h"
 #include "services/controllers/pods.h"
@@ -16,11 +19,12 @@ class GuestPods : public Controller {
   explicit GuestPods(Shared& shared)
       : shared_(shared),
         pods_(shared.informers.of("", "pods")),
+        nodes_(shared.informers.of("", "nodes")),
         bound_(shared.informers.index("", "pods")),
         recorder_(shared.ports, shared.client, {.component = "node-controller"}),
-        reconciler_(shared.ports, shared.client, {.name = "guestpods"}, {&pods_},
+        reconciler_(shared.ports, shared.client, {.name = "guestpods"}, {&pods_, &nodes_},
                     [this](kit::Pass& pass) { reconcile(pass); }) {
-    shared.informers.of("", "nodes").on_change([this](const auto& change) { on_node(change); });
+    nodes_.on_change([this](const auto& change) { on_node(change); });
     pods_.on_change([this](const kit::Informer::Change& change) {
       if (is_on_guest(change.now)) reconciler_.add(key_of(change.now), revision_of(change));
     });
@@ -39,7 +43,10 @@ class GuestPods : public Controller {
 
   void on_node(const kit::Informer::Change& change) {
     if (change.now && guests::is_guest(change.now)) {
-      if (guests_.emplace(change.now.name()).second) add_pods(change.now.name(), change);
+      const bool has_new_range =
+          change.before && change.before.field("spec.podCIDR") != change.now.field("spec.podCIDR");
+      if (guests_.emplace(change.now.name()).second || has_new_range)
+        add_pods(change.now.name(), change);
     } else if (change.before) {
       guests_.erase(std::string(change.before.name()));
     }
@@ -53,9 +60,24 @@ class GuestPods : public Controller {
     }
   }
 
+  bool is_outside_range(const Object& pod) const {
+    const Object node = nodes_.find("", node_of(pod));
+    if (!node) return false;
+    const auto range = agents::pod_range_of(node, ip::Family::kV4);
+    const auto address = ip::parse_address(kubus::pods::address_of(pod, ip::Family::kV4));
+    return range && address && !range->contains(*address) && guests::Needs::of(pod).has_own_network;
+  }
+
   void reconcile(kit::Pass& pass) {
     const Object pod = find(pods_, pass.key());
-    if (!is_on_guest(pod) || !active(pod)) return;
+    if (!is_on_guest(pod)) return;
+    // The store refuses each report with that address, so the kubelet couldn't finish a deletion.
+    if ((active(pod) || pod.terminating()) && is_outside_range(pod)) {
+      recorder_.warning(pod, guests::kEvictionReason,
+                        "its address isn't in the guest's new Pod range", "", pass.cause());
+      return pass.remove(pod.key(), pod.uid(), /*grace_seconds=*/0);
+    }
+    if (!active(pod)) return;
     auto cache_of = [this](const schema::KindInfo& kind) -> const storage::Objects& {
       return shared_.informers.of(kind.group, kind.resource).all();
     };
@@ -69,6 +91,7 @@ class GuestPods : public Controller {
 
   Shared& shared_;
   kit::Informer& pods_;
+  kit::Informer& nodes_;
   ObjectIndex& bound_;
   std::set<std::string, std::less<>> guests_;
   kit::Recorder recorder_;

@@ -238,16 +238,17 @@ Verdict check_node(View& view, const Object& node) {
     return found(Reason::kNodeLost, "The node doesn't report, so its Pods don't serve", c);
   if (const auto* c = condition_in(status, "MachineUnreachable", "True"))
     return found(Reason::kNodeLost, "The machine doesn't answer, so Services avoid its Pods", c);
+  // A wrong address also keeps a guest from becoming ready, and this report names it.
+  if (const auto* c = condition_in(status, agents::kPodNetworkIncomplete, "True")) {
+    Finding out = found(Reason::kNodeNotReady, "The guest's Pods may not reach others, or DNS", c);
+    if (view.moment().lasted(out.start, kOrderSeconds)) return out;
+  }
   if (!condition_in(status, "Ready", "True")) {
     Finding out = found(Reason::kNodeNotReady, "The node isn't ready, so it gets no Pods",
                         condition_in(status, "Ready", "False"));
     if (view.moment().lasted(creation_of(node), kNodeStartSeconds) &&
         view.moment().lasted(out.start, kOrderSeconds))
       return out;
-  }
-  if (const auto* c = condition_in(status, agents::kPodNetworkIncomplete, "True")) {
-    Finding out = found(Reason::kNodeNotReady, "The guest's Pods may not reach others, or DNS", c);
-    if (view.moment().lasted(out.start, kOrderSeconds)) return out;
   }
   return check_room(node);
 }

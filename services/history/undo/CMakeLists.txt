@@ -1,2 +1,2 @@
 optimize_less()
-component(undo DEPS kubus_inquiry kubus_pushed kubus_references kubus_storage kubus_patch fmt::fmt)
+component(undo DEPS kubus_inquiry kubus_pushed kubus_references kubus_storage kubus_patch kubus_token fmt::fmt)

@@ -16,6 +16,7 @@
 #include "schemas/lib/patch/ownership.h"
 #include "schemas/lib/patch/rollback.h"
 #include "schemas/lib/token/account.h"
+#include "schemas/lib/token/join.h"
 #include "services/common/kinds/kept/purges.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/snapshots.h"
@@ -110,8 +111,25 @@ UndoStep as_lost(UndoStep step, std::string why) {
 }
 
 bool admits_machine(const UndoStep& step) {
-  std::string_view resource = step.key.kind->builtin_resource();
-  return resource == "nodecredentials" || resource == "guestnodes";
+  return step.key.kind->builtin_resource() == "nodecredentials";
+}
+
+// A removed guest doesn't return, and so neither does what was deleted with it.
+void leave_guests_removed(std::vector<UndoStep>* steps) {
+  std::set<ObjectKey> parts;
+  for (UndoStep& s : *steps) {
+    if (s.action != UndoStep::Action::kCreate || s.key.kind->builtin_resource() != "guestnodes")
+      continue;
+    parts.insert({&schema::builtin_kind("", "nodes"), "", s.key.name});
+    parts.insert({&schema::builtin_kind("storage.k8s.io", "csinodes"), "", s.key.name});
+    parts.insert({&schema::builtin_kind("", "secrets"), "kube-system",
+                  token::secret_name_of(text_in(member(&s.body, "spec"), "tokenId"))});
+    s = as_lost(std::move(s), "a removed guest needs a new `kubus node invite`");
+  }
+  for (UndoStep& s : *steps) {
+    if (s.action == UndoStep::Action::kCreate && parts.contains(s.key))
+      s = nothing(std::move(s), "it belongs to a removed guest");
+  }
 }
 
 UndoStep undo_creation(const ChangedObject& t, UndoStep step) {
@@ -426,6 +444,7 @@ bool returns_with_owner(const schema::KindInfo& kind, const json::value& object)
 
 std::vector<UndoStep> ordered(std::vector<UndoStep> steps) {
   using Action = UndoStep::Action;
+  leave_guests_removed(&steps);
   std::set<std::string> deleted, created, machines;
   for (const UndoStep& s : steps) {
     if (admits_machine(s) && s.action == Action::kCreate) machines.insert(s.key.name);

@@ -15,6 +15,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/nodes/node_settings.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/csi.h"
@@ -204,6 +205,8 @@ void Kubelets::on_change(const Object& before, const Object& now) {
   const Object& any = now ? now : before;
   std::string_view resource = any.kind().builtin_resource();
   if (resource == "pods") return on_pod(before, now);
+  // A guest's certificates end with its Node.
+  if (resource == "nodes" && !now && guests::is_guest(before)) return stop(std::string(any.name()));
   if (resource == "nodes" && !now) return register_again(before);
   if (resource == "nodecredentials" && !now) return stop(std::string(any.name()));
   if (resource == "volumeattachments") return retry_waiting("");

@@ -40,7 +40,7 @@ Note& note_about_pods(Trial& trial, std::string_view type, Level level, const Ob
 
 struct Turnover {
   uint64_t started = 0, preempted = 0, evicted = 0, deleted = 0;
-  uint64_t unfit = 0;  // of the evicted ones: for their guest
+  uint64_t unfit = 0;  // for their guest; `evicted` counts the other evictions
   std::string why_unfit;
   int64_t replaced_at = 0;  // when the last early replacement became ready, in unix seconds
 };
@@ -64,9 +64,9 @@ void count_pod(const Span& span, Turnover* turnover) {
     ++turnover->deleted;
   } else if (text_of(disrupted->reason()) == "PreemptionByScheduler") {
     ++turnover->preempted;
-  } else {
+  } else if (text_of(disrupted->reason()) != guests::kEvictionReason) {
     ++turnover->evicted;
-    if (text_of(disrupted->reason()) != guests::kEvictionReason) return;
+  } else {
     ++turnover->unfit;
     turnover->why_unfit = printable(text_of(disrupted->message()));
   }
@@ -87,7 +87,9 @@ void note_turnover(Trial& trial, const ObjectKey& workload, Turnover t) {
   uint64_t moved = succeeded(t.evicted), replaced = succeeded(t.deleted);
   succeeded(t.preempted);
   note("PodsPreempted", Level::kWarning, t.preempted, "be preempted");
-  note("PodsLeaveGuest", Level::kWarning, t.unfit, "be evicted, because " + t.why_unfit);
+  const uint64_t rehoused = succeeded(t.unfit);
+  note("PodsLeaveGuest", Level::kWarning, t.unfit - rehoused, "be evicted, because " + t.why_unfit);
+  note("PodsLeaveGuest", Level::kWarning, rehoused, "move to another node, because " + t.why_unfit);
   note("PodsEvicted", Level::kWarning, t.evicted - moved, "be evicted, and start nowhere else");
   note("PodsMoved", Level::kInfo, moved, "move to another node");
   if (t.replaced_at != 0 && !trial.lost_node.empty()) {

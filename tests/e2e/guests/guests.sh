@@ -7,6 +7,8 @@ source "$here/../machines/lab.sh"
 source "$here/lab.sh"
 n1() { on n1 kubus "$@"; }
 k() { on n1 kubectl --kubeconfig "$work/n1/kubeconfig" "$@"; }
+# in_one_line COMMAND…: undoes the wrapping of its output, and ignores its verdict.
+in_one_line() { { "$@" || true; } | tr -s '\n ' ' '; }
 # For the spec of a Pod that is to run on the guest.
 # shellcheck disable=SC2034 # the parts use it
 to_guest='tolerations: [{key: kubus.io/guest, operator: Exists}], nodeSelector: {kubus.io/guest: "true"}'
@@ -30,7 +32,7 @@ start_guest g1 "$bin/../images/web.tar"
 expect "hello from g1" on n1 bash -ec "$(guide_block guides/guests 4 | sed 's|image: .*|image: kubus.local/web:1|')"
 n1 delete deployment hello >/dev/null
 
-for part in ${PARTS:-streams network limits rights}; do
+for part in ${PARTS:-streams network limits return rights}; do
   # shellcheck source=/dev/null
   source "$here/$part.sh"
 done

@@ -4,7 +4,7 @@ k create namespace limits >/dev/null
 limited() { n1 "$@" -n limits; }
 names_guests='tolerations: [{key: kubus.io/guest, operator: Exists}]'
 tolerates_all='tolerations: [{operator: Exists}]'
-runs_web='terminationGracePeriodSeconds: 1, containers: [{name: web, image: "kubus.local/web:1"}]'
+runs_web='terminationGracePeriodSeconds: 1, containers: [{name: web, image: "kubus.local/web:1", command: [sleep, "600"]}]'
 small_claim='spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}'
 uses_claim='volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]'
 # limited_object VERSION KIND NAME FIELDS
@@ -24,12 +24,19 @@ limited_workload Deployment shop "$to_guest"
 refuse "without a toleration with the key kubus.io/guest" limited_pod named "nodeName: g1, $tolerates_all"
 limited_pod blanket "nodeSelector: {kubus.io/guest: 'true'}, $tolerates_all"
 eventually 10 "untolerated taint {kubus.io/guest" limited get pod blanket -o json
+eventually 20 "the toleration {key: kubus.io/guest" in_one_line limited why pod/blanket
 refuse "without a toleration" k create --raw /api/v1/namespaces/limits/pods/blanket/binding -f - \
   <<<'{"apiVersion": "v1", "kind": "Binding", "metadata": {"name": "blanket"}, "target": {"name": "g1"}}'
 limited_workload DaemonSet everywhere "$tolerates_all"
 limited_workload DaemonSet agent "$to_guest"
 eventually 10 2 daemons_of everywhere
 eventually 10 1 daemons_of agent
+
+say "in a plan, a deleted guest doesn't register again"
+eventually 30 1/1 limited get deployment shop
+in_one_line n1 plan delete node/g1 >"$work/plan"
+lacks daemonset/everywhere cat "$work/plan"
+expect "Pod of deployment/shop" cat "$work/plan"
 limited delete pod/blanket daemonset/everywhere >/dev/null
 
 say "a guest doesn't inherit a Pod that has named its node"
@@ -59,10 +66,10 @@ metadata: {name: closed}
 spec: {podSelector: {matchExpressions: [{key: app, operator: In, values: [shop, agent]}]}}
 END
 unenforced="a guest node can't enforce the NetworkPolicy closed"
-# in_one_line COMMAND…: undoes the wrapping of its output, and ignores its verdict.
-in_one_line() { { "$@" || true; } | tr -s '\n ' ' '; }
 eventually 30 1/1 limited get deployment shop
-expect "deployment/shop would be evicted, because $unenforced" in_one_line limited plan -f "$work/closed.yaml"
+in_one_line limited plan -f "$work/closed.yaml" >"$work/plan"
+expect "deployment/shop would be evicted, because $unenforced" cat "$work/plan"
+lacks "start nowhere else" cat "$work/plan"
 shop=$(k get pods -n limits -l app=shop -o 'jsonpath={.items[0].metadata.name}')
 limited apply -f "$work/closed.yaml" >/dev/null
 eventually 10 "$unenforced" eviction_of "$shop"

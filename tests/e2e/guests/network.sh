@@ -22,7 +22,8 @@ net() { k -n net "$@"; }
 net_ask() { net exec "$1" -- sh -c "printf 'GET /cgi-bin/who HTTP/1.0\r\nHost: net.test\r\n\r\n' | nc -w 1 $2 ${3:-8080} || true"; }
 net_port() { net get service "$1" -o 'jsonpath={.spec.ports[0].nodePort}'; }
 net_dns_nodes() { k -n kube-system get endpointslice kube-dns-for-guests -o 'jsonpath=<{.endpoints[*].nodeName}>'; }
-net_guest_dns() { echo "$(on g1 sh -c 'nft list ruleset; iptables-save' 2>/dev/null | grep -oE '10\.244\.[0-9]+\.1[ .:]+4253' | cut -d . -f 3 | sort -u | wc -l) servers"; }
+net_guest_dns() { echo "<$(on g1 sh -c 'nft list ruleset; iptables-save' 2>/dev/null | grep -oP '10\.244\.[0-9]+(?=\.1[ .:]+4253)' | sort -u).0/24>"; }
+net_range() { k get node "$1" -o 'jsonpath=<{.spec.podCIDR}>'; }
 
 say "the guest's Pods and the nodes' Pods see each other's addresses, also through Services and their names"
 k create namespace net >/dev/null
@@ -84,16 +85,17 @@ refuse "only one Pod range" n1 range add 10.250.0.0/16
 refuse "Ethernet segment" n1 node invite far --address 10.78.0.3 --dir "$work/far"
 
 say "the guest's DNS follows the nodes, and a node that stops suiting it causes a Problem"
-equal "<n1 n2>" net_dns_nodes
+# Nobody could report the death of n1.
+equal "<n2>" net_dns_nodes
 on n2 kubus up --restart --network vxlan >/dev/null
 eventually 20 "n2 has --network vxlan" n1 why node/g1
 eventually 20 NodeNotReady k get clusterproblems
 equal "<n1>" net_dns_nodes
 on n2 kubus up --restart --network auto >/dev/null
-eventually 20 "2 servers" net_guest_dns
+eventually 20 "$(net_range n2)" net_guest_dns
 cut_cable n2 eth0 lan
-eventually 60 "1 servers" net_guest_dns
+eventually 60 "$(net_range n1)" net_guest_dns
 expect "ours sees" net_ask theirs ours
 plug_cable n2 eth0 lan
-eventually 60 "<n1 n2>" net_dns_nodes
+eventually 60 "<n2>" net_dns_nodes
 k delete namespace net --wait=false >/dev/null

@@ -163,6 +163,7 @@ k delete guestnode g2 >/dev/null
 certify second g2 "" with_token "$(token_for g2 10.77.0.9)"
 create_as v1 Node g2 "" with_key second >/dev/null
 refuse revoked with_key first get --raw /api/v1/nodes/g2
+invite g4 10.77.0.6 >/dev/null
 n1 backup "$work/guests.kubus" >/dev/null 2>&1
 n1 node remove g2 >/dev/null
 refuse revoked with_key second get --raw /api/v1/nodes/g2
@@ -172,15 +173,15 @@ refuse "kubus node invite" n1 undo last --yes
 refuse NotFound k get guestnode g1
 refuse revoked g1 get --raw /api/v1/nodes/g1
 refuse revoked with_key renewed get --raw /api/v1/nodes/g1
-refuse "nobody else" certify refused g1 "" with_token "$(token_in "$work/g1/etc/kubus-guest")"
-expect patched k patch clustersettings cluster --type merge -p '{"spec": {"guests": false}}' --dry-run=server
+refuse "token is unknown" certify refused g1 "" with_token "$(token_in "$work/g1/etc/kubus-guest")"
 
 say "a restore brings back neither a removed guest nor the certificates of a later one"
 certify lost g3 "" with_token "$(token_for g3 10.77.0.8)"
 n1 down >/dev/null
 n1 restore "$work/guests.kubus" --replace >/dev/null
 on n1 hostname first-host
-n1 up --cloud-provider absent >/dev/null
+expect "guest g4" n1 up --cloud-provider absent
+n1 node remove g4 >/dev/null
 refuse NotFound k get guestnode g2
 refuse NotFound k get node g2
 certify later g3 "" with_token "$(token_for g3 10.77.0.8)"
@@ -191,3 +192,4 @@ say "a guest waits for no cloud provider, and can't have the API's host name"
 lacks uninitialized k get node g3 -o 'jsonpath={.spec.taints}'
 refuse "belongs to the API's certificate" invite first-host 10.77.0.7
 n1 node remove g3 >/dev/null
+expect patched k patch clustersettings cluster --type merge -p '{"spec": {"guests": false}}' --dry-run=server

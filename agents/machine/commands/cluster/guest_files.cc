@@ -35,6 +35,7 @@ constexpr const char* kLinuxGuestScript = R"(#!/bin/sh
 set -eu
 files=/etc/kubus-guest
 pki=/var/lib/kubelet/pki-@ID@
+cni=/etc/cni/net.d/10-kubus-guest.conflist
 
 await() { until [ -s "$1" ]; do sleep 1; done; }
 
@@ -43,7 +44,7 @@ configure_cni() {
   await /run/flannel/subnet.env
   . /run/flannel/subnet.env
   mkdir -p /etc/cni/net.d
-  cat >/etc/cni/net.d/10-kubus-guest.conflist <<END
+  cat >$cni <<END
 {"cniVersion": "0.4.0", "name": "cbr0", "plugins": [
   {"type": "bridge", "isDefaultGateway": true, "forceAddress": true, "hairpinMode": true,
    "mtu": $FLANNEL_MTU, "ipam": {"type": "host-local", "subnet": "${FLANNEL_SUBNET%.*}.0/24"}},
@@ -53,6 +54,8 @@ END
 
 case $1 in
 kubelet)
+  # A new invitation may bring another range, so no Pod must start in the old one.
+  [ -d $pki ] || rm -f $cni
   mkdir -p $files/kubelet.d
   exec "$@" --hostname-override @NAME@ --node-ip @ADDRESS@ \
     --config $files/kubelet.yaml --config-dir $files/kubelet.d \
@@ -99,6 +102,7 @@ containerRuntimeEndpoint: npipe:////./pipe/containerd-containerd
 
 constexpr const char* kWindowsGuestScript = R"(# Runs a program of the guest node @NAME@.
 param([Parameter(Mandatory)][ValidateSet('kubelet', 'kube-proxy', 'flanneld')]$Program)
+Get-Command $Program -ErrorAction Stop | Out-Null
 $files = $PSScriptRoot
 $pki = "$files/pki-@ID@"
 $env:NODE_NAME = '@NAME@'

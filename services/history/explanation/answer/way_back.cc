@@ -10,6 +10,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/node_route.h"
 #include "services/common/kinds/guests/limits.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/placement/plugins/room_phrases.h"
@@ -51,6 +52,8 @@ std::string placement_advice(const diagnosis::Finding& finding) {
   for (const auto& label : selector)
     labels.push_back(
         fmt::format("{}={}", std::string_view(label.key()), text_in(selector, label.key())));
+  if (selector.contains(guests::kMark) && !guests::Needs::of(finding.pod).accepts_guests)
+    return fmt::format("give the Pods the toleration {{key: {}, operator: Exists}}", guests::kMark);
   if (!labels.empty() && !lacks_room && mentions(finding.message, phrase::kSelector))
     return fmt::format("give a node the labels {}, or change the nodeSelector",
                        fmt::join(labels, ","));
@@ -91,6 +94,11 @@ std::optional<std::string> guest_advice(const Case& problem) {
   if (!is_down || finding.subject.kind->namespaced || !problem.workload ||
       !guests::is_guest(problem.workload))
     return std::nullopt;
+  if (finding.reason == Reason::kNodeNotReady &&
+      !agents::internal_address_of(problem.workload, ip::Family::kV4))
+    return fmt::format(
+        "give the machine that address, or run `kubus node remove {}` and invite it with its own",
+        finding.subject.name);
   if (finding.impact.starts_with("The guest's Pods"))
     return "repair or remove the node that the report names";
   return fmt::format(
