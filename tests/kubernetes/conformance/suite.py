@@ -28,6 +28,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--sample", type=int, help="run only this number of them, chosen by --seed")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--skip-expected", action="store_true", help="don't run the tests that are expected to fail")
+    parser.add_argument("--with-guest", action="store_true", help="also expect the failures of guests")
     parser.add_argument("--jobs", type=int, default=6, help="tests at a time; those marked [Serial] run alone")
     parser.add_argument("--limit", type=int, default=700, help="seconds for each test")
     return parser.parse_args()
@@ -121,6 +122,7 @@ def main() -> None:
         for log in options.out.glob(f"{result}-*.log"):
             log.unlink()
     rules = [line.split(maxsplit=1) for line in EXPECTED.read_text().splitlines() if line and not line.startswith("#")]
+    rules = [rule for rule in rules if options.with_guest or rule[0] != "guest"]
     names = select(options)
     expected = {name: kind for kind, pattern in rules for name in names if re.search(pattern, name)}
     suite = Suite(options)
