@@ -55,7 +55,7 @@ struct StoreOptions {
   std::optional<std::string> own_node = {};
   std::string token_issuer = {};       // in new tokens; "" : token::kIssuer
   bool cloud_provider = false;         // whether one describes the machines of nodes
-  bool external_cloud = false;         // whether its name is cloud_controller::kProvider
+  bool external_cloud = false;         // whether that is a vendor's cloud controller
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
   // The text of pki/revoked.json. Its revocations count also if the state lacks them.
   std::string revocations = {};

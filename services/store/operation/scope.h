@@ -55,7 +55,7 @@ struct Environment {
   AuditLog* audit = nullptr;
   AccessLog* accesses = nullptr;
   bool cloud_provider = false;         // whether one describes the machines of new nodes
-  bool external_cloud = false;         // whether its name is cloud_controller::kProvider
+  bool external_cloud = false;         // whether that is a vendor's cloud controller
   int64_t pod_eviction_seconds = 300;  // of the tolerations that Pods get by default
   // Returns the members that are silent, impaired or far behind. Not set in a single store.
   std::function<std::vector<std::string>()> members_behind = {};

@@ -99,7 +99,7 @@ void declare_options(Options* options) {
       .range(0, INT32_MAX);
   options->flag("cloud-provider",
                 "Keep Pods from new nodes until a cloud provider has described their machine");
-  options->flag("external-cloud", "That provider has the name external");
+  options->flag("external-cloud", "That provider is a vendor's cloud controller");
   options->text(
       "service-account-key", "FILE",
       "P-256 or RSA key that signs service account tokens, PEM; without it there are no tokens");
