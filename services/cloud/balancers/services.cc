@@ -83,7 +83,8 @@ void Services::on_ensured(const Object& service, Result<boost::json::array> resu
   Work* work = finished(service);
   if (!work) return;
   if (!result) return retry(service, *work, "ensure", result.error());
-  if (!has_ingress(service, *result))
+  // `kubus why` reports a failure until this Event follows it.
+  if (!has_ingress(service, *result) || work->failures > 0)
     shared_.recorder.normal(service, "EnsuredLoadBalancer", "Ensured load balancer");
   work->ingress = *std::move(result);
   work->failures = 0;

@@ -8,6 +8,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/custom_kind.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/moves.h"
 #include "services/common/kinds/storage/snapshots.h"
@@ -52,6 +53,39 @@ std::string fate_of_data(Trial& trial, const Object& volume) {
   if (fate == kStays) return fmt::format(" {} keeps the data.", name);
   return fmt::format(" {} is then deleted with its data{}.", name,
                      fate == kWaits ? ", after the time in which an undo restores it" : "");
+}
+
+// Whether a Service with this spec gets a load balancer that Kubus doesn't serve itself.
+bool has_outside_balancer(Trial& trial, const boost::json::value& spec) {
+  if (text_in(spec, "type") != "LoadBalancer") return false;
+  const std::string_view named = text_in(spec, "loadBalancerClass");
+  if (!named.empty()) return named != "kubus.io/local";
+  const Object cluster = trial.last_known(settings::key());
+  if (!cluster) return false;
+  const auto options = codec::part_to_value(cluster.kind(), cluster.bytes(), "spec");
+  const std::string_view provider = text_in(options, "cloudProvider");
+  return provider == cloud_controller::kProvider ||
+         (!provider.empty() && text_in(options, "loadBalancerRange").empty());
+}
+
+void note_lost_balancers(Trial& trial) {
+  const schema::KindInfo& services = schema::builtin_kind("", "services");
+  auto part = [&](const Object& service, const char* name) {
+    return codec::part_to_value(services, service.bytes(), name);
+  };
+  for (const Span* span : trial.record.of(services)) {
+    if (!span->first || span->first.terminating()) continue;
+    if (!span->is_leaving() && text_in(part(span->last, "spec"), "type") == "LoadBalancer")
+      continue;
+    const auto status = part(span->first, "status");
+    if (array_in(object_in(status, "loadBalancer"), "ingress").empty() ||
+        !has_outside_balancer(trial, part(span->first, "spec")))
+      continue;
+    trial.note("LoadBalancerLost", Level::kWarning, span->first.key(),
+               fmt::format("{} {} give up its load balancer and external address. After an undo, "
+                           "the provider may assign another address.",
+                           trial.name(span->first.key()), kWould));
+  }
 }
 
 // The losses that the fork doesn't show as a deletion of a claim or volume.
@@ -220,6 +254,7 @@ void add_skipped(Trial& trial, const char* type, std::string_view what,
 void note_deletions(Trial& trial) {
   note_volumes(trial);
   note_exposed_data(trial);
+  note_lost_balancers(trial);
   note_system_roles(trial);
   std::vector<ObjectKey> deleted;
   for (const auto& [id, span] : trial.record.spans) {

@@ -21,8 +21,9 @@ run() { on "$1" bash -ec "$(cat)"; }
 # set_server NAME ADDRESS STATUS
 set_server() { say "${*:2}" >"$work/server" && mv "$work/server" "$work/servers/$1"; }
 fetch() { on "$1" curl -fsSk --noproxy '*' -m 3 "${@:2}"; }
-routes() { fetch m1 $endpoint/networks/1 | jq -r '"<\([.network.routes[].gateway] | join(" "))>"'; }
-targets() { fetch m1 $endpoint/load_balancers/1 | jq -c '[.load_balancer.targets[].server.id]'; }
+api() { fetch m1 -H "Authorization: Bearer $HCLOUD_TOKEN" "$endpoint/$1" "${@:2}"; }
+routes() { api networks/1 | jq -r '"<\([.network.routes[].gateway] | join(" "))>"'; }
+targets() { api load_balancers/1 | jq -c '[.load_balancer.targets[].server.id]'; }
 healthy() { say "<$(fetch cloud 'http://127.0.0.1:8404/;csv' | awk -F , '$1 == "port-443" && $18 == "UP" && /L7OK/ { print $2 }' | xargs)>"; }
 # The load balancer takes the nodes in turn, and each node the Pods.
 sees_visitor() {
@@ -31,6 +32,17 @@ sees_visitor() {
     eventually 20 "visitor $visitor" fetch visitor $scheme://$public/cgi-bin/client
     for _ in 1 2 3 4; do equal "visitor $visitor" fetch visitor $scheme://$public/cgi-bin/client; done
   done
+}
+use_router() {
+  local range
+  on "$1" ip route add 10.77.0.1 dev eth0
+  for range in 10.0.0.0/8 default; do on "$1" ip route add $range via 10.77.0.1; done
+}
+# join_m2 [SED-COMMAND]
+join_m2() {
+  local join
+  join=$(guide_block guides/hetzner 3 | run m1)
+  guide_block guides/hetzner 4 | sed "s,--token .*…,--token ${join#*--token },; ${1:-}" | run m2
 }
 
 # `cloud` is the network's router and the load balancer. As at Hetzner, servers reach each other only through the router.
@@ -44,13 +56,13 @@ on cloud sysctl -q net.ipv4.ip_forward=1 net.ipv4.conf.{all,eth0}.send_redirects
 for number in 1 2; do
   on m$number ip -4 address flush dev eth0
   on m$number ip address add 10.77.0.$((number + 1))/32 dev eth0
-  on m$number ip route add 10.77.0.1 dev eth0
-  for range in 10.0.0.0/8 default; do on m$number ip route add $range via 10.77.0.1; done
+  use_router m$number
 done
 mkdir "$work/servers"
 set_server m1 10.77.0.2 running
 nsenter --net="$lab/m1.net" "$here/hetzner_api.py" 8600 "$work" nsenter --net="$lab/cloud.net" "$(helper_path haproxy)" >"$work/api.log" 2>&1 &
 eventually 10 "<>" routes
+HCLOUD_TOKEN=wrong refuse 401 routes
 
 step "the controller initializes the first node"
 guide_block guides/hetzner 1 | run m1
@@ -68,9 +80,7 @@ YAML
 commands=$(guide_block guides/hetzner 2 | sed "s,hcloud-cloud-controller-manager --repo [^ ]*,$chart -f $work/values.yaml,")
 expect values.yaml say "$commands"
 run m1 <<<"$commands"
-eventually 90 "<hcloud://2>" value .spec.providerID node m1
-eventually 60 "<10.77.0.2>" routes
-expect "initialized node m1" on m1 kubus logs -n kube-system deployment/hcloud-cloud-controller-manager
+equal "<hcloud://2>" value .spec.providerID node m1
 
 # Before the guide's third step, so that the load balancer must follow the new node.
 step "a load balancer passes the visitor's address on"
@@ -79,11 +89,13 @@ expect created k apply -f "$here/web.yaml"
 eventually 60 "<$public>" ingress_status
 eventually 30 "<m1>" healthy
 sees_visitor
+eventually 60 "<10.77.0.2>" routes
+expect "initialized node m1" on m1 kubus logs -n kube-system deployment/hcloud-cloud-controller-manager
+refuse 422 api load_balancers/1/actions/add_service -d '{"listen_port": 80}'
 
 step "a new server gets its labels, addresses, route and visitors"
 set_server m2 10.77.0.3 running
-join=$(guide_block guides/hetzner 3 | run m1)
-guide_block guides/hetzner 4 | sed "s,--token .*…,--token ${join#*--token }," | run m2
+join_m2
 eventually 60 "<10.77.0.3 m2 198.51.100.3>" value '.status.addresses[*].address' node m2
 expect '"topology.kubernetes.io/region":"fsn1"' value .metadata.labels node m2
 eventually 60 "<10.77.0.2 10.77.0.3>" routes
@@ -118,13 +130,45 @@ equal "<m1>" ingress_endpoints
 sees_visitor
 lab_rests
 
+step "a new server with that name gets visitors, once it has the forgotten option"
+make_host m2
+on m2 kubus down --force >/dev/null # removes the cgroups of the deleted server
+mv "$work/m2" "$work/deleted"
+connect m2 eth0 lan 10.77.0.4/32
+use_router m2
+set_server m2 10.77.0.4 running
+join_m2 's/--ingress-proxy-protocol.*//'
+eventually 60 "[2,4]" targets
+expect Ready on m2 kubus up --restart --ingress-proxy-protocol 10.77.0.100/32
+eventually 60 "<10.77.0.2 10.77.0.4>" routes
+eventually 30 "<m1 m2>" healthy
+pods_work
+sees_visitor
+
 step "the load balancer is deleted with its Service"
+on m1 kubus backup "$work/backup.kubus" >/dev/null
 expect deleted k delete service -n kube-system kubus-ingress --timeout 60s
 refuse 404 targets
 eventually_gone 20 k get endpointslice -n kube-system kubus-ingress
-eventually 90 "<10.77.0.2>" ingress_status
+eventually 90 "<10.77.0.2 10.77.0.4>" ingress_status
 lacks forbidden controller_log
+
+step "a restored Service takes over the load balancer of its successor"
+expect kubus-ingress on m1 kubus undo last -n kube-system --yes
+eventually 60 "<m1 m2>" healthy
+run m1 <<<"kubus down --force; kubus restore $work/backup.kubus --replace; kubus up" >/dev/null
+expect labeled k label node m2 node.kubernetes.io/exclude-from-external-load-balancers=
+eventually 120 "[2]" targets
+sees_visitor
+lacks SyncLoadBalancerFailed k get events -n kube-system
+# The controller leaves the successor's uid in the label, and deletes only by that.
+expect deleted k delete service -n kube-system kubus-ingress --timeout 60s
+equal "[2]" targets
+expect success api load_balancers/1 -X DELETE
+
+step "the cloud can choose the private address"
+guide_block guides/hetzner 5 | grep -v private-ipv4 | run m1
+eventually 60 "<m1>" healthy
 lacks Traceback cat "$work/api.log"
-make_host m2 # so that `kubus down` can remove its cgroups
 passed=yes
 step ok

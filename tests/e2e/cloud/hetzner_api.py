@@ -4,8 +4,10 @@
 usage: hetzner_api.py PORT DIR COMMAND…
 
 DIR/servers/NAME has a server's private address and status, as "10.77.0.2 running". COMMAND runs haproxy as the load balancer.
+Requests need the token in $HCLOUD_TOKEN.
 """
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -16,9 +18,15 @@ from urllib.parse import parse_qsl, urlsplit
 
 Json = dict[str, Any]
 PUBLIC_ADDRESS = "203.0.113.10"
+FREE_PRIVATE_ADDRESS = "10.77.0.100"
 LOCATION = {"id": 1, "name": "fsn1", "network_zone": "eu-central"}
 BALANCER_TYPE = {"id": 1, "name": "lb11", "max_targets": 25, "max_services": 5}
 DONE = {"action": {"id": 1, "status": "success", "progress": 100}}
+
+
+class Refusal(Exception):
+    def __init__(self, status: int, code: str) -> None:
+        self.status, self.code = status, code
 
 
 def read_server(file: Path) -> Json:
@@ -75,12 +83,17 @@ class Cloud:
                 self.routes.append(body)
             case ["POST", "networks", "1", "actions", "delete_route"]:
                 self.routes.remove(body)
-            case ["POST", "load_balancers"] if not self.balancers:
+            case ["POST", "load_balancers"]:
+                if self.balancers:
+                    raise Refusal(403, "resource_limit_exceeded")
                 self.balancers.append({
                     "id": 1, "name": body["name"], "labels": body["labels"], "location": LOCATION, "load_balancer_type": BALANCER_TYPE,
                     "public_net": {"enabled": True, "ipv4": {"ip": PUBLIC_ADDRESS}, "ipv6": {"ip": "2001:db8::10"}},
                     "algorithm": {"type": "round_robin"}, "private_net": [], "services": [], "targets": []})
                 return {"load_balancer": self.balancers[0], **DONE}
+            case ["PUT", "load_balancers", "1"]:
+                self.balancers[0].update(body)
+                return {"load_balancer": self.balancers[0]}
             case ["POST", "load_balancers", "1", "actions", action]:
                 self.change_balancer(action, body)
             case ["DELETE", "load_balancers", "1"]:
@@ -94,8 +107,12 @@ class Cloud:
         balancer = self.balancers[0]
         match action:
             case "attach_to_network":
-                balancer["private_net"].append(body)
+                if balancer["private_net"]:
+                    raise Refusal(422, "load_balancer_already_attached")
+                balancer["private_net"].append({"ip": FREE_PRIVATE_ADDRESS, **body})
             case "add_service":
+                if any(s["listen_port"] == body["listen_port"] for s in balancer["services"]):
+                    raise Refusal(422, "source_port_already_used")
                 balancer["services"].append(body)
             case "update_service":
                 next(s for s in balancer["services"] if s["listen_port"] == body["listen_port"]).update(body)
@@ -129,11 +146,21 @@ class Handler(BaseHTTPRequestHandler):
     def serve(self) -> None:
         url = urlsplit(self.path)
         body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
-        answer = self.cloud.answer([self.command, *url.path.removeprefix("/v1/").split("/")], dict(parse_qsl(url.query)), body)
-        self.send_response(200 if answer else 404)
+        try:
+            if self.headers.get("Authorization") != f"Bearer {os.environ['HCLOUD_TOKEN']}":
+                raise Refusal(401, "unauthorized")
+            answer = self.cloud.answer([self.command, *url.path.removeprefix("/v1/").split("/")], dict(parse_qsl(url.query)), body)
+            if not answer:
+                raise Refusal(404, "not_found")
+            self.reply(200, answer)
+        except Refusal as refusal:
+            self.reply(refusal.status, {"error": {"code": refusal.code, "message": refusal.code.replace("_", " ")}})
+
+    def reply(self, status: int, answer: Json) -> None:
+        self.send_response(status)
         self.send_header("Content-Type", "application/json")
         self.end_headers()
-        self.wfile.write(json.dumps(answer or {"error": {"code": "not_found", "message": "not found"}}).encode())
+        self.wfile.write(json.dumps(answer).encode())
 
     do_GET = do_POST = do_PUT = do_DELETE = serve
 

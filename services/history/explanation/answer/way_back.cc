@@ -12,6 +12,7 @@
 #include "services/common/host/node/added_ranges.h"
 #include "services/common/host/node/node_route.h"
 #include "services/common/kinds/guests/limits.h"
+#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/common/kinds/storage/pool_room.h"
@@ -35,6 +36,8 @@ std::string placement_advice(const diagnosis::Finding& finding) {
     return "a node is lost: ask an administrator to check it";
   if (mentions(finding.message, kEndOfPressureTaints))
     return "a node is or was short of memory, disk space or processes: see `kubus why -A`";
+  if (mentions(finding.message, cloud_controller::kTaint))
+    return "a node waits for the cloud controller: check that it runs, and read its logs";
   if (has_phrase(finding.message, phrase::kPoolReserved))
     return fmt::format(
         "a claim reserves {} times its size: request less, delete Released PersistentVolumes, or "

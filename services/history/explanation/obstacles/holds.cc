@@ -2,6 +2,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/balancing/node_addresses.h"
+#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/policy/policy.h"
 #include "services/common/kinds/rollouts/progress.h"
 #include "services/history/diagnosis/checks.h"
@@ -69,6 +70,20 @@ std::optional<Repair> describe_strategy(Reader& reader, const Object& workload, 
   return repair;
 }
 
+bool awaits_cloud_controller(const Object& node) {
+  const json::object spec = section_of(node, "spec");
+  return std::ranges::any_of(array_in(spec, "taints"), [](const json::value& taint) {
+    return text_in(taint, "key") == cloud_controller::kTaint;
+  });
+}
+
+std::optional<Repair> describe_uninitialized(Reader&, const Object& node, Explanation* out) {
+  if (!awaits_cloud_controller(node)) return {};
+  out->summary = "It waits for the cloud controller to initialize it, and keeps Pods away";
+  out->evidence = fmt::format("It has the taint {}.", cloud_controller::kTaint);
+  return Repair{.by_hand = "check that the cloud controller runs, and read its logs"};
+}
+
 // Checks only labels. A term that needs more counts as a match.
 bool has_labels_for(const json::object& pod, const Object& node) {
   auto matches = [&](const char* form, const json::value& terms) {
@@ -114,6 +129,12 @@ std::optional<Repair> describe_daemons(Reader& reader, const Object& set, Explan
       touching(changes_after(reader, check.inputs, worked), {"nodeSelector", "metadata.labels"}),
       out);
   repair.by_hand = "compare its selector, affinity and tolerations with the nodes";
+  const json::object pod = pod_spec_in(set);
+  auto is_awaited = [&](const Object& node) {
+    return has_labels_for(pod, node) && awaits_cloud_controller(node);
+  };
+  if (std::ranges::any_of(Scene(reader).list(nodes, ""), is_awaited))
+    repair.by_hand = "a node waits for the cloud controller: check that it runs, and read its logs";
   return repair;
 }
 
@@ -189,6 +210,23 @@ std::optional<Repair> describe_balancer(Reader& reader, const Object& service, E
   return repair;
 }
 
+// A Service keeps its address while the updates fail, so only Events show that.
+std::optional<Repair> describe_stale_balancer(Reader& reader, const Object& service,
+                                              Explanation* out) {
+  if (text_in(section_of(service, "spec"), "type") != "LoadBalancer") return {};
+  std::string failure;
+  const std::string about = fmt::format("involvedObject.uid={}", service.uid());
+  for (const Object& object : events_matching(reader, out->subject.ns, about)) {
+    const json::object event = json_of(object);
+    if (text_in(event, "reason") == "SyncLoadBalancerFailed") failure = string_in(event, "message");
+    if (text_in(event, "reason") == "EnsuredLoadBalancer") failure.clear();
+  }
+  if (failure.empty()) return {};
+  out->summary = "The update of its load balancer has failed, so its address may not work";
+  out->message = failure;
+  return Repair{.by_hand = "correct what the provider reports, or read its logs"};
+}
+
 }  // namespace
 
 std::optional<Repair> describe_class(Reader& reader, const Object& ingress, Explanation* out) {
@@ -220,6 +258,8 @@ void describe_hold(Reader& reader, const Object& object, Explanation* out) {
       {"statefulsets", describe_strategy},
       {"cronjobs", describe_skipped_runs},
       {"services", describe_balancer},
+      {"services", describe_stale_balancer},
+      {"nodes", describe_uninitialized},
       {"subscriptions", describe_subscription},
       {"ingresses", describe_class},
       {"volumemoves", describe_move},
