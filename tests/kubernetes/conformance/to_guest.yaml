@@ -13,7 +13,8 @@ spec:
   matchConditions:
   - name: no-other-node
     expression: >-
-      has(object.spec.nodeSelector) ? "kubus.io/guest" in object.spec.nodeSelector :
+      has(object.spec.nodeSelector) ?
+      object.spec.nodeSelector.exists(key, key == "kubus.io/guest" || object.spec.nodeSelector[key] == "g1") :
       !has(object.spec.nodeName) && !(has(object.spec.affinity) && has(object.spec.affinity.nodeAffinity))
   # A new Pod has its default tolerations by now. One test replaces the list in an update.
   - name: lacks-the-toleration
