@@ -19,6 +19,7 @@ std::function<Object(const Object&)> pod_trimmer() {
       "spec.initContainers.ports", "spec.initContainers.restartPolicy",
       "spec.volumes.name", "spec.volumes.persistentVolumeClaim", "spec.volumes.ephemeral",
       "status.phase", "status.startTime", "status.conditions.type", "status.conditions.reason",
+      "status.allocatedResources",
       "status.containerStatuses.name", "status.containerStatuses.allocatedResources",
       "status.initContainerStatuses.name", "status.initContainerStatuses.allocatedResources"});
   // clang-format on
