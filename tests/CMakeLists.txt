@@ -202,7 +202,7 @@ e2e_test(e2e_external_cloud ${CMAKE_CURRENT_SOURCE_DIR}/e2e/cloud/external.sh SK
 e2e_test(e2e_pod_certificates ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_certificates.sh SKIP)
 e2e_test(e2e_lost_fields ${CMAKE_CURRENT_SOURCE_DIR}/e2e/lost_fields.sh)
 e2e_test(e2e_migrations ${CMAKE_CURRENT_SOURCE_DIR}/e2e/migrations.sh)
-e2e_test(kubernetes_api ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/api/compare SKIP DOWNLOADS)
+e2e_test(kubernetes_api ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/api/diff-schemas SKIP DOWNLOADS)
 e2e_test(e2e_guests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/guests/guests.sh SKIP)
 set_tests_properties(e2e_guests PROPERTIES TIMEOUT 600) # its parts share one cluster
 e2e_test(e2e_life "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,join,delete-user,prune-claim,undo-deletion,go-back,power-cut" SKIP DOWNLOADS)
