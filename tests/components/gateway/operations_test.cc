@@ -41,6 +41,19 @@ void PrintTo(const Kind& kind, std::ostream* out) {
 #define CONSTRAINTS                                                                            \
   R"("matchConstraints":{"resourceRules":[{"apiGroups":["example.com"],"apiVersions":["v1"],)" \
   R"("operations":["CREATE"],"resources":["lamps"]}]})"
+#define AUTHORITY                                                         \
+  R"(-----BEGIN CERTIFICATE-----\n)"                                      \
+  R"(MIIBNDCB56ADAgECAhR6yw96/C6KgMSf2tTwu8Ir+0x+ZzAFBgMrZXAwDzENMAsG\n)" \
+  R"(A1UEAwwEdGVzdDAgFw0yNzAxMDMwMTM3MzNaGA8yMTI2MTIxMDAxMzczM1owDzEN\n)" \
+  R"(MAsGA1UEAwwEdGVzdDAqMAUGAytlcAMhAPpSB+H32/+twqoq/LK1BiV8TWq2BXcZ\n)" \
+  R"(M4be67AFSvpvo1MwUTAdBgNVHQ4EFgQURYX4kwVayjiYC0VnHyq5x0tKJywwHwYD\n)" \
+  R"(VR0jBBgwFoAURYX4kwVayjiYC0VnHyq5x0tKJywwDwYDVR0TAQH/BAUwAwEB/zAF\n)" \
+  R"(BgMrZXADQQA/32MvY0ztIkTzg0c7UTfB+R3DSNdnJcgbg8xUvXlt25vxftr8ICEr\n)" \
+  R"(JZkF7LyDelasibbxALpRvDrn40q1h/wM\n)"                                 \
+  R"(-----END CERTIFICATE-----\n)"
+#define STUB_REQUEST                                                                         \
+  "MH8wMwIBADAAMCowBQYDK2VwAyEAgYlwnIQXS3r5x375RrQ94ipvi33GFxM+YWVzsFoqOyqgADAFBgMrZXADQQB+" \
+  "B3qi/oU4X43pUVde+pfGlC8sIefrLC92Vk52s3/fSpGwRPECkkfMDRrUDmlWuA+Prb4odn1b86/ZRAkBFCUM"
 #define NAMESPACED "/namespaces/default/"
 
 const std::vector<Kind>& kinds() {
@@ -105,6 +118,14 @@ const std::vector<Kind>& kinds() {
       {"/apis/certificates.k8s.io/v1/certificatesigningrequests",
        R"({"spec":{"signerName":"example.com/signer","usages":["client auth"],"request":"<csr>"}})",
        CONDITION},
+      {"/apis/certificates.k8s.io/v1/clustertrustbundles",
+       R"({"spec":{"trustBundle":")" AUTHORITY R"("}})"},
+      {"/apis/certificates.k8s.io/v1" NAMESPACED "podcertificaterequests",
+       R"({"spec":{"signerName":"example.com/signer","podName":"p","podUID":"1","nodeName":"n",
+           "nodeUID":"2","serviceAccountName":"default","serviceAccountUID":"3",
+           "stubPKCS10Request":")" STUB_REQUEST R"("}})",
+       R"({"conditions":[{"type":"Denied","status":"True","reason":"Tested","message":"no",
+           "lastTransitionTime":"2026-01-02T03:04:05Z"}]})"},
       {"/apis/coordination.k8s.io/v1" NAMESPACED "leases", R"({"spec":{"holderIdentity":"a"}})"},
       {"/apis/discovery.k8s.io/v1" NAMESPACED "endpointslices",
        R"({"addressType":"IPv4","endpoints":[{"addresses":["10.9.0.1"]}]})"},
@@ -166,18 +187,23 @@ const std::vector<Kind>& kinds() {
       {"/apis/resource.k8s.io/v1" NAMESPACED "resourceclaimtemplates",
        R"({"spec":{"spec":{"devices":{"requests":[{"name":"r","exactly":{"deviceClassName":"a"}}]}}}})"},
       {"/apis/resource.k8s.io/v1/deviceclasses", R"({"spec":{}})"},
+      {"/apis/resource.k8s.io/v1/devicetaintrules",
+       R"({"spec":{"taint":{"key":"a","effect":"None"}}})", CONDITION},
       {"/apis/resource.k8s.io/v1/resourceslices",
        R"({"spec":{"driver":"example.com","nodeName":"n","pool":{"name":"p","resourceSliceCount":1}}})"},
       {"/apis/scheduling.k8s.io/v1/priorityclasses", R"({"value":7})"},
       {"/apis/storage.k8s.io/v1" NAMESPACED "csistoragecapacities", R"({"storageClassName":"a"})"},
       {"/apis/storage.k8s.io/v1/csidrivers", R"({"spec":{"attachRequired":false}})"},
-      {"/apis/storage.k8s.io/v1/csinodes", R"({"spec":{"drivers":[]}})"},
+      {"/apis/storage.k8s.io/v1/csinodes", R"({"spec":{"drivers":[]}})",
+       R"({"storageHealth":[{"name":"example.com"}]})"},
       {"/apis/storage.k8s.io/v1/storageclasses", R"({"provisioner":"example.com/p"})"},
       {"/apis/storage.k8s.io/v1/volumeattachments",
        R"({"spec":{"attacher":"example.com","nodeName":"n","source":{"persistentVolumeName":"v"}}})",
        R"({"attached":true})"},
       {"/apis/storage.k8s.io/v1/volumeattributesclasses",
        R"({"driverName":"example.com","parameters":{"a":"b"}})"},
+      {"/apis/storagemigration.k8s.io/v1/storageversionmigrations",
+       R"({"spec":{"resource":{"group":"apps","resource":"deployments"}}})", CONDITION},
   };
   return kKinds;
 }
