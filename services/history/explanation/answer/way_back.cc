@@ -5,11 +5,14 @@
 #include <algorithm>
 
 #include "bus/actors.h"
+#include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/added_ranges.h"
+#include "services/common/host/node/guest_network.h"
 #include "services/common/host/node/node_route.h"
 #include "services/common/kinds/guests/limits.h"
 #include "services/common/kinds/nodes/cloud_controller.h"
@@ -102,7 +105,9 @@ std::optional<std::string> guest_advice(const Case& problem) {
     return fmt::format(
         "give the machine that address, or run `kubus node remove {}` and invite it with its own",
         finding.subject.name);
-  if (finding.impact.starts_with("The guest's Pods"))
+  const auto* status = problem.workload.as<core::v1::Node>()->status();
+  if (finding.reason == Reason::kNodeNotReady &&
+      status_of_condition(status, agents::kPodNetworkIncomplete) == "True")
     return "repair or remove the node that the report names";
   return fmt::format(
       "check the guest's kubelet; if the machine is gone, `kubus node remove {} --lost`",
