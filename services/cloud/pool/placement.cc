@@ -67,9 +67,7 @@ Placement::Placement(Shared& shared, kit::Informer& addresses, kit::Informer& ga
     if (!c.now || !c.before || c.now.uid() != c.before.uid()) add_all(revision_of(c));
   });
   shared_.services.on_change([this](const kit::Informer::Change& c) {
-    if (c.before && need_of(c.before, served_) != Need::kNone &&
-        (!c.now || need_of(c.now, served_) == Need::kNone))
-      add_all(revision_of(c));
+    if (keeps_address(c.before) && !keeps_address(c.now)) add_all(revision_of(c));
   });
   gateways_.on_synced([this] { add_all(); });
   leases_.on_change([this](const kit::Informer::Change& c) {
@@ -221,9 +219,16 @@ void Placement::reconcile(kit::Pass& pass) {
                    address.uid());
 }
 
+// A Service without a class keeps an address that it got before a vendor took such Services over.
+bool Placement::keeps_address(const Object& service) const {
+  return service &&
+         (need_of(service, served_) != Need::kNone ||
+          need_of(service, {.name = served_.name, .is_default = true}) == Need::kBalancer);
+}
+
 bool Placement::may_keep(const Object& owner, const Object& address) const {
   return owner.uid() == spec_of(address).uid &&
-         (spec_of(address).of_gateway || need_of(owner, served_) != Need::kNone);
+         (spec_of(address).of_gateway || keeps_address(owner));
 }
 
 // The cache of owners may be behind that of addresses, so the store decides.

@@ -42,6 +42,7 @@ class Placement {
   void on_tick_timeout();
   void add_all(Revision revision = {}, bus::Duration delay = {});
   void reconcile(kit::Pass& pass);
+  bool keeps_address(const Object& service) const;
   bool may_keep(const Object& owner, const Object& address) const;
   void remove_orphan(const Object& address, const kit::Informer& owners);
   std::set<std::string> nodes_for_gateways() const;

@@ -110,4 +110,14 @@ expect m2 k get nodecredential m2
 expect deleted k delete node m2
 refuse "not found" k get nodecredential m2
 eventually 10 "<m1>" ingress_endpoints
+
+step "a Service keeps the address that it got from the range before there was a vendor"
+expect patched k patch -n kube-system service kubus-ingress -p '{"spec": {"type": "NodePort"}}'
+on m1 kubus up --restart --cloud-provider off >/dev/null
+expect created k create service loadbalancer earlier -n kube-system --tcp 82
+eventually 20 10.77.0.20 value .status -n kube-system service earlier
+on m1 kubus up --restart --cloud-provider external >/dev/null
+lab_rests
+expect 10.77.0.20 k get loadbalanceraddresses
+expect 10.77.0.20 value .status -n kube-system service earlier
 step ok
