@@ -19,6 +19,18 @@ BIN = pathlib.Path(os.environ.get("KUBUS_BIN", ROOT / "build/release/bin")).abso
 START_PATIENCE_S = 300
 OLDEST_ETCD = (3, 6)
 
+LOCAL_SERVER = "https://127.0.0.1:6443"
+FIRST_ACCOUNT = "/api/v1/namespaces/default/serviceaccounts/default"  # exists once the controllers run
+SERVING = ("--tls-cert-file=ca.crt", "--tls-private-key-file=ca.key")
+# Without the default rate limits, so that Kubernetes shows its best.
+UNLIMITED = ("--kubeconfig=kubeconfig", "--kube-api-qps=5000", "--kube-api-burst=5000")
+ETCD = ("etcd", "--quota-backend-bytes=8000000000")
+API_SERVER = ("kube-apiserver", *SERVING, "--endpoint-reconciler-type=none", "--client-ca-file=admin.crt", "--authorization-mode=RBAC",
+              "--service-cluster-ip-range=10.96.0.0/16", "--service-account-issuer=https://kubernetes.default.svc",
+              "--service-account-key-file=ca.crt", "--service-account-signing-key-file=ca.key")
+SCHEDULER = ("kube-scheduler", *UNLIMITED, *SERVING, "--secure-port=10259")
+CONTROLLERS = ("kube-controller-manager", *UNLIMITED, "--secure-port=0", "--service-account-private-key-file=ca.key")
+
 
 @dataclass
 class ControlPlane:
@@ -69,58 +81,67 @@ def start_kubus(stack: contextlib.ExitStack, folder: pathlib.Path, *options: obj
     return ControlPlane(server, pids, state / "store", start_s)
 
 
-def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, *controller_options: str,
-                     agents: Sequence[list[str]] = ()) -> ControlPlane:
-    """`agents`: the commands of a node's programs, which start as soon as the API answers. A second call continues with the folder's state."""
-    server, etcd = "https://127.0.0.1:6443", "http://127.0.0.1:2379"
-    started: dict[str, subprocess.Popen[bytes]] = {}
+class Programs:
+    """Runs Kubernetes' programs in a folder, and kills them when the stack closes."""
 
-    def start(name: str, *options: str) -> None:
-        with open(folder / f"{name}.log", "wb") as log:
+    def __init__(self, stack: contextlib.ExitStack, folder: pathlib.Path) -> None:
+        self.stack, self.folder = stack, folder
+        self.started: dict[str, subprocess.Popen[bytes]] = {}
+
+    def start(self, name: str, *argv: str) -> None:
+        with open(self.folder / f"{name}.log", "wb") as log:
             # In its own session, like Kubus: the kernel shares the processors between sessions.
-            process = subprocess.Popen([name, *options], cwd=folder, stdout=log, stderr=log, start_new_session=True)
-        started[name] = stack.enter_context(process)
-        stack.callback(started[name].kill)
+            process = subprocess.Popen(argv, cwd=self.folder, stdout=log, stderr=log, start_new_session=True)
+        self.started[name] = self.stack.enter_context(process)
+        self.stack.callback(process.kill)
 
-    def wait_for(url: str) -> None:
+    def pids(self) -> dict[str, int]:
+        return {name: process.pid for name, process in self.started.items() if process.poll() is None}
+
+    def wait_for(self, url: str) -> None:
         deadline = time.monotonic() + START_PATIENCE_S
-        while not answers(url, folder):
-            ended = [name for name, process in started.items() if process.poll() is not None]
+        while not answers(url, self.folder):
+            ended = [name for name, process in self.started.items() if process.poll() is not None]
             if ended or time.monotonic() > deadline:
-                name = (ended or list(started))[-1]
-                raise SystemExit(f"{url} doesn't answer. The log of {name} ends:\n" + (folder / f"{name}.log").read_text()[-2000:])
+                name = (ended or list(self.started))[-1]
+                raise SystemExit(f"{url} doesn't answer. The log of {name} ends:\n" + (self.folder / f"{name}.log").read_text()[-2000:])
             time.sleep(0.1)
 
+
+def create_credentials(folder: pathlib.Path, *addresses: str) -> None:
+    """Writes Kubernetes' kubeconfig, and its certificates unless they exist. ca.crt is valid for loopback and these addresses."""
+    names = ",".join(f"IP:{address}" for address in ("127.0.0.1", *addresses))
     for name, subject in (("admin", "/O=system:masters/CN=admin"), ("ca", "/CN=server")):
         if (folder / f"{name}.crt").exists():
             continue
         output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1", "-subj", subject,
-               "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", f"{name}.key", "-out", f"{name}.crt", cwd=folder)
+               "-addext", f"subjectAltName={names}", "-keyout", f"{name}.key", "-out", f"{name}.crt", cwd=folder)
     (folder / "kubeconfig").write_text(json.dumps({
         "apiVersion": "v1", "kind": "Config", "current-context": "peer",
         "contexts": [{"name": "peer", "context": {"cluster": "peer", "user": "peer"}}],
-        "clusters": [{"name": "peer", "cluster": {"server": server, "certificate-authority": "ca.crt"}}],
+        "clusters": [{"name": "peer", "cluster": {"server": LOCAL_SERVER, "certificate-authority": "ca.crt"}}],
         "users": [{"name": "peer", "user": {"client-certificate": "admin.crt", "client-key": "admin.key"}}]}))
-    serving = ("--bind-address=127.0.0.1", "--tls-cert-file=ca.crt", "--tls-private-key-file=ca.key")
-    began = time.monotonic()
+
+
+def start_kubernetes(stack: contextlib.ExitStack, folder: pathlib.Path, *controller_options: str,
+                     agents: Sequence[list[str]] = ()) -> ControlPlane:
+    """`agents`: the commands of a node's programs, which start as soon as the API answers. A second call continues with the folder's state."""
+    programs, etcd = Programs(stack, folder), "http://127.0.0.1:2379"
+    create_credentials(folder)
     require_current_etcd()
-    start("etcd", "--data-dir=etcd", f"--listen-client-urls={etcd}", f"--advertise-client-urls={etcd}",
-          "--listen-peer-urls=http://127.0.0.1:2380", "--quota-backend-bytes=8000000000")
-    start("kube-apiserver", *serving, f"--etcd-servers={etcd}", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
-          "--client-ca-file=admin.crt", "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/16",
-          "--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=ca.crt",
-          "--service-account-signing-key-file=ca.key")
-    wait_for(f"{server}/readyz")
+    began = time.monotonic()
+    programs.start("etcd", *ETCD, "--data-dir=etcd", f"--listen-client-urls={etcd}", f"--advertise-client-urls={etcd}",
+                   "--listen-peer-urls=http://127.0.0.1:2380")
+    programs.start("kube-apiserver", *API_SERVER, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", f"--etcd-servers={etcd}")
+    programs.wait_for(f"{LOCAL_SERVER}/readyz")
     start_s = time.monotonic() - began
-    # Without their default rate limits, so that Kubernetes shows its best.
-    client = ("--kubeconfig=kubeconfig", "--leader-elect=false", "--kube-api-qps=5000", "--kube-api-burst=5000")
-    start("kube-scheduler", *client, *serving, "--secure-port=10259")
-    start("kube-controller-manager", *client, "--secure-port=0", "--service-account-private-key-file=ca.key", *controller_options)
+    programs.start("kube-scheduler", *SCHEDULER, "--leader-elect=false", "--bind-address=127.0.0.1")
+    programs.start("kube-controller-manager", *CONTROLLERS, "--leader-elect=false", *controller_options)
     for agent in agents:
-        start(*agent)
-    wait_for("https://127.0.0.1:10259/readyz")
-    wait_for(f"{server}/api/v1/namespaces/default/serviceaccounts/default")  # the controllers run
-    return ControlPlane(server, lambda: {name: p.pid for name, p in started.items() if p.poll() is None}, folder / "etcd", start_s)
+        programs.start(agent[0], *agent)
+    programs.wait_for("https://127.0.0.1:10259/readyz")
+    programs.wait_for(LOCAL_SERVER + FIRST_ACCOUNT)
+    return ControlPlane(LOCAL_SERVER, programs.pids, folder / "etcd", start_s)
 
 
 def answers(url: str, folder: pathlib.Path) -> bool:

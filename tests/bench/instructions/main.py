@@ -2,6 +2,7 @@
 Fails if a count is a tenth above that in counts.json. Unlike times, the counts hardly depend on the machine's load.
 
 The programs that ship run under callgrind, and get one request at a time over HTTPS. The kernel and nats-server aren't counted.
+KUBUS_BIN is the folder bin of a build, or of an installed or unpacked archive.
 """
 import argparse
 import contextlib
@@ -24,6 +25,8 @@ from tests.kubernetes.twin.api import Api
 
 COUNTS = pathlib.Path(__file__).with_name("counts.json")
 COUNTED = ("store", "gateway", "scheduler", "controllers", "hollow")
+BUNDLE = BIN / "kubus-bundle"  # only an archive has it
+LOADER_FD = 250  # as in compose/bundle/assemble.py
 MAX_GROWTH = 1.1
 PATIENCE_S = 120
 SETTLE_S = 1.5  # the store writes its tables a second after a change
@@ -32,9 +35,22 @@ CONFIG_MAPS, DEPLOYMENTS = "/api/v1/namespaces/default/configmaps", "/apis/apps/
 
 def kind_of_build() -> str:
     """Counts can be compared only within one kind."""
+    if BUNDLE.exists():
+        return f"archive {platform.machine()}"
     cache = dict(re.findall(r"^(\w+):\w+=(.*)", (BIN.parent / "CMakeCache.txt").read_text(), re.MULTILINE))
     major = output(cache["CMAKE_CXX_COMPILER"], "-dumpversion").strip().partition(".")[0]
     return f"{cache['CMAKE_BUILD_TYPE']} gcc-{major} {platform.machine()}"
+
+
+def skip_launchers(commands: dict[str, list[str]], folder: pathlib.Path) -> None:
+    """Does the work of an archive's launchers. Valgrind could follow them, but would drop the name that selects the component."""
+    with open(BUNDLE / "lib/ld.so", "rb") as loader:
+        os.dup2(loader.fileno(), LOADER_FD)
+    os.environ["PATH"] = f"{BUNDLE / 'helpers'}:{os.environ['PATH']}"
+    for name in COUNTED:
+        link = folder / os.path.basename(commands[name][0])
+        link.symlink_to(BUNDLE / "programs" / (BIN / link.name).resolve().name)
+        commands[name][0] = str(link)
 
 
 def start_counted(stack: contextlib.ExitStack, folder: pathlib.Path) -> tuple[Api, dict[str, int]]:
@@ -44,11 +60,13 @@ def start_counted(stack: contextlib.ExitStack, folder: pathlib.Path) -> tuple[Ap
         # A component that the supervisor has forked shows its command as one word.
         commands = {name: pathlib.Path(f"/proc/{pid}/cmdline").read_text().replace("\0", " ").split() for name, pid in plane.pids().items()}
     commands["store"] += ["--map-gib", "1"]  # valgrind has too few addresses for the default
+    if BUNDLE.exists():
+        skip_launchers(commands, folder)
     processes = {}
     for name in ("nats-server", *COUNTED):
         callgrind = ["valgrind", "--tool=callgrind", "--instr-atstart=no", "--fair-sched=yes", f"--callgrind-out-file={folder}/{name}.counts"]
         with open(folder / f"{name}.log", "wb") as log:
-            process = stack.enter_context(subprocess.Popen((callgrind if name in COUNTED else []) + commands[name], stdout=log, stderr=log))
+            process = stack.enter_context(subprocess.Popen((callgrind if name in COUNTED else []) + commands[name], stdout=log, stderr=log, close_fds=False))
         stack.callback(process.kill)
         processes[name] = process
     api = connect(folder, plane.server)

@@ -1,7 +1,7 @@
 """One boot of a machine, inside its new namespaces: starts Kubus or Kubernetes, does one work, and prints the figures as JSON.
 It stops nothing, and the folder is its disk.
 
-usage: machine.py FOLDER kubus|kubus-runc|kubernetes|kubernetes-tuned pods|reboot|rest [SECONDS]
+usage: machine.py FOLDER kubus|kubus-runc|kubernetes|kubernetes-tuned (pods PODS | reboot PODS | rest SECONDS)
 """
 import contextlib
 import json
@@ -95,9 +95,9 @@ def main() -> None:
         start_kubernetes(stack, folder, name != "reboot", side == "kubernetes-tuned")
     node = work.Node(folder)
     if name == "pods":
-        figures = work.run_pods(node)
+        figures = work.run_pods(node, int(sys.argv[4]))
     elif name == "reboot":
-        figures = work.await_return(node, began)
+        figures = work.await_return(node, int(sys.argv[4]), began)
     else:
         figures = work.count_writes(node, float(sys.argv[4]))
     print(json.dumps(figures), flush=True)

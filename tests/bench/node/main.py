@@ -54,9 +54,9 @@ def new_folder() -> Iterator[pathlib.Path]:
         yield pathlib.Path(name)
 
 
-def measure_pods(side: str) -> Figures:
+def measure_pods(side: str, pods: int) -> Figures:
     with new_folder() as folder:
-        return boot(folder, side, "pods") | boot(folder, side, "reboot")
+        return boot(folder, side, "pods", pods) | boot(folder, side, "reboot", pods)
 
 
 def measure_rest(seconds: float) -> Figures:
@@ -76,7 +76,7 @@ def measure_round(number: int, args: argparse.Namespace) -> Figures:
     out: Figures = {}
     if "pods" in args.work:
         for side in args.on[::-1] if number % 2 else args.on:
-            out |= {f"{side}.{name}": value for name, value in measure_pods(side).items()}
+            out |= {f"{side}.{name}": value for name, value in measure_pods(side, args.pods).items()}
     for peer, prefix in (("kubernetes", ""), ("kubernetes-tuned", "tuned.")):
         if "pods" in args.work and {"kubus", peer} <= set(args.on):
             out |= {prefix + ratio: out[f"{peer}.{name}"] / out[f"kubus.{name}"] for ratio, name in RATIOS.items()}
@@ -91,10 +91,13 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--work", nargs="+", choices=("pods", "rest"), default=["pods", "rest"], help="default: both")
     parser.add_argument("--on", nargs="+", choices=("kubus", "kubus-runc", "kubernetes", "kubernetes-tuned"), default=["kubus", "kubernetes"],
                         help="default: kubus kubernetes; kubus-runc has no crun, and kubernetes-tuned has the runtime and the network plugin of Kubus")
+    parser.add_argument("--pods", type=int, default=100, help="of the Deployment; half as many run at the power cut; default: %(default)s")
     parser.add_argument("--rest-seconds", type=float, default=600, help="how long the writes at rest are counted; default: %(default)s")
     args = parser.parse_args()
     if args.rounds < 1 or not args.rest_seconds > 0:
         parser.error("--rounds and --rest-seconds must be positive")
+    if not 2 <= args.pods <= 100:
+        parser.error("--pods must be from 2 to 100")
     if os.geteuid() != 0:
         parser.error("only root can run Pods")
     return args

@@ -16,7 +16,7 @@ ADDRESS = "192.0.2.10"
 PODS, SERVICES = "/api/v1/namespaces/default/pods", "/api/v1/namespaces/default/services"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 SERVE = "trap 'exit 0' TERM; echo $HOSTNAME >/www/index.html; httpd -f -p 8080 -h /www & wait"
-SINGLE_STARTS, BURST_PODS, REBOOT_PODS, QUIET_PODS = 10, 100, 50, 10
+SINGLE_STARTS, QUIET_PODS = 10, 10
 PATIENCE_S = 300
 
 Figures = dict[str, float]
@@ -118,8 +118,8 @@ def memory_mb() -> float:
     return total / 1024
 
 
-def run_pods(node: Node) -> Figures:
-    """Leaves the Pods for the reboot running."""
+def run_pods(node: Node, pods: int) -> Figures:
+    """Leaves half as many Pods running for the reboot."""
     starts, ends = [], []
     for number in range(1 + SINGLE_STARTS):  # the first also waits for the node
         starts.append(node.seconds("POST", PODS, {"metadata": {"name": f"one{number}"}, "spec": pod_spec()}, lambda: node.ready))
@@ -127,28 +127,28 @@ def run_pods(node: Node) -> Figures:
         ends.append(node.seconds("DELETE", f"{PODS}/one{number}", None, lambda: not node.pods))
     out = {"pod_start_ms": statistics.median(starts[1:]) * 1000, "pod_delete_ms": statistics.median(ends[1:]) * 1000}
     service = create_service(node)
-    out["burst_s"] = create_deployment(node, BURST_PODS)
+    out["burst_s"] = create_deployment(node, pods)
     await_answer(service)
     time.sleep(25)  # both sides return the memory of the burst
     out["memory_mb"] = memory_mb()
     out["rollout_s"] = node.seconds("PATCH", f"{DEPLOYMENTS}/web", {"spec": {"template": {"metadata": {"labels": {"v": "2"}}}}},
-                                    lambda: len(node.pods) == BURST_PODS == sum("v" in p["metadata"]["labels"] for p in node.ready.values()))
+                                    lambda: len(node.pods) == pods == sum("v" in p["metadata"]["labels"] for p in node.ready.values()))
     await_answer(service)
     out["delete_s"] = node.seconds("DELETE", f"{DEPLOYMENTS}/web", None, lambda: not node.pods)
-    create_deployment(node, REBOOT_PODS)
+    create_deployment(node, pods // 2)
     os.sync()
     return out
 
 
-def await_return(node: Node, began: float) -> Figures:
-    """Waits until each Pod has answered with its own name, and the Service answers."""
+def await_return(node: Node, pods: int, began: float) -> Figures:
+    """Waits until each Pod that run_pods() has left has answered with its own name, and the Service answers."""
     answered: set[str] = set()
     # The status from before the power cut also says Ready, but has no restart.
     def restarted() -> dict[str, str]:
         return {name: pod["status"]["podIP"] for name, pod in node.ready.items()
                 if name not in answered and pod["status"]["containerStatuses"][0]["restartCount"] > 0}
 
-    while len(answered) < REBOOT_PODS:
+    while len(answered) < pods // 2:
         node.wait(restarted)
         with node.changed:
             due = restarted()

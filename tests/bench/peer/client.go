@@ -25,11 +25,16 @@ type client struct {
 	server      string
 	http        *http.Client
 	httpVersion int
+	others      []*client // of the other members of a replicated control plane
 }
 
+// The load must not reach a real cluster. Beside loopback, these are the namespaces of
+// three_machines.py, in a range that is reserved for documentation.
+var testHosts = []string{"127.0.0.1", "192.0.2.1", "192.0.2.2", "192.0.2.3"}
+
 func connect(server, caFile, certFile, keyFile string) (*client, error) {
-	if u, err := url.Parse(server); err != nil || u.Scheme != "https" || u.Hostname() != "127.0.0.1" {
-		return nil, fmt.Errorf("-server %q: expected https://127.0.0.1:PORT", server)
+	if u, err := url.Parse(server); err != nil || u.Scheme != "https" || !slices.Contains(testHosts, u.Hostname()) {
+		return nil, fmt.Errorf("-server %q: expected https://HOST:PORT with one of %v", server, testHosts)
 	}
 	cert, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err != nil {

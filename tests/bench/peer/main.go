@@ -1,7 +1,7 @@
-// Command peer gives any Kubernetes API server on loopback the same work, and checks the results.
+// Command peer gives any Kubernetes API server on this computer the same work, and checks the results.
 // It prints one line of JSON with the figures. tests/bench/compare runs it.
 //
-// usage: peer -server URL -ca FILE -cert FILE -key FILE [options] writes|lists|labels|watches|deploy|custom|definitions…
+// usage: peer -server URL -ca FILE -cert FILE -key FILE [options] writes|lists|labels|watches|deploy|custom|definitions|replicated…
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 )
 
@@ -30,17 +31,18 @@ var works = map[string]func(*client, figures) error{
 	"deploy":      measureDeploy,
 	"custom":      measureCustom,
 	"definitions": measureDefinitions,
+	"replicated":  measureReplicated,
 }
 
 func run() error {
-	server := flag.String("server", "", "https://127.0.0.1:PORT")
+	server := flag.String("server", "", "https://127.0.0.1:PORT; for replicated, the URLs of all members with commas between")
 	ca := flag.String("ca", "", "file with the certificate of the server's authority")
 	cert := flag.String("cert", "", "file with an administrator's certificate")
 	key := flag.String("key", "", "file with its key")
 	flag.Parse()
 	for _, name := range flag.Args() {
 		if works[name] == nil {
-			return fmt.Errorf("unknown work %q; choose writes, lists, labels, watches, deploy, custom or definitions", name)
+			return fmt.Errorf("unknown work %q; choose writes, lists, labels, watches, deploy, custom, definitions or replicated", name)
 		}
 	}
 	if *podCount < selected || *podCount%selected != 0 {
@@ -49,10 +51,16 @@ func run() error {
 	if *watchers < 1 || *replicas < 1 || *definitions < 1 || *rateTime <= 0 {
 		return fmt.Errorf("-watchers, -replicas, -definitions and -rate-time must be positive")
 	}
-	c, err := connect(*server, *ca, *cert, *key)
-	if err != nil {
-		return err
+	var members []*client
+	for _, address := range strings.Split(*server, ",") {
+		member, err := connect(address, *ca, *cert, *key)
+		if err != nil {
+			return err
+		}
+		members = append(members, member)
 	}
+	c := members[0]
+	c.others = members[1:]
 	out := figures{"http_version": float64(c.httpVersion)}
 	for _, name := range flag.Args() {
 		if err := works[name](c, out); err != nil {
