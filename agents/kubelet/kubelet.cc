@@ -1,6 +1,7 @@
 #include "agents/kubelet/kubelet.h"
 
 #include <algorithm>
+#include <boost/json/monotonic_resource.hpp>
 
 #include "agents/kubelet/backups/backup_service.h"
 #include "agents/kubelet/calls/call_meter.h"
@@ -465,10 +466,12 @@ void Kubelet::reconcile(kit::Pass& pass) {
   if (!view.desired.finished || !view.observed.containers.empty()) report(pass, pod, view);
 }
 
-boost::json::object Kubelet::status_now(const Object& pod, const PodWorkers::View& view) const {
+boost::json::object Kubelet::status_now(const Object& pod, const PodWorkers::View& view,
+                                        boost::json::storage_ptr storage) const {
   NodeFacts facts{options_.node.name, options_.node.address, node_.runtime_name(),
                   options_.node.ipv6_address};
-  return status_of(pod, view.desired, view.observed, *view.memory, facts, ports_.clock.wall_ns());
+  return status_of(pod, view.desired, view.observed, *view.memory, facts, ports_.clock.wall_ns(),
+                   std::move(storage));
 }
 
 bool Kubelet::pods_checked() const {
@@ -481,11 +484,14 @@ bool Kubelet::pods_checked() const {
 }
 
 void Kubelet::report(kit::Pass& pass, const Object& pod, const PodWorkers::View& view) {
-  boost::json::object status = status_now(pod, view);
+  constexpr size_t kUsualBytes = 32 * 1024;
+  boost::json::monotonic_resource scratch(kUsualBytes);
+  const boost::json::value status = status_now(pod, view, &scratch);
   auto patch = status_patch(pod, status);
   if (!patch) return ports_.log.error("status of " + pass.key() + ": " + patch.error().message);
   if (patch->empty()) return;
-  pass.tell_status(pod.key(), *std::move(patch), turns(pod, status), pod.uid(), pod.revision());
+  pass.tell_status(pod.key(), *std::move(patch), turns(pod, status.get_object()), pod.uid(),
+                   pod.revision());
 }
 
 void Kubelet::record(const PodWorkers::PodEvent& n) {

@@ -106,7 +106,8 @@ class Kubelet {
   void on_dirty(const std::string& uid);
   void reconcile(kit::Pass& pass);
   void report(kit::Pass& pass, const Object& pod, const PodWorkers::View& view);
-  boost::json::object status_now(const Object& pod, const PodWorkers::View& view) const;
+  boost::json::object status_now(const Object& pod, const PodWorkers::View& view,
+                                 boost::json::storage_ptr storage = {}) const;
   bool pods_checked() const;
   std::unique_ptr<DeviceManager> make_devices();
   std::unique_ptr<CsiVolumes> make_csi();

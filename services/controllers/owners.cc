@@ -96,8 +96,10 @@ Claims claim(const Object& owner, const selectors::LabelSelector& selector,
     return selector.matches([&](std::string_view key) { return o.label(key); });
   };
   Claims out;
+  out.owned.reserve(owned.size());
   for (const Object& o : owned) {
-    if (matches(o)) {
+    // Most Pods of an owner have the same labels, and comparing them is quicker than matching.
+    if ((!out.owned.empty() && o.has_labels_of(out.owned.back())) || matches(o)) {
       out.owned.push_back(o);
     } else if (!owner.terminating()) {
       out.release.push_back(o);

@@ -20,11 +20,13 @@ bool is_same_member(const Object& before, const Object& now) {
 }
 
 // A ReplicationController selects by labels; without any, by those of its template.
-Result<selectors::LabelSelector> selector_in(const schema::KindInfo& kind,
-                                             const json::object& spec) {
+Result<selectors::LabelSelector> selector_in(const Object& owner, const json::object& value) {
+  if (owner.kind().builtin_resource() != "replicationcontrollers") {
+    if (value.empty()) return selectors::LabelSelector::from_value(part_of(owner, "spec.selector"));
+    return selectors::LabelSelector::from_value(object_in(object_in(value, "spec"), "selector"));
+  }
+  const json::object spec = part_of(owner, "spec");
   const json::object& selector = object_in(spec, "selector");
-  if (kind.builtin_resource() != "replicationcontrollers")
-    return selectors::LabelSelector::from_value(selector);
   const json::object& labels =
       object_in(object_in(object_in(spec, "template"), "metadata"), "labels");
   return selectors::LabelSelector::from_value(
@@ -88,7 +90,7 @@ const selectors::LabelSelector* PodOwners::selector_of(const Object& owner,
   Version version(owner.uid(), owner.generation());
   if (auto known = versions_.find(key); known != versions_.end() && known->second == version)
     return selectors_.find(key);
-  auto selector = selector_in(owner.kind(), object_in(value, "spec"));
+  auto selector = selector_in(owner, value);
   if (!selector || selector->everything()) {
     ports_.log.error(owner.kind().singular + " " + key + ": spec.selector is invalid or empty");
     selectors_.erase(key);

@@ -31,7 +31,7 @@ class PodOwners {
   PodOwners(const PodOwners&) = delete;
 
   // Returns the owner's Pods, including those that it adopts now; nullopt: its selector is invalid
-  // or empty. Sends the adoptions and releases. `value`: the owner as JSON.
+  // or empty. Sends the adoptions and releases. `value`: the owner as JSON; may be empty.
   std::optional<std::vector<Object>> claim(kit::Pass& pass, const Object& owner,
                                            const boost::json::object& value,
                                            const std::function<bool(const Object&)>& adoptable);

@@ -94,11 +94,14 @@ void note_request(const DesiredContainer& c, const ContainerStatus* run, json::v
 void add_resources(const DesiredContainer& c, const ContainerStatus* last, const ContainerMemory& m,
                    json::object* out) {
   if (c.resources.empty()) return;
-  json::value granted = json::parse(c.resources);
+  json::value granted = json::parse(c.resources, out->storage());
   auto applied = last ? applied_resources(*last, m) : std::nullopt;
   if (const json::value* requests = granted.as_object().if_contains("requests"))
     (*out)["allocatedResources"] = *requests;
-  if (applied && !applied->empty()) (*out)["resources"] = json::parse(without_pod_level(*applied));
+  if (!applied || applied->empty()) return;
+  json::value actual = *applied == c.resources ? std::move(granted) : json::parse(*applied);
+  actual.as_object().erase(kPodLevel);
+  (*out)["resources"] = std::move(actual);
 }
 
 }  // namespace
@@ -116,12 +119,13 @@ std::string with_advice(const std::string& message) {
 }
 
 ContainerView view_of(const DesiredPod& pod, const DesiredContainer& c, const ObservedPod& observed,
-                      const PodMemory& memory, const std::string& runtime, int64_t now) {
-  ContainerView out;
+                      const PodMemory& memory, const std::string& runtime, int64_t now,
+                      const json::storage_ptr& storage) {
+  ContainerView out{.json = json::object(storage)};
   const ContainerStatus* last = observed.latest(c.name);
   const ContainerStatus* before = observed.previous(c.name);
   const RunMemory* run = last && runs(*last) ? memory.of(c.name).of_run(last->id) : nullptr;
-  json::object state;
+  json::object state(storage);
   bool ephemeral = std::any_of(pod.ephemeral.begin(), pod.ephemeral.end(),
                                [&](const DesiredContainer& e) { return e.name == c.name; });
   bool outdated = last && !ephemeral && is_outdated(*last, round_of(pod, observed));

@@ -22,6 +22,7 @@ std::string with_advice(const std::string& message);
 
 ContainerView view_of(const DesiredPod& pod, const DesiredContainer& container,
                       const ObservedPod& observed, const PodMemory& memory,
-                      const std::string& runtime_name, int64_t now);
+                      const std::string& runtime_name, int64_t now,
+                      const boost::json::storage_ptr& storage);
 
 }  // namespace kubus::kubelet

@@ -172,6 +172,8 @@ std::string expand(std::string_view in, const std::map<std::string, std::string>
 
 std::vector<std::string> expand_all(const std::vector<std::string>& texts,
                                     const Environment& environment) {
+  auto is_plain = [](const std::string& t) { return t.find('$') == std::string::npos; };
+  if (std::ranges::all_of(texts, is_plain)) return texts;
   std::map<std::string, std::string> variables(environment.begin(), environment.end());
   std::vector<std::string> out;
   for (const std::string& t : texts) out.push_back(expand(t, variables));

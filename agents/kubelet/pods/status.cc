@@ -13,6 +13,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/equality.h"
 #include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kubelet {
@@ -32,9 +33,16 @@ struct Condition {
 class StatusBuilder {
  public:
   StatusBuilder(const Object& pod, const DesiredPod& desired, const ObservedPod& observed,
-                const PodMemory& memory, const NodeFacts& node, int64_t now)
-      : object_(pod), pod_(desired), observed_(observed), memory_(memory), node_(node), now_(now) {
-    json::value status = codec::part_to_value(pod.kind(), pod.bytes(), "status");
+                const PodMemory& memory, const NodeFacts& node, int64_t now,
+                json::storage_ptr storage)
+      : object_(pod),
+        pod_(desired),
+        observed_(observed),
+        memory_(memory),
+        node_(node),
+        now_(now),
+        status_(std::move(storage)) {
+    json::value status = codec::part_to_value(pod.kind(), pod.bytes(), "status", status_.storage());
     if (status.is_object()) status_ = std::move(status.as_object());
   }
 
@@ -94,9 +102,10 @@ class StatusBuilder {
   }
 
   void read_containers() {
-    json::array inits, mains;
+    json::array inits(status_.storage()), mains(status_.storage());
     for (const DesiredContainer& c : pod_.containers) {
-      ContainerView v = view_of(pod_, c, observed_, memory_, node_.runtime_name, now_);
+      ContainerView v =
+          view_of(pod_, c, observed_, memory_, node_.runtime_name, now_, status_.storage());
       if (v.stage == Stage::kWaiting && initialized_ && deleted()) v.json["state"] = never_ended();
       remember(v.json, c.init ? "initContainerStatuses" : "containerStatuses");
       if (c.init) {
@@ -130,7 +139,8 @@ class StatusBuilder {
   void read_ephemeral() {
     json::array list;
     for (const DesiredContainer& c : pod_.ephemeral) {
-      json::object each = view_of(pod_, c, observed_, memory_, node_.runtime_name, now_).json;
+      json::object each =
+          view_of(pod_, c, observed_, memory_, node_.runtime_name, now_, status_.storage()).json;
       remember(each, "ephemeralContainerStatuses");
       each.erase("started");
       list.push_back(std::move(each));
@@ -188,10 +198,9 @@ class StatusBuilder {
 
   void set_addresses(const char* first, const char* list, const std::vector<std::string>& ips) {
     if (ips.empty()) return;
-    json::array all;
-    for (const std::string& ip : ips) all.push_back(json::object{{"ip", ip}});
     status_[first] = ips.front();
-    status_[list] = std::move(all);
+    json::array& all = status_[list].emplace_array();
+    for (const std::string& ip : ips) all.emplace_back(nullptr).emplace_object()["ip"] = ip;
   }
 
   // ---- conditions ----
@@ -297,7 +306,7 @@ class StatusBuilder {
     json::value& list = status_["conditions"];
     if (!list.is_array()) list.emplace_array();
     for (json::value& c : list.as_array()) {
-      if (c.at("type") == json::string_view(type)) return &c.as_object();
+      if (text_in(c, "type") == type) return &c.as_object();
     }
     return nullptr;
   }
@@ -305,14 +314,18 @@ class StatusBuilder {
   void set(const Condition& c) {
     const char* status = c.holds ? "True" : "False";
     json::object* old = find(c.type);
-    bool turned = !old || old->at("status") != status;
+    bool turned = !old || text_in(*old, "status") != status;
     if (!old) {
-      status_["conditions"].as_array().push_back(json::object{{"type", c.type}});
-      old = find(c.type);
+      constexpr size_t kFields = 7;
+      old = &status_["conditions"].as_array().emplace_back(nullptr).emplace_object();
+      old->reserve(kFields);
+      old->emplace("type", c.type);
     }
-    (*old)["status"] = status;
+    if (turned) {
+      (*old)["status"] = status;
+      (*old)["lastTransitionTime"] = codec::format_time(now_ / kSecond);
+    }
     (*old)["lastProbeTime"] = nullptr;
-    if (turned) (*old)["lastTransitionTime"] = codec::format_time(now_ / kSecond);
     put(*old, "reason", c.reason);
     put(*old, "message", c.message);
     if (object_.generation() > 0) (*old)["observedGeneration"] = object_.generation();
@@ -320,9 +333,8 @@ class StatusBuilder {
 
   void unset(const std::string& type) {
     json::array& all = status_["conditions"].as_array();
-    all.erase(std::remove_if(
-                  all.begin(), all.end(),
-                  [&](const json::value& c) { return c.at("type") == json::string_view(type); }),
+    all.erase(std::remove_if(all.begin(), all.end(),
+                             [&](const json::value& c) { return text_in(c, "type") == type; }),
               all.end());
   }
 
@@ -349,8 +361,9 @@ class StatusBuilder {
 }  // namespace
 
 json::object status_of(const Object& pod, const DesiredPod& desired, const ObservedPod& observed,
-                       const PodMemory& memory, const NodeFacts& node, int64_t now) {
-  return StatusBuilder(pod, desired, observed, memory, node, now).build();
+                       const PodMemory& memory, const NodeFacts& node, int64_t now,
+                       json::storage_ptr storage) {
+  return StatusBuilder(pod, desired, observed, memory, node, now, std::move(storage)).build();
 }
 
 bool turns(const Object& pod, const json::object& status) {
@@ -365,26 +378,26 @@ bool turns(const Object& pod, const json::object& status) {
     }
   }
   for (const json::value& c : status.at("conditions").as_array()) {
-    if (c.at("type") == "Ready") is = std::string_view(c.at("status").as_string());
+    if (text_in(c, "type") == "Ready") is = std::string_view(c.at("status").as_string());
   }
   return was != is;
 }
 
-Result<std::string> status_patch(const Object& pod, const json::object& status) {
+Result<std::string> status_patch(const Object& pod, const json::value& status) {
   const schema::TypeInfo& type = *pod.kind().type->find("status")->type;
-  json::value before = codec::part_to_value(pod.kind(), pod.bytes(), "status");
-  const json::object* old = before.if_object();
-  if (old && *old == status) return std::string();
   auto bytes = codec::from_value(type, status, nullptr);
   if (!bytes) return bytes.error();
-  json::value canonical = codec::to_value(type, *bytes);
-  if (canonical == before) return std::string();
-  json::object changed;
+  const auto* before = pod.as<core::v1::Pod>()->status();
+  const auto* after = flatbuffers::GetRoot<core::v1::PodStatus>(bytes->data());
+  if (codec::equal_tables(type, before, after)) return std::string();
+  json::value canonical = codec::to_value(type, *bytes, status.storage());
+  json::object changes(status.storage());
+  json::object& changed = changes["status"].emplace_object();
   for (auto& member : canonical.as_object()) {
-    const json::value* was = old ? old->if_contains(member.key()) : nullptr;
-    if (!was || *was != member.value()) changed[member.key()] = std::move(member.value());
+    if (!codec::equal_fields(*type.find(member.key()), before, after))
+      changed[member.key()] = std::move(member.value());
   }
-  return json::serialize(json::object{{"status", std::move(changed)}});
+  return json::serialize(changes);
 }
 
 }  // namespace kubus::kubelet

@@ -3,7 +3,7 @@
 // (init)containerStatuses; others write qosClass and nominatedNodeName.
 #pragma once
 
-#include <boost/json/object.hpp>
+#include <boost/json/value.hpp>
 #include <string>
 
 #include "agents/kubelet/pods/model.h"
@@ -20,12 +20,13 @@ struct NodeFacts {
 // Returns the whole new status, based on the present one.
 boost::json::object status_of(const Object& pod, const DesiredPod& desired,
                               const ObservedPod& observed, const PodMemory& memory,
-                              const NodeFacts& node, int64_t now);
+                              const NodeFacts& node, int64_t now,
+                              boost::json::storage_ptr storage = {});
 
 // Whether the phase or the condition Ready changes: other components wait for those.
 bool turns(const Object& pod, const boost::json::object& status);
 
 // Returns the merge patch {"status": …}; "" if nothing changes. An error: `status` is malformed.
-Result<std::string> status_patch(const Object& pod, const boost::json::object& status);
+Result<std::string> status_patch(const Object& pod, const boost::json::value& status);
 
 }  // namespace kubus::kubelet

@@ -136,9 +136,9 @@ void PodSupply::fetch(const Object& pod, const std::string& container,
   const auto* c = container.empty() ? nullptr : container_of(pod, container);
   if (c) environment_references(*c, &keys);
   references_.fetch(std::string(pod.ns()), keys,
-                    lifetime_.bind([this, pod, done = std::move(done)](Status fetched) {
+                    lifetime_.bind([this, pod, done = std::move(done)](Status fetched) mutable {
                       if (!fetched) return done(fetched);
-                      tokens_.fetch(pod, [done] { done({}); });
+                      tokens_.fetch(pod, [done = std::move(done)] { done({}); });
                     }));
 }
 
@@ -161,27 +161,31 @@ void PodSupply::resolve(const Object& pod, const std::string& container, bus::In
     supplies.links = std::move(links);
     done(std::move(supplies));
   };
-  auto with_mounts = [this, pod, since, done, finish](Supplies supplies) {
+  auto with_mounts = [this, pod, since, done, finish = std::move(finish)](Supplies supplies) {
     if (!supplies.mounted) return done(std::move(supplies));
     bool all = pod.as<core::v1::Pod>()->spec()->enable_service_links().value_or(true);
-    services_.links(std::string(pod.ns()), all, since, earlier_links(pod),
-                    lifetime_.bind([finish, supplies](Environment links, bool whole) {
-                      finish(supplies, std::move(links), whole);
-                    }));
+    services_.links(
+        std::string(pod.ns()), all, since, earlier_links(pod),
+        lifetime_.bind([finish, supplies = std::move(supplies)](Environment links, bool whole) {
+          finish(supplies, std::move(links), whole);
+        }));
   };
-  auto with_host_paths = [this, pod, done, with_mounts](const Status& prepared) {
+  auto with_host_paths = [this, pod, done,
+                          with_mounts = std::move(with_mounts)](const Status& prepared) {
     if (prepared) return mount(pod, with_mounts);
     prepared.error().code == Code::kTimeout ? done(Supplies{.mounted = prepared})
                                             : done(prepared.error());
   };
-  fetch(pod, container, lifetime_.bind([this, pod, with_host_paths, done](const Status& fetched) {
-    if (!fetched) return done(fetched.error());
-    if (!identity_.on_disk()) return with_host_paths({});
-    files_.run(
-        std::string(pod.uid()), host_paths_of(pod, identity_.state_dir),
-        [pod, dir = identity_.state_dir] { return prepare_host_paths(pod, dir); },
-        lifetime_.bind(with_host_paths));
-  }));
+  fetch(pod, container,
+        lifetime_.bind(
+            [this, pod, with_host_paths = std::move(with_host_paths), done](const Status& fetched) {
+              if (!fetched) return done(fetched.error());
+              if (!identity_.on_disk()) return with_host_paths({});
+              files_.run(
+                  std::string(pod.uid()), host_paths_of(pod, identity_.state_dir),
+                  [pod, dir = identity_.state_dir] { return prepare_host_paths(pod, dir); },
+                  lifetime_.bind(with_host_paths));
+            }));
 }
 
 void PodSupply::mount(const Object& pod, std::function<void(Supplies)> done) {

@@ -6,8 +6,6 @@
 #include "bus/kit/reconciler.h"
 #include "schemas/apps/v1/apps_generated.h"
 #include "schemas/lib/base/strings.h"
-#include "schemas/lib/codec/codec.h"
-#include "schemas/lib/patch/fieldset.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/controllers/controller.h"
 #include "services/controllers/deployment/canaries.h"
@@ -17,8 +15,6 @@
 
 namespace kubus::controllers::deployment {
 namespace {
-
-namespace json = boost::json;
 
 bool recreates(const Object& deployment) {
   const auto* spec = deployment.as<apps::v1::Deployment>()->spec();
@@ -126,11 +122,7 @@ bool Deployments::has_pods(const Object& set) const {
 void Deployments::reconcile(kit::Pass& pass) {
   Object deployment = find(deployments_, pass.key());
   if (!deployment) return canaries_.forget(pass.key());
-  json::value whole =
-      codec::to_value(deployment.kind(), deployment.bytes(), {}, patch::FieldsForm::kOpaque);
-  const json::object& value = whole.as_object();
-  auto selector =
-      selectors::LabelSelector::from_value(object_in(object_in(value, "spec"), "selector"));
+  auto selector = selectors::LabelSelector::from_value(part_of(deployment, "spec.selector"));
   if (!selector || selector->everything()) {
     return ports_.log.error("deployment " + pass.key() + " has an invalid or empty spec.selector");
   }
@@ -140,9 +132,8 @@ void Deployments::reconcile(kit::Pass& pass) {
   send_claims(pass, deployment, claims);
   auto taken = [&](const std::string& name) { return bool(sets_.find(deployment.ns(), name)); };
   auto pods = [&](const Object& set) { return has_pods(set); };
-  Plan next =
-      plan({deployment, value, std::move(claims.owned), taken, pods, canaries_.holds(deployment)},
-           ports_.clock.wall_seconds());
+  Plan next = plan({deployment, std::move(claims.owned), taken, pods, canaries_.holds(deployment)},
+                   ports_.clock.wall_seconds());
   if (!next.starts_rollout || canaries_.are_known(pass, deployment)) act(pass, deployment, next);
 }
 

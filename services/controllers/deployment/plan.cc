@@ -11,6 +11,7 @@
 #include "services/common/kinds/guards/guards.h"
 #include "services/controllers/deployment/rollout.h"
 #include "services/controllers/deployment/status.h"
+#include "services/controllers/deployment/tables.h"
 #include "services/controllers/deployment/template.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/template_hash.h"
@@ -32,15 +33,14 @@ class Planner {
   Planner(const Observed& o, int64_t now)
       : o_(o),
         now_(now),
-        spec_(object_in(o.value, "spec")),
-        limits_(limits_of(spec_)),
-        template_(template_of(spec_)),
-        collisions_(int_in(object_in(o.value, "status"), "collisionCount").value_or(0)) {}
+        spec_(deployment_spec(o.deployment)),
+        limits_(limits_of(o.deployment)),
+        collisions_(deployment_status(o.deployment).collision_count().value_or(0)) {}
 
   Plan run() {
     sort_sets();
     if (!o_.deployment.terminating()) {
-      bool paused = flag_in(spec_, "paused");
+      bool paused = spec_.paused().value_or(false);
       if (paused || scaled()) {
         if (fresh_) annotate_fresh();
         apply(scale(limits_, fresh(), old_));
@@ -87,7 +87,7 @@ class Planner {
     };
     const Set* best = nullptr;
     for (const Set& s : sets) {
-      if (s.object.terminating() || template_of(object_in(s.value, "spec")) != template_) continue;
+      if (s.object.terminating() || !has_template_of(s.object, o_.deployment)) continue;
       if (!best || rank(s) > rank(*best)) best = &s;
     }
     return best;
@@ -135,7 +135,10 @@ class Planner {
 
   // false: the name is in use; the next pass tries another.
   bool create_fresh() {
-    std::string hash = template_hash(json::serialize(template_), collisions_);
+    const json::value whole = codec::to_value(o_.deployment.kind(), o_.deployment.bytes(), {},
+                                              patch::FieldsForm::kOpaque);
+    std::string hash =
+        template_hash(json::serialize(template_of(object_in(whole, "spec"))), collisions_);
     fresh_name_ = set_name(o_.deployment, hash);
     if (o_.taken(fresh_name_)) {
       ++collisions_;
@@ -146,7 +149,7 @@ class Planner {
         limits_.recreate ? (has_old_pods() ? 0 : limits_.wanted) : new_set_size(limits_, 0, old_);
     if (is_held()) replicas = std::min<int64_t>(replicas, 1);
     plan_.create =
-        new_set(o_.deployment, o_.value, hash, replicas, limits_.max_pods(), newest_ + 1);
+        new_set(o_.deployment, whole.as_object(), hash, replicas, limits_.max_pods(), newest_ + 1);
     plan_.event = "Scaled up replica set " + fresh_name_ + " from 0 to " + std::to_string(replicas);
     revision_ = newest_ + 1;
     event_ = RolloutEvent::kCreated;
@@ -169,17 +172,16 @@ class Planner {
       annotate(*fresh_, kRevision, std::to_string(revision_));
       event_ = RolloutEvent::kFound;
     }
-    int64_t min_ready = int_in(spec_, "minReadySeconds").value_or(0);
-    if (min_ready != int_in(object_in(fresh_->value, "spec"), "minReadySeconds").value_or(0))
+    int64_t min_ready = spec_.min_ready_seconds().value_or(0);
+    if (min_ready != spec_of_set(fresh_->object).min_ready_seconds().value_or(0))
       changes_of(*fresh_).min_ready = min_ready;
-    for (const auto& a : object_in(object_in(o_.value, "metadata"), "annotations")) {
-      if (inherited(a.key()) && a.value().is_string()) {
-        annotate(*fresh_, a.key(), std::string(a.value().get_string()));
-      }
+    for (const auto* a : Elements(o_.deployment.meta().annotations())) {
+      if (inherited(text_of(a->key())) && a->value())
+        annotate(*fresh_, text_of(a->key()), text_of(a->value()));
     }
   }
 
-  void annotate(const Set& set, std::string_view key, const std::string& text) {
+  void annotate(const Set& set, std::string_view key, std::string_view text) {
     if (set.object.annotation(key) == text) return;
     changes_of(set).annotations[key] = text;
   }
@@ -200,7 +202,7 @@ class Planner {
 
   // Deletes the oldest sets beyond revisionHistoryLimit, except those in use.
   void clean_up() {
-    auto keep = static_cast<size_t>(int_in(spec_, "revisionHistoryLimit").value_or(10));
+    auto keep = static_cast<size_t>(spec_.revision_history_limit().value_or(10));
     std::vector<const Set*> history;
     for (const Set& s : old_) {
       if (!s.object.terminating() && controller_of(s.object)) history.push_back(&s);
@@ -213,7 +215,7 @@ class Planner {
   }
 
   bool in_use(const Set& s) const {
-    int64_t observed = int_in(object_in(s.value, "status"), "observedGeneration").value_or(0);
+    int64_t observed = status_of_set(s.object).observed_generation().value_or(0);
     // With Recreate, the new Pods wait for the terminating ones of this set.
     return s.spec > 0 || s.replicas > 0 || observed < s.object.generation() ||
            changes_.contains(std::string(s.object.name())) ||
@@ -221,11 +223,9 @@ class Planner {
   }
 
   void detect_pause(bool paused) {
-    bool annotated = false;
-    json::array conditions = array_in(object_in(o_.value, "status"), "conditions");
-    for (const json::value& c : conditions) {
-      annotated |= text_in(c.as_object(), "reason") == "DeploymentPaused";
-    }
+    bool annotated = has_any(deployment_status(o_.deployment).conditions(), [](const auto* c) {
+      return text_of(c->reason()) == "DeploymentPaused";
+    });
     if (paused && !annotated) event_ = RolloutEvent::kPaused;
     if (!paused && annotated && event_ == RolloutEvent::kNone) event_ = RolloutEvent::kResumed;
   }
@@ -266,8 +266,7 @@ class Planner {
   }
 
   StatusInput status_input() {
-    return {o_.deployment, o_.value,    limits_,     fresh(),  old_,
-            event_,        fresh_name_, collisions_, is_held()};
+    return {o_.deployment, limits_, fresh(), old_, event_, fresh_name_, collisions_, is_held()};
   }
 
   void report() {
@@ -280,9 +279,8 @@ class Planner {
 
   const Observed& o_;
   int64_t now_;
-  const json::object& spec_;
+  const apps::v1::DeploymentSpec& spec_;
   Limits limits_;
-  json::object template_;
   int64_t collisions_;
   std::optional<Set> fresh_;
   std::vector<Set> old_;  // by age
@@ -298,14 +296,12 @@ class Planner {
 Set set_of(const Object& object) {
   Set out;
   out.object = object;
-  out.value = std::move(
-      codec::to_value(object.kind(), object.bytes(), {}, patch::FieldsForm::kOpaque).as_object());
-  const json::object& status = object_in(out.value, "status");
-  out.spec = int_in(object_in(out.value, "spec"), "replicas").value_or(1);
-  out.replicas = int_in(status, "replicas").value_or(0);
-  out.ready = int_in(status, "readyReplicas").value_or(0);
-  out.available = int_in(status, "availableReplicas").value_or(0);
-  out.terminating = int_in(status, "terminatingReplicas").value_or(0);
+  const auto& status = status_of_set(object);
+  out.spec = spec_of_set(object).replicas().value_or(1);
+  out.replicas = status.replicas().value_or(0);
+  out.ready = status.ready_replicas().value_or(0);
+  out.available = status.available_replicas().value_or(0);
+  out.terminating = status.terminating_replicas().value_or(0);
   out.revision = leading_integer<int64_t>(object.annotation(kRevision).value_or(""));
   out.created = object.meta().creation_timestamp().value_or(0);
   return out;

@@ -15,7 +15,6 @@ namespace kubus::controllers::deployment {
 // A ReplicaSet of the Deployment.
 struct Set {
   Object object;
-  boost::json::object value;
   int64_t spec = 0;  // spec.replicas
   int64_t replicas = 0, ready = 0, available = 0, terminating = 0;
   int64_t revision = 0;
@@ -29,7 +28,6 @@ Set set_of(const Object& object);
 
 struct Observed {
   const Object& deployment;
-  const boost::json::object& value;
   std::vector<Object> sets;  // its own, including those being adopted
   // Whether another ReplicaSet has that name.
   std::function<bool(const std::string& set_name)> taken;

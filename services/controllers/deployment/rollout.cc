@@ -4,6 +4,7 @@
 #include <cmath>
 #include <numeric>
 
+#include "services/controllers/deployment/tables.h"
 #include "services/controllers/deployment/template.h"
 #include "services/controllers/values.h"
 
@@ -50,10 +51,10 @@ void shrink_old(const Limits& limits, const Set* fresh, std::vector<Set>& old,
 
 }  // namespace
 
-Limits limits_of(const json::object& spec) {
+Limits limits_of(const Object& deployment) {
   Limits out;
-  out.wanted = int_in(spec, "replicas").value_or(1);
-  const json::object& strategy = object_in(spec, "strategy");
+  out.wanted = deployment_spec(deployment).replicas().value_or(1);
+  const json::object strategy = part_of(deployment, "spec.strategy");
   out.recreate = text_in(strategy, "type") == "Recreate";
   if (out.recreate) return out;
   const json::object& rolling = object_in(strategy, "rollingUpdate");

@@ -1,7 +1,6 @@
 // The next size of each ReplicaSet of a Deployment. Pure.
 #pragma once
 
-#include <boost/json/object.hpp>
 #include <cstdint>
 #include <vector>
 
@@ -19,7 +18,7 @@ struct Limits {
   int64_t max_pods() const { return wanted == 0 || recreate ? wanted : wanted + surge; }
   int64_t min_available() const { return wanted - unavailable; }
 };
-Limits limits_of(const boost::json::object& spec);
+Limits limits_of(const Object& deployment);
 
 // The next size of a set.
 struct Target {

@@ -5,6 +5,7 @@
 #include <limits>
 #include <set>
 
+#include "services/controllers/deployment/tables.h"
 #include "services/controllers/values.h"
 
 namespace kubus::controllers::deployment {
@@ -43,53 +44,81 @@ Counts count(const StatusInput& in) {
   return out;
 }
 
+Counts counts_in(const apps::v1::DeploymentStatus& status) {
+  return {status.replicas().value_or(0),
+          status.updated_replicas().value_or(0),
+          status.ready_replicas().value_or(0),
+          status.available_replicas().value_or(0),
+          status.unavailable_replicas().value_or(0),
+          status.terminating_replicas().value_or(0)};
+}
+
 class Conditions {
  public:
-  Conditions(json::array conditions, int64_t now) : all_(std::move(conditions)), now_(now) {}
+  // The views refer to literals and to the observed objects.
+  struct Entry {
+    std::string_view type, status, reason;
+    std::string message;
+    std::optional<int64_t> updated, since;
+  };
 
-  const json::object* find(std::string_view type) const {
-    for (const json::value& c : all_) {
-      if (c.is_object() && text_in(c.get_object(), "type") == type) return &c.get_object();
+  Conditions(const apps::v1::DeploymentStatus& status, int64_t now) : now_(now) {
+    for (const auto* c : Elements(status.conditions())) {
+      all_.push_back({text_of(c->type()), text_of(c->status()), text_of(c->reason()),
+                      string_of(c->message()), c->last_update_time(), c->last_transition_time()});
     }
-    return nullptr;
+  }
+
+  const Entry* find(std::string_view type) const {
+    auto at = std::ranges::find(all_, type, &Entry::type);
+    return at == all_.end() ? nullptr : &*at;
   }
   std::string_view reason(std::string_view type) const {
-    const json::object* c = find(type);
-    return c ? text_in(*c, "reason") : std::string_view();
+    const Entry* c = find(type);
+    return c ? c->reason : std::string_view();
   }
 
   // `refresh`: updates lastUpdateTime even if nothing changed.
-  void set(const char* type, const char* status, const char* reason, const std::string& message,
+  void set(const char* type, const char* status, std::string_view reason, std::string_view message,
            bool refresh = false) {
-    const json::object* old = find(type);
-    bool same = old && text_in(*old, "status") == status && text_in(*old, "reason") == reason;
-    if (same && !refresh) return;
-    json::value since =
-        old && text_in(*old, "status") == status && old->contains("lastTransitionTime")
-            ? old->at("lastTransitionTime")
-            : json::value(time_text(now_));
+    std::optional<int64_t> since = now_;
+    if (const Entry* old = find(type); old && old->status == status) {
+      if (old->reason == reason && !refresh) return;
+      since = old->since;
+    }
     remove(type);
-    all_.push_back(json::object{{"type", type},
-                                {"status", status},
-                                {"lastUpdateTime", time_text(now_)},
-                                {"lastTransitionTime", std::move(since)},
-                                {"reason", reason},
-                                {"message", message}});
+    all_.push_back({type, status, reason, std::string(message), now_, since});
     changed_ = true;
   }
   void remove(std::string_view type) {
-    auto* end = std::remove_if(all_.begin(), all_.end(), [&](const json::value& c) {
-      return text_in(c.as_object(), "type") == type;
-    });
-    changed_ |= end != all_.end();
-    all_.erase(end, all_.end());
+    changed_ |= std::erase_if(all_, [&](const Entry& c) { return c.type == type; }) > 0;
   }
 
   bool changed() const { return changed_; }
-  json::array take() { return std::move(all_); }
+  auto statuses() const {
+    std::set<std::pair<std::string_view, std::string_view>> out;
+    for (const Entry& c : all_) out.emplace(c.type, c.status);
+    return out;
+  }
+  json::array to_json() const {
+    auto text = [](std::optional<int64_t> t) {
+      return t ? json::value(time_text(*t)) : json::value();
+    };
+    json::array out;
+    for (const Entry& c : all_) {
+      json::object each{{"type", c.type},
+                        {"status", c.status},
+                        {"lastUpdateTime", text(c.updated)},
+                        {"lastTransitionTime", text(c.since)}};
+      if (!c.reason.empty()) each["reason"] = c.reason;
+      if (!c.message.empty()) each["message"] = c.message;
+      out.push_back(std::move(each));
+    }
+    return out;
+  }
 
  private:
-  json::array all_;
+  std::vector<Entry> all_;
   int64_t now_;
   bool changed_ = false;
 };
@@ -99,14 +128,12 @@ class Reporter {
   Reporter(const StatusInput& in, int64_t now)
       : in_(in),
         now_(now),
-        old_(object_in(in.value, "status")),
+        old_(deployment_status(in.deployment)),
+        before_(counts_in(old_)),
         counts_(count(in)),
-        conditions_(array_in(old_, "conditions"), now) {
-    const json::object& spec = object_in(in.value, "spec");
-    if (auto d = int_in(spec, "progressDeadlineSeconds");
-        d && *d != std::numeric_limits<int32_t>::max()) {
-      deadline_ = *d;
-    }
+        conditions_(old_, now) {
+    auto seconds = deployment_spec(in.deployment).progress_deadline_seconds();
+    if (seconds && *seconds != std::numeric_limits<int32_t>::max()) deadline_ = *seconds;
   }
 
   StatusOutput run() {
@@ -115,20 +142,17 @@ class Reporter {
     set_failure();
     StatusOutput out;
     out.retry_in = retry_in_;
-    json::object status;
-    bool same = true;
     auto counts = counts_.all();
-    for (size_t i = 0; i < kCounts.size(); ++i) {
-      status[kCounts[i]] = counts[i];
-      same &= int_in(old_, kCounts[i]).value_or(0) == counts[i];
-    }
-    status["observedGeneration"] = in_.deployment.generation();
-    same &= int_in(old_, "observedGeneration").value_or(0) == in_.deployment.generation();
-    if (in_.collisions > 0) status["collisionCount"] = in_.collisions;
-    same &= int_in(old_, "collisionCount").value_or(0) == in_.collisions;
-    if (conditions_.changed()) status["conditions"] = conditions_.take();
+    bool same = counts == before_.all() &&
+                old_.observed_generation().value_or(0) == in_.deployment.generation() &&
+                old_.collision_count().value_or(0) == in_.collisions;
     if (same && !conditions_.changed()) return out;
-    out.urgent = is_urgent(status);
+    json::object status(kCounts.size() + 3);
+    for (size_t i = 0; i < kCounts.size(); ++i) status[kCounts[i]] = counts[i];
+    status["observedGeneration"] = in_.deployment.generation();
+    if (in_.collisions > 0) status["collisionCount"] = in_.collisions;
+    if (conditions_.changed()) status["conditions"] = conditions_.to_json();
+    out.urgent = is_urgent();
     out.patch = json::serialize(json::object{{"status", std::move(status)}});
     return out;
   }
@@ -146,22 +170,11 @@ class Reporter {
 
   // Whether the number of available Pods or the status of a condition changed, or an event of this
   // pass has to be recorded.
-  bool is_urgent(const json::object& status) const {
+  bool is_urgent() const {
     if (in_.event != RolloutEvent::kNone) return true;
-    if (int_in(old_, "collisionCount").value_or(0) != in_.collisions) return true;
-    for (const char* key : {"readyReplicas", "availableReplicas"}) {
-      if (int_in(old_, key).value_or(0) != int_in(status, key).value_or(0)) return true;
-    }
-    const json::value* now = status.if_contains("conditions");
-    if (!now) return false;
-    auto statuses = [](const json::array& conditions) {
-      std::set<std::pair<std::string_view, std::string_view>> out;
-      for (const json::value& c : conditions)
-        out.emplace(text_in(c.as_object(), "type"), text_in(c.as_object(), "status"));
-      return out;
-    };
-    json::array before = array_in(old_, "conditions");
-    return statuses(before) != statuses(now->get_array());
+    if (old_.collision_count().value_or(0) != in_.collisions) return true;
+    if (before_.ready != counts_.ready || before_.available != counts_.available) return true;
+    return conditions_.changed() && conditions_.statuses() != Conditions(old_, now_).statuses();
   }
 
   std::string set_label() const { return "ReplicaSet \"" + in_.fresh_name + "\""; }
@@ -200,20 +213,15 @@ class Reporter {
   }
 
   bool progressed() const {
-    auto before = [&](const char* key) { return int_in(old_, key).value_or(0); };
     int64_t old_ones = counts_.replicas - counts_.updated;
-    return counts_.updated > before("updatedReplicas") ||
-           old_ones < before("replicas") - before("updatedReplicas") ||
-           counts_.ready > before("readyReplicas") ||
-           counts_.available > before("availableReplicas");
+    return counts_.updated > before_.updated || old_ones < before_.replicas - before_.updated ||
+           counts_.ready > before_.ready || counts_.available > before_.available;
   }
 
   void check_deadline() {
-    const json::object* c = conditions_.find("Progressing");
-    if (!c || text_in(*c, "reason") == "ProgressDeadlineExceeded") return;
-    auto since = parse_time_text(text_in(*c, "lastUpdateTime"));
-    if (!since) return;
-    int64_t left = *since + *deadline_ - now_;
+    const Conditions::Entry* c = conditions_.find("Progressing");
+    if (!c || c->reason == "ProgressDeadlineExceeded" || !c->updated) return;
+    int64_t left = *c->updated + *deadline_ - now_;
     // The time doesn't count while a Guard holds a new Pod that is available.
     bool waits = in_.held && in_.fresh != nullptr && in_.fresh->available > 0;
     if (waits) {
@@ -231,30 +239,23 @@ class Reporter {
 
   // Copies the failure of a set to create its Pods.
   void set_failure() {
-    const json::object* found = nullptr;
-    json::array conditions;
+    const apps::v1::ReplicaSetCondition* found = nullptr;
     auto find_failure = [&](const Set& s) {
       if (found) return;
-      conditions = array_in(object_in(s.value, "status"), "conditions");
-      for (const json::value& c : conditions) {
-        if (text_in(c.as_object(), "type") == "ReplicaFailure") found = &c.get_object();
+      for (const auto* c : Elements(status_of_set(s.object).conditions())) {
+        if (text_of(c->type()) == "ReplicaFailure") found = c;
       }
     };
     if (in_.fresh) find_failure(*in_.fresh);
     for (const Set& s : in_.old) find_failure(s);
-    if (!found) {
-      if (conditions_.find("ReplicaFailure")) conditions_.remove("ReplicaFailure");
-      return;
-    }
-    std::string reason(text_in(*found, "reason"));
-    conditions_.set("ReplicaFailure", "True", reason.c_str(),
-                    std::string(text_in(*found, "message")));
+    if (!found) return conditions_.remove("ReplicaFailure");
+    conditions_.set("ReplicaFailure", "True", text_of(found->reason()), text_of(found->message()));
   }
 
   const StatusInput& in_;
   int64_t now_;
-  const json::object& old_;
-  Counts counts_;
+  const apps::v1::DeploymentStatus& old_;
+  Counts before_, counts_;
   Conditions conditions_;
   std::optional<int64_t> deadline_, retry_in_;
 };

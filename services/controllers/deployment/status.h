@@ -1,7 +1,6 @@
 // The status of a Deployment, from its sets. Pure; times are unix seconds.
 #pragma once
 
-#include <boost/json/object.hpp>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -15,7 +14,6 @@ enum class RolloutEvent : uint8_t { kNone, kCreated, kFound, kPaused, kResumed }
 
 struct StatusInput {
   const Object& deployment;
-  const boost::json::object& value;
   const Limits& limits;
   const Set* fresh;
   const std::vector<Set>& old;

@@ -1,5 +1,7 @@
 #include "services/controllers/deployment/template.h"
 
+#include "schemas/lib/codec/equality.h"
+#include "services/controllers/deployment/tables.h"
 #include "services/controllers/owners.h"
 #include "services/controllers/template_hash.h"
 #include "services/controllers/values.h"
@@ -29,6 +31,15 @@ json::object selector_with(const json::object& spec, const std::string& hash) {
   return selector;
 }
 
+auto labels_without_hash(const meta::v1::ObjectMeta* metadata) {
+  std::vector<std::pair<std::string_view, std::string_view>> out;
+  for (const auto* label : Elements(get(metadata, &meta::v1::ObjectMeta::labels))) {
+    std::string_view key = text_of(label->key());
+    if (key != kHashLabel) out.emplace_back(key, text_of(label->value()));
+  }
+  return out;
+}
+
 }  // namespace
 
 json::object template_of(const json::object& spec) {
@@ -40,6 +51,20 @@ json::object template_of(const json::object& spec) {
   meta.erase("creationTimestamp");
   t["metadata"] = std::move(meta);
   return t;
+}
+
+bool has_template_of(const Object& set, const Object& deployment) {
+  using meta::v1::ObjectMeta;
+  const schema::TypeInfo& type = *set.kind().type->find("spec")->type->find("template")->type;
+  const auto& a = or_empty(spec_of_set(set).template_());
+  const auto& b = or_empty(deployment_spec(deployment).template_());
+  if (!codec::equal_fields(*type.find("spec"), &a, &b)) return false;
+  for (const schema::FieldInfo& f : type.find("metadata")->type->fields) {
+    if (f.voffset == ObjectMeta::VT_LABELS || f.voffset == ObjectMeta::VT_CREATION_TIMESTAMP)
+      continue;
+    if (!codec::equal_fields(f, a.metadata(), b.metadata())) return false;
+  }
+  return labels_without_hash(a.metadata()) == labels_without_hash(b.metadata());
 }
 
 std::string set_name(const Object& deployment, const std::string& hash) {

@@ -15,9 +15,10 @@ inline constexpr std::string_view kRevisionHistory = "deployment.kubernetes.io/r
 inline constexpr std::string_view kDesired = "deployment.kubernetes.io/desired-replicas";
 inline constexpr std::string_view kMaxReplicas = "deployment.kubernetes.io/max-replicas";
 
-// Returns the Pod template without the hash label. Compare templates as values: the order of their
-// keys can differ.
+// Returns the Pod template without the hash label and the time of creation.
 boost::json::object template_of(const boost::json::object& spec);
+// Whether the templates of a ReplicaSet and a Deployment are equal, apart from these two.
+bool has_template_of(const Object& set, const Object& deployment);
 // The name of the set with that hash: "web-6c9f4b8d".
 std::string set_name(const Object& deployment, const std::string& hash);
 

@@ -1,7 +1,9 @@
 #include "services/controllers/endpoints/patches.h"
 
+#include <algorithm>
 #include <boost/json/array.hpp>
 
+#include "schemas/lib/base/json_equal.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/controllers/values.h"
 
@@ -24,8 +26,8 @@ std::string patch_to(const Object& old, const json::object& wanted, const char* 
     if (!changes.empty()) meta[map] = std::move(changes);
   }
   if (!meta.empty()) patch["metadata"] = std::move(meta);
-  if (array_in(whole.as_object(), field) != array_in(next, field))
-    patch[field] = array_in(next, field);
+  if (!std::ranges::equal(array_in(whole, field), array_in(next, field), same_json))
+    patch[field] = std::move(make_array(next, field));
   return patch.empty() ? "" : json::serialize(patch);
 }
 

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "schemas/apps/v1/apps_generated.h"
+#include "schemas/core/v1/replication_generated.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
 #include "services/common/host/node/container_options.h"
 #include "services/common/kinds/pods/pods.h"
@@ -31,12 +34,13 @@ struct Counts {
 
 class Planner {
  public:
-  Planner(const Observed& o, int64_t now)
-      : o_(o),
-        now_(now),
-        spec_(object_in(o.value, "spec")),
-        wanted_(int_in(spec_, "replicas").value_or(1)),
-        min_ready_(int_in(spec_, "minReadySeconds").value_or(0)) {}
+  Planner(const Observed& o, int64_t now) : o_(o), now_(now) {
+    if (o.set.kind().builtin_resource() == "replicasets") {
+      read_spec(o.set.as<apps::v1::ReplicaSet>()->spec());
+    } else {
+      read_spec(o.set.as<core::v1::ReplicationController>()->spec());
+    }
+  }
 
   Plan run() {
     sort_pods();
@@ -54,7 +58,20 @@ class Planner {
   }
 
  private:
+  template <class Spec>
+  void read_spec(const Spec* spec) {
+    wanted_ = get(spec, &Spec::replicas).value_or(1);
+    min_ready_ = get(spec, &Spec::min_ready_seconds).value_or(0);
+    pod_meta_ = get(get(spec, &Spec::template_), &core::v1::PodTemplateSpec::metadata);
+  }
+
+  bool template_has(std::string_view annotation) const {
+    return entry_with_key(get(pod_meta_, &meta::v1::ObjectMeta::annotations), annotation) !=
+           nullptr;
+  }
+
   void sort_pods() {
+    active_.reserve(o_.pods.size());
     for (const Object& p : o_.pods) {
       if (active(p)) {
         (o_.stranded.contains(p.name()) ? stranded_ : active_).push_back(p);
@@ -75,10 +92,7 @@ class Planner {
     plan_.remove = std::move(rejections.outdated);
   }
 
-  bool has_numbers() const {
-    const json::object& meta = object_in(object_in(spec_, "template"), "metadata");
-    return object_in(meta, "annotations").contains(agents::kReplica);
-  }
+  bool has_numbers() const { return template_has(agents::kReplica); }
 
   static int number_of(const Object& pod) {
     return leading_integer<int>(pod.annotation(agents::kReplica).value_or(""));
@@ -148,8 +162,7 @@ class Planner {
   // A replacement preempts nothing. If it still has no node when its original is evicted, an
   // ordinary Pod takes its place.
   void renew_late_replacements() {
-    const json::object& meta = object_in(object_in(spec_, "template"), "metadata");
-    if (object_in(meta, "annotations").contains(pods::kReplacesAnnotation)) return;
+    if (template_has(pods::kReplacesAnnotation)) return;
     for (const Object& p : active_) {
       std::string_view original = node_of(p).empty() ? pods::original_of(p) : "";
       if (!original.empty() && !o_.stranded.contains(original) && controller_of(p))
@@ -173,22 +186,18 @@ class Planner {
   }
 
   void count() {
-    const json::object& labels =
-        object_in(object_in(object_in(spec_, "template"), "metadata"), "labels");
+    const auto* labels = get(pod_meta_, &meta::v1::ObjectMeta::labels);
     // A stranded Pod counts as one with its replacement. Otherwise the pair would use up the surge
     // of a rollout.
     counts_.labelled = std::clamp<int64_t>(wanted_ - std::ssize(active_), 0, std::ssize(stranded_));
     counts_.replicas = std::ssize(active_) + counts_.labelled;
     for (const Object& p : active_) {
-      bool all = std::all_of(labels.begin(), labels.end(), [&](const auto& l) {
-        return l.value().is_string() &&
-               p.label(l.key()) == std::string_view(l.value().get_string());
-      });
-      if (all) ++counts_.labelled;
+      auto lacks = [&](const auto* l) { return p.label(text_of(l->key())) != text_of(l->value()); };
+      if (!has_any(labels, lacks)) ++counts_.labelled;
       auto since = ready_since(p);
       if (!since) continue;
       ++counts_.ready;
-      if (available(p, min_ready_, now_)) {
+      if (min_ready_ == 0 || available(p, min_ready_, now_)) {
         ++counts_.available;
       } else {
         int64_t left = std::max<int64_t>(1, *since + min_ready_ - now_);
@@ -208,7 +217,7 @@ class Planner {
   }
 
   void report() {
-    const json::object& old = object_in(o_.value, "status");
+    const json::object old = part_of(o_.set, "status");
     json::object status = {{"replicas", counts_.replicas},
                            {"fullyLabeledReplicas", counts_.labelled},
                            {"readyReplicas", counts_.ready},
@@ -257,8 +266,8 @@ class Planner {
 
   const Observed& o_;
   int64_t now_;
-  const json::object& spec_;
-  int64_t wanted_, min_ready_;
+  const meta::v1::ObjectMeta* pod_meta_ = nullptr;  // of the template
+  int64_t wanted_ = 1, min_ready_ = 0;
   std::vector<Object> active_, stranded_;  // no Pod is in both
   Counts counts_;
   Plan plan_;

@@ -1,7 +1,6 @@
 // The next step for a ReplicaSet. Pure; times are unix seconds.
 #pragma once
 
-#include <boost/json/object.hpp>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -17,8 +16,7 @@ namespace kubus::controllers::replicaset {
 
 struct Observed {
   const Object& set;
-  const boost::json::object& value;  // the same, as JSON
-  std::vector<Object> pods;          // its own, including those being adopted
+  std::vector<Object> pods;  // its own, including those being adopted
   std::optional<PodFailure> failure;
   // Names of active Pods whose machine doesn't answer, and of those that get an early replacement.
   // A Pod that is only stranded is on a machine that shuts down, and may still serve.

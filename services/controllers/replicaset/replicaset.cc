@@ -3,8 +3,6 @@
 #include "services/controllers/replicaset/replicaset.h"
 
 #include "bus/kit/reconciler.h"
-#include "schemas/lib/codec/codec.h"
-#include "schemas/lib/patch/fieldset.h"
 #include "services/common/host/node/container_options.h"
 #include "services/common/kinds/pods/replacement.h"
 #include "services/controllers/pod_control.h"
@@ -29,7 +27,7 @@ class ReplicaSets : public Controller {
  private:
   void wake(const std::string& key, const PodOwners::News& news);
   void reconcile(kit::Pass& pass);
-  void act(kit::Pass& pass, const Object& set, const json::object& value, const Plan& plan);
+  void act(kit::Pass& pass, const Object& set, const Plan& plan);
 
   bus::Ports ports_;
   kit::Informer& sets_;
@@ -72,17 +70,14 @@ void ReplicaSets::wake(const std::string& key, const PodOwners::News& news) {
 void ReplicaSets::reconcile(kit::Pass& pass) {
   Object set = find(sets_, pass.key());
   if (!set) return;
-  json::value whole = codec::to_value(set.kind(), set.bytes(), {}, patch::FieldsForm::kOpaque);
-  const json::object& value = whole.as_object();
-  auto pods = owners_.claim(pass, set, value, active);
+  auto pods = owners_.claim(pass, set, {}, active);
   if (!pods) return;
-  Observed observed{set, value, *std::move(pods), pod_control_.failure(pass.key())};
+  Observed observed{set, *std::move(pods), pod_control_.failure(pass.key())};
   if (stranded_) stranded_->find_in(pass, &observed);
-  act(pass, set, value, plan(observed, ports_.clock.wall_seconds()));
+  act(pass, set, plan(observed, ports_.clock.wall_seconds()));
 }
 
-void ReplicaSets::act(kit::Pass& pass, const Object& set, const json::object& value,
-                      const Plan& plan) {
+void ReplicaSets::act(kit::Pass& pass, const Object& set, const Plan& plan) {
   if (plan.create == 0 && plan.remove.empty()) pod_control_.forget(pass.key());
   // The store refuses Pods in a terminating namespace. The cache may show an earlier one.
   Object ns = plan.create > 0 ? namespaces_.find("", set.ns()) : Object();
@@ -90,9 +85,9 @@ void ReplicaSets::act(kit::Pass& pass, const Object& set, const json::object& va
     pass.again_after(kNamespaceRetry);
   } else if (plan.create > 0) {
     auto count = static_cast<size_t>(plan.create);
+    const json::object pod_template = part_of(set, "spec.template");
     pod_control_.create(pass, set, count, [&](size_t i) {
-      json::object pod = pod_from_template(set, object_in(object_in(value, "spec"), "template"),
-                                           pod_control_.random_name(set));
+      json::object pod = pod_from_template(set, pod_template, pod_control_.random_name(set));
       if (size_t left = count - 1 - i; left < plan.replace.size()) {
         make_object(make_object(pod, "metadata"), "annotations")[pods::kReplacesAnnotation] =
             plan.replace[left].name();

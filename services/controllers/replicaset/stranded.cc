@@ -9,7 +9,6 @@
 #include "services/controllers/nodelifecycle/plan.h"
 #include "services/controllers/pods.h"
 #include "services/controllers/taints.h"
-#include "services/controllers/values.h"
 
 namespace kubus::controllers::replicaset {
 namespace {
@@ -49,7 +48,7 @@ bool may_run_twice(const Object& set, const kit::Informer& deployments) {
   OwnerRef ref = controller_of(set);
   Object owner = ref ? deployments.find(set.ns(), ref.name) : Object();
   return owner && owner.uid() == ref.uid && !author_keeps_pods(set) &&
-         deployment::limits_of(part_of(owner, "spec")).surge > 0;
+         deployment::limits_of(owner).surge > 0;
 }
 
 bool may_move(const Object& pod) {

@@ -136,7 +136,7 @@ class Survey {
       auto pods = pods_.find(deployment.key());
       if (pods == pods_.end() || !quota.counts(pods->second[0])) continue;
       // A rollout that may remove a Pod first makes its own room.
-      auto limits = controllers::deployment::limits_of(part_of(deployment, "spec").as_object());
+      auto limits = controllers::deployment::limits_of(deployment);
       if (limits.recreate || limits.unavailable > 0) continue;
       store::Amounts usage = store::usage_of(pods->second[0], now());
       std::vector<Quantity> added;
