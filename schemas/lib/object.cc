@@ -28,9 +28,9 @@ std::optional<std::string_view> lookup(const Entries* entries, std::string_view 
   while (low < high) {
     size_t middle = (low + high) / 2;
     const auto* e = entries->Get(static_cast<flatbuffers::uoffset_t>(middle));
-    std::string_view k = text_of(e->key());
-    if (k == key) return text_of(e->value());
-    if (k < key) {
+    int order = text_of(e->key()).compare(key);
+    if (order == 0) return text_of(e->value());
+    if (order < 0) {
       low = middle + 1;
     } else {
       high = middle;

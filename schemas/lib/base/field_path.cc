@@ -37,9 +37,13 @@ void skip_item(std::string_view* rest) {
 }
 
 std::string member(const std::string& path, std::string_view name) {
-  bool plain = !name.empty() && name.find_first_of("./[]\"") == std::string_view::npos;
-  if (!plain) return path + '[' + std::string(name) + ']';
-  return path.empty() ? std::string(name) : path + '.' + std::string(name);
+  auto special = [](char c) { return starts_step(c) || c == '/' || c == ']' || c == '"'; };
+  if (name.empty() || std::ranges::any_of(name, special))
+    return path + '[' + std::string(name) + ']';
+  std::string out = path;
+  if (!out.empty()) out += '.';
+  out += name;
+  return out;
 }
 
 bool within(std::string_view path, std::string_view field) {

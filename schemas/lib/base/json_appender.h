@@ -37,6 +37,13 @@ class JsonAppender {
     append_json_escaped(text, &flush());
   }
 
+  // Appends the text in quotes. It must need no escapes.
+  void append_quoted(std::string_view text) {
+    char* place = take(text.size() + 2);
+    place[0] = place[text.size() + 1] = '"';
+    copy(text, place + 1);
+  }
+
   // Removes the spare bytes. The string may be used until the next call.
   std::string& flush() {
     if (at_ != nullptr) out_.resize(static_cast<size_t>(at_ - out_.data()));

@@ -12,11 +12,13 @@ inline bool same_json(const boost::json::value& a, const boost::json::value& b) 
   if (a.is_array() && b.is_array())
     return std::ranges::equal(a.get_array(), b.get_array(), same_json);
   if (!a.is_object() || !b.is_object()) return a == b;
-  return a.get_object().size() == b.get_object().size() &&
-         std::ranges::all_of(a.get_object(), [&](const boost::json::key_value_pair& member) {
-           const boost::json::value* other = b.get_object().if_contains(member.key());
-           return other != nullptr && same_json(member.value(), *other);
-         });
+  if (a.get_object().size() != b.get_object().size()) return false;
+  // Most objects that are compared have their members in the same order.
+  return std::ranges::equal(a.get_object(), b.get_object(), [&](const auto& x, const auto& y) {
+    if (x.key() == y.key()) return same_json(x.value(), y.value());
+    const boost::json::value* other = b.get_object().if_contains(x.key());
+    return other != nullptr && same_json(x.value(), *other);
+  });
 }
 
 }  // namespace kubus

@@ -1,5 +1,6 @@
 #include "schemas/lib/base/printable.h"
 
+#include <algorithm>
 #include <boost/locale/utf.hpp>
 
 #include "schemas/lib/base/hex.h"
@@ -33,6 +34,8 @@ size_t append_printable(std::string_view text, bool lines, std::string* out) {
 }  // namespace
 
 std::string printable(std::string_view text) {
+  if (std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; }))
+    return std::string(text);
   std::string out;
   append_printable(text, false, &out);
   return out;

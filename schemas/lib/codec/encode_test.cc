@@ -43,6 +43,17 @@ std::string pod_spec(std::string_view spec, std::string_view pointer) {
   return at(kind("", "pods"), R"({"spec":)" + std::string(spec) + "}", pointer);
 }
 
+TEST(Encode, EscapesAtEveryPositionOfALongText) {
+  for (char special : {'"', '\\', '\x1f', ' '}) {
+    for (size_t i = 0; i < 70; ++i) {
+      json::string text(70, 'a');
+      text[i] = special;
+      std::string shown = json::serialize(text);
+      EXPECT_EQ(pod_spec(R"({"hostname":)" + shown + "}", "/spec/hostname"), shown);
+    }
+  }
+}
+
 TEST(Encode, NamesUnknownFieldsAndTheNearest) {
   std::vector<Problem> problems;
   std::string out = through(kind("", "pods"),

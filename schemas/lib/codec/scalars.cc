@@ -38,14 +38,11 @@ Date date_of(int64_t days) {
           doy - (153 * mp + 2) / 5 + 1};
 }
 
-bool digits(std::string_view text, size_t at, size_t n, int64_t* out) {
-  if (at + n > text.size()) return false;
-  *out = 0;
-  for (size_t i = at; i < at + n; ++i) {
-    if (text[i] < '0' || text[i] > '9') return false;
-    *out = *out * 10 + (text[i] - '0');
-  }
-  return true;
+// The text must have two characters at `at`.
+inline bool two_digits(std::string_view text, size_t at, int64_t* out) {
+  auto tens = static_cast<uint8_t>(text[at] - '0'), ones = static_cast<uint8_t>(text[at + 1] - '0');
+  *out = tens * 10 + ones;
+  return tens <= 9 && ones <= 9;
 }
 
 bool valid_date(int64_t y, int64_t m, int64_t d) {
@@ -61,7 +58,7 @@ bool parse_offset(std::string_view text, int64_t* seconds) {
   if (text == "Z" || text == "z") return true;
   int64_t h = 0, m = 0;
   if (text.size() != 6 || (text[0] != '+' && text[0] != '-') || text[3] != ':') return false;
-  if (!digits(text, 1, 2, &h) || !digits(text, 4, 2, &m) || h > 23 || m > 59) return false;
+  if (!two_digits(text, 1, &h) || !two_digits(text, 4, &m) || h > 23 || m > 59) return false;
   *seconds = (text[0] == '-' ? -1 : 1) * (h * 3600 + m * 60);
   return true;
 }
@@ -71,15 +68,17 @@ struct Parsed {
 };
 
 std::optional<Parsed> parse(std::string_view t) {
-  int64_t y, mo, d, h, mi, s;
+  int64_t century, y, mo, d, h, mi, s;
   if (t.size() < 20 || t[4] != '-' || t[7] != '-' || (t[10] != 'T' && t[10] != 't') ||
       t[13] != ':' || t[16] != ':') {
     return std::nullopt;
   }
-  if (!digits(t, 0, 4, &y) || !digits(t, 5, 2, &mo) || !digits(t, 8, 2, &d) ||
-      !digits(t, 11, 2, &h) || !digits(t, 14, 2, &mi) || !digits(t, 17, 2, &s)) {
+  if (!two_digits(t, 0, &century) || !two_digits(t, 2, &y) || !two_digits(t, 5, &mo) ||
+      !two_digits(t, 8, &d) || !two_digits(t, 11, &h) || !two_digits(t, 14, &mi) ||
+      !two_digits(t, 17, &s)) {
     return std::nullopt;
   }
+  y += century * 100;
   if (!valid_date(y, mo, d) || h > 23 || mi > 59 || s > 59) return std::nullopt;
   size_t i = 19;
   int64_t micros = 0, unit = 100'000;
@@ -101,27 +100,6 @@ void append_number(int64_t n, size_t width, std::string* out) {
   *out += digits;
 }
 
-// Every object shows some times: printf would take longer than all the rest of them.
-std::string date_time(int64_t seconds) {
-  int64_t days = seconds / kDaySeconds, rest = seconds % kDaySeconds;
-  if (rest < 0) {
-    rest += kDaySeconds;
-    --days;
-  }
-  Date date = date_of(days);
-  std::string out;
-  out.reserve(sizeof "2006-01-02T15:04:05.000000Z");
-  append_number(date.year, 4, &out);
-  for (auto [before, n] :
-       {std::pair('-', int64_t{date.month}), std::pair('-', int64_t{date.day}),
-        std::pair('T', rest / 3600), std::pair(':', rest / 60 % 60), std::pair(':', rest % 60)}) {
-    out += before;
-    out += static_cast<char>('0' + n / 10);
-    out += static_cast<char>('0' + n % 10);
-  }
-  return out;
-}
-
 constexpr char kAlphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 constexpr std::array<int8_t, 256> make_reverse() {
@@ -132,6 +110,22 @@ constexpr std::array<int8_t, 256> make_reverse() {
   return out;
 }
 constexpr auto kReverse = make_reverse();
+
+std::string unpadded_base64(ByteView bytes, const char* alphabet) {
+  std::string out((bytes.size() + 2) / 3 * 4, '\0');
+  char* at = out.data();
+  for (size_t i = 0; i < bytes.size(); i += 3) {
+    uint32_t v = uint32_t{bytes[i]} << 16;
+    if (i + 1 < bytes.size()) v |= uint32_t{bytes[i + 1]} << 8;
+    if (i + 2 < bytes.size()) v |= bytes[i + 2];
+    *at++ = alphabet[v >> 18];
+    *at++ = alphabet[v >> 12 & 63];
+    *at++ = alphabet[v >> 6 & 63];
+    *at++ = alphabet[v & 63];
+  }
+  out.resize((bytes.size() * 4 + 2) / 3);
+  return out;
+}
 
 }  // namespace
 
@@ -145,8 +139,40 @@ std::optional<int64_t> parse_micro_time(std::string_view text) {
   return p ? std::optional<int64_t>(p->seconds * kMicros + p->micros) : std::nullopt;
 }
 
+// Every object shows some times: printf would take longer than all the rest of them.
+std::string_view write_time(int64_t unix_seconds, TimeBuffer* buffer) {
+  int64_t days = unix_seconds / kDaySeconds, rest = unix_seconds % kDaySeconds;
+  if (rest < 0) {
+    rest += kDaySeconds;
+    --days;
+  }
+  Date date = date_of(days);
+  char* at = buffer->data();
+  auto put = [&at](int64_t number, std::string_view suffix) {
+    *at++ = static_cast<char>('0' + static_cast<uint8_t>(number) / 10);
+    *at++ = static_cast<char>('0' + static_cast<uint8_t>(number) % 10);
+    at += suffix.copy(at, suffix.size());
+  };
+  if (date.year >= 0 && date.year <= 9999) {
+    put(date.year / 100, "");
+    put(date.year % 100, "-");
+  } else {
+    std::string year;  // up to 13 characters
+    append_number(date.year, 4, &year);
+    at += year.copy(at, year.size());
+    *at++ = '-';
+  }
+  put(date.month, "-");
+  put(date.day, "T");
+  put(rest / 3600, ":");
+  put(rest / 60 % 60, ":");
+  put(rest % 60, "Z");
+  return {buffer->data(), at};
+}
+
 std::string format_time(int64_t unix_seconds) {
-  return date_time(unix_seconds) + 'Z';
+  TimeBuffer buffer;
+  return std::string(write_time(unix_seconds, &buffer));
 }
 
 std::string format_micro_time(int64_t unix_microseconds) {
@@ -155,23 +181,15 @@ std::string format_micro_time(int64_t unix_microseconds) {
     micros += kMicros;
     --seconds;
   }
-  std::string out = date_time(seconds) + '.';
+  std::string out = format_time(seconds);
+  out.back() = '.';
   append_number(micros, 6, &out);
   return out + 'Z';
 }
 
 std::string base64(ByteView bytes) {
-  std::string out;
-  out.reserve((bytes.size() + 2) / 3 * 4);
-  for (size_t i = 0; i < bytes.size(); i += 3) {
-    size_t n = std::min<size_t>(3, bytes.size() - i);
-    uint32_t v = uint32_t{bytes[i]} << 16 | (n > 1 ? uint32_t{bytes[i + 1]} << 8 : 0) |
-                 (n > 2 ? bytes[i + 2] : 0u);
-    out += kAlphabet[v >> 18];
-    out += kAlphabet[v >> 12 & 63];
-    out += n > 1 ? kAlphabet[v >> 6 & 63] : '=';
-    out += n > 2 ? kAlphabet[v & 63] : '=';
-  }
+  std::string out = unpadded_base64(bytes, kAlphabet);
+  out.resize((out.size() + 3) / 4 * 4, '=');
   return out;
 }
 
@@ -203,11 +221,7 @@ std::optional<Buffer> from_base64(std::string_view text) {
 }
 
 std::string base64url(ByteView bytes) {
-  std::string out = base64(bytes);
-  std::replace(out.begin(), out.end(), '+', '-');
-  std::replace(out.begin(), out.end(), '/', '_');
-  out.erase(std::find(out.begin(), out.end(), '='), out.end());
-  return out;
+  return unpadded_base64(bytes, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
 }
 
 std::optional<Buffer> from_base64url(std::string_view text) {

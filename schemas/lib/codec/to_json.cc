@@ -1,4 +1,5 @@
 // FlatBuffer → JSON text, without a tree between.
+#include <bit>
 #include <charconv>
 #include <span>
 
@@ -7,6 +8,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/codec/vtable.h"
 #include "schemas/lib/patch/fieldset.h"
 #include "schemas/lib/schema/custom_info.h"
 
@@ -17,6 +19,21 @@ using flatbuffers::Table;
 using schema::FieldInfo;
 using schema::TypeInfo;
 using schema::ValueKind;
+
+// Returns whether the text is long and needs no escape. Tests 16 characters at once.
+bool is_long_and_plain(std::string_view text) {
+  using Block [[gnu::vector_size(16)]] = uint8_t;
+  if (text.size() < 4 * sizeof(Block)) return false;
+  auto escapes_at = [text](size_t offset) {
+    Block block;
+    std::memcpy(&block, text.data() + offset, sizeof block);
+    return (block < ' ') | (block == '"') | (block == '\\');
+  };
+  auto escapes = escapes_at(text.size() - sizeof(Block));
+  for (size_t i = 0; i + sizeof(Block) < text.size(); i += sizeof(Block)) escapes |= escapes_at(i);
+  auto words = std::bit_cast<std::array<uint64_t, 2>>(escapes);
+  return (words[0] | words[1]) == 0;
+}
 
 class Writer {
  public:
@@ -76,13 +93,10 @@ class Writer {
   }
 
   void fields(const TypeInfo& type, const Table* t, bool first) {
-    // As Table::CheckField, which would find the vtable again for each field.
-    const uint8_t* vtable = t != nullptr ? t->GetVTable() : nullptr;
-    auto entry = [vtable](size_t at) { return flatbuffers::ReadScalar<uint16_t>(vtable + at); };
-    size_t vtable_size = t != nullptr ? entry(0) : 0;
+    const VTable vtable(t);
     std::span places(type.places);
     for (size_t i = 0; i < places.size(); ++i) {
-      bool present = places[i].voffset < vtable_size && entry(places[i].voffset) != 0;
+      bool present = vtable.has(places[i].voffset);
       if (!present && !places[i].always) continue;
       const FieldInfo& f = type.fields[i];
       if (f.kind == ValueKind::kTable && f.is_list && !options_.managed_fields &&
@@ -90,9 +104,8 @@ class Writer {
         continue;
       if (!first) out_ += ',';
       first = false;
-      out_ += '"';
-      out_ += f.name;
-      out_ += "\":";
+      out_.append_quoted(f.name);
+      out_ += ':';
       if (present) {
         value(f, *t);
       } else {
@@ -161,9 +174,10 @@ class Writer {
       case ValueKind::kBool:
         out_ += n ? "true" : "false";
         return;
-      case ValueKind::kTime:
-        string(format_time(n));
-        return;
+      case ValueKind::kTime: {
+        TimeBuffer buffer;
+        return out_.append_quoted(write_time(n, &buffer));
+      }
       case ValueKind::kMicroTime:
         string(format_micro_time(n));
         return;
@@ -254,6 +268,7 @@ class Writer {
   }
 
   void string(std::string_view s) {
+    if (is_long_and_plain(s)) return out_.append_quoted(s);
     out_ += '"';
     out_.append_escaped(s);
     out_ += '"';

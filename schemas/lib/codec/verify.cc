@@ -1,6 +1,7 @@
 #include <flatbuffers/flatbuffers.h>
 
 #include <cmath>
+#include <cstring>
 
 #include "schemas/lib/base/aligned_items.h"
 #include "schemas/lib/base/utf8.h"
@@ -33,10 +34,9 @@ class Checker {
 
   Verifier& base() { return verifier_; }
   bool text(const flatbuffers::String* s) {
-    if (!verifier_.VerifyString(s) || !spend(text_of(s).size())) return false;
-    if (valid_utf8(text_of(s))) return true;
-    if (invalid_texts_) invalid_texts_->push_back(text_of(s));
-    return invalid_texts_ != nullptr;
+    if (s == nullptr) return true;
+    if (!verifier_.VerifyString(s) || !spend(s->size())) return false;
+    return is_short_ascii(*s) || other_text(text_of(s));
   }
   bool raw_json(const flatbuffers::String* s) {
     return text(s) && (!s || invalid_texts_ || parse_json(text_of(s), nullptr).ok());
@@ -57,6 +57,25 @@ class Checker {
   // A table takes eight bytes at least, its place in its parent included.
   static uoffset_t most_tables(size_t bytes) { return static_cast<uoffset_t>(bytes / 8 + 1); }
 
+  // Reads words from the end. The last one may reach into the string's length, which is small.
+  static bool is_short_ascii(const flatbuffers::String& s) {
+    constexpr uoffset_t kShort = 48;
+    if (s.size() > kShort) return false;
+    uint32_t all = 0;
+    for (const char* end = s.c_str() + s.size(); end > s.c_str(); end -= sizeof all) {
+      uint32_t word = 0;
+      std::memcpy(&word, end - sizeof word, sizeof word);
+      all |= word;
+    }
+    return (all & 0x80808080U) == 0;
+  }
+
+  [[gnu::noinline]] bool other_text(std::string_view text) {
+    if (valid_utf8(text)) return true;
+    if (invalid_texts_) invalid_texts_->push_back(text);
+    return invalid_texts_ != nullptr;
+  }
+
   bool spend(size_t n) {
     if (n > left_) return false;
     left_ -= n;
@@ -76,8 +95,14 @@ struct AnyTable : private Table {
 
   bool verify(Checker& c, const TypeInfo& type) const {
     if (!VerifyTableStart(c.base())) return false;
-    for (const FieldInfo& f : type.fields) {
-      if (!verify_field(c, f)) return false;
+    // Most fields are absent. Places ascend, so the end of the vtable ends the search.
+    const uint8_t* vtable = GetVTable();
+    const auto vtable_size = flatbuffers::ReadScalar<uint16_t>(vtable);
+    auto field = type.fields.begin();
+    for (auto place = type.places.begin(), end = type.places.end();
+         place != end && place->voffset < vtable_size; ++place, ++field) {
+      const auto offset = flatbuffers::ReadScalar<uint16_t>(vtable + place->voffset);
+      if (offset != 0 && !verify_field(c, *field, offset)) return false;
     }
     return (type.body == 0 || verify_custom(c, type)) && c.base().EndTable();
   }
@@ -92,58 +117,66 @@ struct AnyTable : private Table {
     return c.body(GetPointer<const flatbuffers::Vector<uint8_t>*>(type.body));
   }
 
-  bool verify_field(Checker& c, const FieldInfo& f) const {
-    if (f.is_map) return verify_map(c, f);
-    if (f.is_list) return verify_list(c, f);
+  // `offset`: the field's position in the table.
+  bool verify_field(Checker& c, const FieldInfo& f, uint16_t offset) const {
+    const auto* start = reinterpret_cast<const uint8_t*>(this);
+    if (!f.is_map && !f.is_list) {
+      switch (f.kind) {
+        case ValueKind::kBool:
+          return c.base().VerifyField<uint8_t>(start, offset, sizeof(uint8_t));
+        case ValueKind::kInt32:
+          return c.base().VerifyField<int32_t>(start, offset, sizeof(int32_t));
+        case ValueKind::kInt64:
+        case ValueKind::kTime:
+        case ValueKind::kMicroTime:
+        case ValueKind::kDecimal:
+          return c.base().VerifyField<int64_t>(start, offset, sizeof(int64_t));
+        case ValueKind::kDouble:
+          return c.base().VerifyField<double>(start, offset, sizeof(double)) &&
+                 std::isfinite(GetField<double>(f.voffset, 0));
+        default:
+          break;
+      }
+    }
+    uoffset_t distance = c.base().VerifyOffset(start, offset);
+    return distance != 0 && verify_target(c, f, start + offset + distance);
+  }
+
+  // Verifies the value that a field points to.
+  static bool verify_target(Checker& c, const FieldInfo& f, const void* value) {
+    if (f.is_map) return verify_map(c, f, static_cast<const Tables*>(value));
+    if (f.is_list) return verify_list(c, f, value);
     switch (f.kind) {
-      case ValueKind::kBool:
-        return VerifyField<uint8_t>(c.base(), f.voffset, sizeof(uint8_t));
-      case ValueKind::kInt32:
-        return VerifyField<int32_t>(c.base(), f.voffset, sizeof(int32_t));
-      case ValueKind::kInt64:
-      case ValueKind::kTime:
-      case ValueKind::kMicroTime:
-        return VerifyField<int64_t>(c.base(), f.voffset, sizeof(int64_t));
-      case ValueKind::kDecimal:
-        return VerifyField<uint64_t>(c.base(), f.voffset, sizeof(uint64_t));
-      case ValueKind::kDouble:
-        return VerifyField<double>(c.base(), f.voffset, sizeof(double)) &&
-               std::isfinite(GetField<double>(f.voffset, 0));
       case ValueKind::kRawJson:
-        return VerifyOffset(c.base(), f.voffset) && c.raw_json(at<flatbuffers::String>(f));
+        return c.raw_json(static_cast<const flatbuffers::String*>(value));
       case ValueKind::kString:
       case ValueKind::kQuantity:
-        return VerifyOffset(c.base(), f.voffset) && c.text(at<flatbuffers::String>(f));
+        return c.text(static_cast<const flatbuffers::String*>(value));
       case ValueKind::kBytes:
       case ValueKind::kFieldSet:
-        return VerifyOffset(c.base(), f.voffset) && c.vector(at<flatbuffers::Vector<uint8_t>>(f));
+        return c.vector(static_cast<const flatbuffers::Vector<uint8_t>*>(value));
       case ValueKind::kIntOrString:
-        return verify_child(c, f, int_or_string());
+        return of(value)->verify(c, int_or_string());
       case ValueKind::kTable:
-        return verify_child(c, f, *f.type);
+        return of(value)->verify(c, *f.type);
+      default:
+        return false;
     }
-    return false;
   }
 
-  template <class T>
-  const T* at(const FieldInfo& f) const {
-    return GetPointer<const T*>(f.voffset);
-  }
-
-  bool verify_list(Checker& c, const FieldInfo& f) const {
-    if (!VerifyOffset(c.base(), f.voffset)) return false;
+  static bool verify_list(Checker& c, const FieldInfo& f, const void* list) {
     switch (f.kind) {
       case ValueKind::kBool:
-        return c.vector(at<flatbuffers::Vector<uint8_t>>(f));
+        return c.vector(static_cast<const flatbuffers::Vector<uint8_t>*>(list));
       case ValueKind::kInt32:
-        return c.vector(at<flatbuffers::Vector<int32_t>>(f));
+        return c.vector(static_cast<const flatbuffers::Vector<int32_t>*>(list));
       case ValueKind::kInt64:
-        return c.vector(at<flatbuffers::Vector<int64_t>>(f));
+        return c.vector(static_cast<const flatbuffers::Vector<int64_t>*>(list));
       case ValueKind::kString:
       case ValueKind::kQuantity:
-        return verify_strings(c, at<Strings>(f));
+        return verify_strings(c, static_cast<const Strings*>(list));
       case ValueKind::kTable:
-        return verify_tables(c, at<Tables>(f), *f.type);
+        return verify_tables(c, static_cast<const Tables*>(list), *f.type);
       default:
         return false;
     }
@@ -151,33 +184,25 @@ struct AnyTable : private Table {
 
   static bool verify_strings(Checker& c, const Strings* list) {
     if (!c.vector(list)) return false;
-    for (uoffset_t i = 0; list && i < list->size(); ++i) {
+    for (uoffset_t i = 0; i < list->size(); ++i) {
       if (!c.text(list->Get(i))) return false;
     }
     return true;
   }
 
-  bool verify_child(Checker& c, const FieldInfo& f, const TypeInfo& type) const {
-    if (!VerifyOffset(c.base(), f.voffset)) return false;
-    const auto* child = at<AnyTable>(f);
-    return !child || child->verify(c, type);
-  }
-
   static bool verify_tables(Checker& c, const Tables* list, const TypeInfo& type) {
     if (!c.vector(list)) return false;
-    for (uoffset_t i = 0; list && i < list->size(); ++i) {
+    for (uoffset_t i = 0; i < list->size(); ++i) {
       if (!of(list->Get(i))->verify(c, type)) return false;
     }
     return true;
   }
 
   // Every entry has its key and value, and keys ascend: readers search by halves.
-  bool verify_map(Checker& c, const FieldInfo& f) const {
-    if (!VerifyOffset(c.base(), f.voffset)) return false;
-    const auto* list = at<Tables>(f);
+  static bool verify_map(Checker& c, const FieldInfo& f, const Tables* list) {
     if (!verify_tables(c, list, *f.entry)) return false;
     std::string_view before;
-    for (uoffset_t i = 0; list && i < list->size(); ++i) {
+    for (uoffset_t i = 0; i < list->size(); ++i) {
       const Table* entry = list->Get(i);
       const auto* key = entry->GetPointer<const flatbuffers::String*>(kEntryKey);
       if (!key || !entry->CheckField(kEntryValue) || (i > 0 && text_of(key) <= before))

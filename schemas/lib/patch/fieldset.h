@@ -52,6 +52,8 @@ struct FieldSet {
   // Whether a sound compact form shares a field with `other`, or is empty.
   static bool meet(ByteView compact, const FieldSet& other);
   static bool nothing_in(ByteView compact);
+  // Returns the union with a sound compact form, in that form. nullopt: it would be malformed.
+  std::optional<Buffer> united_with_compact(ByteView compact) const;
   // FieldsForm::kOpaque and back. Malformed input becomes the empty set; nullopt: not an opaque
   // string.
   static json::string opaque(ByteView compact, json::storage_ptr sp);

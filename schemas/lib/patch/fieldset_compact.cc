@@ -28,17 +28,20 @@ void put_varint(size_t n, Buffer* out) {
   out->push_back(static_cast<uint8_t>(n));
 }
 
-void put_children(const FieldSet& set, Buffer* out) {
-  for (const auto& [step, child] : set.steps) {
-    uint8_t head = kind_code(step.front());
-    if (child.member) head |= kMember;
-    if (!child.steps.empty()) head |= kChildren;
-    out->push_back(head);
-    put_varint(step.size() - 2, out);
-    out->insert(out->end(), step.begin() + 2, step.end());
-    if (!child.steps.empty()) put_children(child, out);
-  }
-  out->push_back(kEnd);
+void put_node(uint8_t head, std::string_view text, Buffer* out) {
+  out->push_back(head);
+  put_varint(text.size(), out);
+  ByteView bytes = as_bytes(text);
+  out->insert(out->end(), bytes.begin(), bytes.end());
+}
+
+uint8_t flags_of(const FieldSet& set) {
+  return static_cast<uint8_t>((set.member ? kMember : 0) | (set.steps.empty() ? 0 : kChildren));
+}
+
+void put_step(std::string_view step, const FieldSet& child, Buffer* out) {
+  put_node(kind_code(step.front()) | flags_of(child), step.substr(2), out);
+  if (!child.steps.empty()) child.to_compact(out);
 }
 
 // Reads the form strictly: steps in order, each once, none empty.
@@ -105,6 +108,30 @@ bool read(ByteView bytes, FieldSet* into) {
   return reader.children(into, 0, &any) && reader.done();
 }
 
+// A write meets the same forms in several stages, and the objects of a workload share theirs. So
+// each thread keeps recent small forms that were sound, and compares bytes instead of parsing them.
+struct SoundForm {
+  std::string compact;
+  std::string fields_v1;  // empty until it is needed
+};
+constexpr size_t kSoundForms = 61, kMaxSoundFormBytes = 2048;
+
+// Returns null if the form is large or malformed. The result is valid until the next call.
+SoundForm* remembered_form(ByteView compact) {
+  thread_local std::vector<SoundForm> recent(kSoundForms);
+  if (compact.empty() || compact.size() > kMaxSoundFormBytes) return nullptr;
+  SoundForm& form = recent[compact.size() % kSoundForms];
+  if (form.compact == as_text(compact)) return &form;
+  if (!read(compact, nullptr)) return nullptr;
+  form.compact = as_text(compact);
+  form.fields_v1.clear();
+  return &form;
+}
+
+bool is_sound(ByteView compact) {
+  return remembered_form(compact) != nullptr || read(compact, nullptr);
+}
+
 // Reads the length and text of a node in a sound form.
 std::string_view next_text(const uint8_t** at) {
   size_t length = 0;
@@ -116,6 +143,46 @@ std::string_view next_text(const uint8_t** at) {
   std::string_view text(reinterpret_cast<const char*>(*at), length);
   *at += length;
   return text;
+}
+
+// Compares a step of a set with a node.
+int compare_step(std::string_view step, uint8_t head, std::string_view text) {
+  if (char kind = kKinds[head & 0x03]; step.front() != kind) return step.front() - kind;
+  return step.substr(2).compare(text);
+}
+
+// Moves past one level of a sound form.
+void skip_children(const uint8_t** at) {
+  for (uint8_t head = *(*at)++; head != kEnd; head = *(*at)++) {
+    next_text(at);
+    if ((head & kChildren) != 0) skip_children(at);
+  }
+}
+
+// Appends the union of one level of a sound form and `set`, and moves past the level.
+void put_union(const uint8_t** at, const FieldSet& set, Buffer* out) {
+  auto next = set.steps.begin(), end = set.steps.end();
+  while (**at != kEnd) {
+    const uint8_t* node = (*at)++;
+    std::string_view text = next_text(at);
+    bool has_children = (*node & kChildren) != 0;
+    for (; next != end && compare_step(next->first, *node, text) < 0; ++next)
+      put_step(next->first, next->second, out);
+    if (next == end || compare_step(next->first, *node, text) != 0) {
+      if (has_children) skip_children(at);
+      out->insert(out->end(), node, *at);
+      continue;
+    }
+    const FieldSet& same = (next++)->second;
+    put_node(*node | flags_of(same), text, out);
+    if (has_children) {
+      put_union(at, same, out);
+    } else if (!same.steps.empty()) {
+      same.to_compact(out);
+    }
+  }
+  for (; next != end; ++next) put_step(next->first, next->second, out);
+  out->push_back(*(*at)++);
 }
 
 // Writes a sound form as FieldsV1.
@@ -151,39 +218,21 @@ class FieldsWriter {
 };
 
 // Walks a sound form in parallel with a set; both have the same order of steps.
-class Meeting {
- public:
-  explicit Meeting(ByteView bytes) : at_(bytes.data()) {}
-
-  // `other` null: only skips this level.
-  bool children(const FieldSet* other) {
-    auto theirs = other != nullptr ? other->steps.begin() : Steps::const_iterator();
-    while (*at_ != kEnd) {
-      uint8_t head = *at_++;
-      char kind = kKinds[head & 0x03];
-      std::string_view text = next_text(&at_);
-      const FieldSet* same = nullptr;
-      auto earlier = [&](const auto& step) { return before(step.first, kind, text); };
-      if (other != nullptr) theirs = std::partition_point(theirs, other->steps.end(), earlier);
-      if (other != nullptr && theirs != other->steps.end() && theirs->first.front() == kind &&
-          std::string_view(theirs->first).substr(2) == text)
-        same = &theirs->second;
-      if (same != nullptr && same->member && (head & kMember) != 0) return true;
-      if ((head & kChildren) != 0 && children(same)) return true;
+bool level_meets(const uint8_t** at, const FieldSet& set) {
+  auto next = set.steps.begin(), end = set.steps.end();
+  for (uint8_t head = *(*at)++; head != kEnd; head = *(*at)++) {
+    std::string_view text = next_text(at);
+    auto earlier = [&](const auto& step) { return compare_step(step.first, head, text) < 0; };
+    next = std::partition_point(next, end, earlier);
+    if (next != end && compare_step(next->first, head, text) == 0) {
+      if (next->second.member && (head & kMember) != 0) return true;
+      if ((head & kChildren) != 0 && level_meets(at, next->second)) return true;
+    } else if ((head & kChildren) != 0) {
+      skip_children(at);
     }
-    ++at_;
-    return false;
   }
-
- private:
-  using Steps = decltype(FieldSet::steps);
-
-  static bool before(std::string_view step, char kind, std::string_view text) {
-    return step.front() != kind ? step.front() < kind : step.substr(2) < text;
-  }
-
-  const uint8_t* at_;
-};
+  return false;
+}
 
 // FieldsV1 never begins with it.
 constexpr char kOpaque = '\0';
@@ -191,7 +240,18 @@ constexpr char kOpaque = '\0';
 }  // namespace
 
 void FieldSet::to_compact(Buffer* out) const {
-  put_children(*this, out);
+  for (const auto& [step, child] : steps) put_step(step, child, out);
+  out->push_back(kEnd);
+}
+
+std::optional<Buffer> FieldSet::united_with_compact(ByteView compact) const {
+  constexpr size_t kTypicalGrowth = 512;
+  Buffer out;
+  out.reserve(compact.size() + kTypicalGrowth);
+  const uint8_t* at = compact.data();
+  put_union(&at, *this, &out);
+  if (!is_sound(out)) return std::nullopt;
+  return out;
 }
 
 Result<FieldSet> FieldSet::from_compact(ByteView bytes) {
@@ -201,13 +261,19 @@ Result<FieldSet> FieldSet::from_compact(ByteView bytes) {
 }
 
 bool FieldSet::compact_to_json(ByteView compact, std::string* out) {
+  if (SoundForm* form = remembered_form(compact)) {
+    if (form->fields_v1.empty()) FieldsWriter(compact, &form->fields_v1).children(false);
+    *out += form->fields_v1;
+    return true;
+  }
   if (!read(compact, nullptr)) return false;
   FieldsWriter(compact, out).children(false);
   return true;
 }
 
 bool FieldSet::meet(ByteView compact, const FieldSet& other) {
-  return Meeting(compact).children(&other);
+  const uint8_t* at = compact.data();
+  return level_meets(&at, other);
 }
 
 bool FieldSet::nothing_in(ByteView compact) {
@@ -216,7 +282,7 @@ bool FieldSet::nothing_in(ByteView compact) {
 
 json::string FieldSet::opaque(ByteView compact, json::storage_ptr sp) {
   static constexpr uint8_t kNothing[] = {kEnd};
-  if (!read(compact, nullptr)) compact = kNothing;
+  if (!is_sound(compact)) compact = kNothing;
   json::string out(std::move(sp));
   out.reserve(1 + compact.size());
   out.push_back(kOpaque);
@@ -228,7 +294,7 @@ std::optional<ByteView> FieldSet::compact_in(const json::value& fields) {
   const json::string* text = fields.if_string();
   if (text == nullptr || text->empty() || text->front() != kOpaque) return std::nullopt;
   ByteView compact = as_bytes(std::string_view(text->data(), text->size())).subspan(1);
-  return read(compact, nullptr) ? std::optional(compact) : std::nullopt;
+  return is_sound(compact) ? std::optional(compact) : std::nullopt;
 }
 
 }  // namespace kubus::patch

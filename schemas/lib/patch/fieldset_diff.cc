@@ -31,9 +31,24 @@ bool is_scalar(const json::value& v) {
   return !v.is_object() && !v.is_array();
 }
 
+// Returns the value of one key of a list's element, or its default. Null if that is no scalar.
+const json::value* key_value(const FieldInfo& list, const json::value& element,
+                             std::string_view name) {
+  if (!element.is_object() || list.type == nullptr) return nullptr;
+  const json::value* v = element.get_object().if_contains(name);
+  if (v == nullptr || v->is_null()) {
+    const FieldInfo* key = list.type->find(name);
+    if (key == nullptr || key->default_value.is_null()) return nullptr;
+    v = &key->default_value;
+  }
+  return is_scalar(*v) ? v : nullptr;
+}
+
 bool keyed(const FieldInfo& f, const json::array& list) {
-  return std::all_of(list.begin(), list.end(),
-                     [&](const json::value& e) { return !element_step(f, e).empty(); });
+  return std::ranges::all_of(list, [&](const json::value& e) {
+    return std::ranges::any_of(
+        f.list_keys, [&](const std::string& name) { return key_value(f, e, name) != nullptr; });
+  });
 }
 
 // How `v`, the value of `f`, divides into fields. Values of the wrong type are leaves.
@@ -53,8 +68,9 @@ Shape shape_of(const FieldInfo& f, const json::value& v) {
 }
 
 std::string field_step(std::string_view name) {
-  std::string step = "f:";
-  step += name;
+  std::string step(name.size() + 2, ':');
+  step[0] = 'f';
+  name.copy(step.data() + 2, name.size());
   return step;
 }
 
@@ -91,7 +107,7 @@ std::vector<const json::key_value_pair*> entries_of(const json::object& map,
   std::vector<const json::key_value_pair*> out;
   for (const auto& entry : map) {
     const json::value* same = other.if_contains(entry.key());
-    if (same == nullptr || *same != entry.value()) out.push_back(&entry);
+    if (same == nullptr || !same_json(*same, entry.value())) out.push_back(&entry);
   }
   std::sort(out.begin(), out.end(), [](auto* a, auto* b) { return a->key() < b->key(); });
   return out;
@@ -126,13 +142,14 @@ class Walker {
   void fields(const TypeInfo& type, const json::object& object, FieldSet* node,
               bool metadata = false) {
     if (type.others != nullptr) return members(type, object, node);
+    node->steps.reserve(object.size());
     for (const auto& [name, value] : object) {
       if (value.is_null() || (metadata && is_among(kServerMetadata, name))) continue;
       const FieldInfo* f = type.find(name);
       if (f == nullptr) continue;
       FieldSet child;
       field(*f, value, &child);
-      if (!child.empty()) node->steps.emplace(field_step(name), std::move(child));
+      if (!child.empty()) node->steps.try_emplace(field_step(name), std::move(child));
     }
   }
 
@@ -198,11 +215,13 @@ class Differ {
   void fields(const TypeInfo& type, const json::object& before, const json::object& after,
               Difference* out, bool fresh, int depth) {
     if (type.others != nullptr) return members(type, before, after, out, fresh, depth);
+    size_t kept = 0;
     for (const auto& entry : after) {
       std::string_view name = entry.key();
       const json::value& a = entry.value();
       if (a.is_null()) continue;
       const json::value* b = before.if_contains(name);
+      if (b != nullptr) ++kept;
       if (b != nullptr && b->is_null()) b = nullptr;
       if (hidden(depth, name) || (b != nullptr && same_json(*b, a))) continue;
       const FieldInfo* f = type.find(name);
@@ -211,13 +230,16 @@ class Differ {
       field(*f, b, a, &below, fresh, next(depth, name));
       put(field_step(name), std::move(below), out);
     }
-    gone(type, before, after, &out->removed, depth);
+    if (kept < before.size()) gone(type, before, after, &out->removed, depth);
   }
 
  private:
-  static void put(const std::string& step, Difference below, Difference* out) {
-    if (!below.changed.empty()) out->changed.steps.emplace(step, std::move(below.changed));
+  static void put(std::string step, Difference&& below, Difference* out) {
+    constexpr size_t kTypicalSteps = 4;
     if (!below.removed.empty()) out->removed.steps.emplace(step, std::move(below.removed));
+    if (below.changed.empty()) return;
+    out->changed.steps.reserve(kTypicalSteps);
+    out->changed.steps.try_emplace(std::move(step), std::move(below.changed));
   }
 
   // Of custom objects: there can be any number of them, and null is a value.
@@ -397,22 +419,19 @@ std::string set_step(const json::value& element) {
 }
 
 std::string element_step(const FieldInfo& list, const json::value& element) {
-  const json::object* object = element.if_object();
-  if (object == nullptr || list.type == nullptr) return "";
   std::vector<std::string_view> names(list.list_keys.begin(), list.list_keys.end());
   std::sort(names.begin(), names.end());
   std::string step;
   for (std::string_view name : names) {
-    const json::value* v = object->if_contains(name);
-    const FieldInfo* key = list.type->find(name);
-    if ((v == nullptr || v->is_null()) && key != nullptr) v = &key->default_value;
-    if (v == nullptr || v->is_null() || !is_scalar(*v)) continue;
+    const json::value* v = key_value(list, element, name);
+    if (v == nullptr) continue;
     step += step.empty() ? "k:{\"" : ",\"";
     step += name;
     step += "\":";
     append_scalar(*v, &step);
   }
-  return step.empty() ? step : step + '}';
+  if (!step.empty()) step += '}';
+  return step;
 }
 
 FieldSet FieldSet::of(const TypeInfo& type, const json::value& value) {

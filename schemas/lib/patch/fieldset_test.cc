@@ -138,9 +138,24 @@ TEST(FieldSet, CompactFormMeetsWhatItHasFieldsOf) {
       bool common = !from(a).common(from(b)).empty();
       EXPECT_EQ(FieldSet::meet(compact, from(b)), common) << a << " and " << b;
       met += common;
+      Buffer both;
+      from(a).united(from(b)).to_compact(&both);
+      EXPECT_EQ(from(b).united_with_compact(compact), both) << a << " and " << b;
     }
   }
   EXPECT_GT(met, 8u);
+}
+
+TEST(FieldSet, CompactFormsOfEqualLengthAreNotConfused) {
+  for (const char* fields : {R"({"f:a":{}})", R"({"f:b":{}})", R"({"f:b":{}})"}) {
+    Buffer compact;
+    from(fields).to_compact(&compact);
+    std::string text;
+    EXPECT_TRUE(FieldSet::compact_to_json(compact, &text));
+    compact.back() = 0;
+    EXPECT_FALSE(FieldSet::compact_to_json(compact, &text));
+    EXPECT_EQ(text, fields);
+  }
 }
 
 TEST(FieldSet, CompactRefusesEveryTruncationAndGarbage) {

@@ -29,6 +29,12 @@ const FieldSet& OwnedFields::set() const {
 
 void OwnedFields::add(const FieldSet& fields) {
   if (fields.empty()) return;
+  if (!set_ && !compact_) FieldSet().to_compact(&compact_.emplace());
+  if (auto both = compact_ ? fields.united_with_compact(*compact_) : std::nullopt) {
+    compact_ = std::move(both);
+    set_.reset();
+    return;
+  }
   set_ = set().united(fields);
   compact_.reset();
 }

@@ -19,28 +19,27 @@ Error bad_entry(size_t index, std::string_view field, std::string_view what) {
                {{"FieldValueInvalid", std::string(what), path}});
 }
 
-Result<Manager> read_manager(const json::value& entry, size_t index) {
+Status read_manager(const json::value& entry, size_t index, Manager& m) {
   const json::object* object = entry.if_object();
   if (object == nullptr) return bad_entry(index, "manager", "an object is expected");
-  Manager m;
-  m.name = string_in(*object, "manager");
-  m.api_version = string_in(*object, "apiVersion");
-  m.subresource = string_in(*object, "subresource");
-  std::string operation = string_in(*object, "operation");
+  m.name = text_in(*object, "manager");
+  m.api_version = text_in(*object, "apiVersion");
+  m.subresource = text_in(*object, "subresource");
+  std::string_view operation = text_in(*object, "operation");
   if (operation != "Apply" && operation != "Update") {
     return bad_entry(index, "operation", "must be Apply or Update");
   }
   m.apply = operation == "Apply";
-  std::string type = string_in(*object, "fieldsType");
+  std::string_view type = text_in(*object, "fieldsType");
   if (!type.empty() && type != "FieldsV1")
     return bad_entry(index, "fieldsType", "must be FieldsV1");
-  if (std::string time = string_in(*object, "time"); !time.empty()) {
+  if (std::string_view time = text_in(*object, "time"); !time.empty()) {
     std::optional<int64_t> seconds = codec::parse_time(time);
     if (!seconds) return bad_entry(index, "time", "must be an RFC 3339 time");
     m.time = *seconds;
   }
   const json::value* fields = object->if_contains("fieldsV1");
-  if (fields == nullptr || fields->is_null()) return m;
+  if (fields == nullptr || fields->is_null()) return {};
   if (auto compact = FieldSet::compact_in(*fields)) {
     m.fields = OwnedFields::stored(*compact);
   } else {
@@ -48,15 +47,17 @@ Result<Manager> read_manager(const json::value& entry, size_t index) {
     if (!set) return bad_entry(index, "fieldsV1", set.error().message);
     m.fields = *std::move(set);
   }
-  return m;
+  return {};
 }
 
 json::object write_manager(const Manager& m, FieldsForm form, const json::storage_ptr& sp) {
-  json::object out(sp);
+  constexpr size_t kMembers = 7;
+  json::object out(kMembers, sp);
+  codec::TimeBuffer time;
   out.emplace("manager", m.name);
   out.emplace("operation", m.apply ? "Apply" : "Update");
   out.emplace("apiVersion", m.api_version);
-  if (m.time != 0) out.emplace("time", codec::format_time(m.time));
+  if (m.time != 0) out.emplace("time", codec::write_time(m.time, &time));
   out.emplace("fieldsType", "FieldsV1");
   out.emplace("fieldsV1", m.fields.to_value(form, sp));
   if (!m.subresource.empty()) out.emplace("subresource", m.subresource);
@@ -90,18 +91,20 @@ FieldSet fields_of(std::span<const Manager> managers,
 
 void tidy_managers(std::vector<Manager>* managers) {
   std::erase_if(*managers, [](const Manager& m) { return m.fields.empty(); });
-  std::stable_sort(managers->begin(), managers->end(), [](const Manager& a, const Manager& b) {
+  auto earlier = [](const Manager& a, const Manager& b) {
     return std::tie(b.apply, a.time, a.name, a.api_version, a.subresource) <
            std::tie(a.apply, b.time, b.name, b.api_version, b.subresource);
-  });
+  };
+  if (!std::ranges::is_sorted(*managers, earlier))
+    std::stable_sort(managers->begin(), managers->end(), earlier);
 }
 
 Result<std::vector<Manager>> managers_of(const json::value& object) {
   std::vector<Manager> out;
-  for (const json::value& entry : array_in(value_in(object, "metadata"), "managedFields")) {
-    Result<Manager> m = read_manager(entry, out.size());
-    if (!m) return std::move(m).error();
-    out.push_back(*std::move(m));
+  const json::array& entries = array_in(value_in(object, "metadata"), "managedFields");
+  out.reserve(entries.size() + 1);  // a write often adds one
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (Status read = read_manager(entries[i], i, out.emplace_back()); !read) return read.error();
   }
   return out;
 }

@@ -15,7 +15,7 @@ struct SchemalessLevels {
       types[i].others = &fields[last ? i : i + 1];
     }
     root.fields.push_back(metadata_field());
-    root.by_name.emplace("metadata", 0);
+    root.index_names();
     root.others = fields.data();
   }
 

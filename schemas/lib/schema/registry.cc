@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
+#include <cstring>
 #include <map>
 #include <mutex>
 #include <shared_mutex>
@@ -27,11 +29,45 @@ bool is_called(const KindInfo& kind, const std::string& word) {
              kind.short_names.end();
 }
 
+// Names are short, so this reads whole words, of which the last two may overlap.
+inline size_t hash_name(std::string_view name) {
+  uint64_t hash = name.size();
+  auto mix = [&](auto word, size_t offset) {
+    std::memcpy(&word, name.data() + offset, sizeof word);
+    hash = std::rotl((hash ^ word) * 0x9e3779b97f4a7c15U, 32);
+  };
+  if (name.size() < sizeof(uint32_t)) {
+    for (size_t i = 0; i < name.size(); ++i) mix(uint8_t{}, i);
+    return hash;
+  }
+  for (size_t i = 0; i + sizeof(uint64_t) <= name.size(); i += sizeof(uint64_t)) mix(uint64_t{}, i);
+  if (size_t rest = name.size() % sizeof(uint64_t); rest > sizeof(uint32_t))
+    mix(uint32_t{}, name.size() - rest);
+  mix(uint32_t{}, name.size() - sizeof(uint32_t));
+  return hash;
+}
+
 }  // namespace
 
+void TypeInfo::index_names() {
+  by_name.assign(std::bit_ceil(3 * fields.size()), 0);
+  const size_t mask = by_name.size() - 1;
+  for (size_t i = 0; i < fields.size(); ++i) {
+    size_t slot = hash_name(fields[i].name);
+    while (by_name[slot & mask] != 0) ++slot;
+    by_name[slot & mask] = static_cast<uint32_t>(i + 1);
+  }
+}
+
 const FieldInfo* TypeInfo::find(std::string_view json_name) const {
-  auto found = by_name.find(json_name);
-  return found == by_name.end() ? nullptr : &fields[found->second];
+  if (by_name.empty()) return nullptr;
+  const size_t mask = by_name.size() - 1;
+  for (size_t slot = hash_name(json_name);; ++slot) {
+    uint32_t number = by_name[slot & mask];
+    if (number == 0) return nullptr;
+    const FieldInfo* field = fields.data() + (number - 1);
+    if (field->name == json_name) return field;
+  }
 }
 
 std::string_view TypeInfo::nearest(std::string_view json_name) const {
@@ -66,7 +102,7 @@ using Words = std::array<std::string_view, 3>;
 struct HashWords {
   size_t operator()(const Words& words) const {
     size_t out = 0;
-    for (std::string_view w : words) out = out * 31 + std::hash<std::string_view>()(w);
+    for (std::string_view w : words) out = out * 31 + hash_name(w);
     return out;
   }
 };

@@ -96,7 +96,11 @@ struct TypeInfo {
   // The declared field name nearest to a misspelt one, or "".
   std::string_view nearest(std::string_view json_name) const;
 
-  std::unordered_map<std::string_view, uint16_t> by_name;  // index into fields
+  // Prepares find(). Call it once `fields` is complete.
+  void index_names();
+
+  // A hash table with linear probing: an index into `fields` plus one, or 0 in a free slot.
+  std::vector<uint32_t> by_name;
   // Of each field what says whether it is there, close together: most fields of most tables are
   // not.
   struct Place {

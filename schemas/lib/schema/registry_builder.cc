@@ -168,10 +168,8 @@ class Builder {
     // Later fields follow the custom ones.
     std::erase_if(type.fields, [](const FieldInfo& f) { return f.voffset == 0; });
     for (size_t i = 0; i < type.fields.size(); ++i) type.fields[i].id = static_cast<uint16_t>(i);
-    for (const FieldInfo& f : type.fields) {
-      type.by_name.emplace(f.name, f.id);
-      type.places.push_back({f.voffset, f.always});
-    }
+    for (const FieldInfo& f : type.fields) type.places.push_back({f.voffset, f.always});
+    type.index_names();
   }
 
   FieldInfo field_of(const reflection::Field& f) {

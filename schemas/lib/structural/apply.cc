@@ -37,8 +37,7 @@ class PatchTypeBuilder {
         type.fields.push_back(field_of(property, depth + 1));
     }
     type.fields.shrink_to_fit();
-    for (size_t i = 0; i < type.fields.size(); ++i)
-      type.by_name.emplace(type.fields[i].name, static_cast<uint16_t>(i));
+    type.index_names();
     type.others = &patch::any_field();
     if (node.values) {
       auto values = std::make_unique<FieldInfo>(field_of(*node.values, depth + 1));

@@ -182,20 +182,21 @@ Result<Signer> Signer::from_pem(std::string_view pem) {
   if (!key) return key.error();
   Signer out;
   out.key_ = *key;
-  out.id_ = id_of(key->get());
+  json::object header{
+      {"alg", algorithm_of(key->get())}, {"kid", id_of(key->get())}, {"typ", "JWT"}};
+  out.header_ = encoded(json::serialize(header)) + ".";
   return out;
 }
 
 Result<std::string> Signer::sign(const json::object& claims) const {
-  json::object header{{"alg", algorithm_of(key_.get())}, {"kid", id_}, {"typ", "JWT"}};
-  std::string text = encoded(json::serialize(header)) + "." + encoded(json::serialize(claims));
+  std::string text = header_ + encoded(json::serialize(claims));
   Context context(EVP_MD_CTX_new(), &EVP_MD_CTX_free);
   const auto* data = reinterpret_cast<const unsigned char*>(text.data());
-  size_t size = 0;
-  std::string signature;
-  bool good = EVP_DigestSignInit(context.get(), nullptr, EVP_sha256(), nullptr, key_.get()) == 1 &&
-              EVP_DigestSign(context.get(), nullptr, &size, data, text.size()) == 1;
-  signature.resize(size);
+  auto size = static_cast<size_t>(EVP_PKEY_get_size(key_.get()));
+  std::string signature(size, '\0');
+  bool good = EVP_DigestSignInit(context.get(), nullptr, EVP_sha256(), nullptr, key_.get()) == 1;
+  // Without this flag, OpenSSL signs with a copy of the context.
+  EVP_MD_CTX_set_flags(context.get(), EVP_MD_CTX_FLAG_FINALISE);
   auto* to = reinterpret_cast<unsigned char*>(signature.data());
   if (!good || EVP_DigestSign(context.get(), to, &size, data, text.size()) != 1) {
     ERR_clear_error();

@@ -29,7 +29,7 @@ class Signer {
 
  private:
   std::shared_ptr<evp_pkey_st> key_;
-  std::string id_;
+  std::string header_;  // encoded, with the dot that follows it
 };
 
 class Verifier {

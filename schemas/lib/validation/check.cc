@@ -209,10 +209,10 @@ void check(const TypeInfo& type, const json::value& value, std::string_view path
   Checker(errors).object(type, *object, root);
 }
 
-void check_immutable(const TypeInfo& type, const json::value& before, const json::value& after,
+void check_immutable(const TypeInfo& type, const json::object& before, const json::value& after,
                      std::string_view path, FieldErrors* errors) {
-  if (!before.is_object() || !after.is_object()) return;
-  immutable(type, before.get_object(), after.get_object(), Path{nullptr, path}, errors);
+  if (!after.is_object()) return;
+  immutable(type, before, after.get_object(), Path{nullptr, path}, errors);
 }
 
 }  // namespace kubus::validation

@@ -50,7 +50,7 @@ void apply_defaults(const schema::TypeInfo& type, json::value& value);
 void check(const schema::TypeInfo& type, const json::value& value, std::string_view path,
            FieldErrors* errors);
 // Reports fields marked immutable that differ.
-void check_immutable(const schema::TypeInfo& type, const json::value& before,
+void check_immutable(const schema::TypeInfo& type, const json::object& before,
                      const json::value& after, std::string_view path, FieldErrors* errors);
 
 // Names and formats. Each check returns "" or the rule that the text breaks.

@@ -1,5 +1,6 @@
 #include "services/history/outline/outline.h"
 
+#include <boost/json/monotonic_resource.hpp>
 #include <boost/json/value.hpp>
 
 #include "bus/pruned.h"
@@ -77,8 +78,12 @@ std::optional<ObjectKey> whole_of(const Object& part) {
 
 std::vector<ObjectKey> uses_of(const Object& workload) {
   std::vector<ObjectKey> out;
-  boost::json::value value = codec::to_value(workload.kind(), workload.bytes());
-  for (auto& reference : references::references_of(workload.kind(), value.as_object()))
+  // References depend only on the spec and the namespace.
+  boost::json::monotonic_resource memory;
+  boost::json::object value(&memory);
+  value["metadata"].emplace_object()["namespace"] = workload.ns();
+  value["spec"] = codec::part_to_value(workload.kind(), workload.bytes(), "spec", &memory);
+  for (auto& reference : references::references_of(workload.kind(), value))
     out.push_back(std::move(reference.target));
   return out;
 }

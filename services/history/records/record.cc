@@ -16,12 +16,12 @@ namespace {
 // A delta is used if its size is at most kPays/kPaysOf of the event's.
 constexpr size_t kPaysOf = 4, kPays = 3;
 constexpr size_t kMaxEvent = 4 << 20;
-// For small, similar events. Measured with changes of a Pod's status: other settings save up to 12
+// For small, similar events. Measured with changes of a Pod's status: other settings save up to 14
 // % more, and take up to four times as long. A target length of 1 leaves literals as they are.
 constexpr std::pair<ZSTD_cParameter, int> kParameters[] = {{ZSTD_c_contentSizeFlag, 0},
                                                            {ZSTD_c_strategy, ZSTD_fast},
                                                            {ZSTD_c_hashLog, 12},
-                                                           {ZSTD_c_minMatch, 5},
+                                                           {ZSTD_c_minMatch, 7},
                                                            {ZSTD_c_targetLength, 1}};
 
 template <class T>
@@ -255,9 +255,13 @@ std::optional<std::string> encode_delta(const Record& full, ByteView base_event)
   KUBUS_CHECK(full.header.format != RecordHeader::kDelta && full.header.base != 0);
   ZSTD_CCtx* context = compressor();
   std::string frame(ZSTD_compressBound(full.event.size()), '\0');
-  ZSTD_CCtx_refPrefix(context, base_event.data(), base_event.size());
-  size_t size =
-      ZSTD_compress2(context, frame.data(), frame.size(), full.event.data(), full.event.size());
+  // zstd needs a sixth fewer instructions if its input directly follows the prefix in memory.
+  std::string both;
+  both.reserve(base_event.size() + full.event.size());
+  both.append(as_text(base_event)).append(as_text(full.event));
+  ZSTD_CCtx_refPrefix(context, both.data(), base_event.size());
+  size_t size = ZSTD_compress2(context, frame.data(), frame.size(), both.data() + base_event.size(),
+                               full.event.size());
   if (ZSTD_isError(size) || size * kPaysOf > full.event.size() * kPays) return std::nullopt;
   frame.resize(size);
   return delta_record(full, frame);

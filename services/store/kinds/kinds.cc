@@ -43,14 +43,13 @@ Error invalid(const Context& ctx, const FieldErrors& errors, const json::object&
   return sorted.error(ctx.kind.kind, text_in(object_in(object, "metadata"), "name"));
 }
 
-void check_schema(const Context& ctx, const KindBehaviour& kind, const json::value* before,
+void check_schema(const Context& ctx, const KindBehaviour& kind, const json::object* before,
                   const json::value& v, FieldErrors* errors) {
   FieldErrors found;
   validation::check(*ctx.kind.type, v, "", &found);
   if (before != nullptr) validation::check_immutable(*ctx.kind.type, *before, v, "", &found);
-  const json::object* old = before == nullptr ? nullptr : before->if_object();
   for (Cause c : found.causes()) {
-    if (!kind.reports(old, c)) continue;
+    if (!kind.reports(before, c)) continue;
     kind.restate(&c);
     errors->add(std::move(c));
   }
@@ -60,11 +59,7 @@ void find_errors(Context& ctx, const KindBehaviour& kind, const json::object* be
                  json::object& object, FieldErrors* errors) {
   check_meta(kind, before, object, errors);
   if (kind.is_custom()) return kind.validate(before, object, errors);
-  json::value old;
-  if (before != nullptr) old = *before;
-  as_value(object, [&](json::value& v) {
-    check_schema(ctx, kind, before == nullptr ? nullptr : &old, v, errors);
-  });
+  as_value(object, [&](json::value& v) { check_schema(ctx, kind, before, v, errors); });
   kind.validate(before, object, errors);
 }
 
