@@ -113,7 +113,12 @@ bool is_mounted(const std::string& dir) {
 }
 
 Status mount_memory(const std::string& dir, int64_t bytes) {
-  if (is_mounted(dir)) return {};
+  // A tmpfs has a device of its own. That is much quicker to check than the table of mounts.
+  struct stat own {
+  }, parent{};
+  bool same_device = ::stat(dir.c_str(), &own) == 0 &&
+                     ::stat((dir + "/..").c_str(), &parent) == 0 && own.st_dev == parent.st_dev;
+  if (!same_device && is_mounted(dir)) return {};
   std::string options = "mode=0777";
   if (bytes > 0) options += ",size=" + std::to_string(bytes);
   if (::mount("tmpfs", dir.c_str(), "tmpfs", MS_NOSUID | MS_NODEV, options.c_str()) == 0) return {};

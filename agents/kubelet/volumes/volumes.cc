@@ -1,5 +1,6 @@
 #include "agents/kubelet/volumes/volumes.h"
 
+#include <sys/mount.h>
 #include <sys/stat.h>
 
 #include <fmt/format.h>
@@ -603,6 +604,13 @@ Status create_mount_points(const std::vector<Mount>& mounts, const std::string& 
 }
 
 Status remove_volumes(const std::string& dir) {
+  // The only mount of most Pods is their token. Finding it in the table of mounts takes longer with
+  // each Pod of the node.
+  std::error_code code;
+  for (fs::directory_iterator at(dir + "/kubernetes.io~projected", code), end; !code && at != end;
+       at.increment(code)) {
+    ::umount2(at->path().c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
+  }
   if (remove_outside_mounts(dir)) return {};
   Status unmounted = unmount_below(dir), removed = remove_outside_mounts(dir);
   return unmounted ? removed : unmounted;

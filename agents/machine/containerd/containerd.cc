@@ -168,6 +168,11 @@ disabled_plugins = ["io.containerd.snapshotter.v1.btrfs", "io.containerd.snapsho
 [plugins."io.containerd.nri.v1.nri"]
   disable = true
 
+# Only containerd 2 reads this table.
+[plugins."io.containerd.cri.v1.runtime"]
+  # By default it measures every container each second, for a rate that the kubelet doesn't use.
+  stats_collect_period = "1m"
+
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = "@PAUSE"
   # A process may not lower its OOM score on machines that withhold the capability.

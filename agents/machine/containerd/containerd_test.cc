@@ -34,6 +34,7 @@ TEST(Containerd, ConfigurationStaysBelowItsDirectory) {
         "Root = \"" + dir + "/runc\"", "\"" + containerd_socket(dir) + "\"",
         std::string("sandbox_image = \"kubus.local/pause:1\""),
         std::string("nri.v1.nri\"]\n  disable = true"),
+        std::string("stats_collect_period = \"1m\""),
         std::string("disable_hugetlb_controller = false"),
         std::string("restrict_oom_score_adj = true")}) {
     EXPECT_NE(config.find(part), std::string::npos) << part;
