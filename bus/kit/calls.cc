@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "bus/actors.h"
+#include "bus/kit/patch_forms.h"
 #include "bus/kit/request_group.h"
 #include "bus/member_subjects.h"
 #include "bus/metrics/metrics.h"
@@ -9,6 +11,7 @@
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/backoff.h"
 #include "schemas/lib/base/error_codes.h"
+#include "schemas/lib/base/strings.h"
 
 namespace kubus::kit {
 namespace {
@@ -20,6 +23,8 @@ constexpr bus::Duration kRepeatAfter = seconds(2);
 constexpr bus::Duration kMaxExtension = seconds(50);  // of a deadline, while webhooks are called
 constexpr bus::Duration kFirstBackoff = milliseconds(50), kMaxCallBackoff = milliseconds(3200);
 constexpr bus::Duration kSpreadAfterReconnect = milliseconds(100);
+// Tables can be several times as large as their JSON, and must still fit into a message.
+constexpr size_t kMaxConvertedBytes = size_t{256} << 10;
 
 Error error_of(const wire::Failure& failure) {
   Error error;
@@ -42,6 +47,12 @@ size_t size_guess(const wire::RequestT& request) {
   for (const auto& op : request.operations)
     bytes += kOperation + op->object.size() + op->patch.size();
   return bytes;
+}
+
+flatbuffers::DetachedBuffer packed_request(const wire::RequestT& request) {
+  flatbuffers::FlatBufferBuilder builder(size_guess(request));
+  builder.Finish(wire::CreateRequest(builder, &request));
+  return builder.Release();
 }
 
 // Counts a request by the status of its first operation.
@@ -74,7 +85,9 @@ Calls::Calls(bus::Ports ports, const ClientOptions& options, const bus::Subjects
     : ports_(ports),
       options_(options),
       subjects_(subjects),
-      reply_to_(subjects.reply(options.actor, ports.random.uuid())) {
+      reply_to_(subjects.reply(options.actor, ports.random.uuid())),
+      is_component_(bus::find_actor(options.actor.value()) != nullptr &&
+                    !bus::is_person(options.actor.value())) {
   replies_ = ports_.bus.subscribe(bus::Pattern::given(reply_to_.str()),
                                   [this](bus::Message m) { on_message(m); });
   states_ = ports_.bus.watch_state([this](bus::BusState s) { on_state(s); });
@@ -107,9 +120,11 @@ void Calls::call(wire::RequestT request, Done done) {
                                op.group.empty() && lane ? lane->group : op.group,
                                op.resource.empty() && lane ? lane->resource : op.resource),
       .done = std::move(done)};
-  flatbuffers::FlatBufferBuilder builder(size_guess(request));
-  builder.Finish(wire::CreateRequest(builder, &request));
-  pending.bytes = builder.Release();
+  if (store_takes_tables_ && is_component_ && !request.on_behalf_of &&
+      size_guess(request) <= kMaxConvertedBytes)
+    use_table_patches(ports_.kinds, &request);
+  pending.had_tables = request.version == wire::kTablesVersion;
+  pending.bytes = packed_request(request);
   if (pending.bytes.size() > ports_.bus.max_payload()) {
     return fail_soon({Code::kTooLarge, "the request has " + std::to_string(pending.bytes.size()) +
                                            " bytes; a message carries at most " +
@@ -202,7 +217,9 @@ void Calls::on_message(const bus::Message& message) {
     ++stats_.hostile;
     return;
   }
-  const auto* replies = flatbuffers::GetRoot<wire::Replies>(message.payload.data())->replies();
+  const auto* all = flatbuffers::GetRoot<wire::Replies>(message.payload.data());
+  store_takes_tables_ = all->request_version() >= wire::kTablesVersion;
+  const auto* replies = all->replies();
   if (!replies) return;
   Lifetime::Watch watch = lifetime_.watch();
   for (const wire::Reply* reply : *replies) {
@@ -226,6 +243,9 @@ void Calls::on_reply(const wire::Reply& reply, const Payload& payload) {
     schedule(at->first, at->second, in_about(delay));
     return;
   }
+  if (at->second.had_tables && reply.failure() &&
+      text_of(reply.failure()->message()) == wire::kTablesRefusal)
+    return repeat_as_text(at);
   if (reply.time_ms() != 0 && correct_deadline(at->second, reply.time_ms()))
     return schedule(at->first, at->second, ports_.clock.now());
   ++stats_.answered;
@@ -246,6 +266,14 @@ bool Calls::correct_deadline(Pending& pending, int64_t store_ms) {
   skew_learnt_ = ports_.clock.now();
   auto* request = flatbuffers::GetMutableRoot<flatbuffers::Table>(pending.bytes.data());
   return request->SetField<int64_t>(wire::Request::VT_DEADLINE_MS, store_ms + left_ms, 0);
+}
+
+// A store of 0.3.0 has taken over, as after a rollback. It has executed nothing of the request.
+void Calls::repeat_as_text(Map::iterator at) {
+  Pending& pending = at->second;
+  const auto* sent = flatbuffers::GetRoot<wire::Request>(pending.bytes.data());
+  pending.bytes = packed_request(with_text_patches(ports_.kinds, *sent));
+  schedule(at->first, pending, ports_.clock.now());
 }
 
 // The store reported that the request waits for a webhook. The next repetition carries the new

@@ -41,6 +41,7 @@ class Calls {
     bool told_time = false;
     std::string unavailable;  // the store's last reason
     Done done;
+    bool had_tables = false;
     bus::Duration extended{};  // how far the deadline was moved
   };
   struct Due {
@@ -56,6 +57,7 @@ class Calls {
   void on_message(const bus::Message& message);
   void on_reply(const wire::Reply& reply, const Payload& payload);
   bool correct_deadline(Pending& pending, int64_t store_ms);
+  void repeat_as_text(Map::iterator at);
   void extend_deadline(Pending& pending);
   int64_t wall_ms() const { return ports_.clock.wall_ns() / 1'000'000 + skew_ms_; }
   void on_state(bus::BusState state);
@@ -77,6 +79,8 @@ class Calls {
   std::priority_queue<Due> due_;
   bus::Instant armed_;
   bool was_connected_ = false;
+  bool is_component_;  // people's patches travel as they were written
+  bool store_takes_tables_ = false;
   std::unique_ptr<bus::Timer> timer_;
   std::vector<std::pair<Error, Done>> failed_;
   std::unique_ptr<bus::Timer> failed_timer_;

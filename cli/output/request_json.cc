@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "schemas/bus/table_patches.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
@@ -84,6 +85,11 @@ json::object connect_of(const wire::Connect& c) {
 
 json::value patch_of(const wire::Operation& op, const schema::Registry& kinds, bool with_secrets) {
   const schema::KindInfo* kind = kind_of(op, kinds);
+  if (wire::has_table_patch(op)) {
+    if (kind == nullptr) return nullptr;
+    auto merge = wire::merge_in(op, *body_kind_of(op, kinds));
+    return merge ? *std::move(merge) : json::value();
+  }
   ByteView bytes{op.patch()->data(), op.patch()->size()};
   if (kind != nullptr && kind->confidential && !with_secrets)
     return json::object{{"bytes", bytes.size()}};
@@ -113,7 +119,7 @@ void put_target(const wire::Operation& op, Filler* out) {
   out->flag("backward", op.backward())
       .flag("forward", op.forward())
       .flag("withoutObjects", op.without_objects())
-      .put("paths", op.paths())
+      .put("paths", wire::has_table_patch(op) ? nullptr : op.paths())
       .flag("withSecrets", op.with_secrets())
       .number("maxBytes", op.max_bytes());
 }
@@ -122,13 +128,14 @@ json::object operation_json(const wire::Operation& op, const schema::Registry& k
                             bool with_secrets) {
   Filler out;
   put_target(op, &out);
-  if (op.object() != nullptr) {
+  const bool is_table = wire::has_table_patch(op);
+  if (op.object() != nullptr && !is_table) {
     out.set("object", body_json(body_kind_of(op, kinds), {op.object()->data(), op.object()->size()},
                                 with_secrets));
   }
   out.word("patchType", wire::EnumNamePatchType(op.patch_type()),
            op.patch_type() == wire::PatchType::None);
-  if (op.patch() != nullptr) out.set("patch", patch_of(op, kinds, with_secrets));
+  if (op.patch() != nullptr || is_table) out.set("patch", patch_of(op, kinds, with_secrets));
   out.put("fieldManager", op.field_manager()).flag("force", op.force());
   out.word("fieldValidation", wire::EnumNameFieldValidation(op.field_validation()),
            op.field_validation() == wire::FieldValidation::Warn);

@@ -6,6 +6,7 @@
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/patch/ownership.h"
 #include "schemas/lib/patch/patch.h"
+#include "schemas/lib/patch/table_patch.h"
 #include "tests/fuzz/input.h"
 
 namespace {
@@ -24,6 +25,21 @@ void check_patch(const schema::KindInfo& kind, const json::value& doc, const F& 
     return;
   }
   if (auto bytes = codec::from_value(kind, one, nullptr)) KUBUS_CHECK(codec::verify(kind, *bytes));
+}
+
+// A merge patch has the same effect as a table.
+void check_table(const schema::KindInfo& kind, const json::value& doc, const json::value& merge) {
+  auto table = patch::as_table(kind, merge);
+  if (!table) return;
+  auto again = patch::as_merge(kind, *table);
+  KUBUS_CHECK(again);
+  auto result_of = [&](const json::value& change) {
+    json::value changed = doc;
+    patch::merge_patch(changed, change);
+    auto bytes = codec::from_value(kind, changed, nullptr);
+    return bytes ? codec::to_value(kind, *bytes) : json::value();
+  };
+  KUBUS_CHECK(result_of(merge) == result_of(*again));
 }
 
 void check_managers(const std::vector<patch::Manager>& managers) {
@@ -86,6 +102,11 @@ int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   });
   check_patch(kind, doc,
               [&](json::value& v) { return patch::strategic_merge(*kind.type, v, *patch); });
+  check_table(kind, doc, *patch);
+  for (const auto& member : patch->get_object()) {
+    if (auto merge = patch::as_merge(kind, {*object, {std::string(member.key())}}))
+      patch::keeps_canonical(*kind.type, doc.get_object(), merge->get_object());
+  }
   check_apply(kind, doc, *patch);
   return 0;
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/container/small_vector.hpp>
 #include <boost/json/array.hpp>
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/object.hpp>
@@ -13,6 +14,8 @@
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/field_copier.h"
+#include "schemas/lib/codec/kept_part.h"
 #include "schemas/lib/codec/limits.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
@@ -36,7 +39,10 @@ struct Step {
 
 class Encoder {
  public:
-  explicit Encoder(std::vector<Problem>* problems) : problems_(problems) { builder_.Clear(); }
+  explicit Encoder(std::vector<Problem>* problems, KeptPart kept = {})
+      : problems_(problems), kept_(kept) {
+    builder_.Clear();
+  }
 
   Result<Buffer> encode(const TypeInfo& type, const json::value& value,
                         const schema::KindInfo* kind) {
@@ -53,8 +59,12 @@ class Encoder {
   }
 
  private:
+  template <class T>
+  using Few = boost::container::small_vector<T, 16>;
+
   // What a field will hold: an offset to what was written, or the scalar itself.
   struct Slot {
+    const FieldInfo* field = nullptr;
     const json::value* value = nullptr;
     uoffset_t offset = 0;
     int64_t number = 0;
@@ -65,52 +75,57 @@ class Encoder {
   // `keep_empty` false: a table without any field is not written, and *out stays 0.
   bool table(const TypeInfo& type, const json::object& object, uoffset_t* out,
              bool keep_empty = true) {
-    size_t base = slots_.size();
-    slots_.resize(base + type.fields.size());
+    Few<Slot> slots;
     bool root = steps_.empty();
     for (const auto& member : object) {
       const FieldInfo* f = type.find({member.key().data(), member.key().size()});
-      if (f) {
-        slots_[base + f->id].value = &member.value();
-      } else if (!is_type_meta(type, root, member)) {
-        unknown(type, {member.key().data(), member.key().size()});
+      if (!f) {
+        if (!is_type_meta(type, root, member)) unknown(type, member.key());
+        if (failed_) return false;
+      } else if (f != kept_.field && (!member.value().is_null() || keeps_null(*f))) {
+        slots.push_back({f, &member.value()});
       }
-      if (failed_) return false;
     }
-    for (size_t id = 0; id < type.fields.size(); ++id) {
-      const json::value* v = slots_[base + id].value;
-      const FieldInfo& f = type.fields[id];
-      if (!v || (v->is_null() && !keeps_null(f))) continue;
-      steps_.push_back({f.name});
-      Slot slot;
-      slot.value = v;
-      bool good = field(f, *v, &slot);
-      slots_[base + id] = slot;  // slots_ may have moved meanwhile
-      if (!good) return false;
-      steps_.pop_back();
+    if (root && kept_.field) slots.push_back({kept_.field});
+    // Equal objects have equal bytes, so fields are written in the schema's order.
+    if (!std::ranges::is_sorted(slots, {}, &Slot::field))
+      std::sort(slots.begin(), slots.end(),
+                [](const Slot& a, const Slot& b) { return a.field < b.field; });
+    steps_.emplace_back();
+    for (Slot& slot : slots) {
+      steps_.back().name = slot.field->name;
+      if (slot.field == kept_.field) {
+        copy_kept(&slot);
+      } else if (!field(*slot.field, *slot.value, &slot)) {
+        return false;
+      }
     }
-    bool any = false;
-    for (size_t i = base; i < slots_.size(); ++i) any = any || slots_[i].present;
-    if (any || keep_empty) *out = write_table(type, base, builder_.StartTable());
-    slots_.resize(base);
+    steps_.pop_back();
+    if (keep_empty || std::ranges::any_of(slots, &Slot::present))
+      *out = write_table(slots, builder_.StartTable());
     return true;
+  }
+
+  void copy_kept(Slot* slot) {
+    const auto* part = read_pointer<flatbuffers::Table>(*root_of(kept_.object), *slot->field);
+    slot->present = part != nullptr;
+    if (part) slot->offset = FieldCopier(builder_).table(*slot->field->type, *part, {});
   }
 
   // The body has everything but the metadata. Typed fields repeat what fits them.
   bool custom_table(const TypeInfo& type, const json::object& object, uoffset_t* out) {
     for (const auto& member : object) type_meta(member.key(), member.value());
     if (failed_) return false;
-    slots_.resize(type.fields.size());
+    Few<Slot> slots;
     for (const FieldInfo& f : type.fields) {
       const json::value* v = object.if_contains(f.name);
       if (f.id > 0) problems_ = nullptr;
       if (v == nullptr || v->is_null()) continue;
-      steps_.assign(1, {f.name});
-      Slot slot;
+      steps_.assign(1, Step{f.name});
+      Slot slot{&f};
       bool fits = field(f, *v, &slot);
       if (!fits && f.id == 0) return false;
-      if (fits) slots_[f.id] = slot;
-      slots_.resize(type.fields.size());
+      if (fits) slots.push_back(slot);
       failed_ = false;
       error_ = {};
     }
@@ -124,15 +139,14 @@ class Encoder {
     builder_.AddOffset(type.written_version, version);
     builder_.AddOffset(type.written_kind, kind);
     builder_.AddOffset(type.body, body);
-    *out = write_table(type, 0, start);
+    *out = write_table(slots, start);
     return true;
   }
 
-  uoffset_t write_table(const TypeInfo& type, size_t base, uoffset_t start) {
-    for (size_t id = 0; id < type.fields.size(); ++id) {
-      const Slot& s = slots_[base + id];
+  uoffset_t write_table(const Few<Slot>& slots, uoffset_t start) {
+    for (const Slot& s : slots) {
       if (!s.present) continue;
-      const FieldInfo& f = type.fields[id];
+      const FieldInfo& f = *s.field;
       if (s.offset) {
         builder_.AddOffset(f.voffset, flatbuffers::Offset<void>(s.offset));
         continue;
@@ -272,8 +286,7 @@ class Encoder {
   // A user's text stays as it is, for verify() to refuse. So does the object's name, which must
   // equal its key in the store.
   uoffset_t string(std::string_view text) {
-    bool is_name = steps_.size() == 2 && steps_[0].name == "metadata" && steps_[1].name == "name";
-    if (problems_ || is_name || valid_utf8(text))
+    if (problems_ || valid_utf8(text) || path() == "metadata.name")
       return builder_.CreateString(text.data(), text.size()).o;
     return builder_.CreateString(repaired_utf8(text)).o;
   }
@@ -355,7 +368,7 @@ class Encoder {
     if (f.kind == ValueKind::kInt32 || f.kind == ValueKind::kInt64)
       return number_list(f, items, slot);
     if (f.kind == ValueKind::kBool) return bool_list(items, slot);
-    std::vector<flatbuffers::Offset<void>> offsets;
+    Few<flatbuffers::Offset<void>> offsets;
     offsets.reserve(items.size());
     for (size_t i = 0; i < items.size(); ++i) {
       steps_.push_back({{}, i});
@@ -369,7 +382,7 @@ class Encoder {
       offsets.push_back(flatbuffers::Offset<void>(o));
       steps_.pop_back();
     }
-    slot->offset = builder_.CreateVector(offsets).o;
+    slot->offset = builder_.CreateVector(offsets.data(), offsets.size()).o;
     return true;
   }
 
@@ -403,7 +416,7 @@ class Encoder {
   bool map(const FieldInfo& f, const json::value& v, Slot* slot) {
     if (!v.is_object()) return wrong(v, "a map");
     const json::object& object = v.get_object();
-    std::vector<const json::key_value_pair*> sorted;
+    Few<const json::key_value_pair*> sorted;
     sorted.reserve(object.size());
     for (const auto& member : object) {
       // `limits: {cpu: null}` sets no limit.
@@ -413,7 +426,7 @@ class Encoder {
     slot->present = !sorted.empty() || f.keep_zero;
     if (!slot->present) return true;
     std::sort(sorted.begin(), sorted.end(), [](auto* a, auto* b) { return a->key() < b->key(); });
-    std::vector<flatbuffers::Offset<void>> offsets;
+    Few<flatbuffers::Offset<void>> offsets;
     offsets.reserve(sorted.size());
     for (const auto* member : sorted) {
       steps_.push_back({{member->key().data(), member->key().size()}, 0, true});
@@ -430,7 +443,7 @@ class Encoder {
       offsets.push_back(flatbuffers::Offset<void>(builder_.EndTable(start)));
       steps_.pop_back();
     }
-    slot->offset = builder_.CreateVector(offsets).o;
+    slot->offset = builder_.CreateVector(offsets.data(), offsets.size()).o;
     return true;
   }
 
@@ -511,17 +524,18 @@ class Encoder {
     return out;
   }
 
-  static thread_local flatbuffers::FlatBufferBuilder builder_;
+  static thread_local flatbuffers::FlatBufferBuilder reused_builder_;
+  flatbuffers::FlatBufferBuilder& builder_ = reused_builder_;
   const schema::KindInfo* kind_ = nullptr;
   std::vector<Problem>* problems_;
-  std::vector<Slot> slots_;
-  std::vector<Step> steps_;
+  KeptPart kept_;
+  Few<Step> steps_;
   Error error_;
   size_t unknown_fields_ = 0;
   bool failed_ = false;
 };
 
-thread_local flatbuffers::FlatBufferBuilder Encoder::builder_{4096};
+thread_local flatbuffers::FlatBufferBuilder Encoder::reused_builder_{4096};
 
 }  // namespace
 
@@ -533,6 +547,11 @@ Result<Buffer> from_value(const schema::KindInfo& kind, const json::value& value
 Result<Buffer> from_value(const TypeInfo& type, const json::value& value,
                           std::vector<Problem>* problems) {
   return Encoder(problems).encode(type, value, nullptr);
+}
+
+Result<Buffer> from_value_around(const schema::KindInfo& kind, const KeptPart& kept,
+                                 const json::value& value) {
+  return Encoder(nullptr, kept).encode(kind.layout(), value, &kind);
 }
 
 Result<Buffer> from_json(const schema::KindInfo& kind, std::string_view text,

@@ -7,8 +7,10 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/body.h"
 #include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/kept_part.h"
 #include "schemas/lib/codec/reader.h"
 #include "schemas/lib/codec/scalars.h"
+#include "schemas/lib/codec/vtable.h"
 #include "schemas/lib/patch/fieldset.h"
 
 namespace kubus::codec {
@@ -22,18 +24,19 @@ using schema::ValueKind;
 
 class Decoder {
  public:
-  explicit Decoder(json::storage_ptr sp, patch::FieldsForm fields = patch::FieldsForm::kShown)
-      : sp_(std::move(sp)), fields_(fields) {}
+  explicit Decoder(json::storage_ptr sp, patch::FieldsForm fields = patch::FieldsForm::kShown,
+                   const TypeInfo* shallow = nullptr)
+      : sp_(std::move(sp)), fields_(fields), shallow_(shallow) {}
 
   json::object table(const TypeInfo& type, const Table* t) {
     json::object out(sp_);
-    auto here = [t](const TypeInfo::Place& p) {
-      return p.always || (t != nullptr && t->CheckField(p.voffset));
-    };
+    const VTable present(t);
+    auto here = [&](const TypeInfo::Place& p) { return present.has(p.voffset) || p.always; };
     out.reserve(static_cast<size_t>(std::count_if(type.places.begin(), type.places.end(), here)));
-    for (size_t i = 0; i < type.places.size(); ++i) {
-      if (!here(type.places[i])) continue;
-      const FieldInfo& f = type.fields[i];
+    for (const TypeInfo::Place& place : type.places) {
+      if (!here(place)) continue;
+      const FieldInfo& f = type.fields[static_cast<size_t>(&place - type.places.data())];
+      if (&type == shallow_ && (f.is_list || f.is_map || f.kind == ValueKind::kTable)) continue;
       json::value v = field(f, t);
       if (!v.is_null() || keeps_null(f) || (f.always && null_if_absent(f)))
         out.emplace(f.name, std::move(v));
@@ -85,7 +88,9 @@ class Decoder {
     int64_t n = t ? read_number(*t, f, &present) : 0;
     if (is_time(f)) {
       if (!present) return json::value(sp_);
-      return string(f.kind == ValueKind::kTime ? format_time(n) : format_micro_time(n));
+      if (f.kind == ValueKind::kMicroTime) return string(format_micro_time(n));
+      TimeBuffer buffer;
+      return string(write_time(n, &buffer));
     }
     if (!present && !f.always) return json::value(sp_);
     if (f.kind == ValueKind::kBool) return json::value(n != 0, sp_);
@@ -135,6 +140,7 @@ class Decoder {
   json::value list(const FieldInfo& f, const Table* t) {
     if (!t || !t->CheckField(f.voffset)) return json::value(sp_);
     json::array out(sp_);
+    out.reserve(read_pointer<flatbuffers::VectorOfAny>(*t, f)->size());
     switch (f.kind) {
       case ValueKind::kTable:
         for (const Table* entry : *read_pointer<Tables>(*t, f)) out.push_back(item(*f.type, entry));
@@ -169,6 +175,7 @@ class Decoder {
 
   json::storage_ptr sp_;
   patch::FieldsForm fields_;
+  const TypeInfo* shallow_;  // only its scalars and texts are decoded
 };
 
 }  // namespace
@@ -188,6 +195,13 @@ json::value to_value(const schema::KindInfo& kind, ByteView bytes, json::storage
   out.emplace(metadata.name, decoder.table(*metadata.type, read_pointer<Table>(*root, metadata)));
   body->add_members(&out);
   return out;
+}
+
+json::value to_value_around(const schema::KindInfo& kind, const KeptPart& kept,
+                            json::storage_ptr sp) {
+  KUBUS_CHECK(kind.layout().body == 0);
+  Decoder decoder(std::move(sp), patch::FieldsForm::kOpaque, kept.field->type);
+  return decoder.table(kind.layout(), root_of(kept.object));
 }
 
 json::value part_to_value(const schema::KindInfo& kind, ByteView bytes, std::string_view field,

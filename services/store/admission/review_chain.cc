@@ -15,6 +15,7 @@
 #include "services/store/admission/catalog.h"
 #include "services/store/admission/review_request.h"
 #include "services/store/intake/incoming.h"
+#include "services/store/operation/input.h"
 #include "services/store/operation/kind_form.h"
 #include "services/store/operation/open_kinds.h"
 
@@ -31,7 +32,7 @@ bool annotates_node(const Scope& s, const Target& target) {
   if (target.kind.builtin_resource() != "nodes" || !target.subresource.empty() ||
       s.op.verb() != wire::Verb::Patch || s.op.patch_type() != wire::PatchType::Merge)
     return false;
-  auto patch = codec::parse_json(as_text(bytes_of(s.op.patch())), nullptr);
+  auto patch = patch_in(s, nullptr);
   if (!patch) return false;
   const json::object& notes = object_in(object_in(*patch, "metadata"), "annotations");
   auto is_own = [](const auto& note) {

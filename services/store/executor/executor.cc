@@ -637,6 +637,7 @@ void Executor::commit() {
   write_quota_status(env_, *tx_);
   turn->seen = env_.state.latest().revision();
   note_upgraded_members(env_, *tx_);
+  replier_.set_request_version(members_request_version(env_));
   env_.allocator.keep();
   Transaction tx = *std::move(tx_);
   tx_.reset();

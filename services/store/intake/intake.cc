@@ -4,6 +4,7 @@
 
 #include "bus/actors.h"
 #include "bus/grants.h"
+#include "schemas/bus/table_patches.h"
 #include "schemas/bus/verbs.h"
 #include "schemas/lib/base/aligned_items.h"
 #include "schemas/lib/base/strings.h"
@@ -15,7 +16,6 @@ namespace {
 
 constexpr size_t kMaxRequestBytes = 4 << 20;
 constexpr size_t kMaxOperations = 512, kMaxScans = 8;
-constexpr uint16_t kVersion = 1;
 constexpr int kBusyDelaySeconds = 1;
 constexpr flatbuffers::uoffset_t kMaxDepth = 32, kMaxTables = 20'000;
 
@@ -167,9 +167,9 @@ bus::Duration Intake::time_left(const wire::Request& request) const {
 }
 
 Status Intake::check(const wire::Request& request, const bus::ApiSubject& subject) const {
-  if (request.version() != kVersion) {
+  if (request.version() != 1 && request.version() != wire::kTablesVersion) {
     return Error(Code::kBadRequest,
-                 "requests must have version 1, not " + std::to_string(request.version()));
+                 "requests must have version 1 or 2, not " + std::to_string(request.version()));
   }
   if (text_of(request.id()).empty()) return Error(Code::kBadRequest, "the request has no id");
   if (!valid_utf8(text_of(request.id())))

@@ -4,6 +4,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
+#include "schemas/lib/codec/kept_part.h"
 #include "services/store/errors/errors.h"
 #include "services/store/operation/kind_form.h"
 
@@ -15,7 +16,12 @@ Step load(Scope& s, Draft* draft, patch::FieldsForm fields) {
   draft->name = s.name;
   draft->before = s.find(*s.kind, s.ns, s.name);
   if (!draft->before) return not_found(*s.kind, s.name);
-  draft->old = codec::to_value(*s.kind, draft->before.bytes.view(), s.memory, fields);
+  const ByteView stored = draft->before.bytes.view();
+  if (draft->kept_spec != nullptr) {
+    draft->old = codec::to_value_around(*s.kind, {stored, draft->kept_spec}, s.memory);
+  } else {
+    draft->old = codec::to_value(*s.kind, stored, s.memory, fields);
+  }
   return form_of(s, *s.kind).adopt(draft);
 }
 

@@ -21,6 +21,8 @@ struct Draft {
   std::string_view ns, name;
   Stored before;         // empty: a create
   json::value old, now;  // null `old`: a create
+  // Set if the write keeps the stored spec. Then `old` and `now` have only its scalars and texts.
+  const schema::FieldInfo* kept_spec = nullptr;
   ChangeType type = ChangeType::kModified;
   bool proposed = false;  // `now` is input, which admission and the kind's rules must judge
   std::vector<patch::Manager> managers;

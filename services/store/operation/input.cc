@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "schemas/bus/envelope_generated.h"
+#include "schemas/bus/table_patches.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/builtin_view.h"
 #include "services/store/intake/incoming.h"
@@ -48,6 +48,12 @@ Result<json::value> decode_and_judge(Scope& s, const schema::KindInfo& kind) {
   }
   if (Status st = judge(s, problems); !st) return st.error();
   return value;
+}
+
+Result<json::value> patch_in(const Scope& s, std::vector<codec::Problem>* problems) {
+  if (wire::has_table_patch(s.op))
+    return wire::merge_in(s.op, s.kind->body_of(s.subresource), s.memory);
+  return codec::parse_json(as_text(bytes_of(s.op.patch())), problems, s.memory);
 }
 
 Result<json::value> canonical(Scope& s, const schema::KindInfo& kind, const json::value& value,

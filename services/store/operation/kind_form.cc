@@ -1,5 +1,6 @@
 #include "services/store/operation/kind_form.h"
 
+#include "schemas/lib/codec/kept_part.h"
 #include "schemas/lib/schema/custom_info.h"
 #include "schemas/lib/structural/structural.h"
 #include "services/store/operation/open_kinds.h"
@@ -17,7 +18,13 @@ const schema::KindInfo& KindForm::stored_as(const Scope& s, const Draft& draft) 
 }
 
 Step KindForm::encode(const Scope& s, Draft* draft) const {
-  return encode_into(stored_as(s, *draft), draft->now, &draft->bytes);
+  if (draft->kept_spec == nullptr)
+    return encode_into(stored_as(s, *draft), draft->now, &draft->bytes);
+  const codec::KeptPart spec{draft->before.bytes.view(), draft->kept_spec};
+  Result<Buffer> encoded = codec::from_value_around(*draft->kind, spec, draft->now);
+  if (!encoded) return encoded.error();
+  draft->bytes = *std::move(encoded);
+  return {};
 }
 
 const KindForm& form_of(const Scope& s, const schema::KindInfo& kind) {

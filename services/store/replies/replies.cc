@@ -236,7 +236,7 @@ void Replier::send(const std::string& to, std::vector<ReplyData>& replies, size_
       }
       all.push_back(writer.reply(replies[i]));
     }
-    builder.Finish(wire::CreateReplies(builder, builder.CreateVector(all)));
+    builder.Finish(wire::CreateReplies(builder, builder.CreateVector(all), request_version_));
     if (builder.GetSize() <= bus_.max_payload()) break;
   }
   ByteView bytes(builder.GetBufferPointer(), builder.GetSize());

@@ -81,6 +81,8 @@ class Replier {
   uint64_t lost() const { return lost_; }
   // Added to each outcome from now on; "": none.
   void set_warning(std::string warning) { warning_ = std::move(warning); }
+  // Tells clients the highest version of a request that they may send.
+  void set_request_version(uint16_t version) { request_version_ = version; }
 
  private:
   void send(const std::string& to, std::vector<ReplyData>& replies, size_t begin, size_t end);
@@ -93,6 +95,7 @@ class Replier {
   size_t held_bytes_ = 0;
   uint64_t durable_ = 0, lost_ = 0;
   std::string warning_;
+  uint16_t request_version_ = 1;
 };
 
 }  // namespace kubus::store

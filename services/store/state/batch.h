@@ -69,8 +69,9 @@ struct Change {
   std::string_view node;  // on whose lane the change appears: a bound Pod's node, a Node itself
   std::span<const std::string> owners;    // uids of the owner references, after the change
   std::span<const ObjectKey> references;  // objects that a bound Pod needs; only with `node`
-  bool referable = false;                 // Pods can refer to the kind: their nodes get notices
-  bool selects_authorities = false;       // members of 0.3.0 take that selection for damage
+  bool keeps_index = false;  // node, owners and references are as before; the latter two aren't set
+  bool referable = false;    // Pods can refer to the kind: their nodes get notices
+  bool selects_authorities = false;  // members of 0.3.0 take that selection for damage
   bool aged = false;  // State::oldest() finds objects of the kind; must never change for an object
   std::span<const Mutation> mutations;
 };

@@ -321,6 +321,7 @@ void BatchBuilder::index_age(const Change& c, const std::string& key, ObjectEntr
 }
 
 void BatchBuilder::index(const Change& c, const std::string& key, ObjectEntry* entry) {
+  if (c.keeps_index) return;
   std::vector<std::string> terms, old;
   if (c.type != ChangeType::kDeleted) terms = index_terms(c.owners, c.node, c.references);
   std::string terms_at = terms_key(entry->oid);

@@ -3,10 +3,14 @@
 #include "schemas/lib/patch/patch.h"
 
 #include <algorithm>
+#include <array>
 
+#include "schemas/bus/table_patches.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/store/admission/phases.h"
+#include "services/store/admission/without_phase.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/kinds.h"
 #include "services/store/operation/input.h"
@@ -34,9 +38,9 @@ Status apply_patch(wire::PatchType type, const schema::KindInfo& kind, json::val
   return {};
 }
 
-// Returns what the patch applies to: the object or its scale, with apiVersion and kind. JSON
+// Returns what the patch applies to: the object or its scale. JSON
 // patches can test fields that they don't change.
-Result<json::value> document(Scope& s, const Draft& draft, const schema::KindInfo& body) {
+Result<json::value> document(Scope& s, const Draft& draft) {
   json::value out(json::object_kind, s.memory);
   if (s.subresource == "status" && s.op.patch_type() != wire::PatchType::Json && !s.form) {
     for (const char* key : {"metadata", "status"})
@@ -48,8 +52,6 @@ Result<json::value> document(Scope& s, const Draft& draft, const schema::KindInf
     if (!scale) return scale.error();
     out = json::value(*std::move(scale), s.memory);
   }
-  out.get_object()["apiVersion"] = body.api_version();
-  out.get_object()["kind"] = body.kind;
   return out;
 }
 
@@ -93,6 +95,42 @@ Error blame_patch(const Scope& s, const Error& e) {
                {{"FieldValueInvalid", "Invalid value: " + e.message, "patch"}});
 }
 
+// For a status of these kinds, no stage reads the tables, lists and maps of the spec. Reviewers do.
+bool can_keep_spec(const Scope& s) {
+  constexpr std::array<std::string_view, 5> kResources = {"pods", "replicasets", "deployments",
+                                                          "statefulsets", "daemonsets"};
+  return s.subresource == "status" && wire::has_table_patch(s.op) &&
+         std::ranges::count(kResources, s.kind->builtin_resource()) != 0 &&
+         !is_reviewed(s, "UPDATE");
+}
+
+Step load_for_patch(Scope& s, Draft* draft, patch::FieldsForm fields) {
+  if (can_keep_spec(s)) {
+    draft->kept_spec = s.kind->type->find("spec");
+    if (Step st = load(s, draft); !st || !has_subscribers_patches(s, *draft)) return st;
+    draft->kept_spec = nullptr;
+  }
+  return load(s, draft, fields);
+}
+
+// Returns the patched object or scale, in canonical form.
+Result<json::value> patched(Scope& s, const Draft& draft, const schema::KindInfo& body,
+                            const json::value& patch, std::vector<codec::Problem>* problems) {
+  auto doc = document(s, draft);
+  if (!doc) return doc;
+  if (wire::has_table_patch(s.op) && body == *s.kind &&
+      patch::keeps_canonical(*body.type, doc->get_object(), patch.get_object())) {
+    patch::merge_patch(*doc, patch);
+    return doc;
+  }
+  doc->get_object()["apiVersion"] = body.api_version();
+  doc->get_object()["kind"] = body.kind;
+  if (Status st = apply_patch(s.op.patch_type(), body, *doc, patch); !st) return st.error();
+  auto now = canonical_after(s, body, *std::move(doc), patch, problems);
+  if (!now) return blame_patch(s, now.error());
+  return now;
+}
+
 }  // namespace
 
 Step run_patch(Scope& s) {
@@ -100,20 +138,17 @@ Step run_patch(Scope& s) {
   if (!body) return body.error();
   std::vector<codec::Problem> problems;
   std::string_view text = as_text(bytes_of(s.op.patch()));
-  auto patch = codec::parse_json(text, &problems, s.memory);
+  auto patch = patch_in(s, &problems);
   if (!patch) return patch.error();
   if (s.subresource == "scale") drop_type_of(*s.kind, &*patch);
   Draft draft(s.memory);
   bool owners = text.find("managedFields") != std::string_view::npos;
   auto fields = owners ? patch::FieldsForm::kShown : patch::FieldsForm::kOpaque;
-  if (Step st = load(s, &draft, fields); !st) return st;
+  if (Step st = load_for_patch(s, &draft, fields); !st) return st;
   // From here on an error can quote the object, which the audit tells by the revision.
   if (s.kind->confidential) s.out->revision = draft.before.revision;
-  auto doc = document(s, draft, **body);
-  if (!doc) return doc.error();
-  if (Status st = apply_patch(s.op.patch_type(), **body, *doc, *patch); !st) return st;
-  auto now = canonical_after(s, **body, *std::move(doc), *patch, &problems);
-  if (!now) return blame_patch(s, now.error());
+  auto now = patched(s, draft, **body, *patch, &problems);
+  if (!now) return now.error();
   if (Status st = judge(s, problems); !st) return blame_patch(s, st.error());
   draft.now = *std::move(now);
   if (s.op.patch_type() == wire::PatchType::Json && patch::is_rollback(*patch)) {

@@ -26,7 +26,7 @@ std::vector<std::string> changed_paths(const Draft& draft) {
   if (!draft.made) fresh = patch::difference(*draft.kind->type, draft.old, draft.now);
   const auto& [changed, removed] = draft.made ? *draft.made : *fresh;
   std::vector<std::string> out =
-      (removed.empty() ? changed : changed.united(removed)).paths(kMaxPaths);
+      removed.empty() ? changed.paths(kMaxPaths) : changed.united(removed).paths(kMaxPaths);
   for (const std::string& path : draft.also_changed) {
     if (std::find(out.begin(), out.end(), path) == out.end()) out.insert(out.begin(), path);
   }
@@ -46,6 +46,7 @@ bool before_of(const Draft& draft, const schema::KindInfo& stored, ByteView byte
   Object was = draft.before.object(*draft.kind);
   Object is = Object::trusted(*draft.kind, Payload(bytes, nullptr));
   auto compare = [&](const std::string& path) {
+    if (draft.kept_spec != nullptr && path.starts_with("spec.")) return;
     auto a = was.field(path), b = is.field(path);
     if (a.value_or("") != b.value_or("")) out->fields.push_back({path, a.value_or("")});
   };
@@ -102,7 +103,8 @@ Step emit(Scope& s, Draft* written) {
     if (before_of(draft, *c.kind, bytes, &before)) c.before = &before;
   }
   std::vector<ObjectKey> references;
-  if (type != ChangeType::kDeleted) {
+  c.keeps_index = type == ChangeType::kModified && draft.kept_spec != nullptr;
+  if (type != ChangeType::kDeleted && !c.keeps_index) {
     owners = kinds::owners_of(value);
     c.owners = owners;
     if (!node.empty()) references = kinds::references(kind, value);

@@ -23,17 +23,12 @@ void stamp_revision(Revision revision, Draft* draft) {
 }
 
 // Returns nothing if the object has no valid scale.
-Payload encoded_scale(const Scope& s, const Draft& draft) {
-  json::value now = codec::to_value(*draft.kind, draft.bytes, s.memory);
-  // A conversion may have moved the fields of the scale.
-  if (draft.kind->custom) {
-    for (const char* key : {"spec", "status"})
-      kinds::carry(draft.now.get_object(), now.get_object(), key);
-  }
-  auto scale = kinds::scale_of(*draft.kind, now.get_object());
+Payload encoded_scale(Draft* draft) {
+  stamp_revision(Object::trusted(*draft->kind, Payload(draft->bytes, nullptr)).revision(), draft);
+  auto scale = kinds::scale_of(*draft->kind, draft->now.get_object());
   if (!scale) return {};
   auto bytes =
-      codec::from_value(draft.kind->body_of("scale"), json::value(*std::move(scale)), nullptr);
+      codec::from_value(draft->kind->body_of("scale"), json::value(*std::move(scale)), nullptr);
   return bytes ? Payload(*std::move(bytes)) : Payload();
 }
 
@@ -86,7 +81,7 @@ Step answer_write(Scope& s, Draft* draft) {
     if (Step step = form_of(s, *draft->kind).encode(s, draft); !step) return step;
   }
   s.out->object =
-      s.subresource == "scale" ? encoded_scale(s, *draft) : Payload(std::move(draft->bytes));
+      s.subresource == "scale" ? encoded_scale(draft) : Payload(std::move(draft->bytes));
   return {};
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "schemas/bus/table_patches.h"
 #include "schemas/lib/base/json_fields.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/storage.h"
@@ -26,6 +27,13 @@ std::string_view upgraded_note(uint32_t format) {
 
 bool is_settled(const Environment& env, uint32_t format) {
   return !env.members_outdated || !env.state.latest().note(upgraded_note(format)).empty();
+}
+
+// Whether every member that can become the leader knows the format.
+bool leaders_know(const Environment& env, uint32_t format) {
+  if (!env.members_outdated) return true;
+  // An older member may have joined since. Silent members are outdated for every format.
+  return is_settled(env, format) && env.members_outdated(format) == env.members_outdated(0);
 }
 
 // An older member would drop these fields.
@@ -75,10 +83,11 @@ void note_upgraded_members(const Environment& env, Transaction& tx) {
 }
 
 bool members_write_selections(const Environment& env) {
-  constexpr uint32_t kFormat = kGuardsFormat;  // they came with the same release
-  if (!env.members_outdated) return true;
-  // An older member may have joined since. Silent members are outdated for every format.
-  return is_settled(env, kFormat) && env.members_outdated(kFormat) == env.members_outdated(0);
+  return leaders_know(env, kGuardsFormat);  // they came with the same release
+}
+
+uint16_t members_request_version(const Environment& env) {
+  return leaders_know(env, kSnapshotsFormat) ? wire::kTablesVersion : 1;
 }
 
 bool members_know_late_gateway_kinds(const Environment& env) {

@@ -10,6 +10,8 @@ namespace kubus::store {
 void note_upgraded_members(const Environment& env, Transaction& tx);
 // Whether every member that can become the leader writes the lanes of selections.
 bool members_write_selections(const Environment& env);
+// Returns the highest version of a request that each of these members executes.
+uint16_t members_request_version(const Environment& env);
 // Whether every member knows GRPCRoutes and BackendTLSPolicies.
 bool members_know_late_gateway_kinds(const Environment& env);
 // Whether the selection of authorities is written. Once true, it stays so.

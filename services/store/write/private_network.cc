@@ -23,6 +23,7 @@
 #include "services/store/auth/node_restriction.h"
 #include "services/store/intake/incoming.h"
 #include "services/store/kinds/kinds.h"
+#include "services/store/operation/input.h"
 #include "services/store/write/stages.h"
 
 namespace kubus::store {
@@ -78,7 +79,7 @@ bool is_wireguard_report(const Scope& s) {
   if (!s.subresource.empty() || s.op.verb() != wire::Verb::Patch ||
       s.op.patch_type() != wire::PatchType::Merge)
     return false;
-  auto patch = codec::parse_json(as_text(bytes_of(s.op.patch())), nullptr);
+  auto patch = patch_in(s, nullptr);
   if (!patch) return false;
   json::object only;
   make_object(only, "metadata")["annotations"] = reported_in(*patch);

@@ -190,7 +190,7 @@ TEST(Requests, ClientsWithWrongClocksAreServed) {
 TEST(Requests, OfAnotherVersionAreRefused) {
   StoreWorld w;
   wire::RequestT r = create_request("new");
-  r.version = 2;
+  r.version = 3;
   Raw raw(w);
   raw.send(Raw::pack(r), "create");
   EXPECT_EQ(raw.reason(), "BadRequest");

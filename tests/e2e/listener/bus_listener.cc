@@ -1,5 +1,6 @@
 // Verifies each message of a bus against the table of its subject, until SIGTERM. Prints
-// "seen TABLE" once for each table, and "WRONG SUBJECT: REASON".
+// "seen TABLE" once for each table, and "WRONG SUBJECT: REASON". For each write of a component it
+// prints "write json|table ACTOR RESOURCE/SUBRESOURCE".
 //
 // usage: bus-listener URL CHECKOUT
 #include <flatbuffers/idl.h>
@@ -14,7 +15,9 @@
 #include <map>
 #include <set>
 
+#include "bus/actors.h"
 #include "bus/host/host.h"
+#include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/strings.h"
@@ -107,9 +110,21 @@ class Listener {
     std::string line =
         wrong.empty() ? "seen " + std::string(rule.table) : "WRONG " + subject + ": " + wrong;
     if (printed_.insert(line).second) std::cout << line << '\n' << std::flush;
+    if (wrong.empty() && take_until(&rest, '.') == "api")
+      print_writes(take_until(&rest, '.'), message);
   }
 
  private:
+  static void print_writes(std::string_view actor, const Buffer& message) {
+    if (bus::find_actor(actor) == nullptr || bus::is_person(actor)) return;
+    for (const auto* op : *flatbuffers::GetRoot<wire::Request>(message.data())->operations()) {
+      if (op->verb() < wire::Verb::Create || op->verb() > wire::Verb::DeleteCollection) continue;
+      std::cout << "write " << (op->patch() != nullptr ? "json " : "table ") << actor << ' '
+                << text_of(op->resource()) << '/' << text_of(op->subresource()) << '\n'
+                << std::flush;
+    }
+  }
+
   static Rule rule_of(std::string_view subject) {
     if (subject.starts_with("question.user:")) return {"", kOutside, kOutside};
     for (const Rule& rule : kRules) {

@@ -51,6 +51,14 @@ eventually 60 hello a exec deploy/web -- echo hello
 eventually 30 404 on a curl -si -m 2 http://10.77.0.2/missing
 refuse 404 a exec deploy/web -- busybox wget -qO- http://10.77.0.2/missing
 
+say "in a rollout, at most 5 % of the components' writes carry JSON"
+before=$(wc -l <"$work/heard")
+a rollout restart deploy/web >/dev/null
+a scale deploy/web --replicas 2 >/dev/null
+a rollout status deploy/web >/dev/null
+tail -n "+$before" "$work/heard" |
+  awk '/^write / { all++ } /^write json / { json++; print } END { print json + 0 " of " all; exit all < 20 || json * 20 > all }'
+
 say "plans, statistics, metrics and replays"
 expect configmap/new a plan -f - <<<'{apiVersion: v1, kind: ConfigMap, metadata: {name: new}, data: {a: b}}'
 expect unchanged a check --for 1s --test-requests on --allow unchanged -- true
@@ -76,6 +84,7 @@ say "keys are replaced"
 a secrets rotate >/dev/null
 a rotate service-account-key >/dev/null
 heard wire.{KeyFile,RotationMessage}
+grep '^write json' "$work/heard" | sort | uniq -c || true
 stop_listener
 
 say "the listener notices JSON, and a subject without a table"

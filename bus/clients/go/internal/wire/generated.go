@@ -383,7 +383,8 @@ type Refusal struct {
 }
 
 type Replies struct {
-	Replies []Reply `fb:"0"`
+	Replies        []Reply `fb:"0"`
+	RequestVersion *uint16 `fb:"1"`
 }
 
 type Reply struct {
