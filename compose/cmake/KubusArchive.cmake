@@ -1,0 +1,24 @@
+# The preset `archive`: the fastest programs, at about three times the time to build. compose/release builds them with
+# KUBUS_PROFILE=generate, runs compose/bundle/train, and builds them again in the same folder with KUBUS_PROFILE=use.
+set(KUBUS_PROFILE "" CACHE STRING "generate or use a profile, or neither")
+add_compile_options(-fno-plt -g1 -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.) # -g1: line numbers for crash reports
+add_link_options(-flto=auto -g1)
+
+# For the code that handles requests and events. With them it is compiled again for each program and for each pass, so the folders that
+# call optimize_less() or optimize_least() get -O2 alone.
+set(KUBUS_BUSY_OPTIONS -flto=auto)
+if(KUBUS_PROFILE STREQUAL generate)
+  list(APPEND KUBUS_BUSY_OPTIONS -fprofile-generate -g0)
+  add_link_options(-fprofile-generate)
+elseif(KUBUS_PROFILE STREQUAL use)
+  # Threads share the counters, which makes them slightly inconsistent. Code that the training doesn't reach is still optimized for speed.
+  list(APPEND KUBUS_BUSY_OPTIONS -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-missing-profile)
+endif()
+
+# A sixth of the instructions for a Pod's start are Boost.JSON's. Compiled here, its small functions can be inlined.
+find_package(Boost 1.81 REQUIRED COMPONENTS container)
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/boost_json.cc CONTENT "#include <boost/json/src.hpp>\n")
+add_library(kubus_boost_json STATIC ${CMAKE_BINARY_DIR}/gen/boost_json.cc)
+target_compile_options(kubus_boost_json PRIVATE ${KUBUS_BUSY_OPTIONS})
+target_link_libraries(kubus_boost_json PUBLIC Boost::container)
+add_library(Boost::json ALIAS kubus_boost_json)
