@@ -109,17 +109,17 @@ class Guards::GuardedSocket final : public WebSocket {
 class Guards::GuardedExchange final : public Exchange {
  public:
   explicit GuardedExchange(std::shared_ptr<Connection> connection)
-      : c_(std::move(connection)), request_(c_->exchange->request()) {}
+      : c_(std::move(connection)), request_(c_->exchange->share_request()) {}
   ~GuardedExchange() override { c_->exchange.reset(); }
 
-  const HttpRequest& request() const override { return request_; }
-  void set_peer(Peer peer) override { request_.peer = std::move(peer); }
+  const HttpRequest& request() const override { return *request_; }
+  void set_peer(Peer peer) override { request_->peer = std::move(peer); }
   void respond(int status, std::string_view type, std::string body, Headers headers) override {
     if (!upgraded_) c_->stop_listening();
     if (c_->exchange) c_->exchange->respond(status, type, std::move(body), std::move(headers));
   }
   void start_stream(int status, std::string_view type, Headers headers) override {
-    c_->watching = !complete_ && asks_to_watch(request_);
+    c_->watching = !complete_ && asks_to_watch(*request_);
     if (c_->exchange) c_->exchange->start_stream(status, type, std::move(headers));
   }
   void limit_pauses() override {
@@ -159,7 +159,7 @@ class Guards::GuardedExchange final : public Exchange {
   }
 
   std::shared_ptr<Connection> c_;
-  HttpRequest request_;  // outlives the server's exchange
+  std::shared_ptr<HttpRequest> request_;  // outlives the server's exchange
   bool upgraded_ = false;
   bool complete_ = false;  // the stream is one answer, a part of which must not look like all
 };

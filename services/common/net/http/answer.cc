@@ -18,8 +18,8 @@ class ServerExchange final : public Exchange {
   ServerExchange(Connection& connection, std::shared_ptr<Answer> answer, HttpRequest request)
       : answer_(std::move(answer)),
         connection_(connection.shared_from_this()),
-        request_(std::move(request)) {
-    answer_->only_head = request_.method == "HEAD";
+        request_(std::make_shared<HttpRequest>(std::move(request))) {
+    answer_->only_head = request_->method == "HEAD";
   }
   ServerExchange(const ServerExchange&) = delete;
   ~ServerExchange() override {
@@ -27,10 +27,11 @@ class ServerExchange final : public Exchange {
     if (answer_->over) answer_->on_gone = nullptr;
   }
 
-  const HttpRequest& request() const override { return request_; }
+  const HttpRequest& request() const override { return *request_; }
+  std::shared_ptr<HttpRequest> share_request() const override { return request_; }
   void set_peer(Peer peer) override {
     connection_->set_authenticated();
-    request_.peer = std::move(peer);
+    request_->peer = std::move(peer);
   }
 
   void respond(int status, std::string_view content_type, std::string body,
@@ -77,7 +78,7 @@ class ServerExchange final : public Exchange {
   std::shared_ptr<WebSocket> upgrade(std::string_view protocol) override {
     if (!connection_->protocol().leave()) return nullptr;
     upgraded_ = true;
-    return accept_websocket(connection_->release(), request_, protocol, connection_);
+    return accept_websocket(connection_->release(), *request_, protocol, connection_);
   }
 
   std::shared_ptr<WebSocket> switch_protocols(Headers headers) override {
@@ -136,7 +137,7 @@ class ServerExchange final : public Exchange {
   std::shared_ptr<Answer> answer_;
   std::shared_ptr<Connection> connection_;
   bool limited_ = false, upgraded_ = false;
-  HttpRequest request_;
+  std::shared_ptr<HttpRequest> request_;
 };
 
 }  // namespace

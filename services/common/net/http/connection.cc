@@ -20,6 +20,11 @@ constexpr auto kHandshakeTime = std::chrono::seconds(10);
 constexpr auto kLingerTime = std::chrono::seconds(10);
 constexpr size_t kMaxAnonymousBytes = 128 << 20;
 constexpr size_t kMaxAnonymousConnections = 4096;
+// On recent AMD processors, glibc copies more than 2 KiB twenty times as slowly if the target's
+// offset in its page is 1 to 31 bytes above the source's. That is the usual case between large
+// buffers and OpenSSL's, whose data begins 8 bytes into a page. So our plain text begins further
+// in, and encrypted records are copied in pieces.
+constexpr size_t kPlainOffset = 64, kCopyPieceBytes = 2 << 10;
 
 std::string entry_text(X509_NAME_ENTRY* entry) {
   unsigned char* utf8 = nullptr;
@@ -89,7 +94,10 @@ int read_received(BIO* bio, char* out, int size) {
 }
 
 int write_encrypted(BIO* bio, const char* bytes, int size) {
-  static_cast<TlsBuffers*>(BIO_get_data(bio))->encrypted.append(bytes, static_cast<size_t>(size));
+  std::string& encrypted = static_cast<TlsBuffers*>(BIO_get_data(bio))->encrypted;
+  std::string_view record(bytes, static_cast<size_t>(size));
+  for (size_t at = 0; at < record.size(); at += kCopyPieceBytes)
+    encrypted.append(record.substr(at, kCopyPieceBytes));
   return size;
 }
 
@@ -280,10 +288,11 @@ void Connection::flush() {
   if (is_blocked()) return;  // on_writable() continues
   flushing_ = false;
   if (gone_ || ended_) return;
-  std::string& plain = server_->buffers.plain;
-  plain.clear();
-  protocol_->produce(&plain);
+  std::string& batch = server_->buffers.plain;
+  batch.resize(kPlainOffset);
+  protocol_->produce(&batch);
   if (gone_) return;
+  std::string_view plain = std::string_view(batch).substr(kPlainOffset);
   if (!server_->options.tls) {
     server_->buffers.encrypted.append(plain);
   } else if (!plain.empty() &&
@@ -292,7 +301,7 @@ void Connection::flush() {
     server_->buffers.encrypted.clear();
     return drop();
   }
-  bool more = plain.size() >= kBatchBytes;
+  bool more = batch.size() >= kBatchBytes;
   transmit();
   if (more) flush_soon();
   if (!gone_ && !is_blocked()) protocol_->sent();

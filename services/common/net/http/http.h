@@ -108,6 +108,10 @@ class Exchange {
  public:
   virtual ~Exchange() = default;
   virtual const HttpRequest& request() const = 0;
+  // Returns the request, or a copy, for use after the exchange has been destroyed.
+  virtual std::shared_ptr<HttpRequest> share_request() const {
+    return std::make_shared<HttpRequest>(request());
+  }
   // Sets the client's identity after its token was checked.
   virtual void set_peer(Peer peer) = 0;
   virtual void respond(int status, std::string_view content_type, std::string body,

@@ -71,12 +71,12 @@ bool parse_target(std::string_view target, HttpRequest* out) {
 
 std::string HttpRequest::query_value(std::string_view name) const {
   auto found = query.find(name);
-  return found == query.end() ? "" : found->second;
+  return found == query.end() ? std::string() : found->second;
 }
 
 std::string HttpRequest::header(std::string_view name) const {
   auto found = headers.find(name);
-  return found == headers.end() ? "" : found->second;
+  return found == headers.end() ? std::string() : found->second;
 }
 
 bool HttpRequest::query_flag(std::string_view name) const {
