@@ -7,7 +7,7 @@ if(KUBUS_NATS_CLOSE_EVENT)
 endif()
 component(bus_nats_testing SRCS nats/test_server.cc TESTS nats/tickets_test.cc DEPS kubus_bus_nats)
 component(bus_host SRCS host/credentials.cc host/host.cc host/loop_clock.cc host/loop_socket.cc host/program.cc host/thread_workers.cc host/work_loop.cc
-  TESTS host/bus_test.cc host/loop_clock_test.cc host/nats_bus_test.cc TEST_DEPS kubus_bus_nats_testing
+  TESTS host/bus_test.cc host/loop_clock_test.cc host/nats_bus_test.cc host/thread_workers_test.cc TEST_DEPS kubus_bus_nats_testing
   DEPS kubus_bus kubus_bus_metrics kubus_bus_nats kubus_options kubus_schema Boost::boost Boost::json spdlog::spdlog Threads::Threads)
 # For use_tcmalloc(). Nothing calls these objects, so an archive would lose them.
 add_library(kubus_allocator OBJECT host/huge_pages.cc host/free_memory.cc)

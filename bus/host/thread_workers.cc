@@ -1,5 +1,6 @@
 #include "bus/host/thread_workers.h"
 
+#include <algorithm>
 #include <system_error>
 
 #include "bus/ports/lanes.h"
@@ -48,7 +49,8 @@ struct ThreadWorkers::Hanging : std::enable_shared_from_this<Hanging> {
 ThreadWorkers::ThreadWorkers(int threads, std::function<void(std::function<void()>)> post)
     : post_(std::move(post)), hanging_(std::make_shared<Hanging>()) {
   hanging_->post = post_;
-  for (int i = 0; i < threads; ++i) threads_.emplace_back([this] { work(); });
+  for (int i = 0; i < threads; ++i)
+    threads_.emplace_back([this, wake = &wakes_.emplace_back()] { work(*wake); });
 }
 
 ThreadWorkers::~ThreadWorkers() {
@@ -57,7 +59,7 @@ ThreadWorkers::~ThreadWorkers() {
     over_ = true;
     hanging_->post = nullptr;
   }
-  wake_.notify_all();
+  for (std::condition_variable& wake : wakes_) wake.notify_one();
   for (std::thread& t : threads_) t.join();
 }
 
@@ -65,13 +67,17 @@ void ThreadWorkers::run(std::string_view lane, std::function<void()> job,
                         std::function<void()> done) {
   Task task{std::move(job), std::move(done)};
   if (lane.starts_with(kHangingLanePrefix) && hanging_->run(lane, &task)) return;
-  {
-    std::lock_guard lock(mutex_);
-    auto found = lanes_.find(lane);
-    if (found == lanes_.end()) found = lanes_.emplace(std::string(lane), Lane()).first;
-    found->second.tasks.push_back(std::move(task));
-  }
-  wake_.notify_one();
+  std::unique_lock lock(mutex_);
+  auto found = lanes_.find(lane);
+  if (found == lanes_.end()) found = lanes_.emplace(std::string(lane), Lane()).first;
+  Lane& queue = found->second;
+  queue.tasks.push_back(std::move(task));
+  // A thread checks the lanes after each job, so only a lane that was idle needs another thread.
+  if (queue.busy || queue.tasks.size() > 1 || idle_.empty()) return;
+  std::condition_variable* wake = idle_.back();
+  idle_.pop_back();
+  lock.unlock();
+  wake->notify_one();
 }
 
 ThreadWorkers::Lane* ThreadWorkers::runnable() {
@@ -81,17 +87,23 @@ ThreadWorkers::Lane* ThreadWorkers::runnable() {
   return nullptr;
 }
 
-void ThreadWorkers::work() {
+void ThreadWorkers::await_work(std::condition_variable& wake, std::unique_lock<std::mutex>& lock) {
+  idle_.push_back(&wake);
+  auto woken = [&] { return over_ || std::ranges::count(idle_, &wake) == 0; };
+  if (wake.wait_for(lock, std::chrono::seconds(1), woken)) return;
+  // Each thread would otherwise keep up to 4 MiB that it has freed.
+  if (MallocExtension_MarkThreadIdle != nullptr) MallocExtension_MarkThreadIdle();
+  wake.wait(lock, woken);
+}
+
+void ThreadWorkers::work(std::condition_variable& wake) {
   std::unique_lock lock(mutex_);
-  while (true) {
-    Lane* lane = nullptr;
-    auto woken = [&] { return over_ || (lane = runnable()) != nullptr; };
-    if (!wake_.wait_for(lock, std::chrono::seconds(1), woken)) {
-      // Each thread would otherwise keep up to 4 MiB that it has freed.
-      if (MallocExtension_MarkThreadIdle != nullptr) MallocExtension_MarkThreadIdle();
-      wake_.wait(lock, woken);
+  while (!over_) {
+    Lane* lane = runnable();
+    if (lane == nullptr) {
+      await_work(wake, lock);
+      continue;
     }
-    if (over_) return;
     Task task = std::move(lane->tasks.front());
     lane->tasks.pop_front();
     lane->busy = true;
@@ -101,7 +113,6 @@ void ThreadWorkers::work() {
     task.job = nullptr;
     lock.lock();
     lane->busy = false;
-    if (!lane->tasks.empty()) wake_.notify_one();
   }
 }
 

@@ -32,13 +32,16 @@ class ThreadWorkers : public Workers {
     bool busy = false;
   };
   struct Hanging;
-  void work();
+  void work(std::condition_variable& wake);
+  void await_work(std::condition_variable& wake, std::unique_lock<std::mutex>& lock);
   Lane* runnable();
 
   std::function<void(std::function<void()>)> post_;
   std::shared_ptr<Hanging> hanging_;
   std::mutex mutex_;
-  std::condition_variable wake_;
+  std::deque<std::condition_variable> wakes_;  // one for each thread
+  // The last one gets the next job: its stack and its cache of the allocator are still warm.
+  std::vector<std::condition_variable*> idle_;
   std::map<std::string, Lane, std::less<>> lanes_;
   bool over_ = false;
   std::vector<std::thread> threads_;

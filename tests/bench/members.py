@@ -23,6 +23,8 @@ STORE, BUS = "store", "bus"
 BOTH = (STORE, BUS)
 NICE = ("nice", "-n", "-5") if os.geteuid() == 0 else ()  # as in agents/machine/setup/components.cc
 BUS_ENVIRONMENT = {"GOGC": "400", "GOMEMLIMIT": "2GiB"}  # the same, with 12 GiB or more
+if len(os.sched_getaffinity(0)) == 2:
+    BUS_ENVIRONMENT["GOMAXPROCS"] = "1"
 BATCHED = ("chrt", "--batch", "0")  # the same
 PATIENCE_S = 60
 

@@ -1,6 +1,7 @@
 #include "agents/machine/setup/components.h"
 
 #include <fmt/format.h>
+#include <sched.h>
 #include <signal.h>
 
 #include <algorithm>
@@ -68,8 +69,15 @@ std::string api_down_file(const Layout& layout) {
 // Near the limit the collector takes half of all processors; one stalled client stays below it.
 std::map<std::string, std::string> bus_environment(const ClusterConfig& c) {
   constexpr int kManyNodes = 3000;
-  return {{"GOGC", c.hollow >= kManyNodes ? "150" : "400"},
-          {"GOMEMLIMIT", std::to_string(bus_memory_bytes(c))}};
+  std::map<std::string, std::string> variables = {
+      {"GOGC", c.hollow >= kManyNodes ? "150" : "400"},
+      {"GOMEMLIMIT", std::to_string(bus_memory_bytes(c))}};
+  // The store needs one of two processors. Go would still wake a second thread for each message,
+  // which costs a fifth of the server's time.
+  cpu_set_t usable{};
+  if (::sched_getaffinity(0, sizeof usable, &usable) == 0 && CPU_COUNT(&usable) == 2)
+    variables["GOMAXPROCS"] = "1";
+  return variables;
 }
 
 ChildSpec own(const std::string& name, const Layout& layout, const std::string& actor,
