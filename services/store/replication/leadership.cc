@@ -1,5 +1,6 @@
 // The Replica as leader: its term, changes of members, handing over.
 #include <algorithm>
+#include <iterator>
 
 #include "schemas/lib/base/strings.h"
 #include "services/store/replication/replica.h"
@@ -10,6 +11,11 @@ namespace {
 constexpr bus::Duration kStoreHangs = std::chrono::seconds(5);
 constexpr bus::Duration kImpairedLeads = std::chrono::seconds(1);
 constexpr uint64_t kNearEntries = 128;
+// Each round of messages and syncs costs the members as much as several writes, so the records that
+// arrive during a round share the next one. The limits keep a slow network and large records from
+// waiting for each round.
+constexpr bus::Duration kMaxSubmitDelay = std::chrono::milliseconds(3);
+constexpr size_t kMaxWaitingEntries = 16;
 
 }  // namespace
 
@@ -24,15 +30,29 @@ void Replica::begin_term() {
 
 void Replica::append(uint64_t term, const Payload& record) {
   handle([&] {
-    if (reported_.leads != term) return;
-    std::vector<LogEntry> entries = split_record(record, options_.entry_bytes);
-    // The store has built on this record: no later one of this term may follow without it.
-    if (!consensus_.submit(entries)) consensus_.step_down();
+    if (reported_.leads != term || !leadership_) return;
+    std::vector<LogEntry>& waiting = leadership_->waiting;
+    std::ranges::move(split_record(record, options_.entry_bytes), std::back_inserter(waiting));
+    bool full = waiting.size() >= kMaxWaitingEntries || record.size() >= options_.entry_bytes;
+    if (full || consensus_.commit() >= log_->last_index()) return submit_waiting();
+    if (leadership_->submit_timer) return;
+    leadership_->submit_timer =
+        ports_.clock.after(kMaxSubmitDelay, [this] { handle([this] { submit_waiting(); }); });
   });
+}
+
+void Replica::submit_waiting() {
+  if (!leadership_ || leadership_->waiting.empty()) return;
+  if (!consensus_.status() || !consensus_.leads() || leadership_->term != consensus_.term()) return;
+  leadership_->submit_timer.reset();
+  std::vector<LogEntry> entries = std::exchange(leadership_->waiting, {});
+  // The store has built on these records: no later one of this term may follow without them.
+  if (!consensus_.submit(entries)) consensus_.step_down();
 }
 
 void Replica::resign(uint64_t term) {
   handle([&] {
+    submit_waiting();
     if (leadership_ && leadership_->term == term) leadership_->resigned = now_;
   });
 }

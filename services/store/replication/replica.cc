@@ -84,6 +84,7 @@ void Replica::advance_clock() {
 
 void Replica::report() {
   if (stopped_) return;
+  if (consensus_.commit() >= log_->last_index()) submit_waiting();
   if (!consensus_.status()) return stop(consensus_.status().error());
   bool was_leading = leadership_.has_value();
   if (leadership_ && (!consensus_.leads() || leadership_->term != consensus_.term())) {

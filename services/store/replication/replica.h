@@ -76,7 +76,8 @@ class Replica {
   uint64_t id() const { return id_; }  // any thread
 
   void start(ReplicaHandler handler);
-  // Does nothing unless this member still leads in that term.
+  // Does nothing unless this member still leads in that term. While earlier entries are
+  // uncommitted, the record waits for up to a few milliseconds.
   void append(uint64_t term, const Payload& record);
   // Call several times a second: a member whose store is silent gives way to the others.
   void confirm(const Progress& progress);
@@ -113,6 +114,7 @@ class Replica {
   void set_membership(Membership membership);
 
   void begin_term();
+  void submit_waiting();
   void hand_over();
   bool is_impaired() const;
   bool can_take_over(const ListedMember& member) const;
@@ -154,6 +156,8 @@ class Replica {
     bool must_resign = false;
     std::optional<bus::Instant> resigned;
     bool transferred = false;
+    std::vector<LogEntry> waiting = {};             // appended, and not yet in the log
+    std::unique_ptr<bus::Timer> submit_timer = {};  // set while entries wait
   };
   std::optional<Leadership> leadership_;
 
