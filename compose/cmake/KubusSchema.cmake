@@ -65,4 +65,5 @@ function(flatbuffer_reflection)
         \".global kubus_reflection_end\\nkubus_reflection_end:\\n.byte 0\\n.previous\\n\");\n" @ONLY)
   set_source_files_properties(${embed} PROPERTIES OBJECT_DEPENDS ${out})
   add_library(kubus_reflection STATIC ${embed})
+  target_compile_options(kubus_reflection PRIVATE -fno-lto) # which would hide the assembly's symbols
 endfunction()

@@ -31,8 +31,8 @@ void put_varint(size_t n, Buffer* out) {
 void put_node(uint8_t head, std::string_view text, Buffer* out) {
   out->push_back(head);
   put_varint(text.size(), out);
-  ByteView bytes = as_bytes(text);
-  out->insert(out->end(), bytes.begin(), bytes.end());
+  out->resize(out->size() + text.size());
+  std::ranges::copy(as_bytes(text), out->end() - std::ssize(text));
 }
 
 uint8_t flags_of(const FieldSet& set) {
