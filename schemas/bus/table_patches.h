@@ -20,6 +20,7 @@ inline bool has_table_patch(const Operation& op) {
 
 // As patch::as_merge(), for an operation that has a table patch.
 inline Result<boost::json::value> merge_in(const Operation& op, const schema::KindInfo& kind,
+                                           std::vector<codec::Problem>* problems = nullptr,
                                            const boost::json::storage_ptr& memory = {}) {
   patch::TablePatch table{Buffer(op.object()->data(), op.object()->data() + op.object()->size())};
   for (const flatbuffers::String* path : *op.paths()) {
@@ -27,7 +28,7 @@ inline Result<boost::json::value> merge_in(const Operation& op, const schema::Ki
       return Error(Code::kBadRequest, "a patch may have up to 1,000 paths of 1,000 bytes");
     table.paths.push_back(path->str());
   }
-  return patch::as_merge(kind, table, memory);
+  return patch::as_merge(kind, table, problems, memory);
 }
 
 }  // namespace kubus::wire

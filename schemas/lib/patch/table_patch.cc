@@ -5,7 +5,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
-#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/limits.h"
 
 namespace kubus::patch {
 
@@ -50,6 +50,18 @@ bool collect_patch_paths(const schema::TypeInfo* type, const std::string& prefix
     member = member->value().is_null() ? merge.erase(member) : member + 1;
   }
   return true;
+}
+
+// Returns the start of `path` up to the first name that the schema lacks, if there is one.
+std::optional<std::string_view> unknown_start(const schema::TypeInfo* type, std::string_view path) {
+  for (size_t at = 0; type != nullptr && at < path.size();) {
+    const size_t end = std::min(path.find('.', at), path.size());
+    const schema::FieldInfo* field = type->find(path.substr(at, end - at));
+    if (field == nullptr) return path.substr(0, end);
+    type = is_merged_by_member(*field) ? type_of_members(*field) : nullptr;
+    at = end + 1;
+  }
+  return std::nullopt;
 }
 
 // Moves the value at `path` from `values` to `merge`. Returns false if there is no such field.
@@ -100,6 +112,7 @@ std::optional<TablePatch> as_table(const schema::KindInfo& kind, json::value mer
 }
 
 Result<json::value> as_merge(const schema::KindInfo& kind, const TablePatch& patch,
+                             std::vector<codec::Problem>* problems,
                              const json::storage_ptr& memory) {
   if (!takes_tables(kind))
     return Error(Code::kBadRequest, "a patch of " + kind.qualified_resource() + " must be JSON");
@@ -110,9 +123,15 @@ Result<json::value> as_merge(const schema::KindInfo& kind, const TablePatch& pat
   json::value values = codec::to_value(kind, patch.values, memory);
   json::value merge(json::object_kind, memory);
   for (const std::string& path : patch.paths) {
-    if (!valid_utf8(path) ||
-        !move_patch_value(kind.type, path, values.get_object(), merge.get_object()))
+    const bool is_text = valid_utf8(path);
+    if (is_text && move_patch_value(kind.type, path, values.get_object(), merge.get_object()))
+      continue;
+    const auto unknown = is_text ? unknown_start(kind.type, path) : std::nullopt;
+    if (!unknown)
       return Error(Code::kBadRequest, "a table can't patch the field " + printable(path));
+    if (problems == nullptr || problems->size() >= codec::kMaxProblems) continue;
+    if (problems->empty() || problems->back().field != *unknown)
+      problems->push_back(codec::unknown_field(std::string(*unknown), ""));
   }
   return merge;
 }

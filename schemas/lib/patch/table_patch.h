@@ -9,6 +9,7 @@
 
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/result.h"
+#include "schemas/lib/codec/codec.h"
 #include "schemas/lib/schema/registry.h"
 
 namespace kubus::patch {
@@ -26,12 +27,14 @@ struct TablePatch {
 // custom kinds, unknown fields, wrong types, managedFields, or a merge inside free-form JSON.
 std::optional<TablePatch> as_table(const schema::KindInfo& kind, boost::json::value merge);
 
-// Verifies the patch, and returns its changes as a merge patch whose values are canonical.
-// kBadRequest names a bad path.
+// Verifies the patch, and returns its changes as a merge patch. The values are canonical if
+// as_table() has encoded them. Unknown fields are left out, and added to `problems` unless that is
+// null. kBadRequest names any other bad path.
 Result<boost::json::value> as_merge(const schema::KindInfo& kind, const TablePatch& patch,
+                                    std::vector<codec::Problem>* problems = nullptr,
                                     const boost::json::storage_ptr& memory = {});
 
-// Whether a canonical object stays so when a result of as_merge() is applied to it.
+// Whether a canonical object stays so when a merge patch with canonical values is applied to it.
 bool keeps_canonical(const schema::TypeInfo& type, const boost::json::object& object,
                      const boost::json::object& merge);
 

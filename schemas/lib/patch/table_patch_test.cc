@@ -35,8 +35,8 @@ TEST(TablePatch, LeavesToJsonWhatItCannotSay) {
 TEST(TablePatch, RefusesBadPathsAndBytes) {
   const schema::KindInfo& pods = schema::builtin_kind("", "pods");
   const Buffer values = *codec::from_json(pods, "{}", nullptr);
-  for (const char* path : {"", "spek", "status.", "status.phase.a", "status.conditions.type",
-                           "metadata.managedFields"}) {
+  for (const char* path :
+       {"", "status.", "status.phase.a", "status.conditions.type", "metadata.managedFields"}) {
     auto merge = as_merge(pods, {values, {path}});
     ASSERT_FALSE(merge) << path;
     EXPECT_THAT(merge.error().message, ::testing::EndsWith(std::string("field ") + path));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "bus/actors.h"
 #include "schemas/bus/table_patches.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/patch/rollback.h"
@@ -113,12 +114,18 @@ Step load_for_patch(Scope& s, Draft* draft, patch::FieldsForm fields) {
   return load(s, draft, fields);
 }
 
+// Kubus' own encoder writes canonical values. Other programs can write "1000m" for "1".
+bool has_canonical_values(const Scope& s) {
+  return wire::has_table_patch(s.op) && s.caller.identity == nullptr &&
+         bus::find_actor(s.caller.actor) != nullptr && !bus::is_person(s.caller.actor);
+}
+
 // Returns the patched object or scale, in canonical form.
 Result<json::value> patched(Scope& s, const Draft& draft, const schema::KindInfo& body,
                             const json::value& patch, std::vector<codec::Problem>* problems) {
   auto doc = document(s, draft);
   if (!doc) return doc;
-  if (wire::has_table_patch(s.op) && body == *s.kind &&
+  if (has_canonical_values(s) && body == *s.kind &&
       patch::keeps_canonical(*body.type, doc->get_object(), patch.get_object())) {
     patch::merge_patch(*doc, patch);
     return doc;

@@ -64,7 +64,8 @@ Step encode_removal(Scope& s, Draft* draft) {
   KindContext context(s, *draft->kind, draft->ns, draft->name);
   kinds::release(context, draft->now.get_object());
   stamp_revision(s.tx->next_revision(), draft);
-  return encode_into(form_of(s, *draft->kind).stored_as(s, *draft), draft->now, &draft->bytes);
+  // The form of a custom kind could wait for a conversion, which a removal doesn't need.
+  return form_of(s, *draft->kind).KindForm::encode(s, draft);
 }
 
 Step answer_write(Scope& s, Draft* draft) {

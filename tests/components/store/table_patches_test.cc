@@ -163,6 +163,59 @@ TEST(TablePatches, GiveTheResultsOfJson) {
   }
 }
 
+TEST(TablePatches, KeepTheSpecOfAnObjectThatTheyRemove) {
+  PatchedStore s;
+  s.set_message("controllers");
+  ASSERT_TRUE(s.w.patch("deployments", "default", "a", R"({"metadata":{"finalizers":["a.b/c"]}})"));
+  const Got terminating = s.w.remove("deployments", "default", "a");
+  const int before = s.tables;
+  const Got removed = s.w.patch("deployments", "default", "a",
+                                R"({"metadata":{"finalizers":null}})", "status", "controllers");
+  ASSERT_TRUE(removed.outcome.gone && s.tables > before) << removed.message();
+  EXPECT_EQ(removed.at("spec"), terminating.at("spec"));
+}
+
+// Returns a patch of Deployment "a" as another encoder than ours could write it.
+wire::RequestT foreign_table(std::string_view values, std::vector<std::string> paths) {
+  wire::RequestT request = StoreWorld::request(wire::Verb::Patch, "deployments", "default", "a");
+  request.version = wire::kTablesVersion;
+  wire::OperationT& op = *request.operations[0];
+  op.patch_type = wire::PatchType::Merge;
+  op.object = StoreWorld::encode("deployments", parse(values));
+  op.paths = std::move(paths);
+  op.return_object = true;
+  return request;
+}
+
+TEST(TablePatches, OfOtherProgramsNeedNotBeCanonical) {
+  PatchedStore s;
+  const Got before = s.w.get("deployments", "default", "a");
+  json::value values = before.object;
+  values.at_pointer("/spec/template/spec/containers/0/resources/limits/cpu") = "1001m";
+  wire::RequestT request =
+      foreign_table(json::serialize(values), {"spec.template.spec.containers"});
+  Buffer& bytes = request.operations[0]->object;
+  const size_t quantity = as_text(bytes).find("1001m");
+  ASSERT_NE(quantity, std::string_view::npos);
+  bytes[quantity + 3] = '0';
+  EXPECT_EQ(s.w.call(std::move(request)).object, before.object) << "1000m is the stored 1";
+}
+
+// A later release can have more fields, and meets this store after a rollback.
+TEST(TablePatches, TreatUnknownFieldsAsJsonDoes) {
+  PatchedStore s;
+  auto send = [&](wire::FieldValidation validation) {
+    wire::RequestT request =
+        foreign_table(R"({"spec":{"replicas":2}})", {"spec.new.a", "spec.new.b", "spec.replicas"});
+    request.operations[0]->field_validation = validation;
+    return s.w.call(std::move(request), "controllers");
+  };
+  EXPECT_TRUE(send(wire::FieldValidation::Strict).message().ends_with("field \"spec.new\""));
+  const Got got = send(wire::FieldValidation::Warn);
+  EXPECT_EQ(got.at("spec.replicas"), 2) << got.message();
+  EXPECT_EQ(got.outcome.warnings, std::vector<std::string>{"unknown field \"spec.new\""});
+}
+
 TEST(TablePatches, AreOnlyForComponentsAndWaitForAllMembers) {
   PatchedStore s;
   bool has_old_member = true;
