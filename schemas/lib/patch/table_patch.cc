@@ -1,5 +1,7 @@
 #include "schemas/lib/patch/table_patch.h"
 
+#include <flatbuffers/flatbuffers.h>
+
 #include <algorithm>
 
 #include "schemas/lib/base/json_fields.h"
@@ -64,6 +66,19 @@ std::optional<std::string_view> unknown_start(const schema::TypeInfo* type, std:
   return std::nullopt;
 }
 
+// Whether `path` names an entire table or map that `values` has. A decoded object can't tell,
+// because it shows some absent tables.
+bool has_members_at(const schema::TypeInfo& type, const flatbuffers::Table& values,
+                    std::string_view path) {
+  const size_t dot = path.find('.');
+  const schema::FieldInfo* field = type.find(path.substr(0, dot));
+  if (!field || !is_merged_by_member(*field) || !values.CheckField(field->voffset)) return false;
+  if (dot == path.npos) return true;
+  return !field->is_map &&
+         has_members_at(*field->type, *values.GetPointer<const flatbuffers::Table*>(field->voffset),
+                        path.substr(dot + 1));
+}
+
 // Moves the value at `path` from `values` to `merge`. Returns false if there is no such field.
 bool move_patch_value(const schema::TypeInfo* type, std::string_view path, json::object& values,
                       json::object& merge) {
@@ -122,7 +137,13 @@ Result<json::value> as_merge(const schema::KindInfo& kind, const TablePatch& pat
     return Error(Code::kBadRequest, "the patch's paths must ascend");
   json::value values = codec::to_value(kind, patch.values, memory);
   json::value merge(json::object_kind, memory);
+  const auto& table = *flatbuffers::GetRoot<flatbuffers::Table>(patch.values.data());
   for (const std::string& path : patch.paths) {
+    if (has_members_at(*kind.type, table, path)) {
+      return Error(Code::kBadRequest, "the path " + path +
+                                          " removes all that it has; to set the object's values "
+                                          "there, give a path for each field or key");
+    }
     const bool is_text = valid_utf8(path);
     if (is_text && move_patch_value(kind.type, path, values.get_object(), merge.get_object()))
       continue;

@@ -46,6 +46,17 @@ TEST(TablePatch, RefusesBadPathsAndBytes) {
   EXPECT_FALSE(as_merge(pods, {Buffer(values.size(), 0xff), {"status.phase"}}));
 }
 
+TEST(TablePatch, RefusesToRemoveWhatItHasValuesFor) {
+  const schema::KindInfo& pods = schema::builtin_kind("", "pods");
+  const Buffer values = *codec::from_json(
+      pods, R"({"metadata":{"labels":{"a":"b"}},"spec":{"securityContext":{"runAsUser":7}}})",
+      nullptr);
+  for (const char* path : {"metadata.labels", "spec.securityContext", "spec"})
+    EXPECT_FALSE(as_merge(pods, {values, {path}})) << path;
+  for (const char* path : {"metadata.labels.a", "metadata.annotations", "spec.affinity", "status"})
+    EXPECT_TRUE(as_merge(pods, {values, {path}})) << path;
+}
+
 TEST(KeptPart, HasTheBytesOfAnEncodedOne) {
   codec::RandomValue random(1);
   for (const schema::KindInfo* kind : schema::builtin_registry().kinds()) {

@@ -53,6 +53,8 @@ Result<json::value> decode_and_judge(Scope& s, const schema::KindInfo& kind) {
 Result<json::value> patch_in(const Scope& s, std::vector<codec::Problem>* problems) {
   if (wire::has_table_patch(s.op))
     return wire::merge_in(s.op, s.kind->body_of(s.subresource), problems, s.memory);
+  if (bytes_of(s.op.patch()).empty() && flatbuffers::VectorLength(s.op.paths()) != 0)
+    return Error(Code::kBadRequest, "a patch with paths needs an object, and the type Merge");
   return codec::parse_json(as_text(bytes_of(s.op.patch())), problems, s.memory);
 }
 

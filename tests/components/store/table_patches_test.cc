@@ -201,6 +201,13 @@ TEST(TablePatches, OfOtherProgramsNeedNotBeCanonical) {
   EXPECT_EQ(s.w.call(std::move(request)).object, before.object) << "1000m is the stored 1";
 }
 
+TEST(TablePatches, NameWhatTheyLack) {
+  PatchedStore s;
+  wire::RequestT request = foreign_table("{}", {"metadata.labels"});
+  request.operations[0]->object.clear();
+  EXPECT_TRUE(s.w.call(std::move(request)).message().starts_with("a patch with paths needs"));
+}
+
 // A later release can have more fields, and meets this store after a rollback.
 TEST(TablePatches, TreatUnknownFieldsAsJsonDoes) {
   PatchedStore s;
