@@ -182,7 +182,8 @@ std::optional<Served> Controller::served() {
     return {};
   };
   return Served{*model_, options_.settings, find,
-                [this](const std::string& key) { return services_->slices_of(key); }};
+                [this](const std::string& key) { return services_->slices_of(key); },
+                is_reloading_ || ports_.clock.now() < handover_ends_};
 }
 
 void Controller::arm(bus::Duration delay) {
@@ -268,6 +269,8 @@ void Controller::apply(Routing routing, std::function<void(const Running&, const
   auto finish = [this, next = Running{plan.files.id, plan.slots},
                  model = std::make_shared<Model>(std::move(routing.model)),
                  done = std::move(done)](const Status& s) {
+    constexpr std::chrono::seconds kHandover{1};
+    if (std::exchange(is_reloading_, false)) handover_ends_ = ports_.clock.now() + kHandover;
     saved_ = s.ok();
     if (s) {
       model_ = model;
@@ -277,6 +280,7 @@ void Controller::apply(Routing routing, std::function<void(const Running&, const
   };
   if (saved_ && !plan.reload && plan.commands.empty()) return finish({});
   busy_ = true;
+  is_reloading_ = plan.reload;
   dataplane_.apply(std::move(plan), std::move(finish));
 }
 

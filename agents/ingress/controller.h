@@ -103,6 +103,8 @@ class Controller {
   bool known_ = false;  // `running_` is what haproxy runs
   bool saved_ = false;  // the files on the disk are those of `running_`
   bool busy_ = false;
+  bool is_reloading_ = false;
+  bus::Instant handover_ends_;  // until then the worker from before a reload may accept requests
   int failures_in_a_row_ = 0;
   std::string trouble_;  // the last failure; logged once
   std::unique_ptr<bus::Timer> timer_, report_timer_, port_timer_, settings_timer_;

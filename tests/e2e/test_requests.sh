@@ -52,11 +52,12 @@ site() {
   echo "--- {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: $1, annotations: {${3:-}}}, spec: {${5:-}
     rules: [{host: $1.example, http: {paths: [{path: ${4:-/}, pathType: Prefix, backend: {service: {name: $2, port: {number: 80}}}}]}}]}}"
 }
-# order USER JSON: prints the replies to an order over HTTPS, or the error.
+# order USER JSON: prints the replies to an order over HTTPS, or the error. With $times, the order is repeated.
 order() {
   entry() { sed -n "s/^ *$1: //p" "$work/$2" | tr -d '"'; }
   curl -sS -m 20 --cacert "$KUBUS_STATE/pki/ca.crt" -H "Authorization: Bearer $(entry token "$1")" -H 'Content-Type: application/json' \
-    -d "$2" "$(entry server "$1")/history/v1/test-requests" | jq -r '.message // (.replies[] | "\(.result) \(.status) \(.hasText) \(.pod[:4])" | rtrimstr(" "))'
+    -d "$2" "$(entry server "$1")/history/v1/test-requests#[1-${times:-1}]" |
+    jq -r '.message // (.replies[] | "\(.result) \(.status) \(.hasText) \(.pod[:4])" | rtrimstr(" "))'
 }
 # connect SERVICE [COUNT]
 connect() { order bob "$(jq -n "{namespace: \"shop\", targets: [range(${2:-1}) | {resource: \"services\", name: \"$1\", port: 80}]}")"; }
@@ -106,6 +107,18 @@ kubus patch clustersettings cluster --type merge -p '{"spec": {"testRequests": f
 equal "" baselines ann apply
 expect "web/ 10/10" baselines ann apply --test-requests on
 kubus patch clustersettings cluster --type merge -p '{"spec": {"testRequests": true}}' >/dev/null
+
+say "Those that meet a change of the routes get their answer"
+service twin 8080 | ann apply -f - >/dev/null
+eventually 10 Answered connect twin
+times=200 get web >"$work/replies" &
+asking=$!
+while kill -0 $asking 2>/dev/null; do
+  for name in twin web; do site web $name | ann apply -f - >/dev/null; done
+done
+wait $asking
+equal "Answered 200 true web-" sort -u "$work/replies"
+ann delete service twin >/dev/null
 
 say "The access log marks them, and the figures count only the visitor"
 lacks x-kubus-test visit web /visited -i -A kubus-test -H "X-Kubus-Test: none"

@@ -12,17 +12,27 @@ void Tester::execute(test_requests::Order order, test_requests::Respond respond)
   start(job);
 }
 
+// Returns false if the order has waited long enough.
+bool Tester::postpone(Job job, bus::Duration time) {
+  constexpr std::chrono::milliseconds kMaxWait{1500};
+  if (ports_.clock.now() - job->arrived > kMaxWait) return false;
+  job->timer = ports_.clock.after(time, [this, job] { start(job); });
+  return true;
+}
+
+// Sends the requests that have no result yet.
 void Tester::start(Job job) {
-  constexpr std::chrono::milliseconds kMaxWait{1500}, kPollTime{20};
+  constexpr std::chrono::milliseconds kPollTime{20};
   std::optional<Served> served = served_();
   if (!served) {
-    if (ports_.clock.now() - job->arrived > kMaxWait) return respond_if_done(job);
-    job->timer = ports_.clock.after(kPollTime, [this, job] { start(job); });
+    if (!postpone(job, kPollTime)) respond_if_done(job);
     return;
   }
   std::map<test_requests::Target, Entries> distinct;
-  for (size_t i = 0; i < job->order.targets.size(); ++i)
-    distinct[job->order.targets[i]].push_back(i);
+  for (size_t i = 0; i < job->order.targets.size(); ++i) {
+    if (job->replies[i].kind == test_requests::Reply::Kind::kUnknown)
+      distinct[job->order.targets[i]].push_back(i);
+  }
   for (const auto& [target, entries] : distinct) {
     if (target.is_service()) {
       connect(job, *served, entries);
@@ -99,6 +109,7 @@ void Tester::on_response(Job job, size_t entry, const std::string& origin, TestR
          .target = response.target,
          .request = line});
   }
+  if (response.reply.kind == test_requests::Reply::Kind::kUnknown) job->has_refusal = true;
   on_reply(job, entry, std::move(response.reply));
 }
 
@@ -110,7 +121,13 @@ void Tester::on_reply(Job job, size_t entry, test_requests::Reply reply) {
 }
 
 void Tester::respond_if_done(Job job) {
+  constexpr std::chrono::milliseconds kRepeatTime{100};
   if (job->open > 0) return;
+  // A request names the backends of one model, so a worker that runs another refuses it.
+  if (std::exchange(job->has_refusal, false)) {
+    std::optional<Served> served = served_();
+    if (served && served->is_changing && postpone(job, kRepeatTime)) return;
+  }
   job->respond(job->replies);
   jobs_.erase(job);
 }

@@ -14,7 +14,8 @@ namespace kubus::ingress {
 
 class Tester {
  public:
-  // `directory` has haproxy's sockets. An order waits a moment while `served` returns nullopt.
+  // `directory` has haproxy's sockets. An order waits a moment while `served` returns nullopt. A
+  // request that haproxy refuses during a change of its configuration is repeated for that long.
   Tester(bus::Ports ports, boost::asio::io_context& loop, std::string directory,
          std::function<std::optional<Served>()> served, RequestCounter& counter)
       : ports_(ports),
@@ -32,12 +33,14 @@ class Tester {
     test_requests::Respond respond;
     bus::Instant arrived;
     std::vector<test_requests::Reply> replies = {};
-    size_t open = 0;  // requests that are under way
+    size_t open = 0;           // requests that are under way
+    bool has_refusal = false;  // by haproxy, among the last requests
     std::unique_ptr<bus::Timer> timer = {};
   };
   using Job = std::list<Execution>::iterator;
   using Entries = std::vector<size_t>;  // the positions of one target in the order
 
+  bool postpone(Job job, bus::Duration time);
   void start(Job job);
   void connect(Job job, const Served& served, const Entries& entries);
   void request(Job job, const Served& served, const Entries& entries);

@@ -18,6 +18,8 @@ struct Served {
   const Settings& settings;
   std::function<Object(std::string_view resource, const std::string& key)> find;
   std::function<std::vector<Object>(const std::string& service)> slices;
+  // haproxy may run the next model already, or an old worker the one before.
+  bool is_changing = false;
 };
 
 // How a GET enters haproxy.
