@@ -6,9 +6,10 @@ unset(CMAKE_C_COMPILER_LAUNCHER)
 unset(CMAKE_CXX_COMPILER_LAUNCHER)
 add_compile_options(-fno-plt -g1 -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.) # -g1: line numbers for crash reports
 add_link_options(-flto=auto -g1)
-# When it inlines this much, gcc imagines empty strings in the reflection header of FlatBuffers.
+# When it inlines this much, gcc imagines empty strings in the reflection header of FlatBuffers. At link time it also imagines that
+# a vector grows where it is shortened. The other presets keep both warnings.
 add_compile_options(-Wno-stringop-overread)
-add_link_options(-Wno-stringop-overread)
+add_link_options(-Wno-stringop-overread -Wno-stringop-overflow)
 
 # For the code that handles requests and events. With them it is compiled again for each program and for each pass, so the folders that
 # call optimize_less() or optimize_least() get -O2 alone. The profile saves the store about 9 % of its instructions, and link-time
