@@ -53,8 +53,15 @@ Result<json::value> decode_and_judge(Scope& s, const schema::KindInfo& kind) {
 Result<json::value> patch_in(const Scope& s, std::vector<codec::Problem>* problems) {
   if (wire::has_table_patch(s.op))
     return wire::merge_in(s.op, s.kind->body_of(s.subresource), problems, s.memory);
-  if (bytes_of(s.op.patch()).empty() && flatbuffers::VectorLength(s.op.paths()) != 0)
+  const bool has_text = !bytes_of(s.op.patch()).empty(),
+             has_object = !bytes_of(s.op.object()).empty(),
+             has_paths = flatbuffers::VectorLength(s.op.paths()) != 0;
+  if (has_text && has_object && has_paths)
+    return Error(Code::kBadRequest, "send either a patch, or an object with paths, but not both");
+  if (!has_text && has_paths)
     return Error(Code::kBadRequest, "a patch with paths needs an object, and the type Merge");
+  if (!has_text && has_object)
+    return Error(Code::kBadRequest, "a patch with an object needs paths, and the type Merge");
   return codec::parse_json(as_text(bytes_of(s.op.patch())), problems, s.memory);
 }
 

@@ -206,6 +206,14 @@ TEST(TablePatches, NameWhatTheyLack) {
   wire::RequestT request = foreign_table("{}", {"metadata.labels"});
   request.operations[0]->object.clear();
   EXPECT_TRUE(s.w.call(std::move(request)).message().starts_with("a patch with paths needs"));
+  EXPECT_TRUE(s.w.call(foreign_table("{}", {})).message().starts_with("a patch with an object"));
+}
+
+TEST(TablePatches, AreNotDroppedBesideJson) {
+  PatchedStore s;
+  wire::RequestT request = foreign_table(R"({"spec":{"replicas":7}})", {"spec.replicas"});
+  request.operations[0]->patch = {'{', '}'};
+  EXPECT_TRUE(s.w.call(std::move(request)).message().starts_with("send either a patch"));
 }
 
 // A later release can have more fields, and meets this store after a rollback.
