@@ -10,13 +10,15 @@ concurrency:
   cancel-in-progress: true
 jobs:
   test:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # some tests compare with the commits of releases
           persist-credentials: false
+      # The kernel doesn't load these on demand, and the root of Debian has no modules.
+      - run: sudo modprobe --all overlay br_netfilter ip_vs btrfs
       # The tests need root and Debian 12, for its clang-format. sudo would drop CI, which makes warnings and skipped tests fail.
       - run: sudo CI=true compose/in-debian 12 .ci/run
       - run: sudo CI=true compose/in-debian 12 tests/run long variations
