@@ -17,7 +17,7 @@ jobs:
         with:
           fetch-depth: 0 # some tests compare with the commits of releases
           persist-credentials: false
-      # The kernel doesn't load these on demand, and the root of Debian has no modules.
+      # Kubus and the tests load these with modprobe, which finds no modules in the root of Debian.
       - run: sudo modprobe --all overlay br_netfilter ip_vs btrfs
       # The tests need root and Debian 12, for its clang-format. sudo would drop CI, which makes warnings and skipped tests fail.
       - run: sudo CI=true compose/in-debian 12 .ci/run
