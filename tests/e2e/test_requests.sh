@@ -118,6 +118,7 @@ while kill -0 $asking 2>/dev/null; do
 done
 wait $asking
 equal "Answered 200 true web-" sort -u "$work/replies"
+equal 200 grep -c . "$work/replies"
 ann delete service twin >/dev/null
 
 say "The access log marks them, and the figures count only the visitor"
