@@ -349,8 +349,23 @@ void Issuer::continue_attempt() {
     return end_attempt({{fault::kCannotOrder, "no node's Ingress answers challenges"}});
   attempt_->runs = true;
   ports_.log.info("orders a certificate for " + joined_hosts(attempt_->hosts));
-  options_.order(attempt_->hosts, account_key_,
-                 lifetime_.bind([this](const Outcome& outcome) { end_attempt(outcome); }));
+  options_.order(attempt_->hosts, account_key_, lifetime_.bind([this](const Outcome& outcome) {
+    if (outcome.new_account_key) return adopt_account(*outcome.new_account_key);
+    end_attempt(outcome);
+  }));
+}
+
+// The attempt starts again once the key is durable and the nodes answer with its thumbprint.
+void Issuer::adopt_account(const std::string& key) {
+  if (thumbprint_of(key).empty())
+    return end_attempt({{fault::kOrderFailed, "lego has left no P-256 key for the new account"}});
+  account_key_ = key;
+  thumbprint_ = thumbprint_of(key);
+  if (attempt_->has_registered)
+    return end_attempt(
+        {{fault::kOrderFailed, "the CA doesn't find the account that it has just registered"}});
+  attempt_ = Attempt{.name = attempt_->name, .hosts = attempt_->hosts, .has_registered = true};
+  wake();
 }
 
 void Issuer::end_attempt(const Outcome& outcome) {

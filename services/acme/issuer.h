@@ -39,7 +39,7 @@ class Issuer {
     std::string name;
     Hosts hosts;
     int64_t published = 0;
-    bool runs = false;
+    bool runs = false, has_registered = false;
   };
   struct Trouble {
     Failure failure;
@@ -61,6 +61,7 @@ class Issuer {
   void keep_orders(const Demands& all);
   void report(const Object& object, const Trouble& trouble);
   void continue_attempt();
+  void adopt_account(const std::string& key);
   void end_attempt(const Outcome& outcome);
   // Returns the addresses of the nodes that serve Ingresses; with `answered`, only of those that
   // have this version of the challenges.

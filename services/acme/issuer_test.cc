@@ -6,7 +6,7 @@
 #include "bus/kit/election.h"
 #include "bus/kit/testing/cluster.h"
 #include "schemas/lib/codec/scalars.h"
-#include "services/acme/lego.h"
+#include "services/acme/lego_log.h"
 #include "services/acme/name_check.h"
 #include "services/common/kinds/acme/names.h"
 
@@ -95,6 +95,14 @@ TEST_F(IssuerTest, BackoffOutlastsRestarts) {
   request("a", "a.example.test");
   for (int minute = 0; minute < 60; ++minute, run(1min)) restart();
   EXPECT_EQ(orders_, 4);
+}
+
+TEST_F(IssuerTest, AnAttemptStartsAgainOnlyOnceForANewAccount) {
+  answer_.new_account_key = pki::make_signing_key()->key_pem;
+  request("a", "a.example.test");
+  run(4min);
+  EXPECT_EQ(orders_, 2);
+  EXPECT_THAT(failure("a"), StartsWith(fault::kOrderFailed));
 }
 
 TEST_F(IssuerTest, AnUnreachableCaDoesNotLengthenLaterWaits) {
@@ -242,6 +250,15 @@ TEST(LegoLog, GivesTheTimeOfARateLimit) {
             0);
   EXPECT_EQ(
       read_lego_log(error + "unauthorized :: got \"[DEBUG] ): retrying in 9h \"", now).retry_at, 0);
+}
+
+TEST(LegoLog, ReadsTheLinesOfVersion5) {
+  EXPECT_EQ(announced_wait(R"({"msg":"Retry.","duration":"1d59s998ms1234ns"})"), 86'460);
+  EXPECT_EQ(announced_wait(R"({"msg":"retrying request","timeout":90000000000})"), 90);
+  EXPECT_EQ(announced_wait(R"({"msg":"Waiting.","duration":"1h","timeout":90000000000})"), 0);
+  const std::string type = "urn:ietf:params:acme:error:", start = R"({"error":")" + type;
+  EXPECT_TRUE(lacks_account(start + "accountDoesNotExist\"}\n"));
+  EXPECT_FALSE(lacks_account(start + "unauthorized :: got " + type + "accountDoesNotExist\"}\n"));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Runs lego, version 4.9 or a later 4, for one order at a time. Loop thread only.
+// Runs lego, version 4 (from 4.9 on) or 5, for one order at a time. Loop thread only.
 #pragma once
 
 #include "bus/ports/clock.h"
@@ -11,9 +11,6 @@ struct LegoOptions {
   std::string directory, email, ca_pem;
   std::string folder;  // exists only during an order
 };
-
-// Returns the failure in the log of a run that has got no certificate. Pure.
-Outcome read_lego_log(std::string_view log, int64_t now);
 
 class Lego {
  public:
@@ -30,12 +27,23 @@ class Lego {
   void stop();
 
  private:
+  enum class Step { kOrder, kRegister };
+
   Status start(const std::string& account_key);
+  std::string account_folder() const;
+  std::string key_file() const;
+  Status write_files(const std::string& account_key) const;
+  Status run(Step step);
+  void register_account();
+  void poll_after(const Status& started);
   void poll();
   void finish(Outcome outcome);
 
   bus::Clock& clock_;
   LegoOptions options_;
+  std::string program_;
+  bool is_version_4_ = false;
+  Step step_ = Step::kOrder;
   std::vector<std::string> hosts_;
   std::function<void(Outcome)> done_;
   bus::Instant deadline_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <boost/json/object.hpp>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -27,6 +28,9 @@ struct Outcome {
   Failure failure;
   int64_t retry_at = 0;  // as the CA demands
   pki::KeyPair issued = {};
+  // The CA had no account for the given key. The client has registered this one and ordered
+  // nothing.
+  std::optional<std::string> new_account_key = {};
 };
 
 struct Validity {

@@ -1,7 +1,7 @@
 // The log of lego, which quotes the CA and through it any server. It must give a short, printable
 // failure and a bounded wait.
 #include "schemas/lib/base/printable.h"
-#include "services/acme/lego.h"
+#include "services/acme/lego_log.h"
 #include "tests/fuzz/input.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
