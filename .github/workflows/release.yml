@@ -1,4 +1,4 @@
-# Signs and publishes what compose/release builds, for a tag such as v0.3.0, after the tests have passed.
+# Signs and publishes what compose/release builds, for a tag such as v0.4.0, after the tests have passed, also with sanitizers.
 # In the repository's settings, Pages needs the source "GitHub Actions", and the environment github-pages must allow the tags v*.
 name: release
 on:
@@ -9,8 +9,19 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/test.yml
+  sanitizers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      # test.yml explains the modules. The sanitizers of gcc 12 crash if addresses have more random bits.
+      - run: sudo modprobe --all overlay br_netfilter ip_vs btrfs && sudo sysctl vm.mmap_rnd_bits=28
+      - run: sudo compose/in-debian 12 tests/run dev e2e
   release:
-    needs: test
+    needs: [test, sanitizers]
     permissions:
       contents: write
       id-token: write

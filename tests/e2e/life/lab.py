@@ -208,6 +208,7 @@ class Machine:
     def entry(self, *wrapper: str) -> list[str]:
         """Returns the words that make the command after them run on the machine. The wrapper runs there too, with the real clock."""
         variables = [f"{key}={value}" for key, value in self.lab.variables().items()]
+        variables += [f"{key}={value}" for key, value in os.environ.items() if key.endswith("SAN_OPTIONS")]  # see tests/run
         return ["nsenter", "--target", str(self.init), "--net", "--mount", "--uts", "--ipc", "--pid", *wrapper, "env", "-i", *variables]
 
     def run(self, *words: object, check: bool = True, stdin: str = "", quiet: bool = False) -> Result:
