@@ -59,7 +59,7 @@ BANS = [
       "bus/host", "bus/nats", "services/common/net/bytestream", "services/common/net/http/name_lookup.h", "agents/kubelet/cri", "agents/kubelet/web/volume_reader.cc", "services/gateway/history/pool.cc", "services/store/engine", "services/store/journal", "tests", "agents/machine/commands/doctor/answers.cc", "agents/machine/commands/doctor/network.cc", "agents/machine/commands/doctor/probes.cc"]),
     ("a sleep", r"sleep_for|sleep_until|\busleep\(|\bnanosleep\(",
      ["agents/machine/supervisor/stop_pods.cc", "agents/kubelet/pool/btrfs.cc", "agents/kubelet/snapshots/freezer.cc",
-      "tests", "bus/nats/test_server.cc", "bus/host/nats_bus_test.cc", "agents/machine/commands/doctor/answers.cc"]),
+      "tests", "bus/nats/test_server.cc", "bus/host/nats_bus_test.cc", "agents/ingress/haproxy/control_test.cc", "agents/machine/commands/doctor/answers.cc"]),
     ("a socket", r"\b(::)?socket\(AF_|<sys/socket.h>|asio/ip/",
      ["agents/network/wireguard/interface.cc", "agents/network/wireguard/userspace.cc",
       "agents/machine/supervisor/systemd.cc", "agents/machine/daemons/keep_member.cc", "agents/machine/daemons/keep_pulls.cc", "services/common/host/system/kernel.cc",

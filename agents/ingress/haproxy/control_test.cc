@@ -2,6 +2,9 @@
 #include "agents/ingress/haproxy/control.h"
 
 #include <gtest/gtest.h>
+#include <sys/wait.h>
+
+#include <thread>
 
 #include "agents/ingress/config/health.h"
 #include "agents/ingress/haproxy/socket.h"
@@ -90,6 +93,29 @@ TEST_F(ControlTest, StartsAgainWithTheLastEndpoints) {
   ASSERT_TRUE(resumed);
   EXPECT_EQ(resumed->id, running.id);
   EXPECT_EQ(get("a.b", "/"), "server");
+}
+
+// haproxy forks and executes itself again while it starts. A second one would share the ports, and
+// go on serving after stop().
+TEST_F(ControlTest, AnAgentThatEndsAtAnyMomentOfAStartLeavesOneHaproxy) {
+  constexpr int kMoments = 40;
+  const Plan plan = make_plan({}, model, settings);
+  const auto began = std::chrono::steady_clock::now();
+  ASSERT_TRUE(control.apply(plan));
+  const auto whole_start = std::chrono::steady_clock::now() - began;
+  for (int moment = 0; moment < kMoments; ++moment) {
+    ASSERT_TRUE(control.stop());
+    ASSERT_EQ(get("a.b", "/"), "no connection") << moment;
+    const pid_t agent = ::fork();
+    ASSERT_GE(agent, 0);
+    if (agent == 0) ::_exit(control.apply(plan) ? 0 : 1);
+    std::this_thread::sleep_for(whole_start * moment / kMoments);
+    ::kill(agent, SIGKILL);
+    ::waitpid(agent, nullptr, 0);
+    (void)control.resume();
+    const Status applied = control.apply(plan);
+    ASSERT_TRUE(applied) << moment << ": " << applied.error().message;
+  }
 }
 
 TEST_F(ControlTest, ARefusedConfigurationChangesNothing) {
