@@ -29,6 +29,8 @@ boot_guest() {
   for group in $(guest_cgroups "$1"); do
     mkdir -p "$group"
     [[ $group != */cpuset/* ]] || cp "$group"/../cpuset.{cpus,mems} "$group"
+    # The kubelet needs controllers that systemd doesn't enable.
+    [[ ! -e $group/cgroup.controllers ]] || sed -E 's/\w+/+&/g' "$group/../cgroup.controllers" >"$group/../cgroup.subtree_control"
   done
   [[ -n $(on "$1" ip route show default) ]] || on "$1" ip route add default via 10.77.0.254
   rm -rf "$dir/etc/cni/net.d"
