@@ -57,6 +57,7 @@ LogEnd end_of_text(std::string_view log) {
 LogEnd end_of_json(const boost::json::object& line) {
   constexpr int64_t kSecondNs = 1'000'000'000;
   LogEnd out{string_in(line, line.contains("error") ? "error" : "msg")};
+  if (out.error.ends_with(']')) out.error.pop_back();  // each host's error is in brackets
   if (text_in(line, "msg") == "Retry.") out.wait = wait_seconds(text_in(line, "duration"));
   if (text_in(line, "msg") == "retrying request") out.wait = number_in(line, "timeout") / kSecondNs;
   return out;

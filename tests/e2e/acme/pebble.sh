@@ -43,7 +43,12 @@ stop_pebble() {
 # pebble_orders: prints how many orders the CA has got.
 pebble_orders() { grep -c 'Added order' "$pebble_dir/log" || true; }
 # use_lego PROGRAM: the cluster's next order runs it in place of Debian's or the archive's lego.
-use_lego() { mount --bind "$(command -v "$1")" "$(helper_path lego)"; }
+use_lego() {
+  local place
+  place=$(helper_path lego)
+  ! mountpoint -q "$place" || umount "$place"
+  mount --bind "$(command -v "$1")" "$place"
+}
 # LEGO: such a program for the whole test, such as lego5 from tests/tools.
 if [[ -n ${LEGO:-} ]]; then
   command -v "$LEGO" >/dev/null || exit 77

@@ -15,12 +15,11 @@ order() {
 }
 account() { kubus get secrets -n kube-system -l kubus.io/acme=account -o 'jsonpath={.items[*].data.tls\.key}'; }
 accounts() { grep -c 'accounts in memory' "$pebble_dir/log"; }
-cp /usr/bin/lego "$work/lego4"
 start_pebble $node
 start_node --ingress on "${acme_options[@]}"
 
 step "lego 5 keeps the account of lego 4"
-order "$work/lego4" one
+order lego one
 first=$(account)
 order lego5 two
 equal "$first" account
@@ -32,7 +31,7 @@ start_pebble $node
 order lego5 three
 lacks "$first" account
 kill_component acme
-order "$work/lego4" four
+order lego four
 equal 2 accounts
 equal 4 pebble_orders
 step "passed"
