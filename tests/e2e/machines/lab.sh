@@ -64,12 +64,12 @@ install_on() {
 # replace_text OLD NEW PROGRAM…: replaces a string constant with one of the same length.
 replace_text() {
   python3 - "$@" <<'PY'
-import pathlib, sys
+import pathlib, re, sys
 old, new = (text.encode() + b"\0" for text in sys.argv[1:3])
 for program in map(pathlib.Path, sys.argv[3:]):
     content = program.read_bytes()
     assert len(old) == len(new) and old in content, program
-    program.write_bytes(content.replace(old, new))
+    program.write_bytes(re.sub(rb"(?<!_)" + re.escape(old), new, content))  # not a symbol's version, such as LIBBPF_0.4.0
 PY
 }
 # shifted OFFSET HOST COMMAND…: runs it there with a clock that is behind, such as by -7d. Go programs keep the real time. Never set one
