@@ -1,5 +1,6 @@
 """Reads the commands of a page of the manual, and runs them as its reader would. README.md has the conventions of a page."""
 import re
+import uuid
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -50,6 +51,7 @@ class Page:
     def __init__(self, name: str, machines: dict[str, Machine]):
         self.name, self.machines, self.waiting = name, machines, read_blocks(name)
         self.printed = ""
+        self.terminal = f"/run/terminal-{uuid.uuid4()}"
         self.running: Machine | None = None  # where a command of this step keeps running
         self.step = 0
 
@@ -73,7 +75,7 @@ class Page:
             self.running, self.step = None, block.step
         commands = "\n".join(self.as_typed(line) for line in block.commands.splitlines())
         for place in block.places:
-            output = self.machines[place].run("bash", "-c", TERMINAL.format(file=f"/run/terminal-{id(self)}", commands=commands)).out
+            output = self.machines[place].run("bash", "-c", TERMINAL.format(file=self.terminal, commands=commands)).out
             self.printed += output
             if KEEPS_RUNNING in block.commands:
                 self.running = self.machines[place]
