@@ -43,7 +43,13 @@ volume=$(volume_of data)
 data=$pool/volumes/$volume
 equal "256 777" stat -c '%i %a' "$data"
 equal $'700\n600' stat -c %a "$pool" "$pool.img"
-expect "/data btrfs rw,nodev,noatime" kubus exec data -- busybox cat /proc/mounts
+expect rw,nodev,noatime findmnt -n -o OPTIONS "$pool"
+expect noatime kubus exec data -- busybox grep "/data btrfs rw," /proc/mounts
+# The archive's runc drops nodev from the container's mount. The container's cgroup must then refuse the device.
+cp -a "$(losetup -n -O NAME -j "$pool.img")" "$data/device"
+refuse "/data/device" kubus exec data -- busybox head -c 1 /data/device
+expect "" kubus exec data -- test -b /data/device
+rm "$data/device"
 equal "1 4096" losetup -n --raw -O DIO,LOG-SEC -j "$pool.img"
 expect "Metadata, single" btrfs filesystem df "$pool"
 refuse "not supported" fstrim "$pool"
