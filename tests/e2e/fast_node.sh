@@ -49,11 +49,14 @@ command: [/etc/hosts]|isn't executable
 CASES
 }
 
-say "a new node uses crun"
+# Debian's crun lacks security fixes that the archive's runc has.
+preferred=crun
+[[ ! -d $bin/kubus-bundle ]] || preferred=runc
+say "a new node uses $preferred"
 run first && started first
-equal crun runtime_of first
-{ on a kubus doctor || true; } | expect "new Pods run with crun" cat
-advises crun
+equal $preferred runtime_of first
+{ on a kubus doctor || true; } | expect "new Pods run with $preferred" cat
+advises preferred
 
 say "Pods get the same HOME and devices as with runc"
 echo "root:x:0:0::/root:/bin/sh" >"$work/passwd"
@@ -95,6 +98,6 @@ equal runc runtime_of fourth
 started second
 inside second touch /tmp/end
 started second 1
-equal crun runtime_of second
+equal $preferred runtime_of second
 advises runc
 say "ok"
