@@ -48,8 +48,9 @@ Status await_change(Session& session, const Object& before, const std::string& n
     if (!pod || pod.terminating() || pods::is_finished(pod)) return true;
     const json::value status = container_status(fields_in(pod), name);
     if (stops) return !container_runs(status);
-    return text_in(status, "containerID") != run &&
-           value_at(status, "/state/waiting/reason") != "ContainerCreating";
+    const json::value reason = value_at(status, "/state/waiting/reason");
+    const bool is_starting = reason == "ContainerCreating" || reason == "PodInitializing";
+    return text_in(status, "containerID") != run && !is_starting;
   });
   if (done || session.interrupted()) return done;
   return Error(Code::kTimeout,
