@@ -101,6 +101,7 @@ class Listener {
   }
 
   void check(const std::string& subject, const std::string& reply, const Buffer& message) {
+    if (subject.starts_with("$SYS.")) return;  // the server's own reports, as of a refused login
     std::string_view rest = subject;
     take_until(&rest, '.');
     if (take_until(&rest, '.') == "replay") take_until(&rest, '.');

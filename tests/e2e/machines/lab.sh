@@ -58,6 +58,7 @@ install_on() {
   mkdir -p "$to/bin" "$to/images"
   cp "$bin/../images/pause.tar" "$to/images"
   (cd "$bin" && xargs cp -P --remove-destination -t "$to/bin" <../programs.txt)
+  [[ ! -d $bin/kubus-bundle ]] || cp -a --remove-destination "$bin/kubus-bundle" "$to/bin"
   built=$(kubus --version | cut -d ' ' -f 2)
   [[ -z ${2:-} ]] || replace_text "$built" "$2" "$to"/bin/kubus{,-components,-store}
 }

@@ -58,7 +58,8 @@ expect "restored on a" admin restore --lost b
 pod data
 started data 2
 expect 80.00MiB on a btrfs qgroup show -rf "$pool/volumes/$volume"
-expect "/data btrfs rw,nodev,noatime" admin exec data -- busybox cat /proc/mounts
+expect rw,nodev,noatime on a findmnt -n -o OPTIONS "$pool" # ../pool.sh tries a device in the container
+expect noatime admin exec data -- busybox grep "/data btrfs rw," /proc/mounts
 
 say "inconsistent quotas are counted again"
 on a dd if=/dev/zero of="$pool/volumes/$volume/table" bs=1M count=2 status=none

@@ -22,9 +22,9 @@ started_with() { ps -ww -o args= -p "$(pids "$1")" | grep -c -- "$2" || true; }
 make_lan a b c user
 install_on b
 # A store that can't start with one value.
-mv "$work/b.kubus/bin/kubus-store"{,.real}
+rm "$work/b.kubus/bin/kubus-store"
 # shellcheck disable=SC2016 # the script expands them
-printf '%s\n' '#!/bin/sh' 'case "$*" in *"--keep-audit-mib 256"*) echo "no memory for the audit"; exit 1 ;; esac' 'exec "$0.real" "$@"' >"$work/b.kubus/bin/kubus-store"
+printf '%s\n' '#!/bin/sh' 'case "$*" in *"--keep-audit-mib 256"*) echo "no memory for the audit"; exit 1 ;; esac' "exec '$bin/kubus-store' \"\$@\"" >"$work/b.kubus/bin/kubus-store"
 chmod +x "$work/b.kubus/bin/kubus-store"
 on a kubus up --address 10.77.0.1 --pod-eviction-seconds 0 --keep-mib 9223372036854775807 >/dev/null
 expect "keep-mib 879609302220" on a kubus status
