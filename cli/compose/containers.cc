@@ -13,6 +13,7 @@
 #include "cli/objects/command_group.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/numbers.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/common/host/node/container_options.h"
 #include "services/common/kinds/pods/pods.h"
 
