@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <set>
 #include <sstream>
 
 #include "agents/ingress/config/health.h"
@@ -36,7 +37,7 @@ constexpr const char* kTrialDirectory = "trial";
 // Its task runs once haproxy has started completely.
 constexpr const char* kQuitFile = "quit.lua";
 constexpr const char* kQuitScript = "core.register_task(function() os.exit(0) end)\n";
-constexpr int kStopMs = 5000;
+constexpr std::chrono::seconds kStopWait{5};
 constexpr int kMaxPolls = 1000;
 constexpr std::chrono::seconds kHaproxyWait{10};
 // haproxy takes lines of up to 16 KiB.
@@ -107,16 +108,44 @@ std::vector<std::string> command_of(int process) {
   return words;
 }
 
-// Whether any process has the arguments with which start() runs haproxy in the directory.
-bool has_daemon(const std::string& directory) {
+// Returns the processes that have the arguments with which start() runs haproxy in the directory.
+std::set<int> daemons_of(const std::string& directory) {
   const std::vector<std::string> arguments{"-D", "-C", directory};
+  std::set<int> daemons;
   std::error_code code, ignored;
   for (fs::directory_iterator at("/proc", code), end; !code && at != end; at.increment(code)) {
     if (!fs::exists(at->path() / "exe", ignored)) continue;  // a thread of the kernel
-    const auto words = command_of(leading_integer<int>(at->path().filename().string()));
-    if (!std::ranges::search(words, arguments).empty()) return true;
+    const int process = leading_integer<int>(at->path().filename().string());
+    const auto words = command_of(process);
+    if (!std::ranges::search(words, arguments).empty()) daemons.insert(process);
   }
-  return false;
+  return daemons;
+}
+
+// Returns the master and its workers. A haproxy in a container may have the same arguments, but
+// not the same session.
+std::set<int> with_workers(int master, const std::string& directory) {
+  std::set<int> processes = daemons_of(directory);
+  std::erase_if(processes, [&](int process) { return ::getsid(process) != ::getsid(master); });
+  processes.insert(master);
+  return processes;
+}
+
+// Blocks until the processes have ended and their sockets are closed. /proc can't show that: a
+// process loses its arguments before it closes its files.
+void end_processes(const std::set<int>& processes) {
+  std::vector<pollfd> handles;
+  for (int process : processes) {
+    const int handle = static_cast<int>(::syscall(SYS_pidfd_open, process, 0));
+    if (handle >= 0) handles.push_back({handle, POLLIN, 0});
+  }
+  auto all_ended = [&] { return ::poll(handles.data(), handles.size(), 0) == std::ssize(handles); };
+  for (int signal : {SIGTERM, SIGKILL}) {
+    for (const pollfd& handle : handles)
+      ::syscall(SYS_pidfd_send_signal, handle.fd, signal, nullptr, 0);
+    if (wait_until(kStopWait, all_ended)) break;
+  }
+  for (const pollfd& handle : handles) ::close(handle.fd);
 }
 
 }  // namespace
@@ -135,9 +164,9 @@ int Control::pid() const {
   // reloads, and a second one would share its ports.
   wait_until(kHaproxyWait, [&] {
     process = find_listener();
-    if (process != 0 || has_daemon(directory_)) return process != 0;
+    if (process != 0 || !daemons_of(directory_).empty()) return process != 0;
     // A scan misses both processes if haproxy forks after the listing, and the parent then ends.
-    return !has_daemon(directory_);
+    return daemons_of(directory_).empty();
   });
   return process;
 }
@@ -332,14 +361,8 @@ void Control::remove_files_except(const Files& files) const {
 
 Status Control::stop() {
   const bool keeps_files = machine_leaves();
-  int process = pid();
-  int ended = process == 0 ? -1 : static_cast<int>(::syscall(SYS_pidfd_open, process, 0));
-  if (ended >= 0) {
-    ::kill(process, SIGTERM);
-    pollfd wait{ended, POLLIN, 0};
-    if (::poll(&wait, 1, kStopMs) == 0) ::kill(process, SIGKILL);
-    ::close(ended);
-  }
+  // Just after a reload, SIGTERM ends the master at once, and its workers still hold the ports.
+  if (const int master = pid(); master != 0) end_processes(with_workers(master, directory_));
   if (!keeps_files) remove_files_except({});
   std::error_code code;
   fs::remove_all(path(kTrialDirectory), code);

@@ -118,6 +118,21 @@ TEST_F(ControlTest, AnAgentThatEndsAtAnyMomentOfAStartLeavesOneHaproxy) {
   }
 }
 
+TEST_F(ControlTest, StopEndsAWorkerThatOutlivesItsMaster) {
+  apply();
+  const auto info = ask(directory, kAdminSocket, "show info");
+  ASSERT_TRUE(info);
+  const std::string label = "\nPid: ";
+  const int worker = std::stoi(info->substr(info->find(label) + label.size()));
+  ASSERT_EQ(::kill(worker, SIGSTOP), 0);
+  EXPECT_TRUE(control.stop());
+  if (is_alive(worker)) {
+    ::kill(worker, SIGKILL);
+    FAIL() << "the worker still runs";
+  }
+  EXPECT_EQ(get("a.b", "/"), "no connection");
+}
+
 TEST_F(ControlTest, ARefusedConfigurationChangesNothing) {
   Server server("server");
   route("a.b", PathMatch::kPrefix, "/", "s/w/80");
