@@ -125,8 +125,9 @@ std::set<int> daemons_of(const std::string& directory) {
 // Returns the master and its workers. A haproxy in a container may have the same arguments, but
 // not the same session.
 std::set<int> with_workers(int master, const std::string& directory) {
+  const pid_t session = ::getsid(master);
   std::set<int> processes = daemons_of(directory);
-  std::erase_if(processes, [&](int process) { return ::getsid(process) != ::getsid(master); });
+  std::erase_if(processes, [&](int process) { return ::getsid(process) != session; });
   processes.insert(master);
   return processes;
 }
