@@ -1,6 +1,7 @@
 #include "services/store/kinds/own_addresses.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "schemas/lib/codec/codec.h"
@@ -53,13 +54,32 @@ bool is_privileged_namespace(const Context& ctx) {
   return ns && ns->label("pod-security.kubernetes.io/enforce") == "privileged";
 }
 
+// Returns the addresses of the API and of all nodes. An address of both belongs to the API.
+std::map<std::string, AddressOwner> address_owners(const Context& ctx) {
+  std::map<std::string, AddressOwner> owners;
+  if (auto api =
+          ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"})) {
+    const json::value endpoints = codec::to_value(api->kind(), api->bytes());
+    for (const json::value& subset : array_in(endpoints, "subsets")) {
+      for (const json::value& one : array_in(subset, "addresses"))
+        owners.emplace(text_in(one, "ip"), AddressOwner{"the API", true});
+    }
+  }
+  for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
+    const json::value status = codec::part_to_value(node.kind(), node.bytes(), "status");
+    const AddressOwner owner{"node/" + std::string(node.name()),
+                             node.label(control_plane::kRole).has_value(), true};
+    for (const json::value& one : array_in(status, "addresses"))
+      owners.emplace(text_in(one, "address"), owner);
+  }
+  return owners;
+}
+
 // Visitors also come to the address of each node that serves Ingresses, and to the API's.
-bool serves_visitors(const Context& ctx, const std::string& address) {
-  const auto owner = owner_of_address(ctx, address);
-  if (!owner) return false;
+bool serves_visitors(const Context& ctx, const std::string& address, const AddressOwner& owner) {
   const std::string prefix(requests::kServingLeasePrefix);
   const KindInfo& leases = schema::builtin_kind("coordination.k8s.io", "leases");
-  if (owner->is_node) return ctx.lookup.get({&leases, "kube-system", prefix + address}).has_value();
+  if (owner.is_node) return ctx.lookup.get({&leases, "kube-system", prefix + address}).has_value();
   return std::ranges::any_of(ctx.lookup.in(leases, "kube-system"),
                              [&](const Object& lease) { return lease.name().starts_with(prefix); });
 }
@@ -75,42 +95,34 @@ bool takes_visitors(const Context& ctx, const json::value& port) {
 }  // namespace
 
 std::optional<AddressOwner> owner_of_address(const Context& ctx, std::string_view address) {
-  if (auto api =
-          ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"})) {
-    const json::value endpoints = codec::to_value(api->kind(), api->bytes());
-    for (const json::value& subset : array_in(endpoints, "subsets")) {
-      for (const json::value& one : array_in(subset, "addresses")) {
-        if (text_in(one, "ip") == address) return AddressOwner{"the API", true};
-      }
-    }
-  }
-  for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
-    const json::value status = codec::part_to_value(node.kind(), node.bytes(), "status");
-    for (const json::value& one : array_in(status, "addresses")) {
-      if (text_in(one, "address") == address)
-        return AddressOwner{"node/" + std::string(node.name()),
-                            node.label(control_plane::kRole).has_value(), true};
-    }
-  }
-  return std::nullopt;
+  const auto owners = address_owners(ctx);
+  const auto found = owners.find(std::string(address));
+  return found == owners.end() ? std::nullopt : std::optional(found->second);
 }
 
 Status check_external_ips(const Context& ctx, const json::object* before,
                           const json::object& service) {
-  std::set<ExternalPort> known;
-  if (before != nullptr) known = external_tcp_ports(*before);
-  for (const ExternalPort& one : external_tcp_ports(service)) {
-    if (known.contains(one)) continue;
+  std::set<ExternalPort> added = external_tcp_ports(service);
+  if (before != nullptr) {
+    for (const ExternalPort& known : external_tcp_ports(*before)) added.erase(known);
+  }
+  if (added.empty()) return {};
+  // A Service can have thousands of addresses, so these are read only once.
+  const auto owners = address_owners(ctx);
+  const std::string visitors = visitors_address(ctx);
+  for (const ExternalPort& one : added) {
     auto refusal = [&](const std::string& whose) {
       return forbidden(ctx.kind, service,
                        "spec.externalIPs: " + one.address + " with port " +
                            std::to_string(one.port) + " would take the traffic of " + whose);
     };
+    if (is_visitors_port(one.port) && one.address == visitors) return refusal("all Ingresses");
+    const auto owner = owners.find(one.address);
+    if (owner == owners.end()) continue;
     if (is_visitors_port(one.port)) {
-      if (one.address == visitors_address(ctx)) return refusal("all Ingresses");
-      if (!is_privileged_namespace(ctx) && serves_visitors(ctx, one.address))
+      if (!is_privileged_namespace(ctx) && serves_visitors(ctx, one.address, owner->second))
         return refusal("the Ingresses that are served there");
-    } else if (auto owner = owner_of_address(ctx, one.address); owner && owner->is_control_plane) {
+    } else if (owner->second.is_control_plane) {
       return refusal("the control plane");
     }
   }

@@ -60,6 +60,20 @@ TEST_F(OwnAddresses, OtherPortsAndAddressesStayFree) {
   EXPECT_EQ(refusal(create_service("10.0.0.2", 6443)), "");
 }
 
+TEST_F(OwnAddresses, MoreAddressesCauseNoMoreListings) {
+  auto listings_for = [&](int count) {
+    json::array addresses;
+    for (int i = 1; i <= count; ++i) addresses.emplace_back("10.9.0." + std::to_string(i));
+    json::value service = json::parse(R"({"metadata":{"name":"s"},"spec":{"ports":[
+        {"name":"web","port":443},{"name":"api","port":6443}]}})");
+    service.at("spec").as_object()["externalIPs"] = addresses;
+    world.lookup.listings = 0;
+    EXPECT_EQ(refusal(world.create(World::kind("", "Service"), service)), "");
+    return world.lookup.listings;
+  };
+  EXPECT_EQ(listings_for(200), listings_for(1));
+}
+
 TEST_F(OwnAddresses, AServiceThatHasOneCanStillChange) {
   json::object before = *create_service("10.0.0.101", 80);
   set_visitors_address();

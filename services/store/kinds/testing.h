@@ -31,6 +31,7 @@ class TestLookup final : public Lookup {
     return it == objects_.end() ? std::nullopt : std::optional<Object>(it->second);
   }
   std::vector<Object> all(const KindInfo& kind) const override {
+    ++listings;
     std::vector<Object> out;
     for (const auto& [key, object] : objects_) {
       if (&object.kind() == &kind) out.push_back(object);
@@ -57,6 +58,8 @@ class TestLookup final : public Lookup {
     objects_[ObjectKey{&info, std::string(ns), std::string(name)}.str()] =
         Object::trusted(info, Payload(*std::move(bytes)));
   }
+
+  mutable int listings = 0;  // calls of all() and in()
 
  private:
   std::map<std::string, Object> objects_;
