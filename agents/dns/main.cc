@@ -1,3 +1,7 @@
+#include <unistd.h>
+
+#include <cstdio>
+
 #include "agents/dns/dns.h"
 #include "agents/dns/forward/responder.h"
 #include "agents/dns/net/server.h"
@@ -17,6 +21,8 @@ namespace {
 using namespace kubus;
 
 constexpr uintmax_t kMaxKept = 1 << 30;
+constexpr bus::Duration kStandInCheck = std::chrono::milliseconds(20);
+constexpr unsigned kStandInStartSeconds = 10;  // the restart waits for it
 
 // Answers on one address at a time, which this machine has for as long.
 class Front {
@@ -37,15 +43,17 @@ class Front {
     if (address.empty()) return agents::hold_addresses(interface_, {});
     if (Status s = agents::hold_addresses(interface_, {address}); !s) return s;
     upstream_.leave_out(address);
-    auto server = dns::Server::open(host_.loop(), responder_, address, port_, docker_clients_);
+    auto server = open(address, port_);
     if (!server) return server.error();
     server_ = *std::move(server);
     if (former_port_ == port_) return {};
-    if (auto former =
-            dns::Server::open(host_.loop(), responder_, address, former_port_, docker_clients_))
-      former_server_ = *std::move(former);
+    if (auto former = open(address, former_port_)) former_server_ = *std::move(former);
     return {};
   }
+
+  // The process whose sockets this one shares, if it has the ports.
+  void set_holder(pid_t holder) { holder_ = holder; }
+  bool answers() const { return server_ != nullptr; }
 
   // The proxy's rules lead to the port of the last start until it has heard from the store too.
   void set_former_port(uint16_t port) {
@@ -54,11 +62,16 @@ class Front {
   }
 
  private:
+  Result<std::unique_ptr<dns::Server>> open(const std::string& address, uint16_t port) {
+    return dns::Server::open(host_.loop(), responder_, address, port, docker_clients_, holder_);
+  }
+
   bus::Host& host_;
   dns::Responder& responder_;
   dns::SocketUpstream& upstream_;
   std::string interface_, docker_clients_;
   uint16_t port_, former_port_ = port_;
+  pid_t holder_ = 0;
   std::unique_ptr<dns::Server> server_, former_server_;
 };
 
@@ -68,9 +81,27 @@ void keep(const bus::Ports& ports, const std::string& path, dns::Kept kept) {
   });
 }
 
+// Reports by a line of output that the stand-in answers. It runs until the next agent has removed
+// its file.
+int stand_in(bus::Host& host, const Front& front, const std::string& file) {
+  if (!front.answers() || !write_atomically(file, std::to_string(::getpid()))) return 1;
+  std::puts("answering");
+  std::fflush(stdout);
+  ::alarm(0);
+  std::unique_ptr<bus::Timer> timer;
+  std::function<void()> check = [&] {
+    if (!exists(file)) return host.stop();
+    timer = host.ports().clock.after(kStandInCheck, check);
+  };
+  check();
+  return host.run();
+}
+
 int serve(const bus::HostProgram& program) {
   const OptionValues& given = program.values();
   const bus::Credentials& credentials = program.credentials();
+  const auto replaced = static_cast<pid_t>(given.number("stand-in-for"));
+  if (replaced != 0) ::alarm(kStandInStartSeconds);
   std::string path = given.text("state") + "/names";
   bus::Host host(program.host_options());
   dns::Zone zone(given.text("cluster-domain"));
@@ -88,13 +119,21 @@ int serve(const bus::HostProgram& program) {
   auto former_port = leading_integer<uint16_t>(read_or_empty(port_file), agents::kDnsPort);
   bool port_changes = former_port != port;
   if (kept) front.set_former_port(former_port);
+  const std::string stand_in_file = given.text("state") + agents::kDnsStandInFile;
+  front.set_holder(replaced != 0 ? replaced : leading_integer<pid_t>(read_or_empty(stand_in_file)));
   dns::Dns dns(
       host.ports(), zone,
       {.client = {.cluster = ClusterName(credentials.cluster), .actor = Actor(credentials.actor)},
        .kept = kept ? *std::move(kept) : dns::Kept(),
-       .serve = [&](const std::string& address) { return front.move_to(address); },
+       .serve =
+           [&](const std::string& address) {
+             Status moved = front.move_to(address);
+             if (moved && replaced == 0) ::unlink(stand_in_file.c_str());
+             return moved;
+           },
        .keep =
            [&](dns::Kept now) {
+             if (replaced != 0) return;  // the files have one writer
              // The Pods that a shutdown stops run again after the boot, so the copy keeps them.
              std::string kubelet = given.text("kubelet-state");
              if (kubelet.empty() || !read_stop_request(kubelet))
@@ -106,6 +145,7 @@ int serve(const bus::HostProgram& program) {
            },
        .forward = std::bind_front(&dns::Forwarder::set_zones, &forwarder),
        .all_ports = given.flag("all-ports")});
+  if (replaced != 0) return stand_in(host, front, stand_in_file);
   agents::MachineWatch machines(
       host.ports(),
       {.changed = std::bind_front(&dns::Dns::on_silence, &dns), .directory = given.text("state")});
@@ -130,6 +170,8 @@ int main(int argc, char** argv) {
       .range(1, UINT16_MAX);
   program.options.flag("all-ports",
                        "The proxy forwards all ports, so follow kubus.io/address-from");
+  program.options.number("stand-in-for", "PID",
+                         "Answer on this agent's sockets, until the next agent has them", 0);
   program.options.flag("remove", "Remove the interface, then exit");
   if (auto end = program.parse(argc, argv)) return *end;
   if (program.values().flag("remove")) {

@@ -138,6 +138,21 @@ expect 192.0.2.44 busybox nslookup -type=a www.outside.example "$address"
 kill -CONT "$bus"
 eventually 20 "$pod_ip" ask_docker db.
 
+say "no lookup fails while the components restart"
+look_up='touch /tmp/asking; while [ -e /tmp/asking ]; do nc -w 3 web 80 </dev/null 2>&1 && echo ok || echo failed; done >/tmp/lookups'
+kubus exec client -- sh -c "busybox setsid sh -c '$look_up; touch /tmp/done' </dev/null >/dev/null 2>&1 &"
+eventually 20 ok kubus exec client -- busybox head -n 1 /tmp/lookups
+for wait in 0 60; do
+  agent=$(pid_of dns)
+  kubus up --restart --wait $wait >/dev/null
+  lacks "$agent" pid_of dns
+  kubus up >/dev/null
+done
+eventually 20 "" kubus exec client -- busybox rm /tmp/asking
+eventually 20 /tmp/done kubus exec client -- ls /tmp/done
+equal ok kubus exec client -- busybox sort -u /tmp/lookups
+lacks stand-in ls "$KUBUS_STATE/dns"
+
 say "endpoints of the Service kube-dns take over, and leave"
 expect deleted kubus delete networkpolicy docker
 kubus apply -f - >/dev/null <<YAML

@@ -10,6 +10,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
 
+#include "agents/dns/net/shared_socket.h"
+
 namespace kubus::dns {
 namespace {
 
@@ -141,7 +143,7 @@ struct Server::Impl : std::enable_shared_from_this<Server::Impl> {
 
   Impl(asio::io_context& loop, Responder& r) : responder(r), datagrams(loop), acceptor(loop) {}
 
-  Status listen(const std::string& text, uint16_t port) {
+  Status listen(const std::string& text, uint16_t port, pid_t holder) {
     error_code e;
     auto address = asio::ip::make_address(text, e);
     auto run = [&](auto f) { e ? void() : void(f()); };
@@ -154,12 +156,27 @@ struct Server::Impl : std::enable_shared_from_this<Server::Impl> {
     udp::endpoint same(address, to.port());
     run([&] { datagrams.open(same.protocol(), e); });
     run([&] { datagrams.bind(same, e); });
+    // If the holder has ended meanwhile, the port is free.
+    if (e == asio::error::address_in_use && holder != 0)
+      return share_sockets(holder, to) ? Status() : listen(text, port, 0);
     if (e)
       return Error(Code::kUnavailable, "cannot listen on " + text + ", port " +
                                            std::to_string(port) + ": " + e.message());
     error_code smaller;  // then bursts of questions may be lost
     datagrams.set_option(asio::socket_base::receive_buffer_size(kReceiveBuffer), smaller);
     return {};
+  }
+
+  bool share_sockets(pid_t holder, const tcp::endpoint& at) {
+    error_code e;
+    close_sockets();
+    if (const int copy = copy_server_socket(holder, SOCK_STREAM, at); copy >= 0)
+      acceptor.assign(at.protocol(), copy, e);
+    if (const int copy = copy_server_socket(holder, SOCK_DGRAM, at); copy >= 0)
+      datagrams.assign(at.address().is_v4() ? udp::v4() : udp::v6(), copy, e);
+    if (acceptor.is_open() && datagrams.is_open()) return true;
+    close_sockets();
+    return false;
   }
 
   void wait() {
@@ -216,6 +233,10 @@ struct Server::Impl : std::enable_shared_from_this<Server::Impl> {
 
   void close() {
     open = false;
+    close_sockets();
+  }
+
+  void close_sockets() {
     error_code ignored;
     datagrams.close(ignored);
     acceptor.close(ignored);
@@ -232,10 +253,10 @@ struct Server::Impl : std::enable_shared_from_this<Server::Impl> {
 
 Result<std::unique_ptr<Server>> Server::open(asio::io_context& loop, Responder& responder,
                                              const std::string& address, uint16_t port,
-                                             std::string docker_clients) {
+                                             std::string docker_clients, pid_t holder) {
   auto impl = std::make_shared<Impl>(loop, responder);
   impl->docker_clients = std::move(docker_clients);
-  if (Status s = impl->listen(address, port); !s) return s.error();
+  if (Status s = impl->listen(address, port, holder); !s) return s.error();
   impl->wait();
   impl->accept();
   return std::unique_ptr<Server>(new Server(std::move(impl)));

@@ -1,6 +1,8 @@
 // Answers clients over UDP and TCP on one address. Loop thread only.
 #pragma once
 
+#include <sys/types.h>
+
 #include <boost/asio/io_context.hpp>
 #include <cstdint>
 #include <memory>
@@ -15,9 +17,10 @@ class Server {
  public:
   // Listens until it is destroyed. kUnavailable: it can't, with the reason.
   // `docker_clients`: the path of agents::kDockerClientsDirectory; may be "".
+  // `holder`: if the port is in use by this process, both answer on its sockets; 0: none.
   static Result<std::unique_ptr<Server>> open(boost::asio::io_context& loop, Responder& responder,
                                               const std::string& address, uint16_t port,
-                                              std::string docker_clients = "");
+                                              std::string docker_clients = "", pid_t holder = 0);
   ~Server();
   uint16_t port() const;
 

@@ -2,6 +2,8 @@
 #include "agents/dns/net/server.h"
 
 #include <gtest/gtest.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/udp.hpp>
@@ -59,6 +61,29 @@ TEST_F(ServerTest, AnswersDatagramsNowOrLater) {
   ASSERT_GT(client.receive(asio::buffer(answer)), 12u);
   EXPECT_EQ(answer[1], 2);
   EXPECT_EQ(answer[3] & 15, 3);
+}
+
+TEST_F(ServerTest, ASuccessorAnswersWhatWaitsOnTheSockets) {
+  if (::syscall(SYS_pidfd_getfd, -1, 0, 0) < 0 && errno != EBADF)
+    GTEST_SKIP() << "pidfd_getfd isn't permitted";
+  ASSERT_TRUE(server);
+  const uint16_t port = server->port();
+  const auto address = asio::ip::address_v4::loopback();
+  EXPECT_FALSE(Server::open(loop, responder, "127.0.0.1", port));
+  EXPECT_FALSE(Server::open(loop, responder, "127.0.0.1", port, "", ::getppid()));
+  auto successor = Server::open(loop, responder, "127.0.0.1", port, "", ::getpid());
+  ASSERT_TRUE(successor) << successor.error().message;
+  udp::socket client(loop, udp::v4());
+  client.connect({address, port});
+  client.send(asio::buffer(encode_query({wire_name("web.s.svc.k"), 1}, 1, false)));
+  server.reset();
+  while (client.available() == 0) turn();
+  std::array<char, 512> answer{};
+  ASSERT_GT(client.receive(asio::buffer(answer)), 12u);
+  EXPECT_EQ(answer[7], 1);
+  boost::system::error_code refused;
+  tcp::socket(loop).connect({address, port}, refused);
+  EXPECT_FALSE(refused);
 }
 
 TEST_F(ServerTest, AnswersSeveralQuestionsOnAConnection) {

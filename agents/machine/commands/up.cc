@@ -20,6 +20,7 @@
 #include "agents/machine/join/membership.h"
 #include "agents/machine/settings/choices.h"
 #include "agents/machine/setup/components.h"
+#include "agents/machine/setup/dns_stand_in.h"
 #include "agents/machine/setup/places.h"
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/setup/private_network.h"
@@ -416,9 +417,11 @@ Status start_or_await(const Command& call, const Layout& layout) {
     if (Status s = stop_supervisor(pid); !s) return s;
     pid = 0;
   }
+  std::optional<DnsStandIn> dns;
   if (pid != 0 && needs_restart(call, *config)) {
     if (Status s = check_restart(call, layout, *config, &requested); !s)
       return Error(s.error().code, s.error().message + "\n  the cluster keeps running");
+    dns.emplace(layout);
     if (Status s = stop_supervisor(pid); !s) return s;
   } else if (pid != 0) {
     std::printf("already running, supervised by process %d\n", pid);
@@ -430,6 +433,8 @@ Status start_or_await(const Command& call, const Layout& layout) {
     std::printf("it has stopped in the meantime; starting it again\n");
   }
   Status s = config ? start_again(call, layout, requested) : create(call, layout);
+  if (s && dns) dns->await_successor();
+  dns.reset();
   if (s) s = finish_switch(call, layout, *network);
   if (!s) return s;
   if (call.options.number("wait") != 0) note(await_shared_settings(layout));

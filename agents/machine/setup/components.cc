@@ -371,6 +371,17 @@ ChildSpec kubelet_of(const ClusterConfig& c, const Layout& layout) {
   return own("kubelet", layout, "kubelet:" + c.node, std::move(kubelet));
 }
 
+// IPVS leaves port 53 of the Service to the DNS agent. Other network plugins apply policies after
+// the translation, and most policies allow only that port.
+bool translates_ports(const ClusterConfig& c) {
+  return c.proxy_mode != "ipvs" && c.network != "none" && c.runtime_endpoint.empty();
+}
+
+std::string dns_port_of(const ClusterConfig& c) {
+  const bool keeps_port = !c.free_dns_port || !translates_ports(c);
+  return std::to_string(keeps_port ? agents::kDnsPort : agents::kOwnDnsPort);
+}
+
 void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpec>* out) {
   if (c.runtime_endpoint.empty()) {
     out->push_back(containerd_of(c, layout));
@@ -392,16 +403,8 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
   for (uint16_t port : ports_for_pods(c))
     out->back().argv.insert(out->back().argv.end(), {"--open-port", std::to_string(port)});
   std::ranges::copy(reserved_port_args(c, layout), std::back_inserter(out->back().argv));
-  // IPVS leaves port 53 of the Service to the DNS agent. Other network plugins apply policies after
-  // the translation, and most policies allow only that port.
-  bool translates = c.proxy_mode != "ipvs" && c.network != "none" && c.runtime_endpoint.empty();
-  bool keeps_port = !c.free_dns_port || !translates;
-  std::string dns_port = std::to_string(keeps_port ? agents::kDnsPort : agents::kOwnDnsPort);
-  out->back().argv.insert(out->back().argv.end(), {"--dns-port", dns_port});
-  out->push_back(own("dns", layout, "dns:" + c.node,
-                     {"--state", layout.dns(), "--interface", layout.dns_interface(), "--port",
-                      dns_port, "--kubelet-state", layout.kubelet()}));
-  if (translates) out->back().argv.emplace_back("--all-ports");
+  out->back().argv.insert(out->back().argv.end(), {"--dns-port", dns_port_of(c)});
+  out->push_back(dns_of(c, layout));
   if (connects_machines(c)) out->push_back(network_of(c, layout));
   if (!c.ingress) return;
   out->push_back(
@@ -574,6 +577,14 @@ std::vector<ChildSpec> bus_servers(const ClusterConfig& c, const Layout& layout,
 }
 
 }  // namespace
+
+ChildSpec dns_of(const ClusterConfig& c, const Layout& layout) {
+  ChildSpec spec = own("dns", layout, "dns:" + c.node,
+                       {"--state", layout.dns(), "--interface", layout.dns_interface(), "--port",
+                        dns_port_of(c), "--kubelet-state", layout.kubelet()});
+  if (translates_ports(c)) spec.argv.emplace_back("--all-ports");
+  return spec;
+}
 
 ChildSpec network_of(const ClusterConfig& c, const Layout& layout) {
   ChildSpec spec =

@@ -11,8 +11,9 @@ namespace kubus::machine {
 // In start order. Everything that they need must be on disk (see prepare.h).
 std::vector<ChildSpec> components_of(const ClusterConfig& config, const Layout& layout);
 
-// The gateway or the network agent alone.
+// The gateway, the DNS agent or the network agent alone.
 ChildSpec gateway_of(const ClusterConfig& config, const Layout& layout);
+ChildSpec dns_of(const ClusterConfig& config, const Layout& layout);
 ChildSpec network_of(const ClusterConfig& config, const Layout& layout);
 
 // Returns "https://ADDRESS:PORT" for people on other machines: the control plane's shared address

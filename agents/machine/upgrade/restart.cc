@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "agents/machine/setup/dns_stand_in.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "agents/machine/upgrade/programs.h"
 #include "services/common/host/os/files.h"
@@ -38,6 +39,15 @@ Status await_stable_components(Session& session) {
                failing + " doesn't keep running; see " + layout.logs() + "/" + failing + ".log");
 }
 
+Result<std::string> restart_service(const Layout& layout) {
+  // After repeated failures systemd would refuse to start the service.
+  (void)output_of_program({"systemctl", "reset-failed", kServiceUnit});
+  DnsStandIn stand_in(layout);
+  auto restarted = output_of_program({"systemctl", "restart", kServiceUnit});
+  if (restarted) stand_in.await_successor();
+  return restarted;
+}
+
 }  // namespace
 
 bool runs_own_installation(const Layout& layout) {
@@ -55,10 +65,8 @@ bool runs_as_service(const Layout& layout) {
 
 Status restart_components(Session& session, const std::string& installation, bool service) {
   std::string kubus = installation + "/bin/kubus", state = session.layout().dir;
-  // After repeated failures systemd would refuse to start the service.
-  if (service) (void)output_of_program({"systemctl", "reset-failed", kServiceUnit});
   auto started =
-      service ? output_of_program({"systemctl", "restart", kServiceUnit})
+      service ? restart_service(session.layout())
               : output_of_program({kubus, "up", "--state", state, "--restart", "--wait", "0"});
   if (!started) return started.error();
   if (Status s = await_stable_components(session); !s) return s;
