@@ -5,6 +5,7 @@
 [[ -n ${OWN_MOUNTS:-} ]] || OWN_MOUNTS=1 exec unshare --mount "$0"
 source "$(dirname "$0")/lib.sh"
 here=$(cd "$(dirname "$0")" && pwd)
+source "$here/lookups.sh"
 
 # ask NAME [TYPE]: what a Pod's resolver finds.
 ask() { kubus exec client -- busybox nslookup -type="${2:-a}" "$1"; }
@@ -139,18 +140,14 @@ kill -CONT "$bus"
 eventually 20 "$pod_ip" ask_docker db.
 
 say "no lookup fails while the components restart"
-look_up='touch /tmp/asking; while [ -e /tmp/asking ]; do nc -w 3 web 80 </dev/null 2>&1 && echo ok || echo failed; done >/tmp/lookups'
-kubus exec client -- sh -c "busybox setsid sh -c '$look_up; touch /tmp/done' </dev/null >/dev/null 2>&1 &"
-eventually 20 ok kubus exec client -- busybox head -n 1 /tmp/lookups
+start_lookups web kubus exec client
 for wait in 0 60; do
   agent=$(pid_of dns)
   kubus up --restart --wait $wait >/dev/null
-  lacks "$agent" pid_of dns
   kubus up >/dev/null
+  [[ $(pid_of dns) != "$agent" ]] || { say "FAILED: the DNS agent wasn't restarted"; exit 1; }
 done
-eventually 20 "" kubus exec client -- busybox rm /tmp/asking
-eventually 20 /tmp/done kubus exec client -- ls /tmp/done
-equal ok kubus exec client -- busybox sort -u /tmp/lookups
+stop_lookups kubus exec client
 lacks stand-in ls "$KUBUS_STATE/dns"
 
 say "endpoints of the Service kube-dns take over, and leave"

@@ -3,6 +3,7 @@
 [[ $EUID == 0 && -x /lib/systemd/systemd ]] || exit 77
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
+source "$here/../lookups.sh"
 source "$here/lab.sh"
 source "$here/boot.sh"
 
@@ -47,8 +48,12 @@ in_b kill -KILL "$(supervisor)"
 eventually 20 NRestarts=1 in_b systemctl show -p NRestarts kubus
 eventually 20 kubelet watched
 
-say "it watches the new programs after an upgrade"
+say "it watches the new programs after an upgrade, in which no lookup fails"
+pod=$(on a kubus get pods -o name | sed -n 1p)
+eventually 20 shop.default grep -a shop.default "$work/home/.kubus/default/dns/names"
+start_lookups shop on a kubus exec "$pod"
 expect "upgraded from 7.0.0" on a kubus upgrade
+stop_lookups on a kubus exec "$pod"
 expect 7.1.0 in_b kubus --version
 expect kubelet watched
 diff <(echo "$before") <(web_servers b)
