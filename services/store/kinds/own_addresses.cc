@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/admission/values.h"
@@ -54,23 +55,30 @@ bool is_privileged_namespace(const Context& ctx) {
   return ns && ns->label("pod-security.kubernetes.io/enforce") == "privileged";
 }
 
-// Returns the addresses of the API and of all nodes. An address of both belongs to the API.
-std::map<std::string, AddressOwner> address_owners(const Context& ctx) {
+// Returns the owners of those `addresses` that have one. An address of both the API and a node
+// belongs to the API. Decoding Nodes is slow, so it ends as soon as all are found.
+std::map<std::string, AddressOwner> address_owners(const Context& ctx,
+                                                   std::set<std::string> addresses) {
   std::map<std::string, AddressOwner> owners;
+  auto found = [&](std::string_view address, const AddressOwner& owner) {
+    if (addresses.erase(std::string(address)) > 0) owners.emplace(address, owner);
+  };
   if (auto api =
           ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"})) {
     const json::value endpoints = codec::to_value(api->kind(), api->bytes());
     for (const json::value& subset : array_in(endpoints, "subsets")) {
       for (const json::value& one : array_in(subset, "addresses"))
-        owners.emplace(text_in(one, "ip"), AddressOwner{"the API", true});
+        found(text_in(one, "ip"), {"the API", true});
     }
   }
+  if (addresses.empty()) return owners;
   for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
     const json::value status = codec::part_to_value(node.kind(), node.bytes(), "status");
     const AddressOwner owner{"node/" + std::string(node.name()),
                              node.label(control_plane::kRole).has_value(), true};
     for (const json::value& one : array_in(status, "addresses"))
-      owners.emplace(text_in(one, "address"), owner);
+      found(text_in(one, "address"), owner);
+    if (addresses.empty()) break;
   }
   return owners;
 }
@@ -95,9 +103,8 @@ bool takes_visitors(const Context& ctx, const json::value& port) {
 }  // namespace
 
 std::optional<AddressOwner> owner_of_address(const Context& ctx, std::string_view address) {
-  const auto owners = address_owners(ctx);
-  const auto found = owners.find(std::string(address));
-  return found == owners.end() ? std::nullopt : std::optional(found->second);
+  const auto owners = address_owners(ctx, {std::string(address)});
+  return owners.empty() ? std::nullopt : std::optional(owners.begin()->second);
 }
 
 Status check_external_ips(const Context& ctx, const json::object* before,
@@ -108,7 +115,9 @@ Status check_external_ips(const Context& ctx, const json::object* before,
   }
   if (added.empty()) return {};
   // A Service can have thousands of addresses, so these are read only once.
-  const auto owners = address_owners(ctx);
+  std::set<std::string> addresses;
+  for (const ExternalPort& one : added) addresses.insert(one.address);
+  const auto owners = address_owners(ctx, std::move(addresses));
   const std::string visitors = visitors_address(ctx);
   for (const ExternalPort& one : added) {
     auto refusal = [&](const std::string& whose) {

@@ -1,3 +1,4 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -72,6 +73,15 @@ TEST_F(OwnAddresses, MoreAddressesCauseNoMoreListings) {
     return world.lookup.listings;
   };
   EXPECT_EQ(listings_for(200), listings_for(1));
+}
+
+TEST_F(OwnAddresses, TheAddressOfTheApiNeedsNoListing) {
+  auto listings_for = [&](const std::string& address) {
+    world.lookup.listings = 0;
+    EXPECT_THAT(refusal(create_service(address, 6443)), testing::HasSubstr("the control plane"));
+    return world.lookup.listings;
+  };
+  EXPECT_EQ(listings_for("10.0.0.100"), listings_for("10.0.0.1") - 1);
 }
 
 TEST_F(OwnAddresses, AServiceThatHasOneCanStillChange) {
