@@ -180,6 +180,18 @@ TEST_F(Counting, AFloodDisplacesOnlyItsOwnLines) {
   EXPECT_EQ(std::ranges::count(read_access_log(dir_, tail), '\n'), 3);
 }
 
+TEST_F(Counting, FoldersCountTowardsTheLimit) {
+  constexpr int64_t kBlockBytes = 4 << 10, kRoom = 60 * kBlockBytes;
+  requests::Appender files(dir_, 1 << 30);
+  for (int i = 0; i < 100; ++i) {
+    const requests::RouteName route{fmt::format("review-{}", i), "ingresses", "web"};
+    ASSERT_TRUE(files.append({route, 1, requests::Series::kMinutes, 1, "a record"}));
+  }
+  EXPECT_EQ(requests::trim_files(dir_, 0, 0, {kRoom, kRoom}).figures, uint64_t{kRoom});
+  const auto entries = std::ranges::distance(std::filesystem::recursive_directory_iterator(dir_));
+  EXPECT_EQ(entries * kBlockBytes, kRoom);
+}
+
 TEST_F(Counting, APurgeOrALaterNamespaceHidesEarlierRequests) {
   report(1, 200, "/secret");
   requests::Inquiry later = about("shop");

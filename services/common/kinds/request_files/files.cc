@@ -133,10 +133,12 @@ Sizes trim_files(const std::string& dir, int64_t now_seconds, int64_t keep_secon
   for (std::vector<KeptFile>& files : files_by_route(dir, "", "")) {
     Sizes depth;
     std::ranges::reverse(files);
-    for (const KeptFile& file : files) {
+    uint64_t folders = 2 * kBlockBytes;  // of the route and its namespace; the newest file has them
+    for (KeptFile& file : files) {
       int64_t keep =
           has_intervals(file.series) ? kRecentSeconds : std::max(keep_seconds, kRecentSeconds);
       if (file.written < now_seconds - keep && remove_file(file.path)) continue;
+      file.bytes += std::exchange(folders, 0);
       part(used, file) += file.bytes;
       by_depth.emplace(part(depth, file) += file.bytes, file);
     }

@@ -64,7 +64,7 @@ struct Sizes {
 // always enough for the latest requests, as running containers do.
 Sizes room_within(uint64_t limit, uint64_t of_pods);
 // Removes the files that were last written `keep_seconds` before `now_seconds`. Beyond the room it
-// removes the oldest files of the routes that take most. Returns what stays.
+// removes the oldest files of the routes that take most. Returns what stays, with its folders.
 Sizes trim_files(const std::string& dir, int64_t now_seconds, int64_t keep_seconds, Sizes room);
 // Removes the files that a purge covers, once for each purge.
 Status purge_files(const std::string& dir, const kept::Purges& purges);
