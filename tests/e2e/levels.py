@@ -34,6 +34,8 @@ LOG_LIMIT_KIB = 3 * 10 * 1024  # at which one log is rotated away; all logs of a
 REPLICATED_LOG_KIB = 9 * 17 * 1024
 # For kept logs and usage, with --keep-log-mib 1. That holds 15 Pods with up to 6 files each; running Pods and the latest minute add some.
 KEPT_LIMITS = {"disk": 1024, "files": 150}
+# The figures of calls get a quarter of that, which is 64 files and folders. They are trimmed once a minute, in which up to 16 more appear.
+CALL_LIMITS = {"disk": 4 * (64 + 16), "files": 64 + 16}
 
 
 def chance_of_rise(values: list[int]) -> float:
@@ -67,6 +69,8 @@ def verdict(name: str, measure: str, values: list[int], grows: bool) -> str:
         return "GROWS" if max(values) > REPLICATED_LOG_KIB else ""
     if name.endswith("/kubelet/kept/"):
         return "GROWS" if max(values) > KEPT_LIMITS[measure] else ""
+    if name.endswith("/kubelet/requests/"):
+        return "GROWS" if max(values) > CALL_LIMITS[measure] else ""
     return "GROWS" if grows else ""
 
 
@@ -134,6 +138,8 @@ def self_test() -> None:
         ("a/kubelet/kept/ disk", lambda n: 20 * n, "GROWS"),  # a Pod and a half in each round
         ("a/kubelet/kept/ files", lambda n: 50 + n // 10, ""),
         ("a/kubelet/kept/ files", lambda n: 50 + n, "GROWS"),
+        ("a/kubelet/requests/ files", lambda n: min(n, 64) + n % 9, ""),
+        ("a/kubelet/requests/ files", lambda n: n, "GROWS"),  # never trimmed
         ("a/store pid", lambda n: 7 + (n > 3), "RESTARTED"),
     ]
     for number, (name, value, expected) in enumerate(cases):

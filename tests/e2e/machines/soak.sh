@@ -26,6 +26,7 @@ subscription() {
   echo "{apiVersion: kubus.io/v1, kind: Subscription, metadata: {name: soak, namespace: $1},
     spec: {namespaces: ['$2'], kinds: [$3], target: {type: Webhook, url: 'http://10.77.0.4:8080/$1'}}}"
 }
+# The Job's call leaves figures in new folders, so that they reach their limit early.
 fill_namespace() {
   k apply -n "$name" -f - <<YAML
 {apiVersion: v1, kind: Namespace, metadata: {name: $name, labels: {soak: round}}}
@@ -40,7 +41,8 @@ $(subscription "$name" "$name" widgets)
 ---
 {apiVersion: batch/v1, kind: Job, metadata: {name: $name}, spec: {template: {spec: {restartPolicy: Never,
  volumes: [{name: data, persistentVolumeClaim: {claimName: $name}}, {name: key, secret: {secretName: $name}}],
- containers: [{name: c, image: "kubus.local/web:1", command: [/bin/sh, -c, "cat /key/word >/data/word && cat /data/word"],
+ containers: [{name: c, image: "kubus.local/web:1",
+ command: [/bin/sh, -c, "cat /key/word >/data/word && busybox wget -qO /dev/null http://shop.default && cat /data/word"],
  volumeMounts: [{name: data, mountPath: /data}, {name: key, mountPath: /key}]}]}}}}
 ---
 {apiVersion: v1, kind: Pod, metadata: {name: fails}, spec: {restartPolicy: Never,
@@ -97,8 +99,8 @@ sample() {
     printf '%s\n' "$part pid $pid" "$part descriptors ${#descriptors[@]}"
     awk -v part="$part" '/^(RssAnon|VmSwap):/ { kib += $2 } /^Threads:/ { print part, "threads", $2 } END { print part, "memory", kib }' "/proc/$pid/status"
   done < <(echo "supervisor $(<"$work/$1/run/supervisor.pid")"; jq -r '.. | objects | select(.name and .pid) | "\(.name) \(.pid)"' "$work/$1/run/status.json")
-  # du counts each file once, so kubelet/ is without the kept logs and usage, and store/ without the replicated log. Those have a limit instead of a level.
-  (cd "$work/$1" || exit; du -sxk -- kubelet/kept/ store/log/ */ | awk '{ print $2, "disk", $1 }'; du -sx --inodes -- kubelet/kept/ */ | awk '{ print $2, "files", $1 }') 2>/dev/null
+  # du counts each file once, so kubelet/ is without the kept logs, usage and calls, and store/ without the replicated log. Those have a limit instead of a level.
+  (cd "$work/$1" || exit; du -sxk -- kubelet/{kept,requests}/ store/log/ */ | awk '{ print $2, "disk", $1 }'; du -sx --inodes -- kubelet/{kept,requests}/ */ | awk '{ print $2, "files", $1 }') 2>/dev/null
   echo "machine processes $(processes_of "$1" | wc -l)"
   echo "machine mounts $(on "$1" cat /proc/self/mounts | wc -l)"
   echo "machine links $(on "$1" ip -o link | wc -l)"
