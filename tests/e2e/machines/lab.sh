@@ -16,11 +16,22 @@ make_network() {
   touch "$lab/$1.net"
   unshare --net="$lab/$1.net" ip link add name switch up type bridge
 }
+# make_mount_namespace FILE: a mount namespace that this file keeps. Linux mounts only namespaces with a higher number than the
+# caller's, and in Linux 6.18 each processor counts in a range of its own. Only the one that made the caller's namespace is sure to work.
+make_mount_namespace() {
+  local processor error
+  for processor in $(seq 0 $(($(nproc --all) - 1))); do
+    error=$(taskset -c "$processor" unshare --mount="$1" --propagation private true 2>&1) && return
+  done
+  echo "$error" >&2
+  return 1
+}
 # make_host NAME: a machine that is connected to nothing.
 make_host() {
   local kind
   for kind in net uts mnt; do touch "$lab/$1.$kind"; done
-  unshare --net="$lab/$1.net" --uts="$lab/$1.uts" --mount="$lab/$1.mnt" --propagation private hostname "$1"
+  make_mount_namespace "$lab/$1.mnt"
+  unshare --net="$lab/$1.net" --uts="$lab/$1.uts" hostname "$1"
   on "$1" ip link set lo up
   hosts+=("$1")
 }
