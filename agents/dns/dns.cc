@@ -44,7 +44,11 @@ Dns::Dns(bus::Ports ports, Zone& zone, DnsOptions options)
     service == kZones ? set_zones(*records) : zone_.set(service, *records);
   wanted_ = options_.kept.address;
   options_.kept = {};
-  if (!wanted_.empty()) serve();
+  if (options_.patience == bus::Duration::zero()) {
+    start_answering();
+  } else {
+    start_timer_ = ports_.clock.after(options_.patience, [this] { start_answering(); });
+  }
   services_.on_change([this](const std::string& service) {
     dirty_.insert(service);
     for (const auto& [borrower, lender] : lenders_) {
@@ -57,6 +61,12 @@ Dns::Dns(bus::Ports ports, Zone& zone, DnsOptions options)
   settings_.on_change([this](const kit::Informer::Change&) { on_settings(); });
   settings_.on_synced([this] { on_settings(); });
   settings_.start();
+}
+
+void Dns::start_answering() {
+  start_timer_.reset();
+  if (!wanted_.empty()) serve();
+  if (options_.started) options_.started();
 }
 
 void Dns::on_settings() {
@@ -112,6 +122,7 @@ void Dns::on_turn() {
     update(dirty_.extract(dirty_.begin()).value());
   if (!dirty_.empty()) return arm();
   if (!std::exchange(complete_, true)) choose_address(services_.find(kOwnService));
+  if (start_timer_) start_answering();
   if (widened_ && services_.has_all_slices()) {
     zone_.request_endpoints = nullptr;
     answer_waiting();
@@ -199,16 +210,19 @@ void Dns::serve() {
 
 void Dns::keep_soon() {
   if (!options_.keep || keep_timer_) return;
-  keep_timer_ = ports_.clock.after(kKeepAfter, [this] {
-    keep_timer_.reset();
-    Kept kept{wanted_, {}};
-    for (const auto& [service, records] : zone_.services()) {
-      if (!service.empty()) kept.services.emplace_back(service, records);
-    }
-    if (!zones_.empty())
-      kept.services.emplace_back(kZones, std::make_shared<std::vector<Record>>(zones_));
-    options_.keep(std::move(kept));
-  });
+  keep_timer_ = ports_.clock.after(kKeepAfter, [this] { keep_now(); });
+}
+
+void Dns::keep_now() {
+  if (!keep_timer_) return;
+  keep_timer_.reset();
+  Kept kept{wanted_, {}};
+  for (const auto& [service, records] : zone_.services()) {
+    if (!service.empty()) kept.services.emplace_back(service, records);
+  }
+  if (!zones_.empty())
+    kept.services.emplace_back(kZones, std::make_shared<std::vector<Record>>(zones_));
+  options_.keep(std::move(kept));
 }
 
 }  // namespace kubus::dns

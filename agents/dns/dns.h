@@ -30,6 +30,10 @@ struct DnsOptions {
   // Gets the argument of Forwarder::set_zones(). May be empty.
   std::function<void(const std::vector<Record>&)> forward = {};
   bool all_ports = false;  // the node's proxy serves Services with agents::kAllPorts
+  // How long to wait for the store before answering from `kept`, which may lack the last changes.
+  bus::Duration patience = {};
+  // Called once, when it has first decided whether to answer. May be empty.
+  std::function<void()> started = {};
 };
 
 class Dns {
@@ -40,8 +44,11 @@ class Dns {
 
   // Leaves the Pods of these machines out of the answers for headless Services.
   void on_silence(const agents::Silence& silence);
+  // Calls DnsOptions::keep at once, if a change is waiting for it.
+  void keep_now();
 
  private:
+  void start_answering();
   void avoid_dead();
   void on_synced();
   void on_settings();
@@ -71,7 +78,7 @@ class Dns {
   std::string trouble_;                         // why it can't; logged once
   bool widened_ = false;                        // a question has needed all slices
   std::vector<std::function<void()>> waiting_;  // questions, while wait_timer_ runs
-  std::unique_ptr<bus::Timer> timer_, serve_timer_, keep_timer_, wait_timer_;
+  std::unique_ptr<bus::Timer> timer_, start_timer_, serve_timer_, keep_timer_, wait_timer_;
 };
 
 }  // namespace kubus::dns

@@ -17,19 +17,22 @@ struct DnsTest : ::testing::Test {
     service("kube-system", "kube-dns", "10.96.0.10");
     service("shop", "web", "10.96.0.7");
   }
-  void start() {
+  void start(bus::Duration patience = {}) {
     dns.reset();
     zone = std::make_unique<Zone>("k");
-    dns = std::make_unique<Dns>(ports, *zone,
-                                DnsOptions{.client = c.client_options("dns:n1"),
-                                           .kept = kept,
-                                           .serve =
-                                               [this](const std::string& address) {
-                                                 served.push_back(address);
-                                                 return status;
-                                               },
-                                           .keep = [this](Kept now) { kept = std::move(now); },
-                                           .forward = [this](const auto& now) { zones = now; }});
+    dns = std::make_unique<Dns>(
+        ports, *zone,
+        DnsOptions{.client = c.client_options("dns:n1"),
+                   .kept = kept,
+                   .serve =
+                       [this](const std::string& address) {
+                         served.push_back(address);
+                         return status;
+                       },
+                   .keep = [this](Kept now) { kept = std::move(now); },
+                   .forward = [this](const auto& now) { zones = now; },
+                   .patience = patience,
+                   .started = [this] { first_answers.push_back(address_of("db.shop.svc.k")); }});
     c.world.settle();
   }
   void service(const std::string& ns, const std::string& name, const std::string& address) {
@@ -56,6 +59,7 @@ struct DnsTest : ::testing::Test {
   bus::Ports ports = c.host("dns").ports();
   std::unique_ptr<Zone> zone;
   std::vector<std::string> served;
+  std::vector<std::string> first_answers;  // for db.shop, at each start
   Status status;
   Kept kept;
   std::vector<Record> zones;
@@ -117,6 +121,34 @@ TEST_F(DnsTest, WhatWasKnownIsAnsweredWithoutABus) {
   c.world.run_for(seconds(10));
   EXPECT_EQ(address_of("web.shop.svc.k"), "none") << "deleted meanwhile";
   EXPECT_EQ(served.size(), 1u);
+}
+
+TEST_F(DnsTest, TheLastChangesCanBeKeptAtOnce) {
+  start();
+  service("shop", "db", "10.96.0.8");
+  c.world.settle();
+  dns->keep_now();
+  c.host("dns").set_connected(false);
+  start();
+  EXPECT_EQ(address_of("db.shop.svc.k"), "10.96.0.8");
+  dns->keep_now();
+  EXPECT_EQ(kept.services.size(), 3u);
+}
+
+TEST_F(DnsTest, WithPatienceItPrefersTheStoreToTheCopy) {
+  start();
+  dns->keep_now();
+  service("shop", "db", "10.96.0.8");
+  first_answers.clear();
+  start(seconds(3));
+  EXPECT_EQ(first_answers, Addresses{"10.96.0.8"});
+  EXPECT_EQ(served.size(), 2u);
+  c.host("dns").set_connected(false);
+  start(seconds(3));
+  EXPECT_EQ(served.size(), 2u);
+  c.world.run_for(seconds(4));
+  EXPECT_EQ(first_answers, (Addresses{"10.96.0.8", "none"}));
+  EXPECT_EQ(served.size(), 3u);
 }
 
 TEST_F(DnsTest, TheSettingsAddNamesOutsideTheDomainAndOutlastARestart) {

@@ -22,6 +22,7 @@ using namespace kubus;
 
 constexpr uintmax_t kMaxKept = 1 << 30;
 constexpr bus::Duration kStandInCheck = std::chrono::milliseconds(20);
+constexpr bus::Duration kStandInPatience = std::chrono::seconds(3);
 constexpr unsigned kStandInStartSeconds = 10;  // the restart waits for it
 
 // Answers on one address at a time, which this machine has for as long.
@@ -81,9 +82,10 @@ void keep(const bus::Ports& ports, const std::string& path, dns::Kept kept) {
   });
 }
 
-// Reports by a line of output that the stand-in answers. It runs until the next agent has removed
-// its file.
+// Runs until the agent has decided whether to answer, which stops the loop. It then reports by a
+// line of output that it answers, and runs until the next agent has removed its file.
 int stand_in(bus::Host& host, const Front& front, const std::string& file) {
+  host.run();
   if (!front.answers() || !write_atomically(file, std::to_string(::getpid()))) return 1;
   std::puts("answering");
   std::fflush(stdout);
@@ -94,6 +96,18 @@ int stand_in(bus::Host& host, const Front& front, const std::string& file) {
     timer = host.ports().clock.after(kStandInCheck, check);
   };
   check();
+  return host.run();
+}
+
+// Runs until a signal ends it. The next agent starts from the files, so they get the last changes.
+int run_agent(bus::Host& host, dns::Dns& dns, const std::string& state) {
+  agents::MachineWatch machines(
+      host.ports(), {.changed = std::bind_front(&dns::Dns::on_silence, &dns), .directory = state});
+  host.on_terminate([&] {
+    dns.keep_now();
+    host.ports().workers.run(
+        "keep", [] {}, [&] { host.stop(); });
+  });
   return host.run();
 }
 
@@ -144,12 +158,14 @@ int serve(const bus::HostProgram& program) {
                             [=] { return write_file(port_file, std::to_string(port)); });
            },
        .forward = std::bind_front(&dns::Forwarder::set_zones, &forwarder),
-       .all_ports = given.flag("all-ports")});
+       .all_ports = given.flag("all-ports"),
+       .patience = replaced != 0 ? kStandInPatience : bus::Duration::zero(),
+       .started =
+           [&] {
+             if (replaced != 0) host.stop();
+           }});
   if (replaced != 0) return stand_in(host, front, stand_in_file);
-  agents::MachineWatch machines(
-      host.ports(),
-      {.changed = std::bind_front(&dns::Dns::on_silence, &dns), .directory = given.text("state")});
-  return host.run();
+  return run_agent(host, dns, given.text("state"));
 }
 
 }  // namespace

@@ -139,8 +139,10 @@ expect 192.0.2.44 busybox nslookup -type=a www.outside.example "$address"
 kill -CONT "$bus"
 eventually 20 "$pod_ip" ask_docker db.
 
-say "no lookup fails while the components restart"
-start_lookups web kubus exec client
+say "no lookup fails while the components restart, even of a name that isn't on the disk yet"
+kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Service, metadata: {name: new}, spec: {selector: {app: db}, ports: [{port: 80, targetPort: 8080}]}}'
+eventually 20 data fetch new 80
+start_lookups new kubus exec client
 for wait in 0 60; do
   agent=$(pid_of dns)
   kubus up --restart --wait $wait >/dev/null
