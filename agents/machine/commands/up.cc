@@ -422,6 +422,7 @@ Status start_or_await(const Command& call, const Layout& layout) {
     if (Status s = check_restart(call, layout, *config, &requested); !s)
       return Error(s.error().code, s.error().message + "\n  the cluster keeps running");
     dns.emplace(layout);
+    hold_interruptions();
     if (Status s = stop_supervisor(pid); !s) return s;
   } else if (pid != 0) {
     std::printf("already running, supervised by process %d\n", pid);

@@ -98,6 +98,9 @@ void reset_process(const Variables& variables) {
   [[maybe_unused]] int changed = ::chdir("/");
   // nohup and shells ignore some, and exec keeps that.
   for (int number = 1; number < NSIG; ++number) ::signal(number, SIG_DFL);
+  sigset_t none;
+  sigemptyset(&none);
+  ::sigprocmask(SIG_SETMASK, &none, nullptr);
   reset_limits();
 }
 

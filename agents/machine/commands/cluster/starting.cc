@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <csignal>
 #include <cstdio>
 
 #include "agents/machine/commands/cluster/readiness.h"
@@ -48,7 +49,18 @@ void print_warnings(const ClusterConfig& config) {
   std::fflush(stdout);
 }
 
+void mask_interruptions(int how) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (int number : {SIGINT, SIGHUP, SIGPIPE, SIGTERM}) sigaddset(&signals, number);
+  ::sigprocmask(how, &signals, nullptr);
+}
+
 }  // namespace
+
+void hold_interruptions() {
+  mask_interruptions(SIG_BLOCK);
+}
 
 Status check_ready(const ClusterConfig& config, const Layout& layout) {
   std::vector<Finding> findings = check_container(config, layout);
@@ -74,6 +86,7 @@ Status start_prepared(const ClusterConfig& config, const Layout& layout, int sec
   if (Status s = agents::mount_pool(layout.kubelet()); !s)
     std::fprintf(stderr, "warning: %s\n", s.error().message.c_str());
   if (Status s = start_in_background(config, layout); !s) return s;
+  mask_interruptions(SIG_UNBLOCK);
   return wait_until_ready(layout, config, seconds);
 }
 
