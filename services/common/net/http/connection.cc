@@ -192,7 +192,11 @@ void Connection::receive() {
   std::string_view bytes = established ? decrypt() : std::string_view();
   buffers.unread = {};
   transmit();
-  if (!established || gone_) return;
+  if (gone_) return;
+  if (!established) {
+    if (std::exchange(input_ended_, false)) end_after_alert();
+    return;
+  }
   if (!protocol_) start_protocol();
   if (!gone_ && !ended_ && !bytes.empty()) protocol_->receive(bytes);
 }
@@ -358,6 +362,13 @@ void Connection::end() {
   if (!gone_ && !is_blocked()) ::shutdown(socket_.native_handle(), SHUT_WR);
   protocol_->gone();
   set_reading(true);
+}
+
+// Like end(), for a failed handshake and within its time. With TLS 1.3 the client is already
+// sending its request, and a reset would hide from it that its certificate was refused.
+void Connection::end_after_alert() {
+  ended_ = true;
+  if (!is_blocked()) ::shutdown(socket_.native_handle(), SHUT_WR);
 }
 
 // The socket moves; this stays to count the connection.

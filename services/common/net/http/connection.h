@@ -101,6 +101,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool shake_hands();
   std::string_view decrypt();
   void note_failure(int result);
+  void end_after_alert();
   void start_protocol();
   bool has_lost_authority();
   void leave_anonymous();

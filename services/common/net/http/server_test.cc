@@ -51,6 +51,24 @@ TEST_F(ServerTest, ANewCertificateIsUsedWithoutARestart) {
   EXPECT_EQ(Client(server->port()).server_key(), renewed);
 }
 
+// With TLS 1.3, a client sends its request before it reads that its certificate was refused.
+TEST_F(ServerTest, AFailedHandshakeDoesNotResetTheConnection) {
+  serve(answer_sizes);
+  asio::io_context own;
+  tcp::socket client(own);
+  client.connect({asio::ip::address_v4::loopback(), server->port()});
+  asio::write(client, asio::buffer("this is no handshake"));
+  std::string alert;
+  boost::system::error_code code;
+  asio::read(client, asio::dynamic_buffer(alert), code);
+  EXPECT_EQ(code, asio::error::eof);
+  for (int i = 0; i < 3; ++i) {
+    asio::write(client, asio::buffer("a request"), code);
+    EXPECT_FALSE(code) << code.message();
+    in_loop([] {});
+  }
+}
+
 TEST_F(ServerTest, UrlAndHeadersMayHaveAMebibyte) {
   serve(answer_sizes);
   Client client(server->port());
