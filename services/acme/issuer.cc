@@ -259,8 +259,9 @@ Failure Issuer::check_limits(const Order& order) {
 }
 
 bool Issuer::passes_check(const std::string& name, const Hosts& hosts) {
-  // The first failures aren't reported, because haproxy starts only with the first Ingress.
-  constexpr int64_t kQuietFailures = 2, kLongestDelay = 60, kMaxRunning = 16;
+  // Failures in the first 15 seconds aren't reported. haproxy starts only with the first Ingress,
+  // and the nodes then need some seconds to agree on who holds the address for visitors.
+  constexpr int64_t kQuietFailures = 4, kLongestDelay = 60, kMaxRunning = 16;
   if (!options_.check) return true;
   Check& check = checks_[name];
   if (!reached(check.next)) return check.passed;

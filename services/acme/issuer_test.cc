@@ -45,6 +45,7 @@ class IssuerTest : public ::testing::Test {
                                                           .days = 1});
       timer_ = ports_.clock.after(1s, [=] { done(outcome); });
     };
+    options.check = check_;
     issuer_.emplace(ports_, client_, fence_, options);
   }
   void run(bus::Duration time) { c_.world.run_for(time); }
@@ -87,6 +88,7 @@ class IssuerTest : public ::testing::Test {
                           [] {}};
   std::unique_ptr<bus::Timer> timer_;
   Outcome answer_;
+  decltype(IssuerOptions::check) check_;
   int orders_ = 0;
 };
 
@@ -95,6 +97,19 @@ TEST_F(IssuerTest, BackoffOutlastsRestarts) {
   request("a", "a.example.test");
   for (int minute = 0; minute < 60; ++minute, run(1min)) restart();
   EXPECT_EQ(orders_, 4);
+}
+
+TEST_F(IssuerTest, AClosedPortIsReportedOnlyAfterTheNodesHadTimeToTakeTheAddress) {
+  check_ = [this](const auto&, const auto&, const auto&, const auto& done) {
+    timer_ = ports_.clock.after({}, [=] { done({fault::kPortClosed, "no route"}); });
+  };
+  restart();
+  request("a", "a.example.test");
+  run(5s);
+  EXPECT_EQ(failure("a"), "");
+  run(10s);
+  EXPECT_THAT(failure("a"), StartsWith(fault::kPortClosed));
+  EXPECT_EQ(orders_, 0);
 }
 
 TEST_F(IssuerTest, AnAttemptStartsAgainOnlyOnceForANewAccount) {
