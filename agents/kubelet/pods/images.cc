@@ -156,8 +156,14 @@ std::vector<Credentials> credentials_to_try(const ImageName& image,
   return out;
 }
 
+bool is_image_missing(const std::string& words) {
+  return containerd_error::matches(containerd_error::without_names(words),
+                                   containerd_error::kImageMissing);
+}
+
 std::string pull_failure(const std::string& image, const std::string& words, size_t tried,
-                         const std::vector<std::string>& absent, bool has_secrets) {
+                         const std::vector<std::string>& absent, bool has_secrets,
+                         const std::vector<std::string>& mirrors) {
   std::string out = "image \"" + image + "\" can't be pulled: " + words;
   auto says = [plain = containerd_error::without_names(words)](std::span<const char* const> error) {
     return containerd_error::matches(plain, error);
@@ -175,8 +181,11 @@ std::string pull_failure(const std::string& image, const std::string& words, siz
                            "names this registry or its mirror"
                          : "the registry requires credentials: add a Secret of type "
                            "kubernetes.io/dockerconfigjson to imagePullSecrets";
-  } else if (says(containerd_error::kImageMissing)) {
+  } else if (is_image_missing(words)) {
     out += "; check its name and tag";
+    // containerd 2 prefers any host's "not found" to the errors of the others.
+    if (auto name = parse_image(image); name && !names_on_mirrors(*name, mirrors).empty())
+      out += ", and whether this node can reach and log in to both the registry and its mirror";
   }
   for (const std::string& name : absent) out += "; the pull secret \"" + name + "\" doesn't exist";
   return out;

@@ -34,10 +34,14 @@ std::vector<Credentials> credentials_to_try(const ImageName& image,
                                             const std::string& node_file,
                                             const std::vector<std::string>& mirrors);
 
+// Whether the runtime's message of a failed pull says that the image wasn't found.
+bool is_image_missing(const std::string& words);
+
 // Returns a message with cause and remedy of a failed pull. `words`: the runtime's message;
 // `tried`: the number of credentials that were tried; `absent`: pull secrets that don't exist;
-// `has_secrets`: some do.
+// `has_secrets`: some do; `mirrors`: as above.
 std::string pull_failure(const std::string& image, const std::string& words, size_t tried,
-                         const std::vector<std::string>& absent, bool has_secrets = false);
+                         const std::vector<std::string>& absent, bool has_secrets = false,
+                         const std::vector<std::string>& mirrors = {});
 
 }  // namespace kubus::kubelet

@@ -1,6 +1,7 @@
 #include "agents/kubelet/workers/import_source.h"
 
 #include <filesystem>
+#include <utility>
 
 #include "services/common/host/image/hosts_file.h"
 #include "services/common/host/os/files.h"
@@ -34,9 +35,19 @@ std::shared_ptr<void> ImportSource::offer() {
   set_imported_host(log_, registries_dir_, read_or_empty(host_file_));
   std::shared_ptr<void> out = offered_.lock();
   if (out) return out;
-  out.reset(&log_, [dir = registries_dir_](bus::Log* log) { set_imported_host(*log, dir, ""); });
+  ++state_->switches;
+  out.reset(&log_, [dir = registries_dir_, state = state_](bus::Log* log) {
+    set_imported_host(*log, dir, "");
+    ++state->switches;
+    for (const auto& then : std::exchange(state->waiting, {})) then();
+  });
   offered_ = out;
   return out;
+}
+
+void ImportSource::when_hidden(std::function<void()> then) {
+  if (offered_.expired()) return then();
+  state_->waiting.push_back(std::move(then));
 }
 
 }  // namespace kubus::kubelet

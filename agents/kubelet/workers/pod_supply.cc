@@ -353,7 +353,7 @@ void PodSupply::pull(const Object& pod, const std::string& container, const std:
                                                        const Credentials& with) {
       if (id) return inspect_pulled(image, *id, with, done);
       done(Error(id.error().code, pull_failure(image, id.error().message, tried, secrets.absent,
-                                               !secrets.found.empty())));
+                                               !secrets.found.empty(), identity_.images.mirrors)));
     };
     pull_imported_or_not(std::move(request));
   });
@@ -368,17 +368,32 @@ void PodSupply::pull_imported_or_not(ImagePuller::Request request) {
                           {});
     // While the store is away, a stranger's image of that name must not come first.
     bool imported = !found || *found;
-    if (!imported && request.image.find('@') == std::string::npos) return guard_and_pull(request);
+    if (!imported && request.image.find('@') == std::string::npos)
+      return pull_from_registry(request);
     // Imports are listed by their tags. So a digest is tried with them, and then without.
     ImagePuller::Request with_imports = request;
     with_imports.done = [this, request, imported, offer = import_source_.offer()](
                             Result<std::string> id, const Credentials& with) mutable {
       offer.reset();
       if (id || imported || !request.needed()) return request.done(std::move(id), with);
-      guard_and_pull(request);
+      pull_from_registry(request);
     };
     guard_and_pull(std::move(with_imports));
   });
+}
+
+// Another pull may show the imports meanwhile. Then "not found" can be their server's answer, and
+// only a pull without them tells the registry's.
+void PodSupply::pull_from_registry(ImagePuller::Request request) {
+  ImagePuller::Request first = request;
+  first.done = [this, request, before = import_source_.switches()](Result<std::string> id,
+                                                                   const Credentials& with) {
+    if (id || !request.needed() || !is_image_missing(id.error().message) ||
+        !import_source_.was_shown_since(before))
+      return request.done(std::move(id), with);
+    import_source_.when_hidden(lifetime_.bind([this, request] { pull_from_registry(request); }));
+  };
+  guard_and_pull(std::move(first));
 }
 
 void PodSupply::guard_and_pull(ImagePuller::Request request) {

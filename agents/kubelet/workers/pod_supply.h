@@ -139,6 +139,7 @@ class PodSupply {
   std::vector<Credentials> credentials_of(const agents::ImageName& image,
                                           const PullSecrets& secrets) const;
   void pull_imported_or_not(ImagePuller::Request request);
+  void pull_from_registry(ImagePuller::Request request);
   void guard_and_pull(ImagePuller::Request request);
   void inspect_pulled(const std::string& image, const std::string& id, const Credentials& with,
                       std::function<void(Result<Image>)> done);
