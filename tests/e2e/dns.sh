@@ -152,19 +152,23 @@ done
 stop_lookups kubus exec client
 lacks stand-in ls "$KUBUS_STATE/dns"
 
-say "a restart that loses its terminal doesn't leave the machine stopped"
-supervisor=$(<"$KUBUS_STATE/run/supervisor.pid")
-kill -STOP "$supervisor"
-env --default-signal=HUP "$bin/kubus" up --restart >/dev/null &
-restart=$! status=0
-eventually 20 4000 grep ShdPnd "/proc/$supervisor/status" # SIGTERM is pending
-kill -HUP "$restart"
-kill -CONT "$supervisor"
-wait "$restart" || status=$?
-equal 129 echo "$status"
-eventually_gone 60 grep -qF "$KUBUS_STATE" "/proc/$supervisor/cmdline"
-expect "already running" kubus up
-eventually 20 data fetch new 80
+say "neither does one fail if the restart gets Ctrl-C or loses its terminal, and the machine doesn't stay stopped"
+start_lookups new kubus exec client
+for signal in INT HUP; do
+  supervisor=$(<"$KUBUS_STATE/run/supervisor.pid")
+  kill -STOP "$supervisor"
+  setsid env --default-signal=$signal "$bin/kubus" up --restart >/dev/null &
+  restart=$! status=0
+  eventually 20 4000 grep ShdPnd "/proc/$supervisor/status" # SIGTERM is pending
+  kill -$signal -- "-$restart"                              # a terminal signals the whole group
+  kill -CONT "$supervisor"
+  wait "$restart" || status=$?
+  equal $signal kill -l "$status"
+  eventually_gone 60 grep -qF "$KUBUS_STATE" "/proc/$supervisor/cmdline"
+  expect "already running" kubus up
+  eventually 20 data fetch new 80
+done
+stop_lookups kubus exec client
 
 say "endpoints of the Service kube-dns take over, and leave"
 expect deleted kubus delete networkpolicy docker

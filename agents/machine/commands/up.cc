@@ -223,7 +223,11 @@ class DirectoryLock {
   int fd_ = -1;
 };
 
-Status start(const Command& call, const Layout& layout, ClusterConfig config) {
+int seconds_to_wait(const Command& call) {
+  return static_cast<int>(call.options.number("wait"));
+}
+
+Status start(const Layout& layout, ClusterConfig config, int seconds) {
   if (Status s = check_ready(config, layout); !s) return s;
   uint16_t port = config.wireguard_port;
   if (Status s = choose_wireguard_port(layout, &config); !s) return s;
@@ -233,7 +237,7 @@ Status start(const Command& call, const Layout& layout, ClusterConfig config) {
   std::printf("cluster %s in %s\n", config.name.c_str(), layout.dir.c_str());
   std::fflush(stdout);
   if (Status s = prepare(config, layout, ::time(nullptr)); !s) return s;
-  return start_prepared(config, layout, static_cast<int>(call.options.number("wait")));
+  return start_prepared(config, layout, seconds);
 }
 
 // Receivers drop a CloudEvent whose source and id they have seen, and the ids are revisions. Most
@@ -270,7 +274,7 @@ Status create(const Command& call, const Layout& layout) {
     if (!call.options.given("ingress-address")) leave_visitors_to_original(layout, &*config);
     Status s = take_back_api_address(layout, &*config, &claims);
     if (s) s = take_pool_option(call, *config, layout);
-    if (s) s = start(call, layout, *config);
+    if (s) s = start(layout, *config, seconds_to_wait(call));
     if (s || s.error().code != Code::kConflict || tries == kStartTries) return s;
     std::printf("%s\ntrying other ports\n", s.error().message.c_str());
     if (Status stopped = stop_supervisor(lock_owner(layout.lock())); !stopped) return stopped;
@@ -279,14 +283,30 @@ Status create(const Command& call, const Layout& layout) {
   }
 }
 
-Status start_again(const Command& call, const Layout& layout, const ClusterConfig& present) {
+Status start_again(const Command& call, const Layout& layout, const ClusterConfig& present,
+                   int seconds) {
   Claims claims;
   if (auto saved = read_config(layout)) {
     auto lowered = settings::lowered_limits(shared_values(*saved), shared_values(present));
     if (!lowered.empty()) std::fprintf(stderr, "Data: %s\n", settings::loss_text(lowered).c_str());
   }
   auto config = present_config(call, present, &claims);
-  return config ? start(call, layout, *config) : Status(config.error());
+  return config ? start(layout, *config, seconds) : Status(config.error());
+}
+
+// An interruption must neither leave the machine stopped, nor end the stand-in too early.
+Status restart(const Command& call, const Layout& layout, const ClusterConfig& present,
+               pid_t supervisor) {
+  DnsStandIn dns(layout);
+  {
+    const HeldInterruptions held;
+    if (Status s = stop_supervisor(supervisor); !s) return s;
+    if (Status s = start_again(call, layout, present, 0); !s) return s;
+    dns.await_successor();
+  }
+  auto started = read_config(layout);
+  if (!started) return started.error();
+  return wait_until_ready(layout, *started, seconds_to_wait(call));
 }
 
 double now_seconds() {
@@ -417,25 +437,22 @@ Status start_or_await(const Command& call, const Layout& layout) {
     if (Status s = stop_supervisor(pid); !s) return s;
     pid = 0;
   }
-  std::optional<DnsStandIn> dns;
-  if (pid != 0 && needs_restart(call, *config)) {
+  const bool restarts = pid != 0 && needs_restart(call, *config);
+  if (restarts) {
     if (Status s = check_restart(call, layout, *config, &requested); !s)
       return Error(s.error().code, s.error().message + "\n  the cluster keeps running");
-    dns.emplace(layout);
-    hold_interruptions();
-    if (Status s = stop_supervisor(pid); !s) return s;
   } else if (pid != 0) {
     std::printf("already running, supervised by process %d\n", pid);
     if (!changed.empty())
       note("add --restart to apply " + option_names(changed) + " to the running cluster");
-    Status s = wait_until_ready(layout, *config, static_cast<int>(call.options.number("wait")));
+    Status s = wait_until_ready(layout, *config, seconds_to_wait(call));
     if (s) return finish_switch(call, layout, *network);
     if (lock_owner(layout.lock()) != 0) return s;
     std::printf("it has stopped in the meantime; starting it again\n");
   }
-  Status s = config ? start_again(call, layout, requested) : create(call, layout);
-  if (s && dns) dns->await_successor();
-  dns.reset();
+  Status s = restarts ? restart(call, layout, requested, pid)
+             : config ? start_again(call, layout, requested, seconds_to_wait(call))
+                      : create(call, layout);
   if (s) s = finish_switch(call, layout, *network);
   if (!s) return s;
   if (call.options.number("wait") != 0) note(await_shared_settings(layout));

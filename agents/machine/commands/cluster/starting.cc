@@ -52,14 +52,18 @@ void print_warnings(const ClusterConfig& config) {
 void mask_interruptions(int how) {
   sigset_t signals;
   sigemptyset(&signals);
-  for (int number : {SIGINT, SIGHUP, SIGPIPE, SIGTERM}) sigaddset(&signals, number);
+  for (int number : {SIGINT, SIGHUP, SIGTERM}) sigaddset(&signals, number);
   ::sigprocmask(how, &signals, nullptr);
 }
 
 }  // namespace
 
-void hold_interruptions() {
+HeldInterruptions::HeldInterruptions() {
   mask_interruptions(SIG_BLOCK);
+}
+
+HeldInterruptions::~HeldInterruptions() {
+  mask_interruptions(SIG_UNBLOCK);
 }
 
 Status check_ready(const ClusterConfig& config, const Layout& layout) {
@@ -86,7 +90,6 @@ Status start_prepared(const ClusterConfig& config, const Layout& layout, int sec
   if (Status s = agents::mount_pool(layout.kubelet()); !s)
     std::fprintf(stderr, "warning: %s\n", s.error().message.c_str());
   if (Status s = start_in_background(config, layout); !s) return s;
-  mask_interruptions(SIG_UNBLOCK);
   return wait_until_ready(layout, config, seconds);
 }
 
