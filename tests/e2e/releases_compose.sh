@@ -34,7 +34,7 @@ services:
   migrate: {build: ., image: app, command: [/busybox, sh, /migration], volumes: ['data:/data']}
   web:
     image: app
-    command: [/busybox, sh, -c, '/busybox sleep ${DELAY:-0}; /busybox httpd -p 8000 -h /data; while test -e /data/index.html; do /busybox sleep 1; done; exit 1']
+    command: [/busybox, sh, -c, '/busybox sleep ${DELAY:-0}; /busybox httpd -p 8000 -h /data; while test -e /data/index.html; do /busybox sleep ${PERIOD:-1}; done; exit 1']
     healthcheck: {test: [CMD, /busybox, wget, -qO-, 'http://127.0.0.1:8000'], interval: 1s, start_period: 60s}
     environment: {PASSWORD: $KUBUS_COMMIT}
     volumes: ['data:/data']
@@ -94,3 +94,12 @@ sed -i 's|sh, /migration|ls, /data/index.html|' compose.yaml
 expect "changed nothing" ann compose up --guard 3s
 sed -i 's|ls, /data|rm, /data|' compose.yaml
 refuse "fails them now" ann compose up --guard 3s
+
+say "a harmful migration that the old Pod doesn't notice"
+ann compose down >/dev/null
+sed -i 's|rm, /data/index.html|sh, /migration|; s|wget, -qO-, [^]]*|"true"|' compose.yaml
+PERIOD=1000 up 4444444 'echo hello >/data/index.html'
+eventually 30 hello page
+up 5555555 '/busybox rm /data/index.html' --wait=false
+eventually 60 "which ran job/migrate" ann why deployment/web
+expect "commit 5555555" ann why deployment/web
