@@ -8,7 +8,7 @@ source "$(dirname "$0")/lab.sh"
 make_lan a b
 admin() { on a kubus "$@"; }
 standby() { admin get volumestandby data -o 'jsonpath={.spec.source} {.spec.nodeName} {.status.phase} {.status.message}'; }
-rewrite() { admin exec data -- busybox dd if=/dev/urandom of=/data/table bs=1M count=30 conv=fsync 2>/dev/null; }
+rewrite() { expect "records out" admin exec data -- busybox dd if=/dev/urandom of=/data/table bs=1M count=30 conv=fsync; }
 rounds() { on "$1" ls "$work/$1/kubelet/pool/standby/$volume"; }
 has_rounds() { [[ -n $(rounds "$1") ]]; }
 # leave_free HOST MEBIBYTES
@@ -43,7 +43,7 @@ leave_free b 65
 rewrite
 eventually 60 "Behind the standby's pool has no room" standby
 eventually_gone 60 has_rounds b
-has_rounds a
+has_rounds a || { say "FAILED: the standby has lost its copy"; exit 1; }
 admin exec data -- sh -c 'echo last >/data/rows'
 for host in a b; do on $host rm "$work/$host/kubelet/pool/ballast"; done
 eventually 120 last on a sh -c "cat $work/a/kubelet/pool/standby/$volume/*/rows"
