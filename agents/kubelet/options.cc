@@ -66,7 +66,9 @@ void declare_keep_options(kubus::Options* options) {
       ->number("keep-log-hours", "N",
                "Hours for which to keep the logs of removed containers, and usage; 0: none", 0)
       .range(0, kept::kMaxHours);
-  options->number("keep-log-mib", "N", "Maximum size of these logs and usage in MiB", 1024)
+  options
+      ->number("keep-log-mib", "N",
+               "Maximum size in MiB of these logs, the usage, and the figures of requests", 1024)
       .range(1, INT32_MAX);
 }
 

@@ -403,7 +403,7 @@ std::vector<Setting> node() { return {
    "on|off", "Whether this node adds policies to a firewalld that has locked its table, and reloads "
    "it (default for a new node: on)", 0, 0, {"on", "off"}},
   {"keep-log-mib", "keepLogMiB", field<&C::keep_log_mib>(), kNode, kWithRestart, "N",
-   "Maximum size of these logs and usage in MiB", 1, INT32_MAX},
+   "Maximum size in MiB of these logs, the usage, and the figures of requests", 1, INT32_MAX},
   {"kubelet-arg", "kubeletArgs", field<&C::kubelet_args>(), kNode, kWithRestart, "NAME=VALUE",
    "Another option for this machine's kubelet, such as image-gc-high-threshold=90; can be "
    "repeated. `kubus-kubelet --help` lists them"},
