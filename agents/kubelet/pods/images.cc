@@ -184,8 +184,10 @@ std::string pull_failure(const std::string& image, const std::string& words, siz
   } else if (is_image_missing(words)) {
     out += "; check its name and tag";
     // containerd 2 prefers any host's "not found" to the errors of the others.
-    if (auto name = parse_image(image); name && !names_on_mirrors(*name, mirrors).empty())
-      out += ", and whether this node can reach and log in to both the registry and its mirror";
+    if (auto name = parse_image(image); name && !names_on_mirrors(*name, mirrors).empty()) {
+      out += ", whether this node can reach both the registry and its mirror, and whether they ";
+      out += tried > 0 ? "accept its credentials" : "need a Secret in imagePullSecrets";
+    }
   }
   for (const std::string& name : absent) out += "; the pull secret \"" + name + "\" doesn't exist";
   return out;

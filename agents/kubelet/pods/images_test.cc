@@ -111,6 +111,7 @@ TEST(Images, FailuresNameTheRemedy) {
   EXPECT_THAT(pull_failure("i", "tls: x509: unknown authority", 0, {}), HasSubstr("--registry-ca"));
   const std::vector<std::string> mirrors = {"docker.io=https://m.io"};
   EXPECT_THAT(pull_failure("i", "not found", 1, {}, true, mirrors), HasSubstr("its mirror"));
+  EXPECT_THAT(pull_failure("i", "not found", 0, {}, false, mirrors), HasSubstr("imagePullSecrets"));
   EXPECT_THAT(pull_failure("r.io/i", "not found", 1, {}, true, mirrors), testing::EndsWith("tag"));
   EXPECT_EQ(pull_failure("i", "odd", 0, {}), "image \"i\" can't be pulled: odd");
 }
