@@ -103,3 +103,4 @@ eventually 30 hello page
 up 5555555 '/busybox rm /data/index.html' --wait=false
 eventually 60 "which ran job/migrate" ann why deployment/web
 expect "commit 5555555" ann why deployment/web
+expect "Either this change" ann why deployment/web

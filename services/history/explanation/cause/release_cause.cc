@@ -269,9 +269,10 @@ void blame_release(Reader& reader, const Case& problem, Explanation* out, Repair
   if (out->since_ns > blamed->time_ns + kSoon) return;
   out->cause = *blamed;
   out->certainty = Certainty::kInferred;
-  out->evidence =
-      fmt::format("It began with release {}, which ran {}. No other change is a candidate.",
-                  release->revision(), name_in(job->object, out->subject.ns));
+  out->evidence = fmt::format("It began with release {}, which ran {}. {}", release->revision(),
+                              name_in(job->object, out->subject.ns),
+                              blamed == job ? "No other change is a candidate."
+                                            : "Either this change or the Job can be at fault.");
   // The earlier code may fail with the migrated data too, so no undo is promised to help.
   repair->by_hand = fmt::format(
       "check what the Job did to the data; `kubus releases {}` shows how to revert the rest",
