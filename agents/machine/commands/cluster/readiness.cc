@@ -79,8 +79,9 @@ class Readiness {
         !s) {
       if (config_.joined() && s.error().code == Code::kTimeout && !session_.interrupted())
         s.error().message +=
-            "\n  if this node was removed, or the cluster was restored from before its join, run "
-            "`kubus down` and join again";
+            "\n  this node's agents are started, but the control plane doesn't answer; see "
+            "`kubus doctor`\n  only if this node was removed, or the cluster was restored from "
+            "before its join, run `kubus down` and join again";
       return s;
     }
     std::printf("  store      answers\n");
