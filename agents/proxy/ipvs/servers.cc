@@ -65,9 +65,11 @@ std::string frame(const RuleOptions& options) {
          fmt::format("ip saddr {0} ip daddr {0} snat to ip saddr", pods)});
   if (services.empty()) return out;
   // After IPVS, which takes what it forwards. The node's DNS agent may have an address there.
-  // The node itself connects from the Service's address, so replies are sent to that, too.
+  // The node itself connects from the Service's address, so replies are sent to that, too. So are
+  // the prompts of conntrack/resets.h, which belong to no tracked connection.
   chain("input", "filter", 101,
-        {"ct state established,related accept", "meta l4proto { tcp, udp } th dport 53 accept",
+        {"ct state established,related accept", "iif lo tcp flags == syn | ack accept",
+         "meta l4proto { tcp, udp } th dport 53 accept",
          fmt::format("ip daddr {} meta l4proto tcp reject with tcp reset", services),
          fmt::format("ip daddr {} reject", services)});
   return out;
