@@ -173,7 +173,7 @@ eventually 30 Running kubus get pod whole
 expect 50331648 group "$(field whole metadata.uid)"
 expect 50331648 own_limit whole
 expect LIMIT=50331648 kubus exec whole -- busybox env
-for limits in '1 67108864' '200m 41943040'; do
+for limits in '600m 67108864' '200m 41943040'; do
   read -r cpu bytes <<<"$limits"
   amounts="{\"cpu\":\"$cpu\",\"memory\":\"$bytes\"}"
   expect patched kubus patch pod whole --subresource resize -p "{\"spec\":{\"resources\":{\"limits\":$amounts,\"requests\":$amounts}}}"
@@ -181,6 +181,10 @@ for limits in '1 67108864' '200m 41943040'; do
   expect "$bytes" group "$(field whole metadata.uid)"
   expect "$bytes" own_limit whole
 done
+amounts='{"cpu":"9999","memory":"64Mi"}'
+expect patched kubus patch pod whole --subresource resize -p "{\"spec\":{\"resources\":{\"limits\":$amounts,\"requests\":$amounts}}}"
+eventually 10 Infeasible field whole status.conditions
+for part in resources.limits allocatedResources; do equal 200m field whole status.$part.cpu; done
 eventually 30 33554432 own_limit starting -c i
 expect patched kubus patch pod starting --subresource resize -p '{"spec":{"initContainers":[{"name":"i","resources":{"limits":{"memory":"64Mi"}}}]}}'
 eventually 10 67108864 own_limit starting -c i

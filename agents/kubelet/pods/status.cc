@@ -262,10 +262,13 @@ class StatusBuilder {
     set({"AllContainersRestarting", restarting, restarting ? "RestartAllContainersStarted" : ""});
   }
 
+  // The spec may ask for more than the node has granted. Each container notes the granted amounts.
   void set_pod_resources(bool resizing) {
-    const std::string text = with_pod_level(object_, "");
-    if (text.empty()) return;
-    const json::value granted = json::parse(text).at(kPodLevel);
+    if (with_pod_level(object_, "").empty() || pod_.containers.empty()) return;
+    const std::string& note = pod_.containers.front().resources;
+    if (note.empty()) return;
+    const json::value granted = value_in(json::parse(note), kPodLevel);
+    if (!granted.is_object()) return;
     status_["allocatedResources"] = object_in(granted, "requests");
     if (!resizing) status_["resources"] = granted;
   }
