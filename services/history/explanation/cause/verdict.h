@@ -28,6 +28,8 @@ inline std::optional<std::string> doubt_about(Reader& reader, const std::vector<
   if (hidden && (first.strength == Strength::kDiffers || first.strength == Strength::kSeparates))
     return "An input that you may not read can have changed too, so none is blamed.";
   const auto rivals = std::count_if(ranked.begin() + 1, ranked.end(), [&](const Suspect& other) {
+    // A mere difference doesn't clear a Job of the same release, whose run no undo reverts.
+    if (rival == Strength::kOpen && other.change.act && other.strength >= rival) return true;
     return other.strength >= rival && !belong_together(reader, first.change, other.change);
   });
   if (rivals == 0) return std::nullopt;
