@@ -391,7 +391,21 @@ void PodSupply::pull_from_registry(ImagePuller::Request request) {
     if (id || !request.needed() || !is_image_missing(id.error().message) ||
         !import_source_.was_shown_since(before))
       return request.done(std::move(id), with);
-    import_source_.when_hidden(lifetime_.bind([this, request] { pull_from_registry(request); }));
+    // That pull can be long, and meanwhile nothing would notice that this Pod is deleted.
+    constexpr std::chrono::seconds kPatience{10};
+    struct Wait {
+      std::unique_ptr<bus::Timer> timer;
+      bool is_over = false;
+    };
+    auto wait = std::make_shared<Wait>();
+    wait->timer =
+        ports_.clock.after(kPatience, lifetime_.bind([own = wait.get(), request, id, with] {
+          own->is_over = true;
+          request.done(id, with);
+        }));
+    import_source_.when_hidden(lifetime_.bind([this, request, wait] {
+      if (!wait->is_over) pull_from_registry(request);
+    }));
   };
   guard_and_pull(std::move(first));
 }
