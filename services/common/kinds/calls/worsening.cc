@@ -58,7 +58,8 @@ std::optional<requests::Rise> find_standstill(const Timeline& line, const Worsen
 }
 
 // A client that keeps a good connection for a while fails in bursts, and each pause looks like a
-// recovery. So several bursts count as one rise, if this failure was unknown before.
+// recovery. So several bursts count as one rise, if this failure was unknown before. The largest
+// burst doesn't count as evidence, or an outage that is over would make rare errors look new.
 std::optional<requests::Rise> find_bursts(const Worsening& worse, int64_t end) {
   constexpr int kMinBursts = 3;
   constexpr int64_t kMaxPauseSeconds = 45;
@@ -66,17 +67,19 @@ std::optional<requests::Rise> find_bursts(const Worsening& worse, int64_t end) {
   int bursts = 0;
   int64_t last = 0, pause = 0;
   bool was_bad = false;
-  requests::Sample before, after;
+  requests::Sample before, after, burst, largest;
   for (const requests::Figures& one : worse.figures) {
     const requests::Sample step{one.sum().errors(), one.sum().total()};
     if (step.bad > 0 && !was_bad && bursts++ > 0) pause = std::max(pause, one.start - last);
     was_bad = step.bad > 0;
     if (was_bad) last = one.start;
+    burst = was_bad ? burst + step : requests::Sample();
+    if (burst.bad > largest.bad) largest = burst;
     requests::Sample& part = bursts == 0 ? before : after;
     part = part + step;
   }
   if (bursts < kMinBursts || pause > kMaxPauseSeconds || end - last > 2 * pause ||
-      evidence_of_difference(before, after) < kMinEvidence)
+      evidence_of_difference(before, after - largest) < kMinEvidence)
     return std::nullopt;
   requests::Rise out = requests::rise_at(worse.figures, requests::Signal::kErrors, 0, {});
   out.lasts = true;

@@ -54,6 +54,21 @@ TEST_F(Worsenings, BurstsAreOneRiseUntilTheyEnd) {
   EXPECT_FALSE(of("db"));
 }
 
+TEST_F(Worsenings, RareErrorsAroundAnOutageAreNoBurstsOfIt) {
+  auto pass_with_rare_errors = [&] {
+    for (int i = 0; i < 6; ++i) {
+      pass(2, {{"db", {.answers = 4, .errors = 1}}});
+      pass(10, {{"db", {.answers = 4}}});
+    }
+  };
+  pass(20, {{"db", {.answers = 4}}});
+  pass_with_rare_errors();
+  pass(60, {{"db", {.answers = 4, .errors = 4}}});
+  EXPECT_TRUE(of("db"));
+  pass_with_rare_errors();
+  EXPECT_FALSE(of("db"));
+}
+
 TEST_F(Worsenings, CallsWithAShortPastAreDatedByTheWorkloadsOtherCalls) {
   pass(2, {{"names", {.answers = 4, .errors = 1}}});
   pass(300, {{"db", {.answers = 4}}});
