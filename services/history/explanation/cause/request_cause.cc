@@ -312,11 +312,14 @@ class RequestInquiry {
       one->strength = Strength::kPlausible;
       one->change.evidence = "It began with this restart, which has changed nothing on record.";
     }
+    // Users and databases are often called after the workload or its namespace.
+    const std::string known =
+        fmt::format("{}\n{} {}", usual_, problem_.workload.ns(), problem_.workload.name());
     std::vector<inquiry::FieldChange>& fields = one->change.fields;
     for (auto field = fields.begin(); field != fields.end() && !one->change.cleared; ++field) {
       // A new Pod may print its settings, so only errors count against those.
       bool of_route = path_.routes.contains(one->change.object);
-      std::string word = named_by(of_route ? news_ : leads_.errors, usual_, *field);
+      std::string word = named_by(of_route ? news_ : leads_.errors, known, *field);
       if (word.empty()) continue;
       one->quoted = true;
       if (one->strength == Strength::kSeparates) one->strength = Strength::kProven;
