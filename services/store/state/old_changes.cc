@@ -78,8 +78,6 @@ void OldChange::drop_values() {
 }
 
 Buffer OldChange::encode() const {
-  thread_local std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
-                                                                            ZSTD_freeCCtx);
   OldHeader header{static_cast<uint32_t>(event.size()), static_cast<uint32_t>(before.size()), kind,
                    rank, static_cast<uint8_t>(namespace_uid.size())};
   std::string plain(as_text(event.view()));
@@ -87,8 +85,9 @@ Buffer OldChange::encode() const {
   plain.append(as_text(before.view())).append(namespace_uid, 0, header.uid_size);
   Buffer out(sizeof header + ZSTD_compressBound(plain.size()));
   std::memcpy(out.data(), &header, sizeof header);
-  size_t size = ZSTD_compressCCtx(context.get(), &out[sizeof header], out.size() - sizeof header,
-                                  plain.data(), plain.size(), kOldLevel);
+  // Any worker can get here. A kept context would hold megabytes in each, after one large object.
+  size_t size = ZSTD_compress(&out[sizeof header], out.size() - sizeof header, plain.data(),
+                              plain.size(), kOldLevel);
   KUBUS_CHECK(!ZSTD_isError(size));
   out.resize(sizeof header + size);
   return out;

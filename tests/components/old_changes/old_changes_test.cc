@@ -3,9 +3,11 @@
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <malloc.h>
 #include <unistd.h>
 
 #include <filesystem>
+#include <thread>
 
 #include "bus/old_changes.h"
 #include "services/history/inquiry/long_reach.h"
@@ -423,6 +425,17 @@ TEST_F(Old, renewals_are_patches_except_for_clients_that_cannot_read_them) {
     EXPECT_TRUE(force ? patches > 15 : patches == 0) << patches;
   }
   save_and_restore({.with_secrets = true});
+}
+
+// Otherwise the store grows whenever another of its workers gets its first large object.
+TEST(OldChange, EncodingLeavesNoMemoryWithItsThread) {
+  auto allocated_bytes = [] { return ::mallinfo2().uordblks + ::mallinfo2().hblkhd; };
+  const OldChange change{.event = Payload(Buffer(1 << 20))};
+  std::thread([&] {
+    const size_t before = allocated_bytes();
+    EXPECT_FALSE(change.encode().empty());
+    EXPECT_LT(allocated_bytes(), before + (64 << 10));
+  }).join();
 }
 
 }  // namespace
