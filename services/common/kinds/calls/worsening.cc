@@ -110,6 +110,13 @@ int64_t last_call_without(const Timelines& all, const Timeline& line) {
   return replaces || first - oldest >= 2 * pause ? last : 0;
 }
 
+int64_t last_answer_in(const Timeline& line) {
+  for (const auto& [time, step] : std::views::reverse(line.steps)) {
+    if (step.sum.answers > 0) return time;
+  }
+  return 0;
+}
+
 struct Search {
   const Timelines& all;
   const Timeline& line;
@@ -118,7 +125,12 @@ struct Search {
   std::optional<Worsening> find(Failure failure, size_t bucket = 0) const {
     if (as_requests(line.sum(), failure, bucket).errors() == 0) return std::nullopt;
     Worsening out{.failure = failure};
+    // A past time without answers is no proof that the answers were good.
+    const bool is_answer =
+        failure == Failure::kDenied || failure == Failure::kErrors || failure == Failure::kRejected;
+    const int64_t answered_until = is_answer ? last_answer_in(line) : 0;
     for (const auto& [time, step] : line.steps) {
+      if (step.sum.answers == 0 && time < answered_until) continue;
       requests::Figures& one = out.figures.emplace_back();
       one.start = time;
       one.seconds = step.seconds;

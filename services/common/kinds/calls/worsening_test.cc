@@ -69,6 +69,15 @@ TEST_F(Worsenings, RareErrorsAroundAnOutageAreNoBurstsOfIt) {
   EXPECT_FALSE(of("db"));
 }
 
+TEST_F(Worsenings, UsualErrorsAreNotNewAfterATimeWithoutAnswers) {
+  pass(100, {{"db", {.answers = 10, .errors = 1}}});
+  pass(80, {{"db", {.refused = 10}}});
+  for (int i = 0; i < 30; ++i) {
+    pass(10, {{"db", {.answers = 10, .errors = 1}}});
+    EXPECT_FALSE(of("db")) << i;
+  }
+}
+
 TEST_F(Worsenings, CallsWithAShortPastAreDatedByTheWorkloadsOtherCalls) {
   pass(2, {{"names", {.answers = 4, .errors = 1}}});
   pass(300, {{"db", {.answers = 4}}});
