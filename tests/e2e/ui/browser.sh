@@ -8,6 +8,8 @@ if [[ ${1:-} != inside ]]; then
   exec unshare --net --mount "$0" inside "$@"
 fi
 shift
+source "$here/../roomy_disk.sh"
+ensure_roomy_disk
 source "$here/../lib.sh"
 # Chromium aborts its requests with ERR_NETWORK_CHANGED when an address comes or goes, as the link-local one of each Pod's veth would.
 [[ ! -e /proc/sys/net/ipv6 ]] || echo 1 >/proc/sys/net/ipv6/conf/default/addr_gen_mode
