@@ -70,6 +70,12 @@ bool Incidents::follows_loss(const Message& message, bus::Instant at) const {
          std::ranges::any_of(kConsequences, has_reason);
 }
 
+// The Problems of a lost machine's workloads open only some time after its own.
+bool Incidents::precedes_fresh_loss(const Incident& incident, bus::Instant now) const {
+  return lost_at_ && now < *lost_at_ + kFirstDigest && !incident.of_node &&
+         incident.ended <= lost_at_;
+}
+
 bool Incidents::echoes_outage(const Message& message) const {
   if (message.reason != diagnosis::name_of(diagnosis::Reason::kRequestsFailing)) return false;
   const std::string prefix = message.ns + "/";
@@ -97,7 +103,7 @@ void Incidents::open(Incident* incident, Message message, bus::Instant at) {
   Held opening{std::move(message), at};
   if (is_loss(opening.message) && !follows) {
     // Without the node's own Problem, those of the workloads make the first message together.
-    loss_changed_ = at;
+    loss_changed_ = lost_at_ = at;
     if (!incident->of_node) opening.due = at + 3 * kInFlight;
     if (digest_at_ <= at) digest_at_ = incident->of_node ? at + kFirstDigest : opening.due;
   }
@@ -187,7 +193,8 @@ void Incidents::doubt_recoveries(const std::function<bool(const std::string&)>& 
   constexpr std::chrono::seconds kNextCheck{5};
   for (auto& [key, incident] : incidents_) {
     std::optional<Held>& ending = incident.ending;
-    if (!ending || ending->due > now || !incident.recovery || !fails(ending->message.ns)) continue;
+    if (!ending || ending->due > now || !incident.recovery) continue;
+    if (!precedes_fresh_loss(incident, now) && !fails(ending->message.ns)) continue;
     ending->doubted = ending->doubted.value_or(now);
     // Another site of the namespace may fail for good.
     if (now < *ending->doubted + kMaxSettle) ending->due = now + kNextCheck;

@@ -27,8 +27,8 @@ class Incidents {
  public:
   // Takes the messages in the order of their revisions. `age`: how long ago the change happened.
   void add(Message message, bus::Instant now, bus::Duration age);
-  // Postpones the recoveries that are due in namespaces whose visitors get errors, each for a
-  // limited time. Call it before take_due().
+  // Postpones the recoveries that are due in namespaces whose visitors get errors, and those that a
+  // machine's loss may just have outdated, each for a limited time. Call it before take_due().
   void doubt_recoveries(const std::function<bool(const std::string& ns)>& fails, bus::Instant now);
   // Removes and returns the messages that are due. They count as reported from then on.
   std::vector<Message> take_due(bus::Instant now);
@@ -60,12 +60,14 @@ class Incidents {
   void end(Incident* incident, Message message, bus::Instant at, bus::Instant now);
   void release(Incident* incident);
   bool follows_loss(const Message& message, bus::Instant at) const;
+  bool precedes_fresh_loss(const Incident& incident, bus::Instant now) const;
   bool echoes_outage(const Message& message) const;
   std::optional<bus::Instant> end_of_loss() const;
 
   std::map<std::string, Incident> incidents_;
   std::vector<Message> ready_;
   std::optional<bus::Instant> loss_changed_;  // when a machine was last lost, or returned
+  std::optional<bus::Instant> lost_at_;       // when one was last lost
   bus::Instant digest_at_;                    // when its consequences are next reported
 };
 

@@ -105,6 +105,22 @@ TEST_F(IncidentsTest, ARecoveryWaitsForFiveMinutesWhileVisitorsGetErrors) {
   EXPECT_EQ(posts.back(), "Resolved: web");
 }
 
+TEST_F(IncidentsTest, AHeldRecoveryWaitsUntilTheConsequencesOfANewLossAreKnown) {
+  add(true, "node", "NodeLost");
+  add(true, "hit", "NodeLost");
+  add(true, "spared", "NodeLost");
+  pass(60);
+  for (const char* name : {"node", "hit", "spared"}) add(false, name, "NodeLost");
+  pass(10);
+  add(true, "node", "NodeLost");
+  pass(45);
+  EXPECT_TRUE(seems_open["hit"]);
+  add(true, "hit", "NodeLost");
+  pass(400);
+  EXPECT_TRUE(seems_open["hit"]);
+  EXPECT_FALSE(seems_open["spared"]);
+}
+
 TEST_F(IncidentsTest, ALostMachineIsOneConversationThatDelaysNothingElse) {
   add(true, "node", "NodeLost");
   for (int i = 0; i < 20; ++i) {
