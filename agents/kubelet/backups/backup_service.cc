@@ -164,10 +164,14 @@ void BackupService::start_in_turn(const TaskPtr& task, const std::string& direct
   constexpr std::chrono::milliseconds kCheckAgain{200};
   constexpr int kMaxChecks = 150;
   if (task->gone) return end(task, {});
-  if (std::ranges::none_of(tasks_,
-                           [&](const TaskPtr& other) { return other->directory == directory; })) {
+  const bool saves = task->job->action == backups::Job::Action::kSave;
+  // The node ends a deleted Pod's containers by itself, as after the objects have been restored.
+  const bool awaits_pod = !saves && checks < kMaxChecks && has_deleted_viewer(directory);
+  if (!awaits_pod && std::ranges::none_of(tasks_, [&](const TaskPtr& other) {
+        return other->directory == directory;
+      })) {
     task->directory = directory;
-    return task->job->action == backups::Job::Action::kSave ? save(task) : restore(task);
+    return saves ? save(task) : restore(task);
   }
   if (checks == kMaxChecks)
     return end(task, Error(Code::kConflict, "another backup or restore of it is in progress"));
@@ -379,6 +383,23 @@ void BackupService::end_save(const TaskPtr& task, const Status& status) {
   });
 }
 
+std::vector<std::string> BackupService::viewers_of(const std::string& directory) const {
+  std::vector<std::string> out;
+  std::error_code code;
+  std::filesystem::directory_iterator at(state_dir_ + "/pods", code);
+  for (; !code && at != std::filesystem::directory_iterator(); at.increment(code)) {
+    if (has_view_of(at->path(), directory)) out.push_back(at->path().filename());
+  }
+  return out;
+}
+
+bool BackupService::has_deleted_viewer(const std::string& directory) const {
+  const std::vector<Object> all = edges_.pods.all();
+  return std::ranges::any_of(viewers_of(directory), [&](const std::string& uid) {
+    return std::ranges::count(all, uid, &Object::uid) == 0;
+  });
+}
+
 // Pods that wait for a missing directory don't use it yet.
 Status BackupService::check_unused(const Task& task) const {
   if (!exists(task.directory)) return {};
@@ -389,11 +410,8 @@ Status BackupService::check_unused(const Task& task) const {
   if (!users.empty()) return backups::claim_in_use(users);
   // The containers of a Pod can outlive its object, and other volumes can have the same path.
   std::vector<Object> all = edges_.pods.all();
-  std::error_code code;
-  std::filesystem::directory_iterator at(state_dir_ + "/pods", code);
-  for (; !code && at != std::filesystem::directory_iterator(); at.increment(code)) {
-    if (!has_view_of(at->path(), task.directory)) continue;
-    auto pod = std::ranges::find(all, at->path().filename().string(), &Object::uid);
+  for (const std::string& uid : viewers_of(task.directory)) {
+    auto pod = std::ranges::find(all, uid, &Object::uid);
     if (pod == all.end()) return used_by("a deleted Pod whose containers haven't ended");
     if (!pods::is_finished(*pod)) return used_by(fmt::format("Pod {}/{}", pod->ns(), pod->name()));
   }

@@ -54,7 +54,8 @@ class BackupService {
   void on_input(const TaskPtr& task, std::string_view bytes);
   void on_client_gone(const TaskPtr& task);
   void hold(const TaskPtr& task);
-  // Saves or restores once no other job has the directory. `checks`: how often it has waited.
+  // Saves or restores once no other job has the directory. A restore also waits for deleted Pods.
+  // `checks`: how often it has waited.
   void start_in_turn(const TaskPtr& task, const std::string& directory, int checks = 0);
   void release(const TaskPtr& task, std::optional<HookRunner::Failure> failure);
   void take_snapshot(const TaskPtr& task);
@@ -67,6 +68,9 @@ class BackupService {
   void commit(const TaskPtr& task);
   void end_restore(const TaskPtr& task, Status status, backups::Reply reply = {});
   Result<std::string> directory_of(const backups::Job& job) const;
+  // Returns the uids of the Pods on this node's disk that have the directory as a volume.
+  std::vector<std::string> viewers_of(const std::string& directory) const;
+  bool has_deleted_viewer(const std::string& directory) const;
   Status check_unused(const Task& task) const;
   // `done` is called once, also if the client has gone.
   void run_restic(const TaskPtr& task, const std::string& directory, std::vector<std::string> words,

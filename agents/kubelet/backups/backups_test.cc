@@ -383,9 +383,25 @@ TEST_F(NodeBackups, ARestoreThatFailsOrMeetsAPodLeavesThePresentFiles) {
   fs::path views = dir_ + "/pods/forced/volumes/kubernetes.io~local-volume";
   fs::create_directories(views);
   fs::create_directory_symlink(volume_, views / "pv");
-  EXPECT_THAT(send(Job::Action::kRestore, true)->error(), HasSubstr("a deleted Pod"));
+  restore = send(Job::Action::kRestore, true);
+  pass(30);
+  EXPECT_THAT(restore->error(), HasSubstr("a deleted Pod"));
   EXPECT_EQ(read_or_empty(volume_ + "/file"), "present");
   EXPECT_FALSE(exists(volume_ + ".kubus-restoring"));
+}
+
+TEST_F(NodeBackups, ARestoreWaitsForTheEndOfADeletedPod) {
+  fs::path views = dir_ + "/pods/forced/volumes/kubernetes.io~local-volume";
+  fs::create_directories(views);
+  fs::create_directory_symlink(volume_, views / "pv");
+  auto restore = send(Job::Action::kRestore, true);
+  pass(10);
+  ASSERT_EQ(restore->error(), "");
+  EXPECT_EQ(restic_, nullptr);
+  fs::remove_all(dir_ + "/pods/forced");
+  pass();
+  end_restore(0);
+  EXPECT_EQ(read_or_empty(volume_ + "/file"), "restored");
 }
 
 TEST_F(NodeBackups, AMissingDirectoryAppearsOnlyWithAllItsFiles) {
