@@ -58,12 +58,12 @@ until_says "10.0.0.1=true 10.0.0.2=true" endpoints web
 kill_component controllers
 k delete pod w1 >/dev/null
 running other 10.0.0.3 False
-until_says "10.0.0.2=true" endpoints web
+until_says "<10.0.0.2=true>" eval 'say "<$(endpoints web)>"'
 [[ $(endpoints web) == "10.0.0.2=true" ]] || { say "FAILED: web has $(endpoints web)"; exit 1; }
 [[ $(kubus get endpointslices -l kubernetes.io/service-name=web -o name | wc -l) == 1 ]] || { say "FAILED: web has several slices"; exit 1; }
 k delete service web >/dev/null
 until_says "" names endpointslices -l kubernetes.io/service-name=web
-until_says "10.0.0.2=true" endpoints both
+until_says "<10.0.0.2=true>" eval 'say "<$(endpoints both)>"'
 k delete service both >/dev/null
 k delete pod w2 other >/dev/null
 
