@@ -15,7 +15,7 @@ stop_all() {
 }
 trap stop_all EXIT
 
-port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+port=18090
 start_sink() {
   python3 "$here/http_sink.py" "$port" "$work/taken" --fail 7 &
   sink=$!

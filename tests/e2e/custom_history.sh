@@ -24,7 +24,7 @@ subscription() {
   echo "{apiVersion: kubus.io/v1, kind: Subscription, metadata: {name: sizes}, spec: {kinds: [widgets], changed: [$1], target: {type: Webhook, secretName: hook}}}"
 }
 
-port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+port=18090
 python3 "$(dirname "$0")/http_sink.py" "$port" "$work/taken" &
 kubus up --no-node --api-port 0 --bus-port 0 --stream-events --allow-subscription-addresses 127.0.0.1/32 --keep-kind gadgets.example.com=1s >/dev/null
 entry certificate-authority-data "$KUBUS_STATE/kubeconfig" | base64 -d >"$work/ca"

@@ -146,7 +146,11 @@ kind: Pod
 metadata: {name: job}
 spec: {restartPolicy: Never, containers: [{name: main, image: job}]}
 YAML
-port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+# This socket reserves the port without listening on it.
+start port python3 -c 'import signal, socket; s = socket.socket(); s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+s.bind(("127.0.0.1", 0)); print(s.getsockname()[1], flush=True); signal.pause()'
+eventually 30 "" test -s "$work/port.out"
+port=$(<"$work/port.out")
 start failed in_node failed_pods.js --credentials "$credentials" --url "http://127.0.0.1:$port/" --state "$work/failed.position" \
   --after 1
 kubus patch pod job --subresource status --type merge -p '{"status":{"phase":"Failed","reason":"Evicted","containerStatuses":[{"name":"main","image":"job","imageID":"","ready":false,"restartCount":0,"state":{"terminated":{"exitCode":3,"reason":"Error"}}}]}}' >/dev/null
