@@ -42,9 +42,11 @@ YAML
 kubus user create eve --role reader -n default --kubeconfig "$work/eve.yaml" >/dev/null
 refuse "cannot patch" kubus --kubeconfig "$work/eve.yaml" patch secret db -p '{"type":"x"}'
 equal 3 patches
-ann get secrets -l a=b --watch --request-timeout 1s >/dev/null 2>&1 || true
+kubectl --kubeconfig "$work/ann.yaml" --cache-dir "$work/cache" get secrets -l a=b --watch >/dev/null 2>&1 &
+watcher=$!
+eventually 30 "watch secrets/default" accesses --user ann
+kill "$watcher"
 expect "list secrets/default: labels a=b" accesses --user ann --name db
-eventually 10 "watch secrets/default" accesses --user ann
 revision=$(ann get secret db -o 'jsonpath={.metadata.resourceVersion}')
 kubus --kubeconfig "$work/ann.yaml" get secret db --at "$revision" -o json >/dev/null
 expect "get secrets/default/db: revision $revision" accesses --user ann

@@ -66,6 +66,7 @@ spec:
   - {name: own, persistentVolumeClaim: {claimName: own}}
 YAML
 eventually 30 "first words" kubus logs collector
+eventually 30 :// field collector status.containerStatuses.0.containerID
 uid=$(field collector metadata.uid) id=$(field collector status.containerStatuses.0.containerID)
 token=$(kubus exec collector -- cat /var/run/secrets/kubernetes.io/serviceaccount/token)
 node=https://192.0.2.10:$(kubus get node n1 -o json | jq .status.daemonEndpoints.kubeletEndpoint.Port)

@@ -65,6 +65,7 @@ for round in 1 2 3; do
 done
 supervisor=$(sed -n 's/.*"pid":\([0-9]*\),"components".*/\1/p; s/^{"pid":\([0-9]*\),.*/\1/p' "$KUBUS_STATE/run/status.json" | head -n 1)
 kill -9 "$supervisor"
+eventually_gone 30 is_running "$KUBUS_STATE"
 expect ready kubus up
 [[ $(kubus get cm -o name | grep -c -E 'before|after') == 24 ]] || { say "FAILED: acknowledged writes are missing"; exit 1; }
 

@@ -43,6 +43,7 @@ create unseen
 expect "stream KUBUS_default" kubus stream enable --max-bytes 100000000
 eventually 20 whole whole
 expect "the cluster is at revision" kubus stream status
+eventually 30 ", 1 durable consumers" kubus stream status
 
 say "the stream's account has no access to anything else"
 timeout 60 python3 "$here/nats.py" "$work/admin.json" 'kubus.default.event.>' >"$work/foreign.txt" &

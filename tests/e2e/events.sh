@@ -3,6 +3,7 @@
 source "$(dirname "$0")/lib.sh"
 
 kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
+rests
 config() { printf 'apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: %s\n  labels: {app: %s}\ndata:\n  value: "%s"\n' "$1" "${3:-none}" "$2"; }
 revision() { kubus get cm/"$1" -o json | sed -n 's/.*"resourceVersion": "\([0-9]*\)".*/\1/p'; }
 revisions() { sed -n 's/^{"revision":\([0-9]*\).*/\1/p' "$@"; }

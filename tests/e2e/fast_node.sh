@@ -96,7 +96,7 @@ on a kubus up --restart --prefer-crun off >/dev/null
 run fourth && started fourth
 equal runc runtime_of fourth
 started second
-inside second touch /tmp/end
+inside second touch /tmp/end || true # the container may end before the command
 started second 1
 equal $preferred runtime_of second
 advises runc
