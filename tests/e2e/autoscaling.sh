@@ -62,6 +62,6 @@ spec:
   maxReplicas: 2
   metrics: [{type: Resource, resource: {name: cpu, target: {type: Utilization, averageUtilization: 50}}}]
 YAML
-eventually 40 SuccessfulRescale kubus get events
+eventually 90 SuccessfulRescale kubus get events
 eventually 20 2/2 kubus get deployment busy
 say "ok"

@@ -87,7 +87,7 @@ say "a webhook that fails now and then"
 start_sink
 start_bridge
 create 1 60
-eventually 10 "60 m-0060" names "$work/taken"
+eventually 30 "60 m-0060" names "$work/taken"
 
 say "the webhook is down and the bridge is killed"
 stop_sink

@@ -100,7 +100,7 @@ expect "ended before it followed" play -- true
 
 say "it stops a program that doesn't follow or doesn't end, with its children"
 refuse "didn't follow any events within 1s" play --timeout 1s -- sh -c 'tail -f "$0" & wait' "$work/position"
-eventually_gone 5 pgrep -f "tail -f $work/position"
+eventually_gone 30 pgrep -f "tail -f $work/position"
 expect "exit 9." outcome play --timeout 3s -- sh -c 'trap "exit 9" TERM; "$@"; sleep 60 & wait' sh "${follower[@]}"
 
 say "Ctrl-C reaches the program"

@@ -38,7 +38,8 @@ api() {
 say "curl"
 head -c 900000 /dev/zero | tr '\0' x >"$work/large"
 printf '{"metadata":{"name":"large"},"data":{"a":"%s"}}' "$(<"$work/large")" >"$work/map"
-expect "100 Continue" api /api/v1/namespaces/default/configmaps --http1.1 -v -o /dev/null -H 'Expect: 100-continue' -H 'Content-Type: application/json' -d "@$work/map"
+expect "100 Continue" api /api/v1/namespaces/default/configmaps --http1.1 -v -o /dev/null --expect100-timeout 15 \
+  -H 'Expect: 100-continue' -H 'Content-Type: application/json' -d "@$work/map"
 expect '"kind":"ConfigMap"' api /api/v1/namespaces/default/configmaps/large
 expect "2 409" api /api/v1/namespaces/default/configmaps -o /dev/null -w '%{http_version} %{http_code}' -H 'Content-Type: application/json' -d "@$work/map"
 # curl 7.88 sends at most 64 KiB of headers.

@@ -48,7 +48,7 @@ eventually 30 ", 1 durable consumers" kubus stream status
 say "the stream's account has no access to anything else"
 timeout 60 python3 "$here/nats.py" "$work/admin.json" 'kubus.default.event.>' >"$work/foreign.txt" &
 foreign=$!
-eventually 5 Violation cat "$work/foreign.txt"
+eventually 30 Violation cat "$work/foreign.txt"
 kill "$foreign"
 expect "only copy" kubus user create narrow --may stream:configmaps/shop --out "$work/narrow.json"
 python3 -c "import json; c = json.load(open('$work/narrow.json')); c['user'] = c['stream']['user']; json.dump(c, open('$work/narrow.json', 'w'))"

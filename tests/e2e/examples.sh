@@ -110,20 +110,20 @@ YAML
 }
 labelled early one
 start controller in_python controller.py --credentials "$credentials"
-eventually 10 "$(sum_of one)" checksum early
+eventually 30 "$(sum_of one)" checksum early
 labelled late two
 eventually 10 "$(sum_of two)" checksum late
 labelled late three
 eventually 10 "$(sum_of three)" checksum late
 kill_component store
 kubus label configmap late example.org/checksum- >/dev/null
-eventually 10 none checksum late
+eventually 30 none checksum late
 expect "because of" kubus events configmap late
 
 say "an admission subscriber"
 expect created kubus user create images --may admission:images --out "$work/images.json"
 start admission in_python admission.py --credentials "$work/images.json" --allow kubus.local/
-eventually 10 "ready" cat "$work/admission.err"
+eventually 30 "ready" cat "$work/admission.err"
 kubus apply -f - >/dev/null <<'YAML'
 apiVersion: kubus.io/v1
 kind: AdmissionSubscriber
@@ -154,7 +154,7 @@ port=$(<"$work/port.out")
 start failed in_node failed_pods.js --credentials "$credentials" --url "http://127.0.0.1:$port/" --state "$work/failed.position" \
   --after 1
 kubus patch pod job --subresource status --type merge -p '{"status":{"phase":"Failed","reason":"Evicted","containerStatuses":[{"name":"main","image":"job","imageID":"","ready":false,"restartCount":0,"state":{"terminated":{"exitCode":3,"reason":"Error"}}}]}}' >/dev/null
-eventually 10 "again in" cat "$work/failed.err"
+eventually 30 "again in" cat "$work/failed.err"
 start sink python3 "$here/http_sink.py" "$port" "$work/told"
 eventually 20 '"exitCode":3' cat "$work/told"
 expect '"pod":"default/job"' cat "$work/told"

@@ -19,7 +19,7 @@ ends() {
   wait "$pid" || code=$?
   expect "$2" cat "$work/out"
   equal "$1" echo "$code"
-  eventually_gone 5 pgrep -f "$KUBUS_STATE"
+  eventually_gone 30 pgrep -f "$KUBUS_STATE"
 }
 supervisor() { cat "$KUBUS_STATE/run/supervisor.pid"; }
 

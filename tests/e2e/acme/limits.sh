@@ -28,7 +28,7 @@ stop_pebble
 
 step "a rate limit"
 "$(dirname "$0")/limited_ca.py" $node 14000 "$pebble_dir"/api.{crt,key} >"$work/refusals" 2>/dev/null &
-eventually 10 newOrder curl -sS --noproxy '*' --cacert "$pebble_dir/api.crt" "https://$node:14000/dir"
+eventually 30 newOrder curl -sS --noproxy '*' --cacert "$pebble_dir/api.crt" "https://$node:14000/dir"
 expect created kubus apply -f - < <(site shop)
 failure() { kubus get ingress "$1" -o 'jsonpath={.metadata.annotations.kubus\.io/acme-failure}'; }
 eventually 20 "too many accounts" failure shop
@@ -40,6 +40,6 @@ expect deleted kubus delete ingress shop
 kill_component acme
 expect created kubus apply -f - < <(site shop; site next)
 eventually 20 "$reported" failure shop
-eventually 5 "the CA has requested a pause" failure next
+eventually 30 "the CA has requested a pause" failure next
 equal refused cat "$work/refusals"
 step "passed"

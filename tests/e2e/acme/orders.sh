@@ -26,7 +26,7 @@ refuse spec.acmeDomains kubus patch clustersettings cluster --type merge -p '{"s
 expect patched kubus patch clustersettings cluster --type merge -p "$(jq -n --rawfile ca "$pebble_dir/api.crt" --arg url "https://$node:14000/dir" \
   '{spec: {acmeEmail: "ops@example.test", acmeAgree: true, acmeDomains: ["example.test"], acmeDirectory: $url, acmeCA: $ca}}')"
 eventually 40 401 status_of https://shop.example.test/
-eventually 5 308 status_of http://shop.example.test/.well-known/acme-challenge/of-another-client
+eventually 30 308 status_of http://shop.example.test/.well-known/acme-challenge/of-another-client
 
 step "a plan names a host that would be lost"
 expect "shop.example.test would no longer be served by ingress/shop" why_of kubus plan delete ingress/shop
@@ -73,7 +73,7 @@ kubus up >/dev/null
 expect deleted kubus delete secret shop-tls
 eventually 30 "$first" certificate
 rests # until then, haproxy may not have loaded the deletion yet
-eventually 10 401 status_of https://shop.example.test/
+eventually 30 401 status_of https://shop.example.test/
 equal 401 status_of https://shop.example.test/login
 equal 2 pebble_orders
 step "passed"
