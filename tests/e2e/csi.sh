@@ -124,5 +124,5 @@ expect "unstage d1" kubus logs plugin
 equal "0 mounts" mounts
 equal votes cat "$work/plugin/data/d1/file"
 eventually 10 '[]' show volumeattachments .
-equal '[null,null]' show nodes '.status.volumesInUse, .status.volumesAttached'
+eventually 10 '[null,null]' show nodes '.status.volumesInUse, .status.volumesAttached'
 say "ok"
