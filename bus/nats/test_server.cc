@@ -27,13 +27,14 @@ sockaddr_in loopback(uint16_t port) {
   return a;
 }
 
-uint16_t free_port() {
-  int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+// Binds the socket to a free port, on which a server that sets SO_REUSEADDR can still listen.
+uint16_t reserve_port(int fd) {
+  const int on = 1;
   sockaddr_in a = loopback(0);
   socklen_t size = sizeof a;
   KUBUS_CHECK(::bind(fd, reinterpret_cast<sockaddr*>(&a), size) == 0);
   KUBUS_CHECK(::getsockname(fd, reinterpret_cast<sockaddr*>(&a), &size) == 0);
-  ::close(fd);
+  KUBUS_CHECK(::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0);
   return ntohs(a.sin_port);
 }
 
@@ -56,12 +57,14 @@ TestServer::TestServer(ServerTickets tickets)
 TestServer::TestServer(ServerConfig config) : config_(std::move(config)) {
   char name[] = "/tmp/kubus-nats-XXXXXX";
   directory_ = ::mkdtemp(name);
-  config_.port = free_port();
+  reservation_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  config_.port = reserve_port(reservation_);
   start();
 }
 
 TestServer::~TestServer() {
   kill();
+  ::close(reservation_);
   std::filesystem::remove_all(directory_);
 }
 

@@ -31,6 +31,7 @@ class TestServer {
   void write_config();
   ServerConfig config_;
   std::string directory_;
+  int reservation_ = -1;  // a socket that keeps the port while no server listens
   pid_t pid_ = 0;
 };
 

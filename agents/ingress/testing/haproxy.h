@@ -9,6 +9,7 @@
 
 #include <filesystem>
 #include <string>
+#include <vector>
 
 #include "agents/ingress/haproxy/control.h"
 
@@ -81,8 +82,20 @@ struct HaproxyTest : ::testing::Test {
   ~HaproxyTest() override {
     EXPECT_TRUE(Control(directory, 0).stop());
     std::filesystem::remove_all(directory);
+    for (int fd : reservations) ::close(fd);
   }
-  static uint16_t free_port() { return Server("").port; }
+  // Reserves a port until the test ends. Only a server that sets SO_REUSEADDR can listen on it.
+  uint16_t free_port() {
+    const int fd = reservations.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+    const int on = 1;
+    sockaddr_in at{};
+    at.sin_family = AF_INET;
+    socklen_t size = sizeof at;
+    EXPECT_EQ(::bind(fd, reinterpret_cast<sockaddr*>(&at), size), 0);
+    ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    ::getsockname(fd, reinterpret_cast<sockaddr*>(&at), &size);
+    return ntohs(at.sin_port);
+  }
 
   void route(const std::string& host, PathMatch match, const std::string& path,
              const std::string& backend, bool https_only = false) {
@@ -123,6 +136,7 @@ struct HaproxyTest : ::testing::Test {
     return ::mkdtemp(pattern.data());
   }
 
+  std::vector<int> reservations;
   std::string directory = make_directory();
   Control control{directory, 1'700'000'000};
   Settings settings;

@@ -19,9 +19,10 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
 struct HealthServerTest : ::testing::Test {
-  static int free_port() {
-    asio::io_context own;
-    return tcp::acceptor(own, tcp::endpoint(tcp::v4(), 0)).local_endpoint().port();
+  // Reserves a port, on which a server that sets SO_REUSEADDR can still listen.
+  int free_port() {
+    reservation.set_option(tcp::socket::reuse_address(true));
+    return reservation.local_endpoint().port();
   }
 
   // The whole answer, or "refused".
@@ -50,6 +51,7 @@ struct HealthServerTest : ::testing::Test {
   asio::io_context loop;
   bool healthy = true;
   HealthServer server{loop, [this] { return healthy; }};
+  tcp::socket reservation{loop, tcp::endpoint(tcp::v4(), 0)};
   int port = free_port();
 };
 
