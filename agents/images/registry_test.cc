@@ -43,7 +43,8 @@ class RegistryTest : public testing::Test {
 
   static int64_t now() { return ::time(nullptr); }
 
-  http::DownloadOptions certificates(const std::string& user, const std::string& group) {
+  http::DownloadOptions certificates(const std::string& user, const std::string& group,
+                                     int max_silence_ms = 30'000) {
     auto pair = pki::issue(ca_, {.common_name = user,
                                  .organizations = {group},
                                  .ip_addresses = {kLocal},
@@ -56,7 +57,7 @@ class RegistryTest : public testing::Test {
     return {.ca_file = dir_ + "/ca.crt",
             .certificate_file = path + ".crt",
             .key_file = path + ".key",
-            .max_silence = std::chrono::milliseconds(500)};
+            .max_silence = std::chrono::milliseconds(max_silence_ms)};
   }
   std::unique_ptr<http::HttpServer> serve(const http::DownloadOptions& files,
                                           http::HttpServer::Handler handler) {
@@ -227,7 +228,7 @@ class RelayTest : public RegistryTest {
     };
   }
 
-  http::DownloadOptions files_ = certificates("system:node:a", "system:nodes");
+  http::DownloadOptions files_ = certificates("system:node:a", "system:nodes", 500);
   std::unique_ptr<http::Downloader> downloader_ = *http::Downloader::create(loop_, files_);
   std::string file_ = std::string(2'000'000, 'a') + "end";
   std::vector<std::string> servers_, requests_;

@@ -192,7 +192,7 @@ TEST_F(HttpRoutesTest, ARuleWithAnUnknownFilterRefusesItsRequests) {
 }
 
 TEST_F(HttpRoutesTest, SlowResponsesTimeOut) {
-  serve("a.example", R"({"timeouts":{"request":"200ms"},)" + to("echo") + "}");
+  serve("a.example", R"({"timeouts":{"request":"500ms"},)" + to("echo") + "}");
   EXPECT_THAT(ask("GET /"), HasSubstr(" 200 OK"));
   EXPECT_THAT(ask("GET /slow"), StartsWith("HTTP/1.1 504 "));
 }

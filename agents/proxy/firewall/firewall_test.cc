@@ -101,7 +101,7 @@ TEST_P(Firewall, OpensForTheClusterOnly) {
   EXPECT_THAT(*describe_firewalls(kName), Not(HasSubstr("closed")));
   EXPECT_EQ(ask(&*pod, "192.0.2.2", 8080), "far 10.244.0.2");
   EXPECT_EQ(ask(&*pod, "10.96.0.1", 443), "node 10.244.0.2");
-  EXPECT_EQ(testing::UdpClient(&*pod, "10.244.0.1", 8080).ask().find("node"), std::string::npos);
+  EXPECT_EQ(testing::UdpClient(&*pod, "10.244.0.1", 8080).ask(400).find("node"), std::string::npos);
   EXPECT_THAT(ask(&*pod, "10.96.0.10", 8080), Not(HasSubstr("node"))) << "only the DNS is open";
   EXPECT_EQ(ask(&*far, "192.0.2.1", 30080), "pod 192.0.2.2");
   EXPECT_THAT(ask(&*pod, "192.0.2.9", 8080), Not(HasSubstr("far"))) << "the administrator's rule";

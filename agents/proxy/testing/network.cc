@@ -15,7 +15,7 @@ namespace kubus::proxy::testing {
 namespace {
 
 constexpr int kPort = 8080;
-constexpr int kTimeoutMs = 400;
+constexpr int kTimeoutMs = 400;  // for the kernel to accept or refuse a connection
 
 void require(bool condition, const std::string& what) {
   if (condition) return;
@@ -46,9 +46,9 @@ int listen_on(int type) {
 }
 
 // Waits for an answer on a connected socket.
-std::string answer(int fd) {
+std::string answer(int fd, int wait_ms) {
   pollfd ready{fd, POLLIN, 0};
-  if (::poll(&ready, 1, kTimeoutMs) != 1) return "timeout";
+  if (::poll(&ready, 1, wait_ms) != 1) return "timeout";
   char text[256];
   ssize_t n = ::recv(fd, text, sizeof text, 0);
   return n < 0 ? "refused" : std::string(text, static_cast<size_t>(n));
@@ -64,7 +64,7 @@ std::string ask_tcp(const sockaddr_in& to) {
     error = ETIMEDOUT;
     if (::poll(&ready, 1, kTimeoutMs) == 1) ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
   }
-  if (error == 0) out = answer(fd);
+  if (error == 0) out = answer(fd, kAnswerMs);
   ::close(fd);
   if (error == 0) return out;
   return error == ETIMEDOUT ? "timeout" : "refused";
@@ -167,9 +167,9 @@ UdpClient::~UdpClient() {
   ::close(fd_);
 }
 
-std::string UdpClient::ask() {
+std::string UdpClient::ask(int wait_ms) {
   if (::send(fd_, "?", 1, 0) != 1) return "refused";
-  return answer(fd_);
+  return answer(fd_, wait_ms);
 }
 
 }  // namespace kubus::proxy::testing

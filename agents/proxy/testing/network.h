@@ -7,6 +7,8 @@
 
 namespace kubus::proxy::testing {
 
+constexpr int kAnswerMs = 10'000;  // for the thread of a Server
+
 // Runs a command of a test's setup; a failure ends the test program.
 void run(const std::string& command);
 
@@ -55,7 +57,7 @@ class UdpClient {
   UdpClient(const Namespace* where, const std::string& address, int port);
   ~UdpClient();
   UdpClient(const UdpClient&) = delete;
-  std::string ask();
+  std::string ask(int wait_ms = kAnswerMs);
 
  private:
   int fd_ = -1;
