@@ -28,6 +28,8 @@ struct NetlinkTest : ::testing::Test {
         shell("ip link set lo up && ip link add eth0 type veth peer name far &&"
               " ip link set eth0 up && ip link set far up &&"
               " ip address add 10.0.0.1/24 dev eth0 && ip route add default via 10.0.0.9"));
+    // The kernel activates the link in the background, and reports that as a change.
+    ASSERT_TRUE(shell("until ip link show eth0 | grep -q 'state UP'; do sleep 0.05; done"));
     auto opened = Netlink::open(kCluster);
     ASSERT_TRUE(opened) << opened.error().message;
     kernel = *std::move(opened);

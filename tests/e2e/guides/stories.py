@@ -20,6 +20,7 @@ def tutorial(w: World) -> None:
     with Page("start/tutorial", w.named) as page:
         page.through(3)
         wait_for("no Problem opens", lambda: "Crashing" in sh(m1, "kubus get problems -A"))
+        wait_for("the kubelet reports no output", lambda: "bad address" in sh(m1, "kubus why deployment/api -n tutorial"))
         page.through(7)
         check("80B0" not in sh(m1, "kubus get configmap/api-config -n tutorial -o yaml"), "the mistake stays")
         page.through(8)
