@@ -12,6 +12,12 @@
 namespace kubus::images {
 namespace {
 
+// A BlobStore refuses writes on a nearly full disk.
+std::string roomy_folder() {
+  const auto disk = std::filesystem::space(testing::TempDir());
+  return disk.available > disk.capacity / 5 ? testing::TempDir() : "/dev/shm/";
+}
+
 class BlobStoreTest : public testing::Test {
  protected:
   ~BlobStoreTest() override { std::filesystem::remove_all(store_.root()); }
@@ -29,7 +35,7 @@ class BlobStoreTest : public testing::Test {
     store_.sweep(named);
   }
 
-  BlobStore store_{fmt::format("{}kubus-blobs-{}", testing::TempDir(), getpid())};
+  BlobStore store_{fmt::format("{}kubus-blobs-{}", roomy_folder(), getpid())};
 };
 
 TEST_F(BlobStoreTest, LeftoversGoAfterHoursAndRemovedImagesAfterADay) {
