@@ -108,7 +108,7 @@ class Conformance : public ::testing::TestWithParam<Mode> {
   // Everything that answers a client in some tries.
   static std::set<std::string> answers(const Namespace* from, const std::string& ip, int port) {
     std::set<std::string> out;
-    for (int i = 0; i < 20; ++i) out.insert(ask(from, ip, port));
+    for (int i = 0; i < 40; ++i) out.insert(ask(from, ip, port));
     return out;
   }
   static const Namespace* a() { return &network_->a; }

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from lab import HERE, SWITCH, host
 
 IMAGE, PORT = "kubus.local/site:1", 8080
-BLOG_SERVICE = "10.96.77.77"  # fixed, so a knock needs no DNS
+BLOG_SERVICE = "10.96.0.77"  # fixed, so a knock needs no DNS; no Service gets such a low address by chance
 # An egress rule keeps the intruder from the first, and an ingress rule from the second. The friend may reach both.
 TARGETS = (SWITCH, BLOG_SERVICE)
 Json = dict[str, Any]
