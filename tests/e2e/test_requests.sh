@@ -70,7 +70,7 @@ get() {
 # baselines COMMAND…: of a guarded command that changes a ConfigMap.
 baselines() {
   kubus delete guards --all -n shop >/dev/null
-  "$@" --guard 1s -f - >/dev/null <<<"{apiVersion: v1, kind: ConfigMap, metadata: {name: unused}, data: {a: x$RANDOM}}"
+  "$@" --guard 1s -f - >/dev/null <<<"{apiVersion: v1, kind: ConfigMap, metadata: {name: unused}, data: {a: x$(date +%s%N)}}"
   kubus get guards -n shop -o json | jq -r '[.items[0].spec.testRequests.baselines[]? | "\(.target.name)\(.target.path // "") \(.succeeded // 0)/\(.sent)"] | join(", ")'
 }
 visit() { curl -s -m 3 -H "Host: $1.example" "http://192.0.2.10${2:-/}" "${@:3}"; }

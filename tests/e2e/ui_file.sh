@@ -21,10 +21,10 @@ leftovers() { find "$work" -maxdepth 1 -name 'kubus-replay-*' | grep -q .; }
 kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
 config 7070
 first=$(revision)
-config 8080
+config tcp-8080
 second=$(revision)
 kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Secret, metadata: {name: db}, data: {password: c3RhcGxl}}'
-config 80B0
+config tcp-80B0
 last=$(revision)
 kubus export "$work/all.kubus" >/dev/null
 kubus export "$work/part.kubus" --redact --from $((second + 1)) --to "$last" >/dev/null
@@ -38,8 +38,8 @@ open_file "$work/all.kubus"
 equal '["file","all.kubus"]' jq -c '[.mode, .name]' <(ask /ui/session)
 equal true jq ".now < \"$exported_by\"" <(ask /history/v1)
 expect '"PORT":"7070"' ask "$state&at=$first"
-expect '"PORT":"80B0"' ask "$state"
-expect '"before":"8080","after":"80B0"' ask '/history/v1/events?kind=cm'
+expect '"PORT":"tcp-80B0"' ask "$state"
+expect '"before":"tcp-8080","after":"tcp-80B0"' ask '/history/v1/events?kind=cm'
 expect '"name":"deployments"' ask /apis/apps/v1
 equal '["db",null]' jq -c '.items[0] | [.metadata.name, .data]' <(ask '/history/v1/state?kind=secret&namespace=default&withSecrets=true')
 expect "an export gets no new events" ask '/history/v1/events?follow=true'
@@ -52,7 +52,7 @@ open_file "$work/part.kubus"
 expect '"code":410' ask "$state&at=$first"
 equal true jq '.now == .time' <(ask "/history/v1?at=$last")
 equal config jq -r '.items[0].metadata.name' <(ask "$state")
-refuse "" grep -e 8080 -e 80B0 <(ask '/history/v1/events?kind=cm&objects=true')
+refuse "" grep -e tcp-8080 -e tcp-80B0 <(ask '/history/v1/events?kind=cm&objects=true')
 close_file
 
 say "an export of an earlier release"

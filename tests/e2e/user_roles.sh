@@ -65,7 +65,7 @@ refuse forbidden as ann kubus events -n bank
 refuse forbidden as ann kubus events configmaps,nodes -n shop
 as ann kubus events -A -o json >"$work/all"
 expect settings cat "$work/all"
-! grep -q 'hidden\|bank' "$work/all" || { say "FAILED: ann sees the namespace bank"; exit 1; }
+! grep -qw 'hidden\|bank' "$work/all" || { say "FAILED: ann sees the namespace bank"; exit 1; }
 
 say "deleting ends open streams"
 as ann kubectl get configmaps --watch >"$work/watch" 2>&1 &

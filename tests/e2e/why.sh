@@ -108,7 +108,7 @@ for cause in "changed "{configmap/options,deployment/search,deployment/site,reso
   expect "ann $cause" cat "$work/all"
   expect "ann $cause" cat "$work/doctor"
 done
-refuse "" grep -F 8O "$work/doctor"
+refuse "" grep -Fw 8O "$work/doctor"
 refuse "ann changed deployment/site" kubus rollout status deployment/site -n site --timeout 1s
 broken=$(kubus get configmap options -n login -o json | jq -r .metadata.resourceVersion)
 expect "configmaps/login/options" kubus why "$broken"

@@ -66,7 +66,7 @@ done
 # It is replaced by a new server without any state.
 kill -9 "$bus"
 
-eventually 40 Ready kubus get nodes
+eventually 40 ' Ready' kubus get nodes
 settles web 2 40
 for _ in $(seq 20); do serves >/dev/null; pause 0.5; done
 after=$(identities)

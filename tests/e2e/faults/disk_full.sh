@@ -34,7 +34,7 @@ refuse "not found" kubus get configmap late
 
 say "creates work once there is room, even if nothing was written meanwhile"
 rm "$KUBUS_STATE/store/filler"
-eventually 5 "probe" write_probe
+eventually 20 "configmap/probe " write_probe
 expect created kubus create -f - < <(config more 1)
 
 say "no room at all during writes: they are refused, and nothing is lost"

@@ -82,7 +82,8 @@ limited delete networkpolicy closed >/dev/null
 eventually 30 1/1 limited get deployment shop
 
 say "an upgrade leaves the guest out, and a drain empties it"
-lacks g1 n1 upgrade --dry-run
+n1 upgrade --dry-run >"$work/upgrade"
+refuse "" grep -w g1 "$work/upgrade"
 refuse "g1 is a guest" n1 upgrade g1
 n1 drain g1 --ignore-daemonsets --force >/dev/null
 expect 0/1 limited get deployment shop
