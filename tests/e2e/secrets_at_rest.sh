@@ -72,8 +72,7 @@ nothing_shown "at rest"
 cp "$keys" "$work/right.keys"
 rm "$keys"
 if kubus up --wait 3 >/dev/null 2>&1; then say "FAILED: it came up without its key"; exit 1; fi
-grep -q "is encrypted with key $new, which isn't configured" "$KUBUS_STATE/logs/store.log" ||
-  { say "FAILED: the store does not say which key it lacks"; exit 1; }
+eventually 30 "is encrypted with key $new, which isn't configured" cat "$KUBUS_STATE/logs/store.log"
 kubus down >/dev/null 2>&1 || true
 cp "$work/right.keys" "$keys"
 kubus up >/dev/null

@@ -43,6 +43,7 @@ live=$pool/volumes/$data
 kubus backup "$work/before.kubus" >/dev/null 2>&1
 
 say "both claims are taken at one instant, with all unsynced writes from before"
+eventually 30 rows ls "$live"
 touch "$live/fast"
 for round in 1 2 3 4 5; do
   before=$(wc -c <"$live/rows")

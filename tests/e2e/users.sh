@@ -80,6 +80,7 @@ eventually 10 "created configmap/c" cat "$work/feed.txt"
 
 say "a deleted user loses access immediately"
 wait "$live" || true
+: >"$work/live.txt"
 timeout 60 python3 "$(dirname "$0")/nats.py" "$work/shopper.json" 'kubus.default.event._.configmaps.shop.*' >"$work/live.txt" &
 live=$!
 eventually 5 ready cat "$work/live.txt"

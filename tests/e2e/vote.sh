@@ -39,7 +39,8 @@ https=$(sed -n 's/.*"ingressHTTPSPort":\([0-9]*\).*/\1/p' "$KUBUS_STATE/config.j
 eventually 20 '"Tea": 2' ask -k --resolve "vote.example:$https:$host" "https://vote.example:$https/results"
 coproc load { "$(dirname "$0")/http_load.py" "https://$host:$https/" 2 vote.example; }
 # shellcheck disable=SC2154 # set by coproc
-load_in=${load[1]} load_out=${load[0]} load_pid=$load_PID
+load_in=${load[1]} load_pid=$load_PID
+exec {load_out}<&"${load[0]}" # bash closes the original when the process ends
 for _ in 1 2 3; do
   kubus rollout restart deployment/vote >/dev/null
   expect "successfully rolled out" kubus rollout status deployment/vote --timeout 120

@@ -29,9 +29,11 @@ def contains(text: str, *parts: str) -> None:
 
 def eventually(read: Callable[[], str], *parts: str) -> None:
     deadline = time.monotonic() + 60
-    while not all(part in read() for part in parts) and time.monotonic() < deadline:
+    text = read()
+    while not all(part in text for part in parts) and time.monotonic() < deadline:
         time.sleep(0.2)
-    contains(read(), *parts)
+        text = read()
+    contains(text, *parts)
 
 
 def configure(kind: str, name: str, resource: str, handler: Handler, **fields: Any) -> None:
@@ -141,6 +143,7 @@ def why_and_doctor_follow_the_service() -> None:
     eventually(lambda: kubus("get", "endpoints/hook", "-n", "shop"), ":443")
     kubus("scale", "deployment/hook", "-n", "shop", "--replicas", "0")
     eventually(lambda: kubus("get", "pods", "-n", "shop"), "nothing found")
+    eventually(lambda: str('"addresses"' in kubus("get", "endpointslices", "-n", "shop", "-o", "json")), "False")
     configure("validating", "gate", "podtemplates", lambda r: {"allowed": True}, clientConfig={"service": {"namespace": "shop", "name": "hook"}})
     contains(refusal("/api/v1/namespaces/default/podtemplates", {"metadata": {"name": "t"}, "template": {
         "spec": {"containers": [{"name": "c", "image": "c"}]}}})["message"], "no endpoints available")

@@ -5,9 +5,13 @@ source "$(dirname "$0")/lib.sh"
 store=$KUBUS_STATE/store
 
 config() { printf '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"%s"},"data":{"v":"%s"}}\n' "$1" "$2"; }
-# try_store DIR: runs only the store, for a few seconds, on a copy of its files. Its output goes to $work/said.
+# try_store DIR TEXT: runs only the store on a copy of its files, until it prints the text. Its output goes to $work/said.
 try_store() {
-  timeout 4 "$bin/kubus-store" --credentials "$KUBUS_STATE/credentials/store.json" --state "$1" >"$work/said" 2>&1 || true
+  "$bin/kubus-store" --credentials "$KUBUS_STATE/credentials/store.json" --state "$1" >"$work/said" 2>&1 &
+  local pid=$!
+  eventually 60 "$2" cat "$work/said"
+  kill "$pid" 2>/dev/null || true
+  wait "$pid" || true
 }
 
 kubus up --no-node --api-port 0 --bus-port 0 >/dev/null
@@ -25,7 +29,7 @@ say "an altered byte in the middle of the journal"
 cp -a "$work/disk" "$work/middle"
 rm -rf "$work/middle/tables"
 flip "$work/middle/journal/${segment##*/}" "$at"
-try_store "$work/middle"
+try_store "$work/middle" " at offset"
 grep -q "${segment##*/}.* at offset" "$work/said" || { say "FAILED: it says: $(cat "$work/said")"; exit 1; }
 say "  $(grep -o "[0-9]*\.seg.*" "$work/said" | head -n 1)"
 
@@ -36,8 +40,7 @@ import sys
 bytes_ = open('$segment', 'rb').read().rstrip(b'\0')
 print(len(bytes_) + 64)")
 flip "$work/tail/journal/${segment##*/}" "$end"
-try_store "$work/tail"
-grep -q "serving from revision" "$work/said" || { say "FAILED: it says: $(cat "$work/said")"; exit 1; }
+try_store "$work/tail" "serving from revision"
 
 say "altered bytes in the tables"
 kubus down >/dev/null

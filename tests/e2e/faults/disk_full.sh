@@ -39,6 +39,7 @@ expect created kubus create -f - < <(config more 1)
 
 say "no room at all during writes: they are refused, and nothing is lost"
 begin_history 8
+eventually 30 object- kubus events configmaps -n faults --since 1 -o line
 pause 2
 fill_but 0
 eventually 10 "full" write_probe

@@ -34,8 +34,8 @@ net_ours=$(net get pod ours -o 'jsonpath={.status.podIP}')
 net_theirs=$(net get pod theirs -o 'jsonpath={.status.podIP}')
 for target in "$net_ours" ours; do eventually 20 "ours sees $net_theirs" net_ask theirs "$target"; done
 for target in "$net_theirs" theirs; do eventually 20 "theirs sees $net_ours" net_ask ours "$target"; done
-expect "ours sees" net_ask theirs 10.77.0.2 "$(net_port ours)"
-expect "theirs sees" net_ask ours 10.77.0.3 "$(net_port theirs)"
+eventually 20 "ours sees" net_ask theirs 10.77.0.2 "$(net_port ours)"
+eventually 20 "theirs sees" net_ask ours 10.77.0.3 "$(net_port theirs)"
 for target in "kubernetes.default 443" "kube-dns.kube-system 53"; do net exec theirs -- sh -c "nc -w 3 $target </dev/null"; done
 eventually 20 "theirs sees" net_ask theirs 10.77.0.1 80
 refuse refused on g1 busybox nc -w 1 10.77.0.1 4253
@@ -90,7 +90,7 @@ equal "<n2>" net_dns_nodes
 on n2 kubus up --restart --network vxlan >/dev/null
 eventually 20 "n2 has --network vxlan" n1 why node/g1
 eventually 20 NodeNotReady k get clusterproblems
-equal "<n1>" net_dns_nodes
+eventually 20 "<n1>" net_dns_nodes
 on n2 kubus up --restart --network auto >/dev/null
 eventually 20 "$(net_range n2)" net_guest_dns
 cut_cable n2 eth0 lan

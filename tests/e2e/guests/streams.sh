@@ -12,6 +12,7 @@ k expose pod talker --port 80 --target-port 8080 >/dev/null
 k wait --for condition=Ready pod/talker --timeout 60s >/dev/null
 
 say "logs and exec work on a guest"
+eventually 20 two k logs talker
 head -c 3000000 /dev/urandom >"$work/bytes"
 for cli in k n1; do
   equal $'one\ntwo' $cli logs talker --since 1h

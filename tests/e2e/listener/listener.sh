@@ -11,6 +11,8 @@ start_listener() {
   link=$(grep -o 'nats-leaf://link:[^"]*' "$work/$1/bus/nodes.conf")
   printf 'listen: "127.0.0.1:%s"\nmax_payload: 8MB\nleafnodes { remotes: [ { url: "%s" } ], reconnect: 1 }\n' \
     "$listener_port" "$link" >"$work/listener.conf"
+  : >"$work/listener.log"
+  : >"$work/heard"
   nsenter --net="$lab/$1.net" "$(helper_path nats-server)" -c "$work/listener.conf" 2>"$work/listener.log" &
   listener_server=$!
   eventually 20 "Server is ready" cat "$work/listener.log"
