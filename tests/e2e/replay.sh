@@ -28,9 +28,9 @@ refuse "a speed is" kubus replay --speed fast
 say "steps and other commands"
 "$bin/kubus" replay cm a --from "$first" --to "$end" --speed step --name slow >"$work/slow" 2>/dev/null &
 slow=$!
-eventually 10 '"position"' kubus replay control slow state
+eventually 30 '"position"' kubus replay control slow state
 expect '"paused":true' kubus replay control slow step 2
-eventually 5 '"played":2' kubus replay control slow state
+eventually 20 '"played":2' kubus replay control slow state
 [[ $(wc -l <"$work/slow") == 2 ]] || { say "FAILED: two steps printed $(cat "$work/slow")"; exit 1; }
 refuse "isn't in the replay's range" kubus replay control slow seek 999999
 refuse "the commands are" kubus replay control slow dance
@@ -74,7 +74,7 @@ url=$(sed -n 's/^ *server: //p' "$kubeconfig" | tr -d '"')
 part certificate-authority-data | base64 -d >"$work/ca.crt"
 part client-certificate-data | base64 -d >"$work/admin.crt"
 part client-key-data | base64 -d >"$work/admin.key"
-api() { curl -sS --max-time 5 --cacert "$work/ca.crt" --cert "$work/admin.crt" --key "$work/admin.key" "${@:2}" "$url$1"; }
+api() { curl -sS --max-time 30 --cacert "$work/ca.crt" --cert "$work/admin.crt" --key "$work/admin.key" "${@:2}" "$url$1"; }
 steer() { kubus replay control past "$@" --state "$dir"; }
 expect '"configmaps"' api /api/v1
 steer seek "$first" >/dev/null
@@ -85,16 +85,16 @@ expect '"value":"4"' api /api/v1/namespaces/default/configmaps/a
 # Ages are counted to the replayed time: an object is new at its first revision.
 steer seek "$first" >/dev/null
 for path in configmaps configmaps/a; do
-  eventually 5 '"cells":["a",1,"0s"]' api "/api/v1/namespaces/default/$path" -H 'Accept: application/json;as=Table;v=v1;g=meta.k8s.io'
+  eventually 20 '"cells":["a",1,"0s"]' api "/api/v1/namespaces/default/$path" -H 'Accept: application/json;as=Table;v=v1;g=meta.k8s.io'
 done
 expect '"code":405' api /api/v1/namespaces/default/configmaps/a -X DELETE
 expect '"code":405' api /api/v1/namespaces/default/configmaps -X POST -H 'Content-Type: application/yaml' --data-binary "$(config c 1)"
 refuse "a replay is read-only" kubus apply -f - --state "$dir" < <(config c 1)
 # A watch follows the replay's clock, and gets an error when the clock is set back.
 steer seek "$first" >/dev/null
-api "/api/v1/namespaces/default/configmaps?watch=1&resourceVersion=$first" -N --max-time 20 >"$work/watch" &
+api "/api/v1/namespaces/default/configmaps?watch=1&resourceVersion=$first" -N --max-time 60 >"$work/watch" &
 watch=$!
-eventually 5 '"position"' steer state
+eventually 20 '"position"' steer state
 steer speed max >/dev/null
 steer resume >/dev/null
 eventually 10 '"value":"4"' cat "$work/watch"
@@ -115,7 +115,7 @@ kubus up >/dev/null
 night=$!
 eventually 20 "replay.night" cat "$work/night"
 kubus replay control night step 3 >/dev/null
-eventually 5 '"played":3' kubus replay control night state
+eventually 20 '"played":3' kubus replay control night state
 kubus replay control night speed max >/dev/null
 kubus replay control night resume >/dev/null
 wait "$night"

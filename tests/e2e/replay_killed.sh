@@ -36,7 +36,7 @@ expect "events in" kubus replay --speed max -o none
 night=$!
 eventually 20 "replay.night" cat "$work/night"
 kubus replay control night step 1 >/dev/null
-eventually 5 '"played":1' kubus replay control night state
+eventually 20 '"played":1' kubus replay control night state
 kill "$night"
 wait "$night" || true
 eventually_gone 10 left

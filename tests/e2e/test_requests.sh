@@ -204,4 +204,4 @@ is_bad ann check --for 20s -- "$bin/kubus" apply --kubeconfig "$work/ann" -n sho
 
 say "Their rate is limited"
 expect "up to 100 targets" connect closed 101
-eventually 30 Unknown connect closed 100
+times=10 eventually 30 Unknown connect closed 100

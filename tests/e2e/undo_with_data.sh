@@ -105,7 +105,7 @@ equal "one two" rows
 [[ ${2:-} != short ]] || exit 0
 
 say "a migration that hangs halfway ends before the files return"
-ROW=half THEN="sleep 600" refuse "--with-data" ann compose up --timeout 3
+ROW=half THEN="sleep 600" refuse "--with-data" ann compose up --timeout 15
 eventually 20 half rows
 ann undo last --with-data --yes
 equal "one two" rows

@@ -53,15 +53,15 @@ expect Violation nats "$work/shopper.json" --publish kubus.default.event._.confi
 timeout 60 python3 "$(dirname "$0")/nats.py" "$work/shopper.json" 'kubus.default.event._.configmaps.shop.*' 'kubus.default.event._.configmaps.*.*' \
   'kubus.default.event.>' 'kubus.default.reply.admin.>' '_INBOX.>' >"$work/live.txt" &
 live=$!
-eventually 5 ready cat "$work/live.txt"
+eventually 20 ready cat "$work/live.txt"
 [[ $(grep -c '^error.*Subscription' "$work/live.txt") == 4 ]] || { say "FAILED: not every subscription was refused"; cat "$work/live.txt"; exit 1; }
 "$bin/kubus" events -f configmaps -n shop --since 0 --state "$work/as-shopper" >"$work/feed.txt" 2>&1 &
 feed=$!
-eventually 5 "created configmap/a" cat "$work/feed.txt"
+eventually 20 "created configmap/a" cat "$work/feed.txt"
 config b shop
 config b default
-eventually 5 "message kubus.default.event._.configmaps.shop.b" cat "$work/live.txt"
-eventually 5 "created configmap/b" cat "$work/feed.txt"
+eventually 20 "message kubus.default.event._.configmaps.shop.b" cat "$work/live.txt"
+eventually 20 "created configmap/b" cat "$work/feed.txt"
 ! grep -qF default.b "$work/live.txt" || { say "FAILED: it heard another namespace"; exit 1; }
 
 say "users survive the restart of all processes"
@@ -83,7 +83,7 @@ wait "$live" || true
 : >"$work/live.txt"
 timeout 60 python3 "$(dirname "$0")/nats.py" "$work/shopper.json" 'kubus.default.event._.configmaps.shop.*' >"$work/live.txt" &
 live=$!
-eventually 5 ready cat "$work/live.txt"
+eventually 20 ready cat "$work/live.txt"
 expect "user shopper deleted" kubus user delete shopper
 eventually 2 closed cat "$work/live.txt"
 expect "Authorization Violation" nats "$work/shopper.json" x

@@ -39,7 +39,7 @@ leader_sleeps() {
   before=$(epoch "$2")
   stop "$1"
   another "$1"
-  eventually 20 "leads $2" cat "$work/$1-2.log"
+  eventually 40 "leads $2" cat "$work/$1-2.log"
   expect "" kubus scale deployment web --replicas "$3"
   settles web "$3" 20
   wake

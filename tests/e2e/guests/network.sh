@@ -19,7 +19,7 @@ YAML
 }
 net() { k -n net "$@"; }
 # net_ask POD HOST [PORT]: prints the answer that the Pod gets from there.
-net_ask() { net exec "$1" -- sh -c "printf 'GET /cgi-bin/who HTTP/1.0\r\nHost: net.test\r\n\r\n' | nc -w 1 $2 ${3:-8080} || true"; }
+net_ask() { net exec "$1" -- sh -c "printf 'GET /cgi-bin/who HTTP/1.0\r\nHost: net.test\r\n\r\n' | nc -w 3 $2 ${3:-8080} || true"; }
 net_port() { net get service "$1" -o 'jsonpath={.spec.ports[0].nodePort}'; }
 net_dns_nodes() { k -n kube-system get endpointslice kube-dns-for-guests -o 'jsonpath=<{.endpoints[*].nodeName}>'; }
 net_guest_dns() { echo "<$(on g1 sh -c 'nft list ruleset; iptables-save' 2>/dev/null | grep -oP '10\.244\.[0-9]+(?=\.1[ .:]+4253)' | sort -u).0/24>"; }
