@@ -16,7 +16,7 @@ s.sendto(b"?", (sys.argv[1], int(sys.argv[2])))
 print(s.recv(100).decode().strip())
 PY
 address=$(kubus get nodes -o json | python3 -c "import json,sys; print([a['address'] for a in json.load(sys.stdin)['items'][0]['status']['addresses'] if a['type']=='InternalIP'][0])")
-host_port=$(python3 -c 'import socket; s=socket.socket(); s.bind(("",0)); print(s.getsockname()[1])')
+host_port=18471
 for pod in "one 127.0.0.1 TCP" "two $address TCP" "three $address UDP"; do
   read -r name host_ip protocol <<<"$pod"
   cat <<YAML

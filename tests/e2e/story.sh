@@ -3,7 +3,7 @@
 command -v kubectl >/dev/null || exit 77
 source "$(dirname "$0")/lib.sh"
 
-port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+port=18471
 python3 "$(dirname "$0")/http_sink.py" "$port" "$work/taken" &
 k() { kubectl --kubeconfig "$KUBUS_STATE/kubeconfig" --cache-dir "$work/cache" -n shop "$@"; }
 # subscribe NAME [OPTION…]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The CloudEvents of two new clusters of one name have different sources. A cluster keeps its source, also one of an earlier release.
 source "$(dirname "$0")/lib.sh"
-port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+port=18471
 python3 "$(dirname "$0")/http_sink.py" "$port" "$work/taken" &
 eventually 20 204 curl -si -d '' "http://127.0.0.1:$port/"
 up() { kubus up --no-node --api-port 0 --bus-port 0 --allow-subscription-addresses 127.0.0.1/32 "$@" >/dev/null; }

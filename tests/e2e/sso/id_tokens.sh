@@ -26,7 +26,7 @@ as() {
   HOME=$work KUBUS_STATE='' "$2" "$3" --kubeconfig "$work/person" "${@:4}"
 }
 
-start_provider "$work/provider"
+PORT=18471 start_provider "$work/provider"
 kubus up --no-node --oidc-issuer-url "$issuer" --oidc-client-id kubus --oidc-ca-file "$provider_ca" --oidc-groups-claim groups \
   --oidc-groups-prefix sso: >/dev/null
 kubus user create visitor --expires 1d --role view --kubeconfig "$work/visitor.yaml" >/dev/null
