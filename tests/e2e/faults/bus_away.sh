@@ -71,5 +71,6 @@ settles web 2 40
 for _ in $(seq 20); do serves >/dev/null; pause 0.5; done
 after=$(identities)
 [[ $before == "$after" ]] || { say "FAILED: before: $before; after: $after"; exit 1; }
-kubus get events -o json | grep -q '"reason": "\(Killing\|TaintManagerEviction\|Evicted\)"' && { say "FAILED: a Pod was evicted"; exit 1; }
+kubus get events -o json >"$work/events"
+grep -q '"reason": "\(Killing\|TaintManagerEviction\|Evicted\)"' "$work/events" && { say "FAILED: a Pod was evicted"; exit 1; }
 say "ok: $asked requests answered meanwhile, nothing restarted"
