@@ -34,7 +34,8 @@ bool is_claim_or_snapshot(const json::object& source) {
 // Gives dataSource and dataSourceRef the same value if one of them is set.
 void complete_data_sources(json::object& spec) {
   if (has(spec, "dataSource") && !has(spec, "dataSourceRef")) {
-    spec["dataSourceRef"] = spec["dataSource"];
+    json::value source = spec.at("dataSource");  // a new member may move the others
+    spec["dataSourceRef"] = std::move(source);
   } else if (has(spec, "dataSourceRef") && !has(spec, "dataSource")) {
     json::object source = object_in(spec, "dataSourceRef");
     source.erase("namespace");
