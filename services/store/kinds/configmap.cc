@@ -21,8 +21,8 @@ class ConfigMap final : public KindBehaviour {
                 FieldErrors* errors) const override {
     const json::object& data = object_in(object, "data");
     const json::object& binary = object_in(object, "binaryData");
-    size_t bytes =
-        check_keys(data, "data", errors) + check_keys(binary, "binaryData", errors) * 3 / 4;
+    size_t bytes = check_keys(data, "data", errors);
+    bytes += check_keys(binary, "binaryData", errors) * 3 / 4;
     for (const auto& entry : binary) {
       if (data.contains(entry.key())) {
         errors->invalid(keyed("data", entry.key()), json::value(entry.key()),

@@ -13,7 +13,8 @@ namespace kubus::store {
 namespace {
 
 std::string random_id(bus::Random& random) {
-  return fmt::format("{:016x}{:016x}", random.next(), random.next());
+  const uint64_t low = random.next(), high = random.next();
+  return fmt::format("{:016x}{:016x}", high, low);
 }
 
 class Opening {
