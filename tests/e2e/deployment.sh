@@ -35,9 +35,9 @@ from_pod() { kubus exec "${pod#pod/}" -- /bin/sh -c "printf 'GET /index.html HTT
 for _ in 1 2 3 4 5 6; do expect "hello from shop-" from_pod; done
 
 say "a rolling update under load fails no request"
-coproc load { "$here/http_load.py" "http://$ip/index.html"; }
+coproc load { "$here/http_load.py" "http://$ip/index.html" >"$work/load"; }
 # shellcheck disable=SC2154 # coproc sets load_PID
-load_in=${load[1]} load_out=${load[0]} load_pid=$load_PID
+load_in=${load[1]} load_pid=$load_PID
 sed 's/value: hello/value: welcome/' "$here/../../compose/examples/shop.yaml" | kubus apply -f - >/dev/null
 expect "successfully rolled out" kubus rollout status deployment/shop --timeout 90
 wait_for "welcome from shop-" answers "http://$ip/index.html"
@@ -62,8 +62,8 @@ kubus up --restart --proxy-mode nftables >/dev/null
 eventually 20 "chain services" nft list chain ip "$table" services
 expect "welcome from shop-" answers "http://127.0.0.1:30080/index.html"
 exec {load_in}>&-
-read -r verdict <&"$load_out"
 wait "$load_pid"
+verdict=$(<"$work/load")
 say "load: $verdict"
 grep -q ", 0 failed$" <<<"$verdict" || { say "FAILED: requests failed"; exit 1; }
 

@@ -79,9 +79,9 @@ for seed in ${ODD_SEEDS:-1 2}; do
 done
 
 say "no request fails during rolling updates, reloads and restarts"
-coproc load { "$here/http_load.py" "https://127.0.0.1:$https/index.html" 2 shop.example; }
+coproc load { "$here/http_load.py" "https://127.0.0.1:$https/index.html" 2 shop.example >"$work/load"; }
 # shellcheck disable=SC2154 # coproc sets load_PID
-load_in=${load[1]} load_out=${load[0]} load_pid=$load_PID
+load_in=${load[1]} load_pid=$load_PID
 for greeting in welcome bye; do
   sed "s/value: hello/value: $greeting/" "$shop" | kubus apply -f - >/dev/null
   ingress "$greeting" nothing | kubus apply -f - >/dev/null
@@ -92,8 +92,8 @@ done
 kill_component store
 kill_component nats-server
 exec {load_in}>&-
-read -r verdict <&"$load_out"
 wait "$load_pid"
+verdict=$(<"$work/load")
 say "load: $verdict"
 grep -q ", 0 failed$" <<<"$verdict" || { say "FAILED: requests failed"; exit 1; }
 
