@@ -56,7 +56,7 @@ expect "@sha256:" field present status.containerStatuses.0.imageID
 
 say "missing images and invalid names"
 pod absent "127.0.0.1:$open/web:9" IfNotPresent
-eventually 20 ErrImagePull kubus get pod absent
+eventually 20 ErrImagePull kubus events pod absent --since 0 -o json # the status has it only until the first retry
 expect "check its name and tag" kubus get pod absent -o json
 eventually 20 ImagePullBackOff kubus get pod absent
 push "$open" web 9

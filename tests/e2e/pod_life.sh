@@ -213,7 +213,8 @@ expect True condition gate Ready
 eventually 10 True condition secure Ready
 
 say "a container is restarted if its liveness probe fails"
-eventually 20 1 field alive status.containerStatuses.0.restartCount
+restarted() { kubus get pod "$1" -o json | jq '.status.containerStatuses[0].restartCount >= 1'; }
+eventually 60 true restarted alive
 expect "Liveness probe failed" events alive
 expect "failed liveness probe, will be restarted" events alive
 

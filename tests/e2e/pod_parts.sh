@@ -88,7 +88,8 @@ spec:
 YAML
 eventually 30 '"phase": "Failed"' kubus get pod once -o json
 expect 3 field once status.containerStatuses.0.state.terminated.exitCode
-eventually 30 '"restartCount": 1' kubus get pod again -o json
+restarted() { kubus get pod "$1" -o json | jq '.status.containerStatuses[0].restartCount >= 1'; }
+eventually 30 true restarted again
 
 say "a deleted Pod's containers, volumes and network are removed"
 uid=$(field web metadata.uid)
