@@ -89,7 +89,7 @@ wait_for "welcome from shop-" answers "http://$ip/index.html"
 
 say "down removes all rules"
 table=$(sed -n '1s/^add table //p' "$KUBUS_STATE/proxy/rules.nft")
-nft list tables | grep -qx "table $table" || { say "FAILED: there is no table $table"; exit 1; }
+grep -qx "table $table" <(nft list tables) || { say "FAILED: there is no table $table"; exit 1; }
 kubus down --force >/dev/null
 lacks "table $table" nft list tables
 say passed

@@ -99,7 +99,7 @@ kubus scale deployment/shop --replicas 5 >/dev/null
 refuse "deployment.apps/shop spec.replicas" kubus undo "$scaled" --yes
 last=$(revision_of deployment/shop "'spec.replicas' in e['changed']")
 expect "undone" kubus undo "$last" --yes
-kubus get deployment shop -o yaml | grep -q "^  replicas: 2" || { say "FAILED: the scale was not undone"; exit 1; }
+equal 2 kubus get deployment shop -o 'jsonpath={.spec.replicas}'
 
 say "undo restores a deleted Namespace with its content"
 kubus apply -f - < <(printf 'apiVersion: v1\nkind: Namespace\nmetadata:\n  name: box\n') >/dev/null

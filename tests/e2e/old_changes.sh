@@ -8,7 +8,7 @@ map() { apply "{apiVersion: v1, kind: ConfigMap, metadata: {name: $1, namespace:
 revision() { kubus get "$1" -n shop -o 'jsonpath={.metadata.resourceVersion}'; }
 unreadable() { ! kubus get configmaps --at "$1" 2>&1; }
 compact() {
-  map marker "at: '$RANDOM'"
+  map marker "at: '$EPOCHREALTIME'"
   for i in $(seq 8); do map filler "i: '$i'"; done
   eventually 20 compacted unreadable "$(revision configmap/marker)"
 }

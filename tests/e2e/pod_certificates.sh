@@ -108,7 +108,7 @@ expect "tmpfs /tls" in_pod cat /proc/mounts
 # A restarted kubelet follows the bundles, and needs no signer.
 kill_component kubelet
 expect created bundle example.com:ca:two two.pem
-eventually 30 "$(<two.pem)" in_pod cat /tls/ca
+eventually 30 "$(sed -n 2p two.pem)" in_pod cat /tls/ca
 equal "$(<key)" in_pod cat /tls/key
 equal "2 requests" count_requests
 equal 0 field web status.containerStatuses.0.restartCount

@@ -26,7 +26,7 @@ kubus image import "$bin/../images/web.tar" >/dev/null
 
 # runs POLICY: prints how many processes of that Pod's container run. Each container sleeps for a different time.
 declare -A time=([Always]=7${$}1 [Never]=7${$}2)
-runs() { { grep -ls "[7]${time[$1]#7}" /proc/[0-9]*/cmdline || true; } | wc -l; }
+runs() { { grep -lszx "[7]${time[$1]#7}" /proc/[0-9]*/cmdline || true; } | wc -l; }
 # expect_runs ALWAYS NEVER
 expect_runs() {
   local always never
