@@ -159,7 +159,7 @@ expect " 504 " ask "$url/slow"
 expect " 500 " ask "$url/broken"
 eventually 20 "from one" ask "$url/both"
 eventually 20 "from two" ask "$url/both"
-expect "there is no Service default/nothing" kubus get httproute filters -o yaml
+eventually 20 "there is no Service default/nothing" kubus get httproute filters -o yaml
 
 say "a ReferenceGrant opens a Service to another namespace"
 printf 'apiVersion: v1\nkind: Namespace\nmetadata: {name: far}\n' | kubus apply -f - >/dev/null

@@ -59,6 +59,7 @@ YAML
 old apply -f "$work/database.yaml" --field-manager helm >/dev/null
 old wait -n shop job/done --for condition=Failed >/dev/null
 eventually 20 Running old get -n shop pod/db-0
+eventually 20 1 old get -n shop statefulset/db -o 'jsonpath={.status.availableReplicas}'
 
 # A user without rights, whose token comes from a plugin.
 old user create ann --role view --kubeconfig "$work/ann" >/dev/null

@@ -40,7 +40,7 @@ ingress shop shop | kubus apply -f - >/dev/null
 expect "successfully rolled out" kubus rollout status deployment/shop --timeout 60
 eventually 10 "hello from shop-" ask https shop.example
 expect 308 ask http shop.example
-expect 127.0.0.1 kubus get ingress shop
+eventually 20 127.0.0.1 kubus get ingress shop
 [[ $(stat -c %a "$KUBUS_STATE"/ingress/*.pem | sort -u) == 600 ]] || { say "FAILED: others can read the keys"; exit 1; }
 
 kubus create -n kube-system -f - >/dev/null <<<'{apiVersion: v1, kind: Service, metadata: {name: kubus-ingress},

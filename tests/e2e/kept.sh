@@ -116,6 +116,7 @@ equal x cat "$volumes"/*/file
 
 say "the plan of an undo names files that are gone"
 delete_claim
+eventually 20 Released kubus get pv
 kubus purge namespace/shop --yes >/dev/null
 refuse "doesn't return" ann undo pvc/data
 say "ok"

@@ -27,5 +27,5 @@ eventually 30 "False no Pod can start: $lack; remedy:" ready
 refuse "PROBLEM  system         $lack" kubus doctor
 umount --lazy /sys/fs/cgroup
 eventually 30 True ready
-expect "system" kubus doctor
+eventually 30 "system" kubus doctor
 say ok

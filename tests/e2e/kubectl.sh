@@ -23,7 +23,7 @@ say "a ReplicationController is created, described, exposed, scaled and deleted"
 expect created k create -f - < <(manifest ReplicationController old 2 web:1)
 eventually 10 pod/old- k get pods -o name
 eventually 10 "2 current / 2 desired" k describe rc old
-for text in "Name: " "Namespace:    default" "Selector:     app=old" web:1 "SuccessfulCreate"; do expect "$text" k describe rc old; done
+for text in "Name: " "Namespace:    default" "Selector:     app=old" web:1 "SuccessfulCreate"; do eventually 10 "$text" k describe rc old; done
 first_pod() { k get pods -l app=old -o 'jsonpath={.items[0].metadata.name}'; }
 pod=$(first_pod)
 for text in "Name: " "Labels: " ReplicationController/old "Image: " "QoS Class: " "FailedScheduling"; do
@@ -46,6 +46,7 @@ expect labeled k label pod lone testing-
 [[ -z $(k get pod lone -o 'jsonpath={.metadata.labels.testing}') ]] || { say "FAILED: the label is left"; exit 1; }
 expect patched k patch pod "$(first_pod)" -p '{"metadata":{"annotations":{"x":"y"}}}'
 expect "x:y" k get pods -l app=old -o 'jsonpath={range .items[*]}x:{.metadata.annotations.x} {end}'
+eventually 20 PodScheduled k get pod lone -o 'jsonpath={.status.conditions[*].type}' # a later write would be a conflict
 k get pod lone -o json | sed 's/web:1/web:2/' >"$work/pod.json"
 expect replaced k replace -f "$work/pod.json"
 expect web:2 k get pod lone -o 'jsonpath={.spec.containers[0].image}'

@@ -106,6 +106,7 @@ kubus delete storageclass data kept unknown nameless missing squashed >/dev/null
 kill_server
 kubus delete pvc data >/dev/null
 eventually 20 "VolumeFailedDelete: can't reach" events
+kill -STOP "$(pid_of cloud)" # otherwise it could delete the volume and exit before it is killed
 start_server
 kill_component cloud
 eventually_gone 40 kubus get pv "$volume"

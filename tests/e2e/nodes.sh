@@ -18,6 +18,7 @@ lease() {
 }
 taints() { kubus get node "$1" -o json | tr -d ' \n'; }
 
+eventually 60 default kubus get serviceaccount default # the controllers have started
 expect created kubus create -f - < <(node silent True)
 say "a Ready node loses its taint immediately"
 expect created kubus create -f - < <(node n1 True)

@@ -28,6 +28,7 @@ for component in kubelet containerd store nats-server; do
 done
 supervisor=$(sed -n 's/^{"pid":\([0-9]*\),.*/\1/p' "$KUBUS_STATE/run/status.json")
 kill -9 "$supervisor"
+eventually_gone 20 is_running "$KUBUS_STATE"
 serves || { say "FAILED: the Pod does not serve without its supervisor"; exit 1; }
 expect ready kubus up
 # This write comes after all earlier ones, so the kubelet has received them when it acts on this one.

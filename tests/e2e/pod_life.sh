@@ -215,8 +215,8 @@ eventually 10 True condition secure Ready
 say "a container is restarted if its liveness probe fails"
 restarted() { kubus get pod "$1" -o json | jq '.status.containerStatuses[0].restartCount >= 1'; }
 eventually 60 true restarted alive
-expect "Liveness probe failed" events alive
-expect "failed liveness probe, will be restarted" events alive
+eventually 20 "Liveness probe failed" events alive
+eventually 20 "failed liveness probe, will be restarted" events alive
 
 # Probes that hang: with further steps, in a pipeline, after replacing their program, and in a child of a command that has ended.
 declare -A hanging=([steps]='sleep 777; sleep 777; true' [pipe]='sleep 777 | grep PONG' [replaced]='exec sh -c "sleep 777; :"' [orphan]='sleep 777 &')
@@ -250,7 +250,7 @@ expect 7 field crash status.containerStatuses.0.lastState.terminated.exitCode
 expect Error field crash status.containerStatuses.0.lastState.terminated.reason
 expect "my last words" field crash status.containerStatuses.0.lastState.terminated.message
 eventually 60 "s restarting failed container=c pod=crash_default(" field crash status.containerStatuses.0.state.waiting.message
-expect "Warning BackOff" events crash
+eventually 20 "Warning BackOff" events crash
 
 say "a Job completes although its containers fail at first"
 expect "condition met" kubus wait job/stubborn --for condition=Complete --timeout 40s
@@ -309,6 +309,7 @@ kill -STOP "$bus"
 kill_component kubelet
 first=$(one_process "sleep 98765")
 kill -9 "$first"
+eventually_gone 20 kill -0 "$first"
 eventually 15 "" one_process "sleep 98765"
 second=$(one_process "sleep 98765")
 [[ $second != "$first" ]] || { say "FAILED: it did not end"; exit 1; }

@@ -12,6 +12,7 @@ for runtime in runc crun; do
 #!/bin/sh
 for word; do
   [ "\$word" = kill ] || continue
+  [ ! -e "$work/hang" ] || echo hangs >>"$work/kills"
   (while [ -e "$work/hang" ]; do sleep 0.1; done) &
   wait
   break
@@ -60,7 +61,7 @@ for pod in always never; do
   id=$(field "$pod" status.containerStatuses.0.containerID)
   ctr -a "$socket" -n k8s.io tasks kill -s SIGURG "${id#*://}" >/dev/null 2>&1 &
 done
-pause 1
+eventually 30 hangs sed -n 2p "$work/kills"
 kill_component containerd
 for pod in always never; do
   eventually 40 ContainerStatusUnknown field "$pod" status.containerStatuses.0.state.waiting.reason

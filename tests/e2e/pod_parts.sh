@@ -49,7 +49,7 @@ eventually 20 ErrImageNeverPull kubus get pod web -o json
 expect imported kubus image import "$images/web.tar"
 eventually 30 Running kubus get pod web
 ip=$(field web status.podIP)
-expect "hello from a config map" curl -sS -m 5 "http://$ip:8080/index.html"
+eventually 20 "hello from a config map" curl -sS -m 5 "http://$ip:8080/index.html"
 expect "created pod/web" kubus events pod web
 
 if command -v kubectl >/dev/null; then

@@ -54,7 +54,7 @@ equal "1 4096" losetup -n --raw -O DIO,LOG-SEC -j "$pool.img"
 expect "Metadata, single" btrfs filesystem df "$pool"
 refuse "not supported" fstrim "$pool"
 equal 256 allocated_mib
-expect "1 in the pool" said doctor
+eventually 20 "1 in the pool" said doctor
 
 say "claims and their expansions need a share"
 claim second 50Mi
@@ -101,6 +101,7 @@ btrfs -q subvolume create "$pool/volumes/$second/inner"
 touch "$pool/volumes/$second/inner/file"
 btrfs -q subvolume snapshot -r "$pool/volumes/$second"/inner{,/frozen}
 eventually 20 "contains a btrfs subvolume" said why pvc/second
+eventually_gone 20 eval 'kubus get pvc data -o json | grep AtRisk'
 lacks AtRisk kubus get pvc data -o json
 write "$pool/volumes/$second/table" 10
 mkdir "$pool/snapshots/left"

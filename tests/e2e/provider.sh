@@ -15,7 +15,7 @@ expect node.cloudprovider.kubernetes.io/uninitialized node_json
 
 say "the provider describes the machine"
 kubus user create metal --local --may provider:external --out "$work/metal.json" >/dev/null
-machines() { printf '%s' "$1" >"$work/machines.json"; }
+machines() { printf '%s' "$1" >"$work/machines.new" && mv "$work/machines.new" "$work/machines.json"; }
 this="\"$node\": {\"region\": \"europe\", \"zone\": \"rack-1\", \"instanceType\": \"small\", \"externalIP\": \"198.51.100.7\"}"
 machines "{$this}"
 mkdir "$work/shared"
