@@ -7,7 +7,7 @@ kubus up --node e2e-node --address 127.0.0.1 --api-port 0 --bus-port 0 --ingress
 kubus image import "$bin/../images/web.tar" >/dev/null
 setting() { sed -n "s/.*\"$1\":\([0-9]*\).*/\1/p" "$KUBUS_STATE/config.json"; }
 http=$(setting ingressHTTPPort) https=$(setting ingressHTTPSPort)
-other=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+other=18080
 # ask URL [OPTION OF curl…]: the answer with its headers, on the node's address.
 ask() { curl -si --max-time 5 --cacert "$work/crt" --connect-to "::127.0.0.1:" "$@"; }
 

@@ -31,8 +31,9 @@ say "a Service gets a load balancer"
 reloads() { grep -c "Reloaded server" "$KUBUS_STATE/logs/nats-server.log"; }
 reloaded=$(reloads)
 address=$(node_json | python3 -c "import json,sys; print([a['address'] for a in json.load(sys.stdin)['status']['addresses'] if a['type']=='InternalIP'][0])")
-port=$(python3 -c 'import socket; s=socket.socket(); s.bind(("",0)); print(s.getsockname()[1])')
-python3 -m http.server "$port" --bind "$address" --directory "$examples" >/dev/null 2>&1 &
+python3 -u -m http.server 0 --bind "$address" --directory "$examples" >"$work/backend.log" 2>/dev/null &
+eventually 30 "(http://" cat "$work/backend.log"
+port=$(sed -n 's/.* port \([0-9]*\) .*/\1/p' "$work/backend.log")
 kubus apply -f - >/dev/null <<YAML
 apiVersion: v1
 kind: Service
