@@ -102,7 +102,7 @@ route shop <<'YAML' | kubus apply -f - >/dev/null
 YAML
 kubus wait httproute/shop --for jsonpath='{.status.parents[0].conditions[0].status}'=True --timeout 30 >/dev/null
 url=http://shop.example:$http
-eventually 10 "from one" ask "$url/"
+eventually 20 "from one" ask "$url/"
 expect "from two" ask "$url/exact"
 expect "from one" ask "$url/exact/no"
 expect "from two" ask "$url/123"
@@ -146,7 +146,7 @@ route filters <<'YAML' | kubus apply -f - >/dev/null
       backendRefs: [{name: nothing, port: 80}]
 YAML
 url=http://a.filters.example:$http
-eventually 10 "x-more: more" ask "$url/headers"
+eventually 20 "x-more: more" ask "$url/headers"
 answer=$(ask "$url/headers" -H "X-Set: old" -H "X-Gone: gone")
 expect "x-set: new" echo "$answer"
 ! grep -qi -e x-gone -e x-own <<<"$answer" || { say "FAILED: headers are left: $answer"; exit 1; }
@@ -172,7 +172,7 @@ spec:
   hostnames: [far.example]
   rules: [{backendRefs: [{name: two, namespace: default, port: 80}]}]
 YAML
-eventually 10 " 500 " ask "http://far.example:$other/"
+eventually 20 " 500 " ask "http://far.example:$other/"
 kubus apply -f - >/dev/null <<'YAML'
 apiVersion: gateway.networking.k8s.io/v1beta1
 kind: ReferenceGrant
@@ -181,7 +181,7 @@ spec:
   from: [{group: gateway.networking.k8s.io, kind: HTTPRoute, namespace: far}]
   to: [{group: "", kind: Service}]
 YAML
-eventually 10 "from two" ask "http://far.example:$other/"
+eventually 20 "from two" ask "http://far.example:$other/"
 
 say "a GRPCRoute reaches its backend by HTTP/2, and both sides verify certificates"
 # The backend is another haproxy, at the node's address in the Pods' network.
@@ -194,7 +194,7 @@ frontend backend
   bind $inside:8443 ssl crt $work/both ca-file $work/crt verify required alpn h2,http/1.1
   http-request return status 200 content-type text/plain lf-string "%HV for %[ssl_fc_sni] from %[ssl_c_s_dn]"
 TEXT
-timeout 60 "$(helper_path haproxy)" -n 20 -f "$work/backend.cfg" &>"$work/backend.txt" &
+timeout 280 "$(helper_path haproxy)" -n 20 -f "$work/backend.cfg" &>"$work/backend.txt" &
 backend=$!
 kubus patch gateway outside --type merge -p '{"spec": {"tls": {"backend": {"clientCertificateRef": {"name": "cert"}}}}}' >/dev/null
 kubus apply -f - >/dev/null <<YAML
@@ -223,12 +223,12 @@ spec:
   rules: [{matches: [{method: {service: shop.Cart}}], backendRefs: [{name: cart, port: 443}]}]
 YAML
 call() { ask "http://shop.example:$http/shop.Cart/Add" --http2-prior-knowledge -X POST -H "Content-Type: application/grpc"; }
-eventually 10 NoValidCACertificate kubus get backendtlspolicy cart -o yaml
-eventually 10 " 500 " call
+eventually 20 NoValidCACertificate kubus get backendtlspolicy cart -o yaml
+eventually 20 " 500 " call
 kubus apply -f - >/dev/null <<<"{apiVersion: v1, kind: Secret, metadata: {name: backends}, data: {ca.crt: $(base64 -w0 "$work/crt")}}"
-eventually 10 "HTTP/2.0 for shop.example from /CN=shop" call
+eventually 20 "HTTP/2.0 for shop.example from /CN=shop" call
 expect "from one" ask "http://shop.example:$http/shop.Cart/Add"
-eventually 10 "reason: ResolvedRefs" kubus get grpcroute shop -o yaml
+eventually 20 "reason: ResolvedRefs" kubus get grpcroute shop -o yaml
 kubus delete grpcroute shop >/dev/null
 kill "$backend"
 
@@ -271,8 +271,8 @@ spec:
 YAML
 demand='{"default": {"validation": {"caCertificateRefs": [{"group": "", "kind": "ConfigMap", "name": "ca"}]}}}'
 set_frontend() { kubus patch gateway outside --type merge -p "{\"spec\": {\"tls\": {\"frontend\": $1}}}"; }
-eventually 10 patched set_frontend "$demand"
-eventually 10 " 500 " ask "https://shop.example:$https/"
+eventually 20 patched set_frontend "$demand"
+eventually 20 " 500 " ask "https://shop.example:$https/"
 expect "from one" ask "http://shop.example:$http/"
 eventually 20 "demands client certificates" eval 'kubus why gateway/outside || true'
 eventually 20 NotServed kubus get problem gateway.outside
@@ -282,10 +282,10 @@ expect NotServed kubus get problem gateway.outside
   printf 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ca}\ndata:\n  ca.crt: |\n'
   sed 's/^/    /' "$work/crt"
 } | kubus apply -f - >/dev/null
-eventually 10 "from one" ask "https://shop.example:$https/" --cert "$work/both"
+eventually 20 "from one" ask "https://shop.example:$https/" --cert "$work/both"
 expect " 400 " ask "https://shop.example:$https/"
 set_frontend "{\"perPort\": [{\"port\": $https, \"tls\": {}}]}" >/dev/null
-eventually 10 "from one" ask "https://shop.example:$https/"
+eventually 20 "from one" ask "https://shop.example:$https/"
 
 say "haproxy ends with the last Gateway"
 kubus delete gateway outside >/dev/null

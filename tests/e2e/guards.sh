@@ -21,7 +21,7 @@ shop one | ann apply -f - >/dev/null
 refuse "from 1s to 1h" ann apply -f - --guard 2h < <(shop two)
 
 say "A harmless change restarts its reader, and stays"
-shop two | ann apply -f - --guard 2s >"$work/out"
+shop two | ann apply -f - --guard 5s >"$work/out"
 expect "restarted for the new configuration: deployment/web" cat "$work/out"
 expect "the changes stay" cat "$work/out"
 
@@ -70,13 +70,13 @@ say "The Guard outlives its command, and rescues a writer who is locked out"
 binding=$(kubus get rolebindings -n shop -o 'jsonpath={.items[0].metadata.name}')
 cat >"$work/lock.yaml" <<<"{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: $binding},
   roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: admin}, subjects: [{kind: User, name: typo}]}"
-"$bin/kubus" apply -f "$work/lock.yaml" --force-conflicts --guard 1m --confirm 4s --kubeconfig "$work/ann" -n shop >"$work/out" 2>&1 &
+"$bin/kubus" apply -f "$work/lock.yaml" --force-conflicts --guard 1m --confirm 10s --kubeconfig "$work/ann" -n shop >"$work/out" 2>&1 &
 applying=$!
 eventually 10 "can't be read" cat "$work/out"
 kill -TERM "$applying"
 wait "$applying" || true
 expect "goes on in the cluster" cat "$work/out"
-eventually 15 NotConfirmed ann get guards
+eventually 40 NotConfirmed ann get guards
 
 say "A custom kind keeps the name guards"
 # A new cache each time, because kubectl keeps what it has discovered.

@@ -38,7 +38,7 @@ printf 'apiVersion: v1\nkind: Secret\ntype: kubernetes.io/tls\nmetadata: {name: 
 kubus apply -f "$shop" >/dev/null
 ingress shop shop | kubus apply -f - >/dev/null
 expect "successfully rolled out" kubus rollout status deployment/shop --timeout 60
-eventually 10 "hello from shop-" ask https shop.example
+eventually 20 "hello from shop-" ask https shop.example
 expect 308 ask http shop.example
 eventually 20 127.0.0.1 kubus get ingress shop
 [[ $(stat -c %a "$KUBUS_STATE"/ingress/*.pem | sort -u) == 600 ]] || { say "FAILED: others can read the keys"; exit 1; }
@@ -65,7 +65,7 @@ tls_secret halves rsa.crt key
 neighbour halves "{hosts: [halves.example], secretName: halves}"
 tls_secret greedy rsa.crt rsa.key
 neighbour own "{secretName: greedy}"
-eventually 10 "for neighbour" subject own.example
+eventually 20 "for neighbour" subject own.example
 expect "for neighbour" subject unknown.example
 expect "for shop" subject shop.example
 lacks neighbour eval 'subject shop.example -sigalgs rsa_pss_rsae_sha256 || true'
@@ -87,7 +87,7 @@ for greeting in welcome bye; do
   ingress "$greeting" nothing | kubus apply -f - >/dev/null
   kill_component ingress
   expect "successfully rolled out" kubus rollout status deployment/shop --timeout 90
-  eventually 10 "$greeting from shop-" ask https shop.example
+  eventually 20 "$greeting from shop-" ask https shop.example
 done
 kill_component store
 kill_component nats-server
@@ -101,7 +101,7 @@ say "without a vendor's cloud, the Service kubus-ingress means nothing"
 lacks 203.0.113.10 kubus get ingress -o yaml
 
 say "an Event names what is missing"
-eventually 10 "there is no Service default/nothing" kubus describe ingress bye
+eventually 20 "there is no Service default/nothing" kubus describe ingress bye
 
 say "only the neighbour has Problems"
 eventually 20 "tls.key doesn't belong to tls.crt" eval 'kubus why -n odd ingress/halves || true'

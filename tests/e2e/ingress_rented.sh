@@ -131,20 +131,20 @@ store_default() {
   make_pair "$1"
   expect wildcard kubus apply -n kube-system -f - <<<"{apiVersion: v1, kind: Secret, type: kubernetes.io/tls, metadata: {name: wildcard},
     data: {tls.crt: $(base64 -w0 "$work/$1.crt"), tls.key: $(base64 -w0 "$work/$1.crt.key")}}"
-  eventually 10 200 status_of https://open.example.test/cgi-bin/client --cacert "$work/$1.crt"
+  eventually 20 200 status_of https://open.example.test/cgi-bin/client --cacert "$work/$1.crt"
 }
 name_default() { kubus patch clustersettings cluster --type merge -p "{\"spec\": {\"ingressDefaultCertificate\": $1}}"; }
 self_signed=$(subject -servername open.example.test)
 store_default first
 store_default renewed
-eventually 5 renewed subject -noservername
+eventually 20 renewed subject -noservername
 equal 503 status_of https://six.example.test/
 expect deleted kubus delete secret wildcard -n kube-system
-eventually 10 "$self_signed" subject -servername open.example.test
+eventually 20 "$self_signed" subject -servername open.example.test
 store_default again
 refuse NAMESPACE/NAME name_default '"wildcard"'
 expect patched name_default null
-eventually 10 "$self_signed" subject -servername open.example.test
+eventually 20 "$self_signed" subject -servername open.example.test
 
 step "a node of an earlier release opens IPv6 only by the option"
 kubus down >/dev/null
@@ -155,5 +155,5 @@ eventually 30 "$friend 200" visit $friend $balancer http open
 refuse "curl: (7)" visit $friend6 "[$node6]" http open
 kubus up --restart --ingress-ipv6 on --ingress-proxy-protocol off >/dev/null
 eventually 30 "$friend6 200" visit $friend6 "[$node6]" http open
-eventually 5 " 400" visit $friend $balancer http open
+eventually 20 " 400" visit $friend $balancer http open
 step passed

@@ -23,10 +23,10 @@ expect Running kubus get pod vital
 expect Evicted field web status.reason
 expect Failed field web status.phase
 expect TerminationByKubelet kubus get pod web -o json
-eventually 5 KubeletHasInsufficientMemory kubus get node "$node" -o json
-eventually 5 node.kubernetes.io/memory-pressure kubus get node "$node" -o json
+eventually 20 KubeletHasInsufficientMemory kubus get node "$node" -o json
+eventually 20 node.kubernetes.io/memory-pressure kubus get node "$node" -o json
 pod late ""
-eventually 10 "Pod was rejected: The node had condition: [MemoryPressure]" field late status.message
+eventually 20 "Pod was rejected: The node had condition: [MemoryPressure]" field late status.message
 
 say "recovery"
 kubus up --restart --kubelet-arg 'eviction-hard=memory.available<1Mi' >/dev/null

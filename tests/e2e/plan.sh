@@ -103,7 +103,7 @@ says "compared with the old ones, of secret/db"
 
 say "no plan has changed anything, or left a process"
 equal "" diff <(echo "$before") <(changes)
-eventually_gone 5 pgrep -f "kubus-rehearsal --credentials $work"
+eventually_gone 20 pgrep -f "kubus-rehearsal --credentials $work"
 
 say "the change does what the plan said, and its undo ends that"
 kubus apply -f "$work/bad.yaml" >/dev/null

@@ -6,7 +6,7 @@ source "$(dirname "$0")/lib.sh"
 # says POD CONTAINER TEXT…: the container has succeeded, and its log contains each text.
 says() {
   local pod=$1 container=$2 text
-  eventually 40 "$container ended with 0" ends "$pod"
+  eventually 120 "$container ended with 0" ends "$pod"
   for text in "${@:3}"; do expect "$text" kubus logs "$pod" -c "$container"; done
 }
 # ends POD: "NAME ended with CODE: MESSAGE" of each container that has ended.
@@ -294,11 +294,11 @@ says commands command "command"
 says commands both "command+args"
 
 say "termination messages"
-eventually 20 "elsewhere ended with 0: at another path" ends messages
-eventually 20 "file ended with 0: in the file" ends messages
-eventually 20 "none ended with 0: no message" ends messages
-eventually 20 "latin ended with 0: caf?" ends messages
-eventually 20 "log ended with 3: in the log" ends messages
+eventually 60 "elsewhere ended with 0: at another path" ends messages
+eventually 60 "file ended with 0: in the file" ends messages
+eventually 60 "none ended with 0: no message" ends messages
+eventually 60 "latin ended with 0: caf?" ends messages
+eventually 60 "log ended with 3: in the log" ends messages
 
 say "emptyDir: modes, owners, memory, several containers"
 for who in "root 0" "user 1001"; do

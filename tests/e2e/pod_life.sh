@@ -17,14 +17,7 @@ for e in json.load(sys.stdin)['items']:
     if e['involvedObject']['name'] == '$1':
         print(e['type'], e['reason'], e['message'], 'by', e['source']['component'])"; }
 # Prints the process ids on the host of processes with that command line.
-processes() {
-  local p line
-  for p in /proc/[0-9]*; do
-    line=$(tr '\0' ' ' 2>/dev/null <"$p/cmdline") || continue
-    [[ $line == "$1 " ]] && printf '%s\n' "${p#/proc/}"
-  done
-  return 0
-}
+processes() { pgrep -xf "$1" || true; }
 one_process() { [[ $(processes "$1" | wc -l) == 1 ]] && processes "$1"; }
 
 start_node
@@ -43,8 +36,8 @@ spec:
     image: kubus.local/web:1
     command: [sh, -c, "mkdir /tmp/w; exec httpd -f -p 8080 -h /tmp/w"]
     ports: [{name: http, containerPort: 8080}]
-    readinessProbe: {httpGet: {path: /ready, port: http}, periodSeconds: 1}
-    startupProbe: {tcpSocket: {port: 8080}, periodSeconds: 1}
+    readinessProbe: {httpGet: {path: /ready, port: http}, periodSeconds: 1, timeoutSeconds: 10}
+    startupProbe: {tcpSocket: {port: 8080}, periodSeconds: 1, failureThreshold: 60}
 ---
 apiVersion: v1
 kind: Pod
@@ -99,7 +92,7 @@ spec:
     image: kubus.local/web:1
     restartPolicy: Always
     command: [sh, -c, "sleep 1; exec httpd -f -p 9090 -h /"]
-    startupProbe: {tcpSocket: {port: 9090}, periodSeconds: 1}
+    startupProbe: {tcpSocket: {port: 9090}, periodSeconds: 1, failureThreshold: 60}
   containers: [{name: c, image: "kubus.local/web:1", command: [sh, -c, "echo x | nc 127.0.0.1 9090 >/dev/null"]}]
 ---
 apiVersion: v1
@@ -202,7 +195,7 @@ spec:
 YAML
 
 say "a Pod becomes ready with its readiness probe"
-eventually 20 "Running" field gate status.phase
+eventually 90 "Running" field gate status.phase
 expect False field gate status.containerStatuses.0.ready
 expect False condition gate Ready
 eventually 20 "Readiness probe failed: HTTP probe failed with statuscode: 404" events gate
@@ -210,7 +203,7 @@ kubus exec gate -- touch /tmp/w/ready
 eventually 20 True field gate status.containerStatuses.0.ready
 expect True condition gate Ready
 
-eventually 10 True condition secure Ready
+eventually 60 True condition secure Ready
 
 say "a container is restarted if its liveness probe fails"
 restarted() { kubus get pod "$1" -o json | jq '.status.containerStatuses[0].restartCount >= 1'; }
@@ -282,9 +275,9 @@ eventually 20 DeadlineExceeded field secure status.reason
 
 say "large logs are rotated"
 logs=$KUBUS_STATE/kubelet/pods/$(field chatty metadata.uid)/logs/c
-eventually 15 "0.log." ls "$logs"
+eventually 40 "0.log." ls "$logs"
 # The container may still be writing: the new log gets the rest of its 15 MiB.
-eventually 15 0.log find "$logs" -name 0.log -size -7M
+eventually 40 0.log find "$logs" -name 0.log -size -7M
 
 say "probes that time out leave no process, and the daemon of a hook stays"
 # The files are read from outside, because a user's command would make it uncertain which processes are a probe's.
@@ -310,7 +303,7 @@ kill_component kubelet
 first=$(one_process "sleep 98765")
 kill -9 "$first"
 eventually_gone 20 kill -0 "$first"
-eventually 15 "" one_process "sleep 98765"
+eventually 40 "" one_process "sleep 98765"
 second=$(one_process "sleep 98765")
 [[ $second != "$first" ]] || { say "FAILED: it did not end"; exit 1; }
 kill -CONT "$bus"

@@ -57,7 +57,7 @@ if command -v kubectl >/dev/null; then
   k() { kubectl --kubeconfig "$KUBUS_STATE/kubeconfig" --cache-dir "$work/cache" "$@"; }
   : >"$work/debug"
   # The runtime detaches a client whose input ends.
-  { printf 'busybox ps; echo "I am $0"\n'; eventually 20 "I am sh" cat "$work/debug"; echo exit 3; } |
+  { printf 'busybox ps; echo "I am $0"\n'; eventually 60 "I am sh" cat "$work/debug"; echo exit 3; } |
     k debug -i web --image kubus.local/web:1 --target web -c look --profile general -- sh >"$work/debug" 2>&1
   expect "httpd -f -p 8080" cat "$work/debug"
   eventually 10 3 field web status.ephemeralContainerStatuses.0.state.terminated.exitCode

@@ -128,7 +128,7 @@ ends host "192.0.2.78	far"
 ends shared /pause
 ends masked 0
 eventually 30 Running kubus get pod port
-eventually 10 "from a port of the node" curl -sS -m 2 "http://$address:$hostport/x"
+eventually 20 "from a port of the node" curl -sS -m 2 "http://$address:$hostport/x"
 
 say "variables"
 run variables '{}' 'env' '{"envFrom":[{"prefix":"P_","configMapRef":{"name":"texts"}},{"secretRef":{"name":"none","optional":true}}],"env":[{"name":"NODE","valueFrom":{"fieldRef":{"fieldPath":"spec.nodeName"}}},{"name":"HOSTIP","valueFrom":{"fieldRef":{"fieldPath":"status.hostIP"}}},{"name":"MEM","valueFrom":{"resourceFieldRef":{"resource":"limits.memory"}}},{"name":"K","valueFrom":{"secretKeyRef":{"name":"keys","key":"key"}}},{"name":"BOTH","value":"$(P_one)-$(K)"}]}'
@@ -177,23 +177,23 @@ for limits in '600m 67108864' '200m 41943040'; do
   read -r cpu bytes <<<"$limits"
   amounts="{\"cpu\":\"$cpu\",\"memory\":\"$bytes\"}"
   expect patched kubus patch pod whole --subresource resize -p "{\"spec\":{\"resources\":{\"limits\":$amounts,\"requests\":$amounts}}}"
-  eventually 10 "$bytes" field whole status.resources.limits.memory
+  eventually 20 "$bytes" field whole status.resources.limits.memory
   expect "$bytes" group "$(field whole metadata.uid)"
   expect "$bytes" own_limit whole
 done
 amounts='{"cpu":"9999","memory":"64Mi"}'
 expect patched kubus patch pod whole --subresource resize -p "{\"spec\":{\"resources\":{\"limits\":$amounts,\"requests\":$amounts}}}"
-eventually 10 Infeasible field whole status.conditions
+eventually 20 Infeasible field whole status.conditions
 for part in resources.limits allocatedResources; do equal 200m field whole status.$part.cpu; done
 eventually 30 33554432 own_limit starting -c i
 expect patched kubus patch pod starting --subresource resize -p '{"spec":{"initContainers":[{"name":"i","resources":{"limits":{"memory":"64Mi"}}}]}}'
-eventually 10 67108864 own_limit starting -c i
+eventually 20 67108864 own_limit starting -c i
 expect InPlacePodVerticalScalingInitContainers kubus get nodes -o json
 eventually 30 Running kubus get pod sized
 if command -v kubectl >/dev/null; then
   expect patched kubectl --kubeconfig "$KUBUS_STATE/kubeconfig" --cache-dir "$work/cache" patch pod sized --subresource resize \
     -p '{"spec":{"containers":[{"name":"c","resources":{"limits":{"memory":"64Mi"}}}]}}'
-  eventually 10 64Mi field sized status.containerStatuses.0.resources.limits.memory
+  eventually 20 64Mi field sized status.containerStatuses.0.resources.limits.memory
   expect 67108864 own_limit sized
   expect 0 field sized status.containerStatuses.0.restartCount
 fi

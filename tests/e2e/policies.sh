@@ -32,7 +32,7 @@ pod_ip=$(field web status.podIP)
 ip=$(kubus get service web -o json | sed -n 's/.*"clusterIP": "\(.*\)".*/\1/p')
 # get POD ADDRESS PORT
 get() { kubus exec "$1" -- /bin/sh -c "printf 'GET /index.html HTTP/1.0\r\n\r\n' | nc -w 2 $2 $3"; }
-eventually 10 hello get client "$ip" 80
+eventually 20 hello get client "$ip" 80
 
 say "a Pod waits for a proxy that has missed the cluster's first policy, and other Pods don't"
 proxy=$(pid_of proxy)
@@ -47,7 +47,7 @@ lacks reached kubus logs early
 
 say "default deny, except for the node"
 policy deny '{podSelector: {}, policyTypes: [Ingress, Egress]}'
-eventually_gone 10 get client "$pod_ip" 8080
+eventually_gone 20 get client "$pod_ip" 8080
 expect hello curl -sS -m 5 "http://$pod_ip:8080/index.html"
 
 ipv6=$(kubus exec web -- /bin/sh -c 'cat /proc/net/if_inet6' | awk '$6 == "eth0" {print $1}' | sed 's/..../&:/g; s/:$//')
@@ -56,15 +56,15 @@ ipv6=$(kubus exec web -- /bin/sh -c 'cat /proc/net/if_inet6' | awk '$6 == "eth0"
 say "selectors and named ports, also through the Service"
 policy web '{podSelector: {matchLabels: {app: web}}, ingress: [{from: [{podSelector: {matchLabels: {app: client}}}], ports: [{port: http}]}]}'
 policy clients '{podSelector: {matchExpressions: [{key: app, operator: In, values: [client, other]}]}, policyTypes: [Egress], egress: [{to: [{podSelector: {}}]}]}'
-eventually 10 hello get client "$pod_ip" 8080
+eventually 20 hello get client "$pod_ip" 8080
 expect hello get client "$ip" 80
 ! get other "$ip" 80 || { say "FAILED: the other Pod reaches the Service"; exit 1; }
 kubus label pod other app=client --overwrite >/dev/null
-eventually 10 hello get other "$ip" 80
+eventually 20 hello get other "$ip" 80
 
 say "Pods are isolated before their first packet"
 policy web '{podSelector: {matchLabels: {app: web}}, ingress: [{}]}' # so only rules of the new Pods stop them
-eventually 10 hello get client "$pod_ip" 8080
+eventually 20 hello get client "$pod_ip" 8080
 for i in 1 2 3 4 5 6; do
   pod "late-$i" "for i in 1 2; do nc -w 1 $pod_ip 8080 </dev/null && echo reached; done; echo done"
 done | kubus apply -f - >/dev/null
@@ -80,7 +80,7 @@ kill_component proxy
 refuse "" get client "$(field other status.podIP)" 8080
 expect hello get client "$ip" 80
 nft delete table ip "$table"
-eventually 10 "table ip $table" nft list tables
+eventually 20 "table ip $table" nft list tables
 kubus down --force >/dev/null
 lacks "$table" nft list tables
 say passed

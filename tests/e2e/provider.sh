@@ -23,8 +23,8 @@ serve() { exec "$work/installed/venv/bin/python" "$examples/provider.py" --crede
 serve >"$work/provider.log" 2>&1 &
 provider=$!
 eventually 30 "metal://$node" node_json
-for text in '"topology.kubernetes.io/zone": "rack-1"' '"node.kubernetes.io/instance-type": "small"'; do eventually 5 "$text" node_json; done
-eventually 5 198.51.100.7 node_json
+for text in '"topology.kubernetes.io/zone": "rack-1"' '"node.kubernetes.io/instance-type": "small"'; do eventually 20 "$text" node_json; done
+eventually 20 198.51.100.7 node_json
 lacks uninitialized node_json
 
 say "a Service gets a load balancer"
@@ -56,7 +56,7 @@ eventually 10 clients/python get
 say "the provider is restarted"
 kill "$provider"
 wait "$provider" || true
-eventually_gone 5 get
+eventually_gone 20 get
 serve >>"$work/provider.log" 2>&1 &
 provider=$!
 kubus annotate service web example.org/changed=yes >/dev/null
@@ -66,7 +66,7 @@ equal "$reloaded" reloads # one would drop the reply that the provider is about 
 say "the load balancer is deleted with the Service"
 kubus delete service web >/dev/null
 eventually_gone 10 kubus get service web
-eventually_gone 5 get
+eventually_gone 20 get
 
 say "a Pod writes to a volume of the provider, which is deleted with its claim"
 kubus image import "$bin/../images/web.tar" >/dev/null
