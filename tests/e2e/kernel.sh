@@ -15,7 +15,9 @@ refuse "$lack; remedy: run \`mount -t cgroup2" kubus join 192.0.2.10 --token abc
 umount /sys/fs/cgroup
 
 say "up says why the node isn't Ready"
-refuse "can't read $work/pause.tar" kubus "${up[@]}" --wait 10 --kubelet-arg "pause-archive=$work/pause.tar"
+kubus "${up[@]}" --wait 0 --kubelet-arg "pause-archive=$work/pause.tar" >/dev/null
+eventually 60 "can't read $work/pause.tar" ready
+refuse "can't read $work/pause.tar" kubus up --wait 5
 cp "$bin/../images/pause.tar" "$work"
 eventually 30 True ready
 
