@@ -23,7 +23,9 @@ say "a ReplicationController is created, described, exposed, scaled and deleted"
 expect created k create -f - < <(manifest ReplicationController old 2 web:1)
 eventually 10 pod/old- k get pods -o name
 eventually 10 "2 current / 2 desired" k describe rc old
-for text in "Name: " "Namespace:    default" "Selector:     app=old" web:1 "SuccessfulCreate"; do eventually 10 "$text" k describe rc old; done
+for text in "Name: " "Namespace:    default" "Selector:     app=old" web:1 "SuccessfulCreate"; do
+  eventually 10 "$text" k describe rc old
+done
 first_pod() { k get pods -l app=old -o 'jsonpath={.items[0].metadata.name}'; }
 pod=$(first_pod)
 for text in "Name: " "Labels: " ReplicationController/old "Image: " "QoS Class: " "FailedScheduling"; do

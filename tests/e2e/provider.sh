@@ -23,7 +23,9 @@ serve() { exec "$work/installed/venv/bin/python" "$examples/provider.py" --crede
 serve >"$work/provider.log" 2>&1 &
 provider=$!
 eventually 30 "metal://$node" node_json
-for text in '"topology.kubernetes.io/zone": "rack-1"' '"node.kubernetes.io/instance-type": "small"'; do eventually 20 "$text" node_json; done
+for text in '"topology.kubernetes.io/zone": "rack-1"' '"node.kubernetes.io/instance-type": "small"'; do
+  eventually 20 "$text" node_json
+done
 eventually 20 198.51.100.7 node_json
 lacks uninitialized node_json
 
