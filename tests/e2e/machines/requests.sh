@@ -13,9 +13,11 @@ ask() { on user curl -s -m 5 -o /dev/null -w '%{http_code}' -H "Host: ${3:-shop.
 paths() { a logs ingress/shop "$@" | cut -d ' ' -f 4 | xargs; }
 
 make_lan a b user
-a up --address 10.77.0.1 --schedulable >/dev/null
+# By default a node drops its access logs while up to 17 % of its disk is free, and other tests fill that disk too.
+keep_logs=(--kubelet-arg image-gc-high-threshold=100)
+a up --address 10.77.0.1 --schedulable "${keep_logs[@]}" >/dev/null
 read -ra join < <(a token create)
-on b "${join[@]}" >/dev/null
+on b "${join[@]}" "${keep_logs[@]}" >/dev/null
 a image import "$bin/../images/web.tar" >/dev/null
 a apply -f - >/dev/null <<<'{apiVersion: v1, kind: Namespace, metadata: {name: other}}'
 a user create ann --role edit -n default --kubeconfig "$work/ann.yaml" >/dev/null
