@@ -38,10 +38,15 @@ refuse "timed out" admin wait volumestandby/data --for 'jsonpath={.status.phase}
 equal "$before" written
 
 say "a full standby keeps its copy, and the source gives up its snapshot before it runs out of space"
-leave_free a 40
-leave_free b 65
+# With less than its reserve of 25 MiB, the standby also refuses a round that has only the beginning of the new file.
+leave_free a 20
 rewrite
+on a truncate -s -20M "$work/a/kubelet/pool/ballast"
+on a sync -f "$work/a/kubelet/pool"
 eventually 60 "Behind the standby's pool has no room" standby
+# Only now: btrfs may take the last free space for metadata, and the rewrite would fail.
+on b sync -f "$work/b/kubelet/pool"
+leave_free b 35
 eventually_gone 60 has_rounds b
 has_rounds a || { say "FAILED: the standby has lost its copy"; exit 1; }
 admin exec data -- sh -c 'echo last >/data/rows'
