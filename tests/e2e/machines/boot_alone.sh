@@ -117,6 +117,7 @@ say "without the copy of the rules, only the Pod that no policy selects starts"
 power_cut m1
 boot on m1 rm "$state/proxy/policy.nft"
 eventually 60 free callers
+eventually 30 free tried
 equal free tried
 
 say "the others start when the majority returns"

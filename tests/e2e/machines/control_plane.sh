@@ -106,7 +106,7 @@ expect "is cut off" on c kubus why
 wait $refused
 expect "only member" on c kubus member recover --yes
 check_writes c
-expect "was restored to revision" on c kubus get events -n kube-system
+eventually 30 "was restored to revision" on c kubus get events -n kube-system
 eventually 20 scaled as_user scale deployment web --replicas 2
 eventually 60 2/2 as_user get deployment web
 

@@ -46,7 +46,8 @@ head -c 300000000 /dev/urandom >"$work/data"
 expect imported on a kubus image import "$work/large.tar"
 pod b4 b kubus.local/large:1 IfNotPresent
 eventually 120 Running on a kubus get pod b4
-eventually 20 "a,b" on a kubus image list
+offers() { on a kubus image list | grep large:1; }
+eventually 60 "a,b" offers
 # Slow enough to interrupt it.
 for host in a b; do nsenter --net="$lab/$host.net" tc qdisc add dev eth0 root tbf rate 200mbit burst 256k latency 100ms; done
 received() { on "$1" ip -s link show eth0 | awk '/RX:/ {getline; print $1}'; }

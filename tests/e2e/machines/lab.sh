@@ -105,8 +105,15 @@ web_servers() {
 }
 # kill_host HOST INTERFACE NETWORK: a power failure. Only the disk remains; make_host and connect switch it on again.
 kill_host() {
+  local pids
   nsenter --net="$lab/$3.net" ip link delete "$1-$2"
-  processes_of "$1" | xargs kill -KILL 2>/dev/null || true
+  # A process may fork before it is killed, and keeps its locks until it has ended.
+  for _ in {1..100}; do
+    pids=$(processes_of "$1")
+    [[ -n $pids ]] || break
+    xargs kill -KILL <<<"$pids" 2>/dev/null || true
+    pause 0.02
+  done
   umount "$lab/$1".{net,uts,mnt}
 }
 # start_load HOST URL [HOST-HEADER], stop_load: requests from that machine. The latter sets $verdict to "N answered, M failed".

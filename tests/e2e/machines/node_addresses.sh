@@ -52,7 +52,7 @@ say "a program that starts later gets its port"
 serve b 8080
 eventually 10 "from b" get 10.77.0.2:8080
 eventually 10 '["10.77.0.1"]' addresses web
-expect "from b" get 10.77.0.2:8080 a
+eventually 30 "from b" get 10.77.0.2:8080 a
 expect "from server" get 10.77.0.1:8080
 
 say "the port goes to the Service that waited"

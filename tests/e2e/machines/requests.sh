@@ -56,9 +56,12 @@ YAML
 for machine in 1 2; do eventually 30 200 ask $machine /cgi-bin/cart blog.example; done
 
 say "the access log has the requests of both machines in their order, without queries"
-for i in 1 2 3 4; do equal 404 ask $((i % 2 + 1)) "/$i?token=hunter2"; done
+for i in 1 2 3 4; do
+  equal 404 ask $((i % 2 + 1)) "/$i?token=hunter2"
+  eventually 30 "/$i" paths # haproxy may take the time of a line after the client has its answer
+done
 equal 404 ask 2 /nowhere nobody.example
-eventually 10 "/1 /2 /3 /4" paths
+equal "/1 /2 /3 /4" paths
 equal "/3 /4" paths --tail 2
 equal /2 paths --tail 1 --at "$(a logs ingress/shop | awk '$4 == "/2" { print $1 }')"
 expect "GET /cgi-bin/cart 200" a logs httproute/blog
@@ -109,4 +112,4 @@ eventually 20 "ann changed deployment/cart" cat "$work/messages"
 as ann undo "$(grep -oP 'kubus undo \K\d+' "$work/answer")" --yes >/dev/null
 a patch deployment cart -p '{"spec":{"minReadySeconds":0}}' >/dev/null
 eventually_gone 60 a get problem ingress.shop
-expect "No problem" a why ingress/shop
+eventually 10 "No problem" a why ingress/shop

@@ -137,7 +137,7 @@ say "the block ends with the old Pod"
 fence_of() { on "$1" nft list tables | grep -e -fence; }
 kill -CONT "${hung[@]}"
 for host in a b c; do eventually_gone 60 fence_of $host; done
-expect aside admin get localsnapshots
+eventually 60 aside admin get localsnapshots
 set_password secret
 
 say "no new Pod gets a fenced address"

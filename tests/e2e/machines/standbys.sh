@@ -49,6 +49,7 @@ refuse "only the cluster writes it" admin patch volumestandby data --type merge 
 
 say "rounds write nothing to the store, and an idle claim has only one snapshot"
 equal first copies c
+eventually 60 "[]" admin get volumestandby data -o 'jsonpath=[{.status.obstacle}]' # c has the image
 before=$(admin get volumestandby data -o json)
 write second
 eventually 20 second copies c

@@ -15,11 +15,11 @@ read -ra join < <(on a kubus token create)
 on b "${join[@]}" --network vxlan --ingress off >/dev/null
 start_web a b
 find_pods
-servers=$(web_servers a b)
 
 say "with VXLAN the wire shows the text"
 start_capture
 all_reach a b
+servers=$(web_servers a b)
 stop_capture
 equal "from b secret-text" in_capture secret-text "from b"
 refuse "doesn't use WireGuard" on c "${join[@]}" --behind-nat on
