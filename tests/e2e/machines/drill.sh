@@ -88,7 +88,7 @@ on a kubus backup --volumes --to "$to" >/dev/null 2>&1
 equal "$before" key
 
 say "A lost file of data is found, and the next backup doesn't depend on it"
-rm "$(find "$to" -path '*/data/*' -type f -size +500k)"
+rm "$(find "$to" -path '*/data/*' -type f -size +500k -print -quit)"
 refuse "can't be restored" on a kubus backup --verify "$to" --keys "$work/keys"
 eventually 20 BackupFailed on a kubus get problems -n kube-system
 expect "saved $to" on a kubus backup --volumes --to "$to"

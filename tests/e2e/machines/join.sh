@@ -59,9 +59,10 @@ expect "a node ignores --pod-eviction-seconds" on b kubus up --pod-eviction-seco
 
 say "a removed machine can do nothing more, and joins again"
 refuse "has no controller" on a kubus node remove second
+logged=$(wc -l <"$work/c/logs/kubelet.log")
 expect "node/second removed" on a kubus node remove second --force
 refuse "not found" on a kubus get node second
-eventually 10 "Authentication Violation" tail -n 3 "$work/c/logs/kubelet.log"
+eventually 30 "Authentication Violation" tail -n "+$((logged + 1))" "$work/c/logs/kubelet.log"
 refuse "not found" on a kubus get node second
 command=$(on a kubus token create)
 expect "second is Ready" on c $command --node second

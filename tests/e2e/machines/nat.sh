@@ -33,7 +33,7 @@ readdress() {
 
 start_capture() {
   rm -f "$work/capture.log"
-  nsenter --net="$lab/lan.net" tcpdump -i switch -Z root -B 32768 --immediate-mode -U -w "$work/capture" 2>"$work/capture.log" &
+  nsenter --net="$lab/lan.net" tcpdump -i switch -Z root -B 32768 -U -w "$work/capture" 2>"$work/capture.log" &
   capture_pid=$!
   eventually 20 "listening on" cat "$work/capture.log"
 }

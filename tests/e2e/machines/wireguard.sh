@@ -44,7 +44,8 @@ eventually 30 2000000 large c
 on a kubus logs "${pod[c]}"
 for host in a b c; do
   [[ $(stat -c %a "$work/$host/network/wireguard.key") == 600 ]]
-  equal "$work/$host/network/wireguard.key" grep -rlF --exclude-dir containerd -D skip -f "$work/$host/network/wireguard.key" "$work"/[abc]
+  key=$work/$host/network/wireguard.key
+  equal "$key" echo "$(grep -rlF --exclude-dir containerd -D skip -f "$key" "$work"/[abc])" # grep fails if a file vanishes
 done
 
 say "it changes its address, and so does its router"
