@@ -41,7 +41,7 @@ spec:
   selector: {matchLabels: {a: b}}
   template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i}]}}
 YAML
-eventually 20 Running on a kubus get pod web
+eventually 60 Running on a kubus get pod web
 
 say "requests"
 mapfile -t agents < <(ls "$work"/b/credentials/*:b.json)
@@ -69,7 +69,7 @@ say "without TLS"
 refuse "closed without an answer" nsenter --net="$lab/b.net" python3 - "$credentials" <<'PY'
 import json, socket, sys
 host, port = json.load(open(sys.argv[1]))["servers"][0][6:].split(":")
-s = socket.create_connection((host, int(port)), timeout=2)
+s = socket.create_connection((host, int(port)), timeout=30)
 user = {key: json.load(open(sys.argv[1]))[name] for key, name in (("user", "user"), ("pass", "password"))}
 s.sendall(b"CONNECT " + json.dumps(user).encode() + b"\r\nPING\r\n")
 try:

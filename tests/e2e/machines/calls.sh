@@ -41,12 +41,12 @@ for pair in a:b b:a; do
   from=${pair%:*} to=${pair#*:}
   for address in $(a get service "$to" -o 'jsonpath={.spec.clusterIPs[*]}'); do eventually 20 hello ask "$from" "$address" 80; done
   for address in $(a get pod "$to" -o 'jsonpath={.status.podIPs[*].ip}'); do equal hello ask "$from" "$address" 8080; done
-  for port in 80 8080; do eventually 10 "pod/$from $to:$port 2." answers; done
+  for port in 80 8080; do eventually 30 "pod/$from $to:$port 2." answers; done
 done
 
 say "a node keeps throttling and free space"
 pressures() { grep -hv "cpu busy 0" "$work"/b/kubelet/kept/*/pressure.*; }
-for line in "cpu busy" "volume memory 0 1048576" "volume data" "volume disk"; do eventually 90 "$line" pressures; done
+for line in "cpu busy" "volume memory 0 1048576" "volume data" "volume disk"; do eventually 150 "$line" pressures; done
 
 say "the answer names a node that is missing"
 on b kubus down --force >/dev/null

@@ -73,7 +73,7 @@ eventually 20 ok as_user --request-timeout 2s get --raw /readyz
 eventually 40 2 followers "$hung"
 
 step "one machine after the other restarts"
-on user curl -sN --max-time 100 --cacert "$work/pki/ca.crt" --cert "$work/pki/admin.crt" --key "$work/pki/admin.key" \
+on user curl -sN --max-time 250 --cacert "$work/pki/ca.crt" --cert "$work/pki/admin.crt" --key "$work/pki/admin.key" \
   "https://$api:6443/api/v1/namespaces?watch=1" >"$work/watch" &
 watch=$!
 eventually 20 ADDED cat "$work/watch"

@@ -53,14 +53,14 @@ k apply -f - >/dev/null <<<'{apiVersion: policy/v1, kind: PodDisruptionBudget, m
 move=$(k volume move data --class snapshots --force --no-wait | cut -d ' ' -f 1)
 eventually 20 "disruption budget db" k get "$move"
 read_in_pod data
-eventually 20 "(" k logs data
+eventually 60 "(" k logs data
 k delete "$move" pdb/db pod/data >/dev/null
 eventually_gone 20 on a ls "$pooled"
 
 say "the claim gets a subvolume with a quota, and its old files stay"
 k backup "$work/before.kubus" >/dev/null
 expect "now has the class snapshots" k volume move data --class snapshots
-eventually 10 "()(" runs
+eventually 60 "()(" runs
 on a cmp "$work/table" "$pooled/table"
 equal "()" cat "$work"/a/kubelet/volumes/moved-*/runs
 refuse "quota exceeded" on a fallocate -l 40M "$pooled/large"

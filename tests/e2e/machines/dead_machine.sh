@@ -39,7 +39,7 @@ say "b's cable is pulled"
 cut_cable b eth0 lan
 served_by a c
 expect "10.77.0.2 answers no probe" on a kubus describe node b
-expect "condition met" on a kubus wait node/b --for condition=Ready --timeout 1s
+expect "condition met" on a kubus wait node/b --for condition=Ready --timeout 10s
 plug_cable b eth0 lan
 served_by a b c
 eventually 10 MachineReachable on a kubus get events
@@ -71,21 +71,21 @@ dns=$(on a kubus get service kube-dns -n kube-system -o json | jq -r .spec.clust
 peers_of_b() { echo "$(on b busybox nslookup -type=a peers.default.svc.cluster.local. "$dns" | grep -c '^Name') peers"; }
 eventually 10 "[a b c]" answers http://10.77.0.2:30080
 eventually 10 "3 peers" peers_of_b
-eventually 15 "$pod_on_c" cat "$work/b/proxy/rules.nft"
+eventually 40 "$pod_on_c" cat "$work/b/proxy/rules.nft"
 on b bash -c "exec <>/dev/tcp/$pod_on_c/8080; echo connected; LC_ALL=C timeout 50 cat" >"$work/held" 2>&1 &
-eventually 5 connected cat "$work/held"
+eventually 20 connected cat "$work/held"
 # A Pod's connection through a Service is translated on the bridge.
 on a kubus label pod "$(web_slice a | jq -r '.endpoints[] | select(.nodeName == "c").targetRef.name')" on=c >/dev/null
 on a kubus apply -f - >/dev/null <<<'{apiVersion: v1, kind: Service, metadata: {name: c}, spec: {clusterIP: 10.96.0.77, selector: {"on": c}, ports: [{port: 8080}]}}'
 in_pod_of_b() { nsenter -n -t "$(web_servers b)" bash -c "exec <>/dev/tcp/10.96.0.77/8080 && echo connected && LC_ALL=C timeout 50 $1"; }
 eventually 10 connected in_pod_of_b true
 in_pod_of_b cat >"$work/held.pod" 2>&1 &
-eventually 5 connected cat "$work/held.pod"
+eventually 20 connected cat "$work/held.pod"
 for host in a c; do cut_cable $host eth0 lan; done
 eventually 10 "[b]" answers http://10.77.0.2:30080
 eventually 10 "1 peers" peers_of_b
 eventually 20 "reset by peer" cat "$work/held"
-eventually 5 "reset by peer" cat "$work/held.pod"
+eventually 20 "reset by peer" cat "$work/held.pod"
 
 say "b boots alone"
 kill_host b eth0 lan

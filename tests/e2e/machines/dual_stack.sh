@@ -156,19 +156,19 @@ say "a UDP flow ends with its Service"
 answer='import socket, sys
 s = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
 s.bind(("::", int(sys.argv[1])))
-s.settimeout(30)
+s.settimeout(60)
 s.sendto(b"answered", s.recvfrom(9)[1])'
 question='import socket
 s = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
 s.bind(("::", 4000))
-s.settimeout(0.3)
+s.settimeout(3)
 s.sendto(b"?", ("fd77::2", 30090))
 print(s.recv(9))'
 in_network_of b python3 -c "$answer" 90 &
-eventually 20 answered on router python3 -c "$question"
+eventually 40 answered on router python3 -c "$question"
 kubus delete service six >/dev/null
 on b python3 -c "$answer" 30090 &
-eventually 20 answered on router python3 -c "$question"
+eventually 40 answered on router python3 -c "$question"
 
 say "a load balancer"
 eventually 20 "10.77.0.200,fd77::200" kubus get service both

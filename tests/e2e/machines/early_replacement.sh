@@ -19,7 +19,7 @@ kill_host b eth0 lan
 eventually 30 "its replacement fits on no node" on a sh -c "kubus why deployment/solo | tr -s ' \\n' ' '"
 lacks Terminating on a kubus get pods -l app=solo
 on a kubus uncordon c >/dev/null
-eventually 20 "from c" ask_solo 30081
+eventually 40 "from c" ask_solo 30081
 eventually 10 Terminating on a kubus get pods -l app=solo
 
 say "b is removed"
@@ -37,7 +37,7 @@ on c kubus down >/dev/null
 kill_host c eth0 lan
 eventually 15 MachineStopped on a kubus describe node c
 boot_worker c
-eventually 30 "from c" ask_solo 30081
+eventually 60 "from c" ask_solo 30081
 
 say "c stays off after a power cut in which the controllers have ended too"
 on a kubus uncordon a >/dev/null

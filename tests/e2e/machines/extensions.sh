@@ -66,7 +66,10 @@ expect '["ann", "system:authenticated"]' k get --as ann --raw $tops
 expect '"code":403' api "$tops?watch=1" -H 'Impersonate-User: ann'
 
 say "watches and upgrades pass"
-refuse ADDED api "$tops?watch=1" --no-buffer --max-time 1
+nsenter --net="$lab/a.net" curl -sSN "${admin[@]}" "https://127.0.0.1:6443$tops?watch=1" >"$work/watch" &
+eventually 30 ADDED cat "$work/watch"
+lacks "the watch has ended" k logs toys
+kill $!
 eventually 10 "the watch has ended" k logs toys
 upgrade() {
   { printf 'GET %s HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\nspin\n' $tops/a/echo; } |

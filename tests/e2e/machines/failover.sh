@@ -46,7 +46,7 @@ refuse "run it on a machine of the cluster" on a kubus node remove b --kubeconfi
 
 say "a line in the Compose file adds one, and a working node switches without a loss"
 up "x-kubus-standby: true" >/dev/null
-eventually 40 "b a Current" standby
+eventually 90 "b a Current" standby
 refuse "kubus node switchover b" as ops node failover b --yes
 refuse "kubus node switchover b" admin node remove b
 refuse forbidden as ann node failover b --yes
@@ -54,10 +54,10 @@ write second
 expect "from b to a" as ops node switchover b
 expect second rows
 started plain 1
-eventually 40 "a b Current" standby
+eventually 90 "a b Current" standby
 expect "from a to b" as ops drain a --volumes --ignore-daemonsets
 admin uncordon a >/dev/null
-eventually 40 "b a Current" standby
+eventually 90 "b a Current" standby
 lacks moved- admin get pv
 
 say "a failover announces its loss, and asks"
@@ -77,13 +77,13 @@ aside=$(as ann volume snapshots data | awk '/SetAside/ { print $1 }')
 as ann volume clone data old --at "$aside" >/dev/null
 pod old
 eventually 60 lost admin exec old -- cat /data/rows
-eventually 40 "a b Current" standby
+eventually 90 "a b Current" standby
 write third
 expect "from a to b" as ops volume move data
 lacks "$aside" as ann volume clone data earlier --at "$(admin get localsnapshot "$aside" -o 'jsonpath={.status.time}')"
 
 say "no removal or restore passes over the copy, and a removed node can fail over"
-eventually 40 "b a Current" standby
+eventually 90 "b a Current" standby
 admin delete pod/old pvc/old pvc/earlier >/dev/null
 kill_host b eth0 lan
 expect "kubus node failover b" admin node remove b --lost

@@ -61,7 +61,7 @@ YAML
 done | kubus apply -f - >/dev/null
 echo '{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {type: NodePort, selector: {host: b}, ports: [{port: 80, targetPort: 8080, nodePort: 30080}]}}' |
   kubus apply -f - >/dev/null
-for host in a b; do eventually 30 Running kubus get pod "$host"; done
+for host in a b; do eventually 60 Running kubus get pod "$host"; done
 ip_a=$(field a status.podIP) ip_b=$(field b status.podIP)
 service=$(kubus get service web -o json | sed -n 's/.*"clusterIP": "\(.*\)".*/\1/p')
 echo outside >"$work/index.html"

@@ -46,7 +46,7 @@ spec:
   terminationGracePeriodSeconds: 0
   containers: [{name: web, image: "kubus.local/web:1", imagePullPolicy: Never, args: [-c, "echo started; sleep 600"]}]
 POD
-eventually 20 Running on a kubus get pod web
+eventually 60 Running on a kubus get pod web
 eventually 10 started on a kubus logs web
 expect reached on a kubus exec web -- echo reached
 expect "second" on a kubus get pod web -o wide

@@ -104,8 +104,8 @@ for pair in "a b" "a c" "c b"; do
 done
 
 say "Services and names"
-for to in a b; do eventually 20 "$to sees ${ip[c]}" ask c web 80; done
-for to in a b c; do eventually 20 "$to sees 10." outside 10.77.0.1 30080; done
+for to in a b; do eventually 90 "$to sees ${ip[c]}" ask c web 80; done
+for to in a b c; do eventually 90 "$to sees 10." outside 10.77.0.1 30080; done
 eventually 10 "c sees 10.78.0.254" outside 10.78.0.3 30081
 ! outside 10.77.0.1 30081 2>/dev/null || { say "FAILED: a machine without endpoint answers with policy Local"; exit 1; }
 

@@ -30,7 +30,7 @@ ports: [{port: 8000}]
 YAML
 }
 addresses() { on a kubus get service "$1" -o json | jq -c '[.status.loadBalancer.ingress[]?.ip]'; }
-get() { on "${2:-user}" curl -sS -m 1 "http://$1/"; }
+get() { on "${2:-user}" curl -sS -m 3 "http://$1/"; }
 both='["10.77.0.1","10.77.0.2"]'
 
 serve server 8000

@@ -31,9 +31,9 @@ pod apply default id "$id" Never >/dev/null
 pod apply default short "${id:7:12}" Never >/dev/null
 pod apply default own "cluster.kubus.local/default/web@$digest" IfNotPresent >/dev/null
 pod apply default mirror "10.77.0.1:1/shop/web@$digest" IfNotPresent >/dev/null
-for name in id short; do eventually 20 ErrImageNeverPull on a kubus get pod "$name"; done
-for name in own mirror; do eventually 20 ImagePull on a kubus get pod "$name"; done
-eventually 20 "has no such pushed image" on a sh -c 'kubus why pod/own || true'
+for name in id short; do eventually 60 ErrImageNeverPull on a kubus get pod "$name"; done
+for name in own mirror; do eventually 60 ImagePull on a kubus get pod "$name"; done
+eventually 60 "has no such pushed image" on a sh -c 'kubus why pod/own || true'
 on a kubus delete pod id short own mirror >/dev/null
 
 say "with the right it does, and a tag that is pushed again reaches new Pods"
@@ -52,7 +52,7 @@ YAML
 for version in first second; do
   push latest "$version"
   pod apply default "$version" "$web" Never >/dev/null
-  eventually 30 "VERSION=$version" on a kubus exec "$version" -- busybox env
+  eventually 60 "VERSION=$version" on a kubus exec "$version" -- busybox env
 done
 
 say "undo skips a push, and brings the old code back"

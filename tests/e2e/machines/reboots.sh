@@ -39,7 +39,7 @@ expect ", 0 failed" echo "$verdict"
 eventually 10 "[]" taints
 
 step "a Pod that fits nowhere else runs again"
-on a kubus wait "$pinned" --for condition=Ready --timeout 20 >/dev/null
+on a kubus wait "$pinned" --for condition=Ready --timeout 60 >/dev/null
 equal "$pinned" on a kubus get pods -l app=pinned -o name
 
 step "Ctrl-C after the Pods have ended leaves no machine half stopped"

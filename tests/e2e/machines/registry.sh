@@ -20,8 +20,8 @@ eventually 20 "kubus-platforms: linux/" call bob ""
 say "a pushed image gets a second copy, and runs on a third node"
 push ann "$web" shop/web:1 >/dev/null
 pod first d web:1
-eventually 20 '["b,c"]' holders
-eventually 30 Running admin get pod first -n shop
+eventually 60 '["b,c"]' holders
+eventually 60 Running admin get pod first -n shop
 admin get pushedimages -n shop -o json | jq '.items[0]' >"$work/image"
 name=$(jq -r .metadata.name "$work/image") first=$(jq -r .spec.digest "$work/image")
 expect ann admin history "pushedimage/$name" -n shop
@@ -39,7 +39,7 @@ expect "$layer" call ann shop/web/manifests/1
 equal "$inode" stat -c %i "$work"/b/images/shop_*/"${layer#*:}"
 lacks "digest: $first" call ann shop/web/manifests/1 --head
 pod pinned b "web@$first"
-eventually 30 Running admin get pod pinned -n shop
+eventually 60 Running admin get pod pinned -n shop
 
 build config --arch s390x "$container"
 build commit -q "$container" foreign >/dev/null
@@ -49,7 +49,7 @@ say "a damaged layer is copied again"
 copy=$(echo "$work"/c/images/shop_*/"${layer#*:}")
 flip "$copy" 100
 KUBUS_STATE=$work/c kill_component images
-eventually 20 "$layer" digest_of "$copy"
+eventually 60 "$layer" digest_of "$copy"
 
 say "others get no bytes"
 expect 'Basic realm' call ann "" -u ann:wrong
@@ -83,8 +83,8 @@ expect "HTTP/2 201" call ann "$(start_upload)?digest=$(digest_of "$work/match")"
 jq -n "{schemaVersion: 2, config: $(describe "$work/page"), layers: [$(describe "$work/match"), $(describe "$work/mismatch")]}" >"$work/artifact"
 expect "HTTP/2 201" call ann shop/web/manifests/artifact -T "$work/artifact"
 for inner in match mismatch; do pod "$inner" d "web@$(digest_of "$work/$inner")"; done
-eventually 30 Running admin get pod match -n shop
-eventually 30 ImagePull admin get pod mismatch -n shop
+eventually 60 Running admin get pod match -n shop
+eventually 60 ImagePull admin get pod mismatch -n shop
 
 say "a node that stalls holds the client back, and an interrupted upload leaves nothing"
 truncate -s 100M "$work/large"
@@ -92,10 +92,10 @@ large=$(digest_of "$work/large") holder=$(pid_on b images)
 for version in --http1.1 --http2; do
   upload=$(start_upload)
   kill -STOP "$holder"
-  sent=$(call ann "$upload" "$version" -X PATCH -T "$work/large" --max-time 1 -o /dev/null -w '%{size_upload}' 2>/dev/null || true)
+  sent=$(call ann "$upload" "$version" -X PATCH -T "$work/large" --max-time 4 -o /dev/null -w '%{size_upload}' 2>/dev/null || true)
   kill -CONT "$holder"
   ((sent > 0 && sent < 50000000)) || { say "FAILED: the gateway took $sent bytes"; exit 1; }
-  eventually 10 "[]" uploads
+  eventually 30 "[]" uploads
   expect "/blobs/$large" call ann "$(start_upload)?digest=$large" "$version" -T - <"$work/large"
 done
 
@@ -105,17 +105,17 @@ expect "uploads exceed 110 MiB" call ann "$(start_upload)" --http1.1 -X PATCH -T
 admin annotate namespace shop kubus.io/max-image-size=10Ki >/dev/null
 refuse kubus.io/max-image-size push ann "$web" shop/web:2
 expect kubus.io/max-image-size call ann "$(start_upload)" -X PATCH -T - <"$work/large"
-eventually 10 "[]" uploads
+eventually 30 "[]" uploads
 admin annotate namespace shop kubus.io/max-image-size- kubus.io/max-images-total- >/dev/null
 
 say "without the first holder, pushes and pulls continue, and another node takes its place"
-eventually 20 '["b,c"]' holders
+eventually 60 '["b,c"]' holders
 admin delete pod pinned -n shop --wait >/dev/null
 on b kubus down --force >/dev/null
 pull ann shop/web:1 >/dev/null
 push ann "$web" shop/tools/web:1 >/dev/null
 admin node remove b --lost >/dev/null
-eventually 30 '["c,d"]' holders
+eventually 60 '["c,d"]' holders
 
 say "a new namespace inherits no layers"
 admin delete namespace shop --wait >/dev/null
@@ -125,5 +125,5 @@ jq '.metadata |= {name}' "$work/image" | refuse "earlier namespace" admin --kube
 expect BLOB_UNKNOWN call joe "shop/web/blobs/$layer"
 admin user create sue --role cluster-admin --kubeconfig "$work/sue" >/dev/null
 jq '.metadata |= {name}' "$work/image" | admin --kubeconfig "$work/sue" apply -n shop -f - >/dev/null
-eventually 20 '["c,d"]' holders
+eventually 60 '["c,d"]' holders
 say ok

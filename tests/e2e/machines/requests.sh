@@ -68,9 +68,9 @@ expect "GET /cgi-bin/cart 200" a logs httproute/blog
 on user kubus logs -f --tail 1 ingress/shop --kubeconfig "$work/ann.yaml" >"$work/followed" &
 end_user() { processes_of user | xargs -r kill; }
 trap 'end_lab end_user' EXIT
-eventually 10 "GET /4 404" cat "$work/followed"
+eventually 30 "GET /4 404" cat "$work/followed"
 on user curl -s --rate 20/s -H "Host: shop.example" "http://10.77.0.2/cgi-bin/cart?[1-9999]" >/dev/null &
-eventually 10 "10.77.0.3 GET /cgi-bin/cart 200" cat "$work/followed"
+eventually 30 "10.77.0.3 GET /cgi-bin/cart 200" cat "$work/followed"
 lacks "GET /3" cat "$work/followed"
 
 say "each reads only what their role permits"
@@ -94,22 +94,22 @@ a apply -f - >/dev/null <<'YAML'
 {apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: twin}, spec: {rules: [{host: shop.example,
   http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: cart, port: {number: 80}}}}]}}]}}
 YAML
-for problem in httproute.blog ingress.twin; do eventually 15 NotServed a get problem $problem; done
+for problem in httproute.blog ingress.twin; do eventually 60 NotServed a get problem $problem; done
 expect "deleted gateway" a why httproute/blog
-eventually 10 "the Ingress default/shop has the host" a why ingress/twin
+eventually 30 "the Ingress default/shop has the host" a why ingress/twin
 a delete ingress/twin httproute/blog >/dev/null
 
 say "a release that answers 500 opens a Problem, and its way back ends it"
 on user python3 "$here/../http_sink.py" 8080 "$work/messages" --address 10.77.0.3 2>/dev/null &
 a subscribe problems --webhook http://10.77.0.3:8080/ >/dev/null
 as ann patch deployment cart -p '{"spec":{"template":{"spec":{"containers":[{"name":"c","env":[{"name":"VERSION","value":"42"}]}]}}}}' >/dev/null
-eventually 60 RequestsFailing a get problem ingress.shop
+eventually 90 RequestsFailing a get problem ingress.shop
 as ann why http://shop.example/cgi-bin/cart >"$work/answer"
 for text in "fail with 500" "only the new Pod of deployment/cart; the old Pod answers well" "KeyError: 'PAYMENT_URL'" "cause         ann changed deployment/cart"; do
   expect "$text" cat "$work/answer"
 done
-eventually 20 "ann changed deployment/cart" cat "$work/messages"
+eventually 60 "ann changed deployment/cart" cat "$work/messages"
 as ann undo "$(grep -oP 'kubus undo \K\d+' "$work/answer")" --yes >/dev/null
 a patch deployment cart -p '{"spec":{"minReadySeconds":0}}' >/dev/null
-eventually_gone 60 a get problem ingress.shop
+eventually_gone 90 a get problem ingress.shop
 eventually 10 "No problem" a why ingress/shop

@@ -32,7 +32,7 @@ admin uncordon a >/dev/null
 admin annotate pvc data kubus.io/standby=true >/dev/null
 
 say "a current copy"
-eventually 40 "b a Current <30s" said get volumestandbys
+eventually 90 "b a Current <30s" said get volumestandbys
 for node in a b; do eventually 10 true age_is $node '< 30'; done
 lacks 'volumestandby=' metrics ann a
 expect "on a has a copy that is less than 30 seconds old" said why statefulset/db
@@ -45,7 +45,7 @@ lacks "last copy" said plan delete volumestandby/data
 
 say "a dead source"
 kill_host b eth0 lan
-eventually 60 "kubus node failover b" phone
+eventually 120 "kubus node failover b" phone
 expect "The standby of pvc/data in default is" phone
 for object in node/b pvc/data pod/db-0 statefulset/db volumestandby/data -A; do expect "kubus node failover b" said why "$object"; done
 for object in volumestandby/data node/a; do

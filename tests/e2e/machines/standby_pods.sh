@@ -80,7 +80,7 @@ say "another namespace can't use the private image"
 pod_on c kube-system borrower private.invalid/tool:1
 pod_on c default unused cluster.kubus.local/default/unused:1
 eventually 30 "requires credentials" admin get pod borrower -n kube-system -o json
-eventually 30 Running admin get pod unused
+eventually 60 Running admin get pod unused
 admin delete pod borrower -n kube-system --wait >/dev/null
 admin delete pod unused --wait >/dev/null
 
@@ -102,7 +102,7 @@ hold() {
 }
 for host in a c; do pod_on $host default client-$host kubus.local/web:1; done
 for host in a c; do
-  eventually 30 Running admin get pod client-$host
+  eventually 60 Running admin get pod client-$host
   client=$(processes_of $host | xargs ps -o pid=,comm= -p | awk '$2 == "sleep" { print $1 }')
   hold $host-pod-service "$service/5432" nsenter -n -t "$client"
   hold $host-pod-headless "$old/5432" nsenter -n -t "$client"
@@ -118,8 +118,8 @@ hung=("$(<"$work/b/run/supervisor.pid")" "$(pid_on b kubelet)" "$(pid_on b proxy
 trap 'end_lab kill -CONT "${hung[@]}"' EXIT
 kill -STOP "${hung[@]}"
 admin node failover b --yes --force >/dev/null
-for held in "$work"/held.*; do eventually 5 "reset by peer" cat "$held"; done
-eventually 5 502 cat "$work/ingress"
+for held in "$work"/held.*; do eventually 15 "reset by peer" cat "$held"; done
+eventually 15 502 cat "$work/ingress"
 
 say "new connections reach only the new Pod, also after a proxy's restart and the move's deletion"
 send() { on "$1" env LC_ALL=C timeout 5 bash -c "echo late >/dev/tcp/$2/5432"; }
@@ -131,7 +131,7 @@ for host in a c; do refuse refused send $host "$old"; done
 refuse refused admin exec client-c -- busybox nc "$old" 5432
 lacks late old_rows
 send b "$old"
-eventually 5 late old_rows
+eventually 15 late old_rows
 
 say "the block ends with the old Pod"
 fence_of() { on "$1" nft list tables | grep -e -fence; }

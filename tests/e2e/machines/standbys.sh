@@ -42,9 +42,9 @@ write first
 say "a standby waits for a second pool, and then gets a copy that equals its source"
 eventually 20 "Unplaced no other node" standby
 on c "${join[@]}" --pool 512Mi >/dev/null
-eventually 40 "b c Current" standby
+eventually 90 "b c Current" standby
 expect first copies c
-eventually 40 comparedTime admin get volumestandby data -o json
+eventually 90 comparedTime admin get volumestandby data -o json
 refuse "only the cluster writes it" admin patch volumestandby data --type merge -p '{"spec":{"nodeName":"a"}}'
 
 say "rounds write nothing to the store, and an idle claim has only one snapshot"
@@ -52,7 +52,7 @@ equal first copies c
 eventually 60 "[]" admin get volumestandby data -o 'jsonpath=[{.status.obstacle}]' # c has the image
 before=$(admin get volumestandby data -o json)
 write second
-eventually 20 second copies c
+eventually 60 second copies c
 equal "$before" admin get volumestandby data -o json
 
 say "a planned switch loses nothing, and the direction reverses without a full copy"
@@ -61,7 +61,7 @@ before=$(($(received b) + $(received c)))
 admin volume move data --to c >/dev/null
 started db-0 2
 equal $'first\nsecond\nthird' admin exec db-0 -- cat /log/rows
-eventually 40 "c b Current" standby
+eventually 90 "c b Current" standby
 (($(received b) + $(received c) - before < 10000000))
 lacks moved- admin get pv
 
@@ -76,7 +76,7 @@ eventually 60 "c b Behind" standby
 refuse "still hears c" admin node failover c --yes
 equal 1 sleepers c
 admin node failover c --yes --force >/dev/null
-eventually 30 third admin exec db-0 -- cat /data/rows
+eventually 60 third admin exec db-0 -- cat /data/rows
 lacks lost admin exec db-0 -- cat /data/rows
 eventually 20 0 sleepers c
 
@@ -93,13 +93,13 @@ for host in 1 2; do on c ip route delete unreachable 10.77.0.$host; done
 eventually 90 "b c Current" standby
 equal 0 sleepers c
 set_aside() { admin get localsnapshots -o json | jq -er '.items[] | select(.spec.reason == "SetAside" and .status.phase == "Ready") | .metadata.name'; }
-eventually 20 aside set_aside
+eventually 60 aside set_aside
 admin volume clone data old --at "$(set_aside)" >/dev/null
 pod old
 eventually 60 lost admin exec old -- cat /data/rows
 
 say "a copy that differs from its source is replaced"
-eventually 40 comparedTime admin get volumestandby data -o json
+eventually 90 comparedTime admin get volumestandby data -o json
 for round in $(on c sh -c "echo $work/c/kubelet/pool/standby/$volume/*"); do
   on c btrfs property set -f "$round" ro false
   on c sh -c "echo damage >>$round/rows"

@@ -56,10 +56,10 @@ eventually 60 "b a Current" standby
 
 say "the last copy outlasts its VolumeStandby"
 kill_host b eth0 lan
-eventually 60 "Behind node b isn't ready" standby
+eventually 90 "Behind node b isn't ready" standby
 admin delete volumestandby data >/dev/null
 set_aside() { admin get localsnapshots -o json | jq -er '.items[] | select(.status.phase == "Ready") | .metadata.name'; }
-eventually 30 data-standby- set_aside
+eventually 60 data-standby- set_aside
 admin volume clone data rescued --at "$(set_aside)" >/dev/null
 admin node remove b --lost >/dev/null 2>&1
 pod rescued

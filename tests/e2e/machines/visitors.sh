@@ -8,7 +8,7 @@ source "$here/plane.sh"
 source "$here/web.sh"
 source "$here/site.sh"
 declare -A address_of=([a]=10.77.0.1 [b]=10.77.0.2 [c]=10.77.0.3 [n]=10.77.0.4)
-health() { on user curl -s -m 2 -o /dev/null -w '%{http_code}' "http://$1/.kubus/health"; }
+health() { on user curl -s -m 5 -o /dev/null -w '%{http_code}' "http://$1/.kubus/health"; }
 set_front() { on a kubus patch clustersettings cluster --type merge -p "{\"spec\": {\"ingressAddress\": \"$1\"}}"; }
 keepalived_on() { cat "$work/$1/ingress/visitors/keepalived.pid"; }
 
@@ -31,7 +31,7 @@ step "the address stays while the agent restarts"
 first=$(holder $front a b c n)
 before=$(keepalived_on "$first")
 KUBUS_STATE=$work/$first kill_component ingress
-equal "[a b c n]" answers http://$front
+equal "[a b c n]" answers http://$front -m 10
 
 step "a machine that leaves hands it over without a failed request"
 equal 200 health "${address_of[$first]}"

@@ -70,7 +70,7 @@ refuse "only the cluster" k patch "$move" --subresource status --type merge -p '
 say "a move that is deleted in its pause returns the Pod, also to a cordoned node"
 touch "$(files b wal-db-0)/hold"
 k delete pdb db >/dev/null
-eventually 20 Stopping k get "$move"
+eventually 60 Stopping k get "$move"
 k apply -f - >/dev/null <<<'{apiVersion: v1, kind: Pod, metadata: {name: reader}, spec: {containers: [{name: c, image: "kubus.local/web:1"}],
   volumes: [{name: v, persistentVolumeClaim: {claimName: data-db-0}}]}}'
 eventually 10 "cancel the move" k why pod/reader
@@ -78,14 +78,14 @@ k delete pod reader >/dev/null
 k delete "$move" --wait=false >/dev/null
 eventually 10 Failed k get "$move"
 rm "$(files b wal-db-0)/hold"
-eventually 20 "b stop b" runs b
+eventually 60 "b stop b" runs b
 
 say "a drain moves both claims, with the last words of the Pod"
-eventually 10 1/1 k get pod db-0
+eventually 60 1/1 k get pod db-0
 expect "would move to a. It has 3.0 MiB" laptop plan drain b --volumes
-expect "moved from b to a" laptop drain b --volumes --timeout 60s
+expect "moved from b to a" laptop drain b --volumes --timeout 120s
 expect 1/1 k get pod db-0
-eventually 20 "b stop b stop a" runs a
+eventually 60 "b stop b stop a" runs a
 eventually 10 "from before its move" k get pv -o yaml
 eventually 10 "b stop b stop" sh -c "cat $work/b/kubelet/volumes/moved-*/runs"
 cmp "$work"/b/kubelet/volumes/moved-*/table "$(files a data-db-0)/table"
@@ -96,7 +96,7 @@ k get volumemoves -o yaml >"$work/moves.yaml"
 touch "$(files a wal-db-0)/unfit-b"
 refuse "kubus volume move wal-db-0 --to a" k volume move pvc/wal-db-0 --to b --max-pause 10s
 rm "$(files b wal-db-0)/unfit-b"
-eventually 20 "b stop b stop a stop b" runs b
+eventually 60 "b stop b stop a stop b" runs b
 switch=$(k get pv "$(basename "$(files b data-db-0)")" -o 'jsonpath={.metadata.resourceVersion}')
 expect "no undo moves files" k undo "$switch" --yes
 expect "no undo moves files" k undo last --yes

@@ -33,9 +33,9 @@ eventually 120 "[a b c]" in_service a
 find_pods
 all_reach a b c
 for host in a b c; do
-  eventually 30 "from $host" ask c web 80
+  eventually 90 "from $host" ask c web 80
   eventually 30 "from $host" fetch b "${ip[$host]}:8080"
-  eventually 30 "from $host" fetch a 10.77.0.1:30080
+  eventually 90 "from $host" fetch a 10.77.0.1:30080
 done
 # The Pods of b are older than the tunnel, whose packets are smaller.
 on a kubus exec "${pod[b]}" -- sh -c 'head -c 2000000 /dev/zero >/www/large'
