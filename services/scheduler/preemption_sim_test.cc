@@ -150,6 +150,7 @@ TEST(PreemptionSim, SurvivesACrashAfterEachWrite) {
     EXPECT_FALSE(sim.bound("meek"));
   }
   EXPECT_GT(writes, 5u);
+  EXPECT_GT(crashed, writes / 2);
 }
 
 TEST(PreemptionSim, ANominationSurvivesARestart) {

@@ -233,7 +233,9 @@ void View::apply(const InterPodRules::Affected& affected, const std::vector<uint
   } else {
     for (uint32_t g : affected.groups) evaluate(g);
   }
-  bool all = affinity_scores_.range_changed() | spread_scores_.range_changed() | affected.all;
+  bool affinity_changed = affinity_scores_.range_changed();
+  bool spread_changed = spread_scores_.range_changed();
+  bool all = affinity_changed || spread_changed || affected.all;
   if (all) {
     for (uint32_t g = 0; g < groups_.size(); ++g) publish(g);
     return;

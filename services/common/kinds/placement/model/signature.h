@@ -27,7 +27,7 @@ class Signature {
     } else if constexpr (requires { value.first, value.second; }) {
       add(value.first).add(value.second);
     } else {
-      boost::pfr::for_each_field(value, [this](const auto& member) { add(member); });
+      boost::pfr::for_each_field(value, [this](const auto& member) { this->add(member); });
     }
     return *this;
   }
