@@ -107,7 +107,7 @@ print(o)"
 # start_node [OPTION…]: starts a cluster with one node, this machine, and waits until it is Ready.
 start_node() {
   kubus up --api-port 0 --bus-port 0 "$@" >/dev/null
-  eventually 20 Ready kubus get nodes
+  eventually 20 " Ready" kubus get nodes
 }
 source "$(dirname "${BASH_SOURCE[0]}")/own_network.sh"
 # flip FILE OFFSET: alters that byte, whatever its value is.

@@ -59,6 +59,7 @@ expect "a node ignores --pod-eviction-seconds" on b kubus up --pod-eviction-seco
 
 say "a removed machine can do nothing more, and joins again"
 refuse "has no controller" on a kubus node remove second
+touch "$work/c/logs/kubelet.log" # a log is created with its first line
 logged=$(wc -l <"$work/c/logs/kubelet.log")
 expect "node/second removed" on a kubus node remove second --force
 refuse "not found" on a kubus get node second
