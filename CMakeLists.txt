@@ -4,6 +4,8 @@ project(kubus VERSION 0.4.0 LANGUAGES C CXX)
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/compose/cmake)
 include(KubusBatches)
 include(KubusBuild)
+include(KubusOptimization)
+include(KubusHeaders)
 include(KubusComponent)
 include(KubusSchema)
 
@@ -18,6 +20,7 @@ add_subdirectory(compose)
 add_subdirectory(tests)
 add_subdirectory(compose/program)
 write_batches()
+prefer_optimized_code()
 
 # What people build: programs (with the images that a cluster needs), tests, benchmarks.
 get_property(programs GLOBAL PROPERTY KUBUS_PROGRAMS)

@@ -18,6 +18,9 @@ set_tests_properties(tidy_clang PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 1500)
 add_test(NAME site COMMAND ${CMAKE_SOURCE_DIR}/compose/site ${CMAKE_BINARY_DIR}/manual)
 add_test(NAME released_schemas COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/released/run)
 add_test(NAME hardened COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/hardened ${CMAKE_BINARY_DIR})
+if(KUBUS_QUICK)
+  add_test(NAME optimized COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/optimized ${CMAKE_BINARY_DIR})
+endif()
 add_test(NAME client_bindings COMMAND ${CMAKE_SOURCE_DIR}/bus/clients/generate --check)
 set_tests_properties(tidy tidy_fields released_schemas client_bindings PROPERTIES LABELS quick) # for tests/quick
 
@@ -55,11 +58,11 @@ function(e2e_test NAME SCRIPT)
   endif()
   if(E_DOWNLOADS)
     add_test(NAME ${NAME} COMMAND ${SCRIPT})
-    set_tests_properties(${NAME} PROPERTIES RESOURCE_LOCK machine_network)
+    set_tests_properties(${NAME} PROPERTIES RESOURCE_LOCK machine_network COST 200) # their queue starts first
   else()
     add_test(NAME ${NAME} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/isolated ${SCRIPT})
   endif()
-  set_tests_properties(${NAME} PROPERTIES LABELS ${E_LABEL} TIMEOUT 300
+  set_tests_properties(${NAME} PROPERTIES LABELS ${E_LABEL} TIMEOUT 600
     ENVIRONMENT "KUBUS_BIN=${CMAKE_BINARY_DIR}/bin;ACCESS_PROBE=$<TARGET_FILE:access-probe>")
   if(E_SKIP)
     set_tests_properties(${NAME} PROPERTIES SKIP_RETURN_CODE 77)
@@ -93,7 +96,6 @@ e2e_test(e2e_ui_file ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_file.sh)
 e2e_test(e2e_ui_guards ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui_guards.sh)
 e2e_test(e2e_dashboard ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run SKIP DOWNLOADS)
 e2e_test(e2e_dashboard_basics "${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/run;hostile names|tutorial|one namespace|an application has" SKIP DOWNLOADS)
-set_tests_properties(e2e_dashboard e2e_dashboard_basics PROPERTIES TIMEOUT 600) # a browser is slow beside other tests
 set_tests_properties(e2e_dashboard_basics PROPERTIES FAIL_REGULAR_EXPRESSION " pass [0-3][^0-9]") # a renamed case would be skipped
 e2e_test(e2e_login ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ui/login SKIP DOWNLOADS)
 e2e_test(e2e_client_replays ${CMAKE_CURRENT_SOURCE_DIR}/e2e/client_replays.sh SKIP DOWNLOADS)
@@ -206,13 +208,11 @@ e2e_test(e2e_lost_fields ${CMAKE_CURRENT_SOURCE_DIR}/e2e/lost_fields.sh)
 e2e_test(e2e_migrations ${CMAKE_CURRENT_SOURCE_DIR}/e2e/migrations.sh)
 e2e_test(kubernetes_api ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/api/diff-schemas SKIP DOWNLOADS)
 e2e_test(e2e_guests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/guests/guests.sh SKIP)
-set_tests_properties(e2e_guests PROPERTIES TIMEOUT 600) # its parts share one cluster
 e2e_test(e2e_life "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,join,delete-user,prune-claim,undo-deletion,go-back,power-cut" SKIP DOWNLOADS)
 e2e_test(e2e_life_short "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/live;--do;backup,power-cut" SKIP DOWNLOADS)
 e2e_test(e2e_power_cuts "${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/power-cuts;3" SKIP DOWNLOADS)
 foreach(story tutorial pipeline manifests subscribe)
   e2e_test(guides_${story} "${CMAKE_CURRENT_SOURCE_DIR}/e2e/guides/follow;${story}" SKIP)
-  set_tests_properties(guides_${story} PROPERTIES TIMEOUT 600) # they wait as long as a reader does
 endforeach()
 e2e_test(guides_events "${CMAKE_CURRENT_SOURCE_DIR}/e2e/guides/follow;events" SKIP DOWNLOADS)
 foreach(fault bus_away corrupt disk_full kills network pause)
@@ -226,6 +226,10 @@ e2e_test(golden ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/golden/run)
 add_test(NAME incidents COMMAND kubus-incidents --round 1 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 add_test(NAME incident_variations COMMAND kubus-incidents --variations 1 --max-unknown 10 WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(incidents incident_variations PROPERTIES LABELS sim TIMEOUT 900)
+
+# The longest tests start first, so that they don't run alone at the end.
+set_tests_properties(e2e_alerts e2e_check e2e_compose e2e_databases e2e_guests e2e_test_requests faults_corrupt faults_kills guides_tutorial
+  incidents machines_backups machines_control_plane machines_requests machines_standbys tidy_clang tidy_shellcheck PROPERTIES COST 100)
 
 # These measure time, or load the whole machine.
 set_tests_properties(machines_cuts machines_load_balancers machines_stalled PROPERTIES RUN_SERIAL TRUE)

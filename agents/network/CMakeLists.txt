@@ -1,4 +1,4 @@
-optimize_less()
+optimize_least()
 pkg_check_modules(LIBNL_ROUTE REQUIRED IMPORTED_TARGET libnl-route-3.0)
 find_library(KUBUS_NFTABLES_LIBRARY nftables REQUIRED)
 component(network

@@ -42,9 +42,7 @@ add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=52
 
 # See KubusBatches.cmake. In a batch gcc takes every file for a header that exports names of an anonymous namespace.
 option(KUBUS_UNITY "compile several files of a target as one" ON)
-add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
-# Tests are large files that run for a moment, so they are compiled without optimization.
-set(KUBUS_TEST_OPTIONS -O0 -U_FORTIFY_SOURCE)
+add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage>)
 set(KUBUS_TEST_BATCH_SIZE 8)
 set(KUBUS_UNIT_TEST_SECONDS 120)
 if(CMAKE_CROSSCOMPILING OR KUBUS_SANITIZE OR KUBUS_DEBUG)
@@ -57,6 +55,9 @@ if(KUBUS_CCACHE)
   # The sloppiness lets ccache accept precompiled headers.
   set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_INODECACHE=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${KUBUS_CCACHE})
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang) # see the script `precompile`; without preprocessing, a miss costs little
+    list(INSERT CMAKE_C_COMPILER_LAUNCHER 1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1)
+  endif()
   if(KUBUS_DEBUG) # an object of another checkout would lead the debugger to that checkout's sources
     list(FILTER CMAKE_C_COMPILER_LAUNCHER EXCLUDE REGEX "^CCACHE_(BASEDIR|NOHASHDIR)=")
   endif()
@@ -136,53 +137,3 @@ function(use_tcmalloc PROGRAM)
     target_link_libraries(${PROGRAM} PRIVATE kubus_allocator ${KUBUS_TCMALLOC_LIBRARY})
   endif()
 endfunction()
-
-# Parsing the libraries' headers takes a third of a batch's time and half of a test's, so they are precompiled: once with
-# optimization and once for tests. A precompiled header serves only files that are compiled with the same macros.
-add_compile_definitions(BOOST_CONTAINER_DYN_LINK BOOST_CONTAINER_NO_LIB BOOST_JSON_DYN_LINK BOOST_JSON_NO_LIB FMT_SHARED)
-add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fpch-preprocess>)
-# gcc 13 and later turn these on at -O2, and reject a header that was precompiled with other values, as in folders with -O1.
-if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
-  add_compile_options(-munroll-only-small-loops -mvzeroupper)
-endif()
-set(common_headers <algorithm> <array> <charconv> <chrono> <deque> <filesystem> <fstream> <functional> <map> <memory> <optional> <set>
-  <sstream> <string> <unordered_map> <variant> <vector> <boost/json.hpp> <flatbuffers/flatbuffers.h> <flatbuffers/reflection.h>
-  <fmt/format.h>)
-file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/empty.cc CONTENT "")
-function(precompile_common_headers target)
-  add_library(${target} OBJECT ${CMAKE_BINARY_DIR}/gen/empty.cc)
-  target_precompile_headers(${target} PRIVATE ${common_headers})
-  set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/remove-output ${CMAKE_CXX_COMPILER_LAUNCHER})
-endfunction()
-precompile_common_headers(kubus_headers)
-precompile_common_headers(kubus_test_headers)
-target_precompile_headers(kubus_test_headers PRIVATE <gtest/gtest.h> <gmock/gmock.h>)
-target_compile_options(kubus_test_headers PRIVATE ${KUBUS_TEST_OPTIONS})
-target_link_libraries(kubus_test_headers PRIVATE GTest::gmock)
-
-# gcc takes the options for link-time optimization from the precompiled header.
-set(KUBUS_HEADERS kubus_headers)
-if(KUBUS_ARCHIVE)
-  add_compile_options(${KUBUS_BUSY_OPTIONS})
-  set(KUBUS_HEADERS kubus_busy_headers)
-  precompile_common_headers(${KUBUS_HEADERS})
-endif()
-
-macro(optimize_folder LEVEL)
-  if(KUBUS_ARCHIVE)
-    get_directory_property(folder_options COMPILE_OPTIONS)
-    list(REMOVE_ITEM folder_options ${KUBUS_BUSY_OPTIONS})
-    set_property(DIRECTORY PROPERTY COMPILE_OPTIONS ${folder_options} -O2)
-    set(KUBUS_HEADERS kubus_headers)
-  elseif(NOT KUBUS_DEBUG)
-    add_compile_options(${LEVEL})
-  endif()
-endmacro()
-# For folders whose speed matters little: -O1 compiles faster.
-macro(optimize_less)
-  optimize_folder(-O1)
-endmacro()
-# For commands that mostly wait for others: -Og compiles a quarter faster than -O1, and its code is a sixth larger.
-macro(optimize_least)
-  optimize_folder(-Og)
-endmacro()

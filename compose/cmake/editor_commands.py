@@ -3,7 +3,7 @@
 
 usage: editor_commands.py BUILD_DIR      a configured one
 
-CMake's own list names batches in place of sources, and has a precompiled header and options that only gcc can read.
+CMake's own list names batches in place of sources, and has a precompiled header that only the same compiler can read.
 """
 import json
 import pathlib
@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 FOLDERS = ("schemas", "bus", "services", "agents", "cli", "compose", "tests")
 FLAG = re.compile(r" (-std=c\+\+\w+|-(?:D|I|isystem )(?:\\.|\"(?:\\.|[^\"\\])*\"|\S)+)")
 WARNINGS = ("-Wall", "-Wextra", "-Wno-missing-field-initializers")
+COMMON_HEADERS = f"--include={ROOT}/compose/cmake/common_headers.h"  # a source compiles even if it doesn't include them itself
 
 
 def flags_of_all_targets(build: pathlib.Path) -> list[str]:
@@ -24,14 +25,8 @@ def flags_of_all_targets(build: pathlib.Path) -> list[str]:
     return shlex.split(" ".join(by_name.values()))
 
 
-def precompiled_headers(build: pathlib.Path) -> list[str]:
-    """Returns options that include them as text: a source compiles even if it doesn't include them itself."""
-    listed = (build / "CMakeFiles/kubus_headers.dir/cmake_pch.hxx").read_text()
-    return [f"--include={name}" for name in re.findall(r"#include <(.*)>", listed)]
-
-
 def main(build: pathlib.Path) -> None:
-    command = ["c++", *WARNINGS, *flags_of_all_targets(build), *precompiled_headers(build), "-c"]
+    command = ["c++", *WARNINGS, *flags_of_all_targets(build), COMMON_HEADERS, "-c"]
     sources = sorted(str(path) for folder in FOLDERS for path in (ROOT / folder).rglob("*.cc"))
     entries = [{"directory": str(build), "file": source, "arguments": [*command, source]} for source in sources]
     (ROOT / "build/compile_commands.json").write_text(json.dumps(entries))

@@ -11,7 +11,5 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/compose/program/contained.inc CONT
 add_executable(kubus-components main.cc)
 target_link_libraries(kubus-components PRIVATE ${libraries} kubus_cli)
 use_tcmalloc(kubus-components)
-prefer_optimized_code(kubus-components)
-prefer_optimized_code(kubus-store)
 add_custom_command(TARGET kubus-components POST_BUILD ${links} WORKING_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_property(GLOBAL APPEND PROPERTY KUBUS_PROGRAMS kubus-components)

@@ -1,4 +1,4 @@
-optimize_less()
+optimize_least()
 pkg_check_modules(LIBNFS REQUIRED IMPORTED_TARGET libnfs)
 component(cloud
   DEPS kubus_balancing kubus_bus kubus_bus_host kubus_bus_kit kubus_bus_nats kubus_codec kubus_node kubus_object kubus_policy kubus_quantity kubus_schema_api kubus_storage Boost::json PkgConfig::LIBNFS

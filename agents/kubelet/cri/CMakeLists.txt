@@ -15,7 +15,7 @@ endforeach()
 add_library(kubus_cri_proto STATIC ${generated})
 compile_in_batches(kubus_cri_proto)
 target_include_directories(kubus_cri_proto SYSTEM PUBLIC ${out})
-target_compile_options(kubus_cri_proto PRIVATE -w $<$<NOT:$<BOOL:${KUBUS_ARCHIVE}>>:-Og>)
+target_compile_options(kubus_cri_proto PRIVATE -w)
 target_link_libraries(kubus_cri_proto PUBLIC kubus_grpc++_unsecure protobuf::libprotobuf-lite)
 
 component(cri

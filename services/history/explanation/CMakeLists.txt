@@ -1,3 +1,3 @@
-optimize_less()
+optimize_least()
 component(explanation
   DEPS kubus_admission kubus_balancing kubus_calls kubus_node kubus_placement kubus_policy kubus_rbac kubus_rollouts kubus_diagnosis kubus_inquiry kubus_kept_reads kubus_undo kubus_releases kubus_references kubus_quantity kubus_selectors kubus_storage kubus_schema_api kubus_schema_audit Boost::json)

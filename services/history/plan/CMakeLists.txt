@@ -1,2 +1,2 @@
-optimize_less()
+optimize_least()
 component(plan DEPS kubus_inquiry kubus_selectors kubus_undo kubus_versions fmt::fmt)

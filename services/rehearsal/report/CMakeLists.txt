@@ -1,3 +1,3 @@
-optimize_less()
+optimize_least()
 component(rehearsal_report
   DEPS kubus_admission kubus_controllers kubus_diagnosis kubus_explanation kubus_ingress kubus_plan kubus_pods kubus_policy kubus_references kubus_rehearsal_fork kubus_storage kubus_verdict)

@@ -1,4 +1,4 @@
-optimize_less()
+optimize_least()
 component(store_replay PROGRAM kubus-replay
   DEPS kubus_store kubus_store_restore kubus_history_file kubus_bus_host kubus_replay
   TEST_DEPS kubus_store_testing kubus_store_replay_testing)

@@ -38,8 +38,9 @@ def kind_of_build() -> str:
     if BUNDLE.exists():
         return f"archive {platform.machine()}"
     cache = dict(re.findall(r"^(\w+):\w+=(.*)", (BIN.parent / "CMakeCache.txt").read_text(), re.MULTILINE))
+    compiler = "clang" if "clang" in cache["CMAKE_CXX_COMPILER"] else "gcc"
     major = output(cache["CMAKE_CXX_COMPILER"], "-dumpversion").strip().partition(".")[0]
-    return f"{cache['CMAKE_BUILD_TYPE']} gcc-{major} {platform.machine()}"
+    return f"{cache['CMAKE_BUILD_TYPE']} {compiler}-{major} {platform.machine()}"
 
 
 def skip_launchers(commands: dict[str, list[str]], folder: pathlib.Path) -> None:

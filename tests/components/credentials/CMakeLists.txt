@@ -1,4 +1,4 @@
-optimize_less()
+optimize_least()
 component(credentials_on_a_store
   TESTS people_test.cc revocations_test.cc
   TEST_DEPS kubus_controllers kubus_gateway kubus_images kubus_machine kubus_sim_exchange kubus_store_testing kubus_subscription_runner)

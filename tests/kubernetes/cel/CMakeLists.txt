@@ -1,2 +1,2 @@
-optimize_less()
+optimize_least()
 component(cel_conformance PROGRAM cel-conformance DEPS kubus_cel)

@@ -1,5 +1,5 @@
 pkg_check_modules(TAP_LIBRARIES REQUIRED IMPORTED_TARGET libbpf>=1.1 libnl-3.0)
-find_program(KUBUS_BPF_CLANG NAMES clang-16 clang-19 clang REQUIRED)
+find_program(KUBUS_BPF_CLANG NAMES clang-19 clang REQUIRED)
 
 # The program is the same for all little-endian machines. libbpf needs -g for the types of the maps.
 set(object ${CMAKE_CURRENT_BINARY_DIR}/program.o)
