@@ -19,6 +19,7 @@ add_test(NAME site COMMAND ${CMAKE_SOURCE_DIR}/compose/site ${CMAKE_BINARY_DIR}/
 add_test(NAME released_schemas COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/released/run)
 add_test(NAME hardened COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/hardened ${CMAKE_BINARY_DIR})
 if(KUBUS_QUICK)
+  add_test(NAME libraries COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/libraries ${CMAKE_BINARY_DIR})
   add_test(NAME optimized COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/release/optimized ${CMAKE_BINARY_DIR})
 endif()
 add_test(NAME client_bindings COMMAND ${CMAKE_SOURCE_DIR}/bus/clients/generate --check)
