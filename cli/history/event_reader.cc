@@ -48,7 +48,7 @@ EventReader::EventReader(Session& session, bus::LaneId lane, Revision after, Rev
       source_(session.client(), lane_) {}
 
 Result<std::optional<kit::EventView>> EventReader::next() {
-  static const std::optional<kit::EventView> kEnd;  // at -Og, gcc warns of a temporary
+  static const std::optional<kit::EventView> kEnd;  // gcc may warn of a temporary
   for (;;) {
     if (interrupted_) return kEnd;
     if (auto event = take()) return event;

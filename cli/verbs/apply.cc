@@ -219,7 +219,7 @@ Status apply_one_by_one(Session& session, const Invocation& call, const std::vec
 
 Result<std::optional<ObjectPrinter>> printer_of(const Invocation& call) {
   const std::string& format = call.options.text("output");
-  static const std::optional<ObjectPrinter> kNone;  // at -Og, gcc warns of a temporary
+  static const std::optional<ObjectPrinter> kNone;  // gcc may warn of a temporary
   if (format.empty()) return kNone;
   auto printer = ObjectPrinter::create(format, {});
   if (printer && !printer->is_table()) return std::optional(*std::move(printer));
