@@ -12,6 +12,8 @@ endif()
 if(KUBUS_QUICK)
   # The library has all inline functions of the headers, and the unused ones call functions that a program may lack.
   add_link_options(LINKER:--gc-sections,--as-needed)
+  # CMake would also name the header's source, whose absolute path would keep other checkouts from using the compiler cache.
+  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 endif()
 
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/gen/empty.cc CONTENT "")
