@@ -44,7 +44,7 @@ add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=52
 option(KUBUS_UNITY "compile several files of a target as one" ON)
 add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage>)
 set(KUBUS_TEST_BATCH_SIZE 8)
-set(KUBUS_UNIT_TEST_SECONDS 120)
+set(KUBUS_UNIT_TEST_SECONDS 600) # only to end a test that hangs, so it must suffice on a slow and busy machine
 if(CMAKE_CROSSCOMPILING OR KUBUS_SANITIZE OR KUBUS_DEBUG)
   set(KUBUS_UNIT_TEST_SECONDS 1800) # in an emulator, with a sanitizer, or without optimization
 endif()

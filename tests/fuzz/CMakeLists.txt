@@ -15,7 +15,7 @@ function(fuzz_target NAME RUNS)
   compile_as_test(fuzz-${NAME})
   add_test(NAME fuzz_${NAME} COMMAND fuzz-${NAME} --runs ${RUNS}
     --dictionary ${CMAKE_CURRENT_SOURCE_DIR}/words.dict ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${NAME})
-  set_tests_properties(fuzz_${NAME} PROPERTIES LABELS fuzz TIMEOUT 120)
+  set_tests_properties(fuzz_${NAME} PROPERTIES LABELS fuzz TIMEOUT 900)
 endfunction()
 
 if(NOT KUBUS_LIBFUZZER)

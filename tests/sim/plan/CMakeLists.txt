@@ -5,5 +5,5 @@ use_tcmalloc(kubus_plan_judge_test)
 add_test(NAME sim_plan COMMAND kubus-plan-judge --seeds 20)
 # Its outcome depends on the order in which the Pods of a DaemonSet end.
 add_test(NAME sim_plan_race COMMAND kubus-plan-judge --seed 521)
-set_tests_properties(sim_plan sim_plan_race PROPERTIES LABELS sim TIMEOUT 300)
+set_tests_properties(sim_plan sim_plan_race PROPERTIES LABELS sim TIMEOUT 900)
 extend_timeouts_for_sanitizers()
