@@ -2,7 +2,6 @@
 # KUBUS_PROFILE=generate, runs compose/bundle/train, and builds them again in the same folder with KUBUS_PROFILE=use.
 set(KUBUS_PROFILE "" CACHE STRING "generate or use a profile, or neither")
 # A profile names functions by their files' paths, which ccache would rewrite in the first pass only.
-unset(CMAKE_C_COMPILER_LAUNCHER)
 unset(CMAKE_CXX_COMPILER_LAUNCHER)
 add_compile_options(-fno-plt -g1 -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.) # -g1: line numbers for crash reports
 add_link_options(-flto=auto -g1)

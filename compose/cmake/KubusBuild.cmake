@@ -52,16 +52,16 @@ endif()
 find_program(KUBUS_CCACHE ccache)
 if(KUBUS_CCACHE)
   # Paths below the checkout count as relative ones, so that what one checkout compiled serves all others.
+  # The few C files aren't cached: they embed other files by .incbin, and ccache wouldn't see those change.
   # The sloppiness lets ccache accept precompiled headers.
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_INODECACHE=1
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_INODECACHE=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${KUBUS_CCACHE})
   if(CMAKE_CXX_COMPILER_ID STREQUAL Clang) # see the script `precompile`; without preprocessing, a miss costs little
-    list(INSERT CMAKE_C_COMPILER_LAUNCHER 1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1)
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1)
   endif()
   if(KUBUS_DEBUG) # an object of another checkout would lead the debugger to that checkout's sources
-    list(FILTER CMAKE_C_COMPILER_LAUNCHER EXCLUDE REGEX "^CCACHE_(BASEDIR|NOHASHDIR)=")
+    list(FILTER CMAKE_CXX_COMPILER_LAUNCHER EXCLUDE REGEX "^CCACHE_(BASEDIR|NOHASHDIR)=")
   endif()
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
 endif()
 find_program(KUBUS_MOLD mold)
 if(KUBUS_MOLD AND NOT CMAKE_CROSSCOMPILING) # see compose/bundle/cross.cmake

@@ -20,8 +20,6 @@ endforeach()
 file(CONFIGURE OUTPUT ${out}/embed.c CONTENT "__asm__(\".section .rodata\\n@assembly@.previous\\n\");\n" @ONLY)
 set_source_files_properties(${out}/embed.c PROPERTIES OBJECT_DEPENDS "${compressed}")
 add_library(kubus_dashboard_files STATIC ${out}/embed.c)
-# ccache doesn't see the included files.
-set_target_properties(kubus_dashboard_files PROPERTIES C_COMPILER_LAUNCHER "")
 
 component(dashboard DEPS kubus_dashboard_files kubus_http ZLIB::ZLIB Boost::json fmt::fmt)
 

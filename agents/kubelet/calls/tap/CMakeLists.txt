@@ -16,7 +16,5 @@ __asm__(".section .rodata\n.balign 8\n.global kubus_tap_begin, kubus_tap_end\n"
 ]])
 set_source_files_properties(${embed} PROPERTIES OBJECT_DEPENDS ${object})
 add_library(kubus_call_tap_program STATIC ${embed})
-# ccache doesn't see the included file.
-set_target_properties(kubus_call_tap_program PROPERTIES C_COMPILER_LAUNCHER "")
 
 component(call_tap DEPS kubus_call_tap_program kubus_base kubus_os PkgConfig::TAP_LIBRARIES)
