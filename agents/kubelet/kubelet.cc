@@ -3,18 +3,18 @@
 #include <algorithm>
 #include <boost/json/monotonic_resource.hpp>
 
-#include "agents/kubelet/backups/backup_service.h"
 #include "agents/kubelet/calls/call_meter.h"
 #include "agents/kubelet/csi/csi_volumes.h"
-#include "agents/kubelet/moves/mover.h"
 #include "agents/kubelet/network/policy_gate.h"
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
 #include "agents/kubelet/reclaim/pool_watch.h"
-#include "agents/kubelet/snapshots/snapshot_keeper.h"
-#include "agents/kubelet/standbys/standby_agent.h"
-#include "agents/kubelet/standbys/standby_images.h"
+#include "agents/kubelet/storage/backups/backup_service.h"
+#include "agents/kubelet/storage/moves/mover.h"
+#include "agents/kubelet/storage/snapshots/snapshot_keeper.h"
+#include "agents/kubelet/storage/standbys/standby_agent.h"
+#include "agents/kubelet/storage/standbys/standby_images.h"
 #include "agents/kubelet/volumes/ownership.h"
 #include "agents/kubelet/web/access.h"
 #include "agents/kubelet/web/pages.h"

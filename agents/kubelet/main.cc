@@ -1,6 +1,5 @@
 #include <filesystem>
 
-#include "agents/kubelet/backups/sqlite/sqlite_copy.h"
 #include "agents/kubelet/calls/call_meter.h"
 #include "agents/kubelet/cri/cri_runtime.h"
 #include "agents/kubelet/cri/csi_plugins.h"
@@ -8,8 +7,9 @@
 #include "agents/kubelet/kubelet.h"
 #include "agents/kubelet/options.h"
 #include "agents/kubelet/probes/edge/socket_network.h"
-#include "agents/kubelet/rsync/rsync_files.h"
-#include "agents/kubelet/snapshots/subvolumes.h"
+#include "agents/kubelet/storage/backups/sqlite/sqlite_copy.h"
+#include "agents/kubelet/storage/rsync/rsync_files.h"
+#include "agents/kubelet/storage/snapshots/subvolumes.h"
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
 #include "bus/node_heartbeat.h"

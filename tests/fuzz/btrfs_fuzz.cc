@@ -1,5 +1,5 @@
 // The stream of `btrfs send`: the verdict doesn't depend on the pieces in which it arrives.
-#include "agents/kubelet/pool/send_stream.h"
+#include "agents/kubelet/storage/pool/send_stream.h"
 #include "schemas/lib/base/check.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "agents/kubelet/pool/btrfs.h"
+#include "agents/kubelet/storage/pool/btrfs.h"
 #include "agents/kubelet/volumes/disk_use.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "bus/full_second.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "agents/kubelet/moves/move_files.h"
+#include "agents/kubelet/storage/moves/move_files.h"
 #include "schemas/bus/envelope_generated.h"
 #include "schemas/lib/base/ip.h"
 #include "services/common/host/node/container_options.h"

@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "agents/kubelet/pool/btrfs.h"
+#include "agents/kubelet/storage/pool/btrfs.h"
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "agents/kubelet/volumes/views.h"

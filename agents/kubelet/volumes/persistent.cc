@@ -7,7 +7,7 @@
 #include <fcntl.h>
 #include <filesystem>
 
-#include "agents/kubelet/pool/btrfs.h"
+#include "agents/kubelet/storage/pool/btrfs.h"
 #include "agents/kubelet/volumes/host_path.h"
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/ownership.h"

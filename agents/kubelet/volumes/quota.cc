@@ -8,7 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "agents/kubelet/pool/btrfs.h"
+#include "agents/kubelet/storage/pool/btrfs.h"
 #include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {

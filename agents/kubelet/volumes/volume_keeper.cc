@@ -6,7 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <filesystem>
 
-#include "agents/kubelet/moves/marks.h"
+#include "agents/kubelet/storage/moves/marks.h"
 #include "agents/kubelet/volumes/quota.h"
 #include "schemas/core/v1/persistentvolume_generated.h"
 #include "schemas/lib/base/strings.h"

@@ -5,7 +5,7 @@
 #include <system_error>
 #include <thread>
 
-#include "agents/kubelet/pool/btrfs.h"
+#include "agents/kubelet/storage/pool/btrfs.h"
 #include "agents/kubelet/web/volume_meter.h"
 
 namespace kubus::kubelet {

@@ -6,8 +6,8 @@
 
 #include "agents/kubelet/csi/csi_volumes.h"
 #include "agents/kubelet/csi/requests.h"
-#include "agents/kubelet/moves/marks.h"
 #include "agents/kubelet/pods/trial.h"
+#include "agents/kubelet/storage/moves/marks.h"
 #include "agents/kubelet/volumes/host_path.h"
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/views.h"

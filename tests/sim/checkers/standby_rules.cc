@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "agents/kubelet/moves/marks.h"
+#include "agents/kubelet/storage/moves/marks.h"
 #include "schemas/bus/event_generated.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/snapshots.h"

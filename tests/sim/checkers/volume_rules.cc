@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <set>
 
-#include "agents/kubelet/moves/marks.h"
+#include "agents/kubelet/storage/moves/marks.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/storage.h"
 #include "tests/sim/cluster/volumes.h"

@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "agents/kubelet/snapshots/fake_subvolumes.h"
+#include "agents/kubelet/storage/snapshots/fake_subvolumes.h"
 #include "tests/sim/cluster/volumes.h"
 
 namespace kubus::sim {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "agents/kubelet/moves/move_files.h"
+#include "agents/kubelet/storage/moves/move_files.h"
 #include "tests/sim/cluster/cluster.h"
 
 namespace kubus::sim {

@@ -92,7 +92,7 @@ std::optional<Check> check_writes(Session& session) {
   return out;
 }
 
-// agents/kubelet/moves/README.md describes the mark that a move leaves.
+// agents/kubelet/storage/moves/README.md describes the mark that a move leaves.
 Finding finding_of_lost_directory(const std::string& kubelet, const std::string& dir,
                                   const std::string& name) {
   const std::string path = dir + name;

@@ -1,0 +1,117 @@
+// HTTPS to other kubelets, and the question whether a standby confirms its source.
+#include <array>
+#include <system_error>
+
+#include "agents/kubelet/storage/rsync/rsync_files.h"
+#include "schemas/lib/base/lifetime.h"
+#include "schemas/lib/base/numbers.h"
+#include "services/common/host/os/files.h"
+#include "services/common/net/bytestream/tcp.h"
+#include "services/common/net/bytestream/tls.h"
+
+namespace kubus::kubelet {
+namespace {
+
+constexpr const char* kStandbyQuestionHeader = "kubus-standby";
+// In the order of Confirmation.
+constexpr std::array<const char*, 4> kConfirmationLines{"valid\n", "undecided\n", "superseded\n",
+                                                        "unknown\n"};
+
+bool means_unreachable(const Error& error) {
+  for (const int code : {EHOSTUNREACH, EHOSTDOWN, ENETUNREACH, ENETDOWN, ETIMEDOUT}) {
+    if (error.message.ends_with(std::system_category().message(code))) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+void RsyncFiles::call_peer(const std::string& endpoint, const std::string& target,
+                           http::Headers headers, const stream::StreamHost::Dialed& done) {
+  const std::string place = endpoint.substr(endpoint.rfind('/') + 1);
+  const std::string address = place.substr(0, place.rfind(':'));
+  const auto authority = read_file(options_.ca_file, Code::kUnavailable);
+  if (!authority) return done(authority.error());
+  const auto tls = stream::TlsClient::create({address, *authority});
+  if (!tls) return done(tls.error());
+  headers.emplace_back("Host", place);
+  auto dialed = [=](Result<std::unique_ptr<stream::Stream>> tcp) {
+    if (!tcp) return done(tcp.error());
+    std::function<void()> shake_hands;
+    auto open = [&](stream::Stream::Handlers h) {
+      shake_hands = h.opened;
+      (*tcp)->listen(std::move(h));
+      return *std::move(tcp);
+    };
+    auto connection = tls->connect(open, {});
+    connection->write(stream::Channel::kIn, http::request_head("GET", target, headers, 0));
+    shake_hands();
+    done(std::move(connection));
+  };
+  stream::dial_tcp(loop_, address, leading_integer<int>(place.substr(place.rfind(':') + 1)),
+                   dialed);
+}
+
+struct RsyncFiles::Question : std::enable_shared_from_this<Question> {
+  explicit Question(RsyncFiles& owner) : files(owner) {}
+
+  // The kernel of a machine that runs accepts or refuses the connection, even if its kubelet hangs.
+  void start(const Peer& peer, const std::string& uid) {
+    constexpr std::chrono::seconds kMaxSilence{2};
+    silence = Error(Code::kTimeout, "node " + peer.node + " doesn't answer");
+    deadline = files.ports_.clock.after(kMaxSilence, [this] { finish(silence); });
+    auto on_dialed = [this](Result<std::unique_ptr<stream::Stream>> dialed) {
+      if (!dialed) return finish(means_unreachable(dialed.error()) ? silence : dialed.error());
+      silence.code = Code::kUnavailable;
+      connection = *std::move(dialed);
+      stream::Stream::Handlers h;
+      h.data = [this](stream::Channel, std::string_view bytes) { read(bytes); };
+      h.ended = [this](const stream::End& end) {
+        finish(end.status ? silence : end.status.error());
+      };
+      connection->listen(std::move(h));
+    };
+    files.call_peer(peer.endpoint, "/", {{"Connection", "close"}, {kStandbyQuestionHeader, uid}},
+                    lifetime.bind(on_dialed));
+  }
+
+  // No bytes are reported as consumed, so the stream's window bounds the text.
+  void read(std::string_view bytes) {
+    if (!text.append(bytes).starts_with("HTTP/1.1 200 ")) return;
+    for (size_t i = 0; i < kConfirmationLines.size(); ++i) {
+      if (text.ends_with(std::string("\r\n\r\n") + kConfirmationLines[i]))
+        return finish(static_cast<Confirmation>(i));
+    }
+  }
+
+  void finish(const Result<Confirmation>& answer) {
+    const auto ended = files.questions_.extract(shared_from_this());
+    done(answer);
+  }
+
+  RsyncFiles& files;
+  std::function<void(const Result<Confirmation>&)> done;
+  Error silence;
+  std::string text;
+  std::unique_ptr<stream::Stream> connection;
+  std::unique_ptr<bus::Timer> begin, deadline;
+  Lifetime lifetime;
+};
+
+void RsyncFiles::ask(const Peer& peer, const std::string& standby_uid,
+                     std::function<void(const Result<Confirmation>&)> done) {
+  Question* question = questions_.insert(std::make_shared<Question>(*this)).first->get();
+  question->done = std::move(done);
+  question->begin = ports_.clock.after({}, [=] { question->start(peer, standby_uid); });
+}
+
+// A question changes nothing, so knowing the UID is enough to get an answer.
+bool RsyncFiles::answer_question(http::Exchange& exchange) const {
+  const std::string uid = exchange.request().header(kStandbyQuestionHeader);
+  if (uid.empty()) return false;
+  const Confirmation answer = on_question ? on_question(uid) : Confirmation::kUndecided;
+  exchange.respond(200, "text/plain", kConfirmationLines.at(static_cast<size_t>(answer)));
+  return true;
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,90 @@
+#include "agents/kubelet/storage/snapshots/retention.h"
+
+#include <algorithm>
+
+#include "services/common/kinds/storage/pools.h"
+
+namespace kubus::kubelet {
+namespace {
+
+using NewestFirst = std::vector<const SnapshotRecord*>;
+
+// Returns the ids that the volumes keep while the pool has room.
+std::set<std::string> recent_snapshots(const NewestFirst& records, const PoolSurvey& pool) {
+  constexpr int64_t kDaySeconds = 86'400;
+  std::set<std::string> out;
+  for (const std::string& volume : pool.volumes) {
+    size_t hourly = 0, releases = 0;
+    std::set<int64_t> days;
+    for (const SnapshotRecord* record : records) {
+      if (!record->has_volume(volume) || record->released_at != 0) continue;
+      if (record->reason == snapshots::Reason::kRelease && ++releases <= kKeptReleases)
+        out.insert(record->id);
+      if (record->reason != snapshots::Reason::kHourly) continue;
+      const bool ends_day = days.insert(record->time / kDaySeconds).second;
+      if (++hourly <= kKeptHourly || (ends_day && days.size() <= kKeptDaily))
+        out.insert(record->id);
+    }
+  }
+  return out;
+}
+
+// Anyone who may edit can set a hold, so only the latest few of a volume count.
+void add_held(NewestFirst records, int64_t now, std::set<std::string>* needed) {
+  std::ranges::stable_sort(records, std::greater(), &SnapshotRecord::held_until);
+  std::map<std::string, size_t> holds;
+  for (const SnapshotRecord* record : records) {
+    const bool is_held = record->held_until > now && record->released_at == 0 &&
+                         snapshots::is_automatic(record->reason);
+    if (is_held && ++holds[record->volumes.front().name] <= kKeptHeld) needed->insert(record->id);
+  }
+}
+
+}  // namespace
+
+std::string next_to_prune(const SnapshotRecords& records, const PoolSurvey& pool,
+                          std::set<std::string> needed, int64_t now) {
+  NewestFirst sorted;
+  for (const auto& [id, record] : records) {
+    sorted.push_back(&record);
+    if (!record.reverts_to.empty()) needed.insert({id, record.reverts_to});
+  }
+  std::ranges::stable_sort(sorted, std::greater(), [](const SnapshotRecord* record) {
+    return std::pair(record->time, record->listed_revision);
+  });
+  add_held(sorted, now, &needed);
+  const std::set<std::string> recent = recent_snapshots(sorted, pool);
+
+  std::string oldest_released, oldest_automatic;
+  for (const SnapshotRecord* record : sorted) {
+    if (needed.contains(record->id)) continue;
+    if (snapshots::is_automatic(record->reason)) {
+      if (!recent.contains(record->id)) return record->id;
+      oldest_automatic = record->id;
+    } else if (record->released_at != 0) {
+      if (now - record->released_at >= snapshots::kKeptSeconds) return record->id;
+      oldest_released = record->id;
+    }
+  }
+  if (!pool.is_tight) return "";
+  return oldest_released.empty() ? oldest_automatic : oldest_released;
+}
+
+// Each of the two bounds is enough. The first counts shared extents for each snapshot, and the
+// second counts automatic snapshots, which could be pruned.
+bool has_room_for_manual(const std::vector<VolumeRoom>& volumes, int64_t available) {
+  bool fits_shares = true;
+  int64_t growth = 0;
+  for (const VolumeRoom& volume : volumes) {
+    const int64_t quota = volume.capacity * storage::kQuotaFactor;
+    growth += quota;
+    if (!volume.is_taken) {
+      growth -= std::min(volume.used, quota);
+    } else if (volume.pinned + volume.used + quota > volume.capacity * storage::kShareFactor) {
+      fits_shares = false;
+    }
+  }
+  return fits_shares || growth <= available;
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,32 @@
+// Decides which snapshots a node prunes, and whether there is room for a manual one. Pure.
+#pragma once
+
+#include <set>
+
+#include "agents/kubelet/storage/snapshots/record.h"
+
+namespace kubus::kubelet {
+
+// Each volume keeps its newest snapshots of these sorts.
+inline constexpr size_t kKeptHourly = 24, kKeptDaily = 7, kKeptReleases = 5, kKeptHeld = 4;
+
+struct PoolSurvey {
+  std::set<std::string> volumes = {};  // that have a directory
+  bool is_tight = false;
+};
+
+// Returns the id of the next snapshot to delete; "" if all stay. `needed`: ids that reverts use.
+std::string next_to_prune(const SnapshotRecords& records, const PoolSurvey& pool,
+                          std::set<std::string> needed, int64_t now);
+
+struct VolumeRoom {
+  int64_t capacity = 0, used = 0;
+  int64_t pinned = 0;  // the sum of what its manual and set-aside snapshots refer to
+  bool is_taken = false;
+};
+
+// Whether a manual snapshot leaves the other volumes their quotas, even if all files of the taken
+// volumes are rewritten afterwards. `volumes`: all of the pool.
+bool has_room_for_manual(const std::vector<VolumeRoom>& volumes, int64_t available);
+
+}  // namespace kubus::kubelet

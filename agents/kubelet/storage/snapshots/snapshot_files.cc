@@ -1,0 +1,186 @@
+#include "agents/kubelet/storage/snapshots/snapshot_files.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <filesystem>
+
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/pools.h"
+
+namespace kubus::kubelet {
+namespace {
+
+constexpr const char* kSnapshotRecord = "record.json";
+
+// A directory that doesn't exist has none.
+Result<std::set<std::string>> subdirectories_of(const std::string& directory) {
+  std::set<std::string> out;
+  std::error_code code;
+  for (std::filesystem::directory_iterator at(directory, code), end; !code && at != end;
+       at.increment(code)) {
+    if (std::error_code ignored; at->is_directory(ignored)) out.insert(at->path().filename());
+  }
+  if (!code || code == std::errc::no_such_file_or_directory) return out;
+  return Error(Code::kInternal, "can't read " + directory + ": " + code.message());
+}
+
+}  // namespace
+
+Result<SnapshotRecords> SnapshotFiles::load() const {
+  const auto ids = subdirectories_of(pool_ + "/snapshots");
+  if (!ids) return ids.error();
+  (void)remove_folder(backup_path(""));
+  SnapshotRecords out;
+  for (const std::string& id : *ids) {
+    const std::string file = folder_of(id) + kSnapshotRecord;
+    if (::access(file.c_str(), F_OK) != 0 && errno == ENOENT) {
+      (void)remove_folder(folder_of(id));
+      continue;
+    }
+    auto record = read_record(read_or_empty(file));
+    if (record && record->id == id) out[id] = *std::move(record);
+  }
+  return out;
+}
+
+Result<PoolSurvey> SnapshotFiles::survey() const {
+  if (!exists(volume_path(""))) return Error(Code::kUnavailable, "the pool isn't mounted");
+  auto volumes = subdirectories_of(volume_path(""));
+  if (!volumes) return volumes.error();
+  // A volume can return to its standby, where its snapshots are then of use again.
+  if (auto copies = subdirectories_of(pool_ + "/standby")) volumes->merge(*copies);
+  const auto space = subvolumes_->space_of(pool_);
+  if (!space) return space.error();
+  const int64_t used = space->total - space->available;
+  return PoolSurvey{.volumes = *std::move(volumes),
+                    .is_tight = used >= space->total / 100 * storage::kTightPercent};
+}
+
+// The sync comes first, so that little is left to write while the containers are frozen.
+Status SnapshotFiles::take_into(const std::string& folder, const Volumes& volumes,
+                                const Containers& writers) const {
+  if (Status s = make_directories(folder, 0700); !s) return s;
+  if (Status s = subvolumes_->sync(pool_); !s) return s;
+  return subvolumes_->while_frozen(writers, [&]() -> Status {
+    for (const snapshots::Volume& volume : volumes) {
+      const Status s = subvolumes_->create_snapshot(volume_path(volume.name), folder + volume.name);
+      if (!s) return Error(s.error().code, "pvc/" + volume.claim + ": " + s.error().message);
+    }
+    return {};
+  });
+}
+
+Status SnapshotFiles::copy_round(const SnapshotRecord& record) const {
+  Status s = make_directories(folder_of(record.id), 0700);
+  for (const snapshots::Volume& volume : record.volumes) {
+    const std::string round = pool_ + "/standby/" + volume.name + "/" + record.id;
+    if (s) s = subvolumes_->create_snapshot(round, folder_of(record.id) + volume.name);
+  }
+  return s;
+}
+
+Status SnapshotFiles::take(const SnapshotRecord& record, const Containers& writers) const {
+  if (exists(folder_of(record.id) + kSnapshotRecord))
+    return Error(Code::kAlreadyExists, "the record in " + folder_of(record.id) + " is damaged");
+  Status taken = record.is_round ? copy_round(record)
+                                 : take_into(folder_of(record.id), record.volumes, writers);
+  if (taken) taken = save(record);
+  if (!taken) (void)remove(record.id, /*awaits_space=*/false);
+  return taken;
+}
+
+Status SnapshotFiles::save(const SnapshotRecord& record) const {
+  const std::string folder = folder_of(record.id);
+  if (Status s = write_file(folder + kSnapshotRecord, record_text(record)); !s) return s;
+  return sync_directory(folder);
+}
+
+Status SnapshotFiles::remove_folder(const std::string& folder) const {
+  const auto names = subdirectories_of(folder);
+  if (!names) return names.error();
+  for (const std::string& name : *names) {
+    if (Status s = subvolumes_->remove(folder + name); !s) return s;
+  }
+  std::error_code ignored;
+  std::filesystem::remove_all(folder, ignored);
+  return {};
+}
+
+Status SnapshotFiles::remove(const std::string& id, bool awaits_space) const {
+  const std::string record = folder_of(id) + kSnapshotRecord;
+  if (::unlink(record.c_str()) != 0 && errno != ENOENT) return errno_error(record);
+  if (Status s = remove_folder(folder_of(id)); !s) return s;
+  // A record that came back after a power cut could start a revert that has failed.
+  if (Status s = subvolumes_->sync(pool_); !s) return s;
+  if (awaits_space) subvolumes_->await_deletions(pool_);
+  return {};
+}
+
+Status SnapshotFiles::finish_revert(SnapshotRecord set_aside) const {
+  const std::string spare = folder_of(set_aside.id) + ".exchanged";
+  for (const snapshots::Volume& volume : set_aside.volumes) {
+    const std::string source = folder_of(set_aside.reverts_to) + volume.name;
+    const std::string live = volume_path(volume.name);
+    const int64_t quota = volume.bytes * storage::kQuotaFactor;
+    if (Status s = subvolumes_->remove(spare); !s) return s;
+    if (Status s = subvolumes_->create_clone(source, spare, quota); !s) return s;
+    if (::renameat2(AT_FDCWD, spare.c_str(), AT_FDCWD, live.c_str(), RENAME_EXCHANGE) != 0)
+      return errno_error("can't replace " + live);
+  }
+  if (Status s = subvolumes_->remove(spare); !s) return s;
+  if (Status s = subvolumes_->sync(pool_); !s) return s;
+  set_aside.reverts_to.clear();
+  return save(set_aside);
+}
+
+Status SnapshotFiles::take_for_backup(const Volumes& volumes, const Containers& writers) const {
+  if (Status s = remove_for_backup(volumes); !s) return s;
+  return take_into(backup_path(""), volumes, writers);
+}
+
+Status SnapshotFiles::remove_for_backup(const Volumes& volumes) const {
+  for (const snapshots::Volume& volume : volumes) {
+    if (Status s = subvolumes_->remove(backup_path(volume.name)); !s) return s;
+  }
+  return {};
+}
+
+bool SnapshotFiles::has_changed(const std::string& volume, const std::string& id) const {
+  return !subvolumes_->sync(pool_) ||
+         subvolumes_->has_changed(volume_path(volume), folder_of(id) + volume);
+}
+
+Status SnapshotFiles::check_room(const SnapshotRecord& wanted, const Volumes& all,
+                                 const SnapshotRecords& records) const {
+  if (Status s = subvolumes_->sync(pool_); !s) return s;
+  const auto space = subvolumes_->space_of(pool_);
+  if (!space) return space.error();
+  auto bytes_of = [this](const std::string& subvolume) {
+    const auto bytes = subvolumes_->referenced_bytes(subvolume);
+    return bytes ? *bytes : 0;  // a new volume may have no directory yet
+  };
+  std::vector<VolumeRoom> rooms;
+  for (const snapshots::Volume& volume : all) {
+    VolumeRoom room{.capacity = volume.bytes,
+                    .used = bytes_of(volume_path(volume.name)),
+                    .is_taken = wanted.has_volume(volume.name)};
+    for (const auto& [id, record] : records) {
+      const bool pins = !snapshots::is_automatic(record.reason) && record.released_at == 0;
+      if (!pins || !room.is_taken || record.ns != wanted.ns) continue;
+      for (const snapshots::Volume& then : record.volumes) {
+        // The namespace's former claims have no share of their own any more.
+        if (then.name == volume.name || !exists(volume_path(then.name)))
+          room.pinned += bytes_of(folder_of(id) + then.name);
+      }
+    }
+    rooms.push_back(room);
+  }
+  if (has_room_for_manual(rooms, space->available)) return {};
+  return Error(Code::kInvalid,
+               "it could take room that the pool has reserved for claims; delete a manual or "
+               "set-aside snapshot of this claim, or let an administrator enlarge the pool");
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,55 @@
+// The snapshots in a pool, and the replacement of a volume's files. Blocks.
+//
+// Invariant: a snapshot exists from the durable write of its record until that is deleted. load()
+// removes whatever a crash has left before or after that.
+#pragma once
+
+#include "agents/kubelet/storage/snapshots/retention.h"
+#include "agents/kubelet/storage/snapshots/subvolumes.h"
+
+namespace kubus::kubelet {
+
+class SnapshotFiles {
+ public:
+  using Volumes = std::vector<snapshots::Volume>;
+  using Containers = std::set<std::string>;  // that may write the volumes
+
+  SnapshotFiles(std::shared_ptr<Subvolumes> subvolumes, std::string pool)
+      : subvolumes_(std::move(subvolumes)), pool_(std::move(pool)) {}
+
+  std::string volume_path(const std::string& volume) const { return pool_ + "/volumes/" + volume; }
+  std::string backup_path(const std::string& volume) const { return pool_ + "/backup/" + volume; }
+
+  // A snapshot with a damaged record stays on the disk, but isn't returned.
+  Result<SnapshotRecords> load() const;
+  Result<PoolSurvey> survey() const;
+
+  // Leaves nothing behind if it fails.
+  Status take(const SnapshotRecord& record, const Containers& writers) const;
+  Status save(const SnapshotRecord& record) const;
+  Status remove(const std::string& id, bool awaits_space) const;
+  // Replaces the volumes by clones of `set_aside.reverts_to`, and then clears that field on the
+  // disk. It can be repeated, as long as nothing else has written the volumes.
+  Status finish_revert(SnapshotRecord set_aside) const;
+
+  Status take_for_backup(const Volumes& volumes, const Containers& writers) const;
+  Status remove_for_backup(const Volumes& volumes) const;
+
+  // Whether the volume differs from its files in that snapshot.
+  bool has_changed(const std::string& volume, const std::string& id) const;
+  // See has_room_for_manual(). `all`: the volumes of the pool.
+  Status check_room(const SnapshotRecord& wanted, const Volumes& all,
+                    const SnapshotRecords& records) const;
+
+ private:
+  std::string folder_of(const std::string& id) const { return pool_ + "/snapshots/" + id + "/"; }
+  Status take_into(const std::string& folder, const Volumes& volumes,
+                   const Containers& writers) const;
+  Status copy_round(const SnapshotRecord& record) const;
+  Status remove_folder(const std::string& folder) const;
+
+  std::shared_ptr<Subvolumes> subvolumes_;
+  std::string pool_;
+};
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,147 @@
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include "agents/kubelet/storage/snapshots/fake_subvolumes.h"
+#include "agents/kubelet/storage/snapshots/snapshot_files.h"
+
+namespace kubus::kubelet {
+namespace {
+
+using snapshots::Reason;
+using Ids = std::vector<std::string>;
+constexpr int64_t kHour = 3600, kNow = 1000 * 24 * kHour - 1;
+
+class Retention : public testing::Test {
+ protected:
+  SnapshotRecord& add(const std::string& id, Reason reason, int64_t hours_ago) {
+    return records[id] = {.id = id,
+                          .ns = "shop",
+                          .name = id,
+                          .reason = reason,
+                          .time = kNow - hours_ago * kHour,
+                          .volumes = {{"data", "v1"}}};
+  }
+  Ids prune_all(const std::set<std::string>& needed = {}) {
+    Ids out;
+    for (std::string id; !(id = next_to_prune(records, pool, needed, kNow)).empty();) {
+      out.push_back(id);
+      records.erase(id);
+    }
+    return out;
+  }
+
+  SnapshotRecords records;
+  PoolSurvey pool{.volumes = {"v1"}};
+};
+
+TEST_F(Retention, KeepsADayOfHoursAndAWeekOfDays) {
+  for (int hours = 0; hours < 500; ++hours) add(std::to_string(hours), Reason::kHourly, hours);
+  prune_all();
+  EXPECT_EQ(records.size(), 30);
+  for (const char* kept : {"0", "23", "24", "48", "144"})
+    EXPECT_TRUE(records.contains(kept)) << kept;
+}
+
+TEST_F(Retention, AnIdleVolumeKeepsItsOldSnapshotUntilItIsGone) {
+  add("old", Reason::kHourly, 10'000);
+  add("own", Reason::kManual, 10'000);
+  EXPECT_EQ(prune_all(), Ids{});
+  pool.volumes.clear();
+  EXPECT_EQ(prune_all(), Ids{"old"});
+}
+
+TEST_F(Retention, ATightPoolLosesOnlyWhatNobodyNeeds) {
+  add("manual", Reason::kManual, 9);
+  add("aside", Reason::kSetAside, 9).reverts_to = "source";
+  add("source", Reason::kHourly, 9);
+  add("ordered", Reason::kHourly, 9);
+  add("held", Reason::kRelease, 9).held_until = kNow + 1;
+  add("older", Reason::kRelease, 5).held_until = kNow;
+  add("newer", Reason::kHourly, 4);
+  add("deleted", Reason::kManual, 1).released_at = kNow;
+  EXPECT_EQ(prune_all(), Ids{});
+  pool.is_tight = true;
+  EXPECT_EQ(prune_all({"ordered"}), (Ids{"deleted", "older", "newer"}));
+}
+
+TEST_F(Retention, DeletedFilesStayForADay) {
+  add("waits", Reason::kManual, 99).released_at = kNow - 23 * kHour;
+  add("expired", Reason::kSetAside, 99).released_at = kNow - 24 * kHour;
+  EXPECT_EQ(prune_all(), Ids{"expired"});
+}
+
+TEST_F(Retention, HoldsAreBounded) {
+  for (int i = 0; i < 20; ++i)
+    add(std::to_string(i), Reason::kRelease, i).held_until = kNow + 99 - i;
+  pool.is_tight = true;
+  prune_all();
+  EXPECT_EQ(records.size(), kKeptHeld);
+  EXPECT_TRUE(records.contains("0"));
+}
+
+TEST(SnapshotRoom, ManualSnapshotsLeaveTheNeighbourItsQuota) {
+  const VolumeRoom neighbour{.capacity = 100, .used = 50};
+  VolumeRoom own{.capacity = 10, .used = 5, .pinned = 5, .is_taken = true};
+  EXPECT_TRUE(has_room_for_manual({own, neighbour}, 0));
+  own.pinned = 6;
+  EXPECT_TRUE(has_room_for_manual({own, neighbour}, 170));
+  EXPECT_FALSE(has_room_for_manual({own, neighbour}, 169));
+}
+
+class SnapshotDisk : public testing::Test {
+ protected:
+  void TearDown() override { std::filesystem::remove_all(pool); }
+  void write(const std::string& rows) {
+    for (const char* volume : {"v1", "v2"}) {
+      ASSERT_TRUE(make_directories(files.volume_path(volume)));
+      ASSERT_TRUE(write_in_place(files.volume_path(volume) + "/rows", rows));
+    }
+  }
+  std::string read(const std::string& folder) {
+    return read_or_empty(pool + folder + "/v1/rows") + read_or_empty(pool + folder + "/v2/rows");
+  }
+  static SnapshotRecord record(const std::string& id, const std::string& reverts_to = "") {
+    return {.id = id,
+            .ns = "shop",
+            .name = id,
+            .volumes = {{"data", "v1", 1}, {"log", "v2", 2}},
+            .reverts_to = reverts_to};
+  }
+
+  std::string pool = testing::TempDir() + "pool-" + std::to_string(::getpid());
+  std::shared_ptr<FakeSubvolumes> disk = std::make_shared<FakeSubvolumes>();
+  SnapshotFiles files{disk, pool};
+};
+
+TEST_F(SnapshotDisk, ARevertThatBreaksOffAnywhereEndsWithAllOrNothing) {
+  std::set<std::string> outcomes;
+  for (int steps = 0; steps < 12; ++steps) {
+    TearDown();
+    write("a");
+    ASSERT_TRUE(files.take(record("then"), {}));
+    write("b");
+    disk->fails = [left = steps]() mutable { return left-- <= 0; };
+    if (files.take(record("aside", "then"), {})) (void)files.finish_revert(record("aside", "then"));
+    disk->fails = [] { return false; };
+
+    SnapshotRecords found = *files.load();
+    EXPECT_EQ(found.at("then"), record("then"));
+    if (!found["aside"].reverts_to.empty()) {
+      ASSERT_TRUE(files.finish_revert(found["aside"]));
+    }
+    outcomes.insert(read("/volumes") + " " + read("/snapshots/aside"));
+  }
+  EXPECT_EQ(outcomes, (std::set<std::string>{"bb ", "aa bb"}));
+}
+
+TEST_F(SnapshotDisk, FilesWithADamagedRecordStay) {
+  write("a");
+  ASSERT_TRUE(files.take(record("then"), {}));
+  ASSERT_TRUE(write_in_place(pool + "/snapshots/then/record.json", "{"));
+  EXPECT_TRUE(files.load()->empty());
+  EXPECT_FALSE(files.take(record("then"), {}));
+  EXPECT_EQ(read("/snapshots/then"), "aa");
+}
+
+}  // namespace
+}  // namespace kubus::kubelet

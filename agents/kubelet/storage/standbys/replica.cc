@@ -1,0 +1,225 @@
+#include "agents/kubelet/storage/standbys/replica.h"
+
+#include <algorithm>
+
+#include "schemas/lib/base/check.h"
+#include "services/common/kinds/storage/pools.h"
+
+namespace kubus::kubelet {
+
+StandbyReplica::StandbyReplica(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord record)
+    : edges_(edges), shelf_(shelf), record_(std::move(record)) {}
+
+bool StandbyReplica::has_copy() const {
+  return record_.copy_time != 0 && !record_.rounds.empty() &&
+         shelf_.has_whole_round(record_, record_.rounds.front());
+}
+
+standbys::Report StandbyReplica::report() const {
+  return {.uid = record_.uid,
+          .error = error_,
+          .copy_time = has_copy() ? record_.copy_time : 0,
+          .compared_time = compared_time_,
+          .differed_time = differed_time_};
+}
+
+Confirmation StandbyReplica::confirmation() const {
+  if (!shelf_.has_pool()) return Confirmation::kUndecided;
+  Confirmation out = Confirmation::kValid;
+  for (const moves::Volume& one : record_.volumes) {
+    const std::string directory = directory_name(one.name, true);
+    const auto mark = edges_.mover.marks().find(directory);
+    if (mark && mark->state != kOutdatedMark) return Confirmation::kUndecided;
+    if (edges_.files.has_directory(directory))
+      out = record_.was_cloned ? Confirmation::kSuperseded : Confirmation::kUnknown;
+  }
+  return out;
+}
+
+void StandbyReplica::change(const StandbyRecord& next, StandbyShelf::Done done) {
+  if (!KUBUS_HOLDS(edges_.ports.log, !saves_)) return;
+  saves_ = true;
+  shelf_.save(next, lifetime_.bind([this, next, done = std::move(done)](const Status& status) {
+    saves_ = false;
+    if (status) record_ = next;
+    if (done) done(status);
+  }));
+}
+
+void StandbyReplica::follow(const Object& standby) {
+  standby_ = standby;
+  if (saves_ || fails_over_ || ends_ || !record_.is_active()) return;
+  if (is_damaged_ && !record_.is_damaged) {
+    StandbyRecord next = record_;
+    next.is_damaged = true;
+    return change(next, nullptr);
+  }
+  if (!standby) return end();
+  record_.endpoint = standbys::Standby(standby).source_endpoint;
+  const auto saved = shelf_.records().find(record_.uid);
+  if (saved == shelf_.records().end() || !saved->second.is_active())
+    return change(record_, nullptr);
+  if (!standbys::Standby(standby).state.failover.empty()) read_failover();
+}
+
+void StandbyReplica::end() {
+  const Confirmation outcome = confirmation();
+  if (outcome == Confirmation::kUndecided) return;
+  StandbyRecord next = record_;
+  next.role = outcome == Confirmation::kSuperseded ? StandbyRole::kPromoted : StandbyRole::kSpare;
+  next.ended_at = edges_.ports.clock.wall_seconds();
+  if (next.role == StandbyRole::kPromoted) return change(next, nullptr);
+  ends_ = true;
+  auto on_answer = [this, next](const Result<Confirmation>& answer) {
+    ends_ = false;
+    if (!answer) return set_copy_aside(next);
+    change(next, nullptr);
+  };
+  edges_.files.ask({record_.peer, record_.endpoint}, record_.uid, lifetime_.bind(on_answer));
+}
+
+// For a copy that may have the newest files that are left. Then it saves `next`.
+void StandbyReplica::set_copy_aside(const StandbyRecord& next) {
+  constexpr size_t kUniqueDigits = 8;
+  const std::string round = record_.rounds.empty() ? "" : record_.rounds.front();
+  SnapshotRecord snapshot{
+      .id = round,
+      .ns = record_.ns,
+      .name = snapshots::name_prefix(record_.name) + "standby-" + round.substr(0, kUniqueDigits),
+      .note = "the last copy from " + record_.peer,
+      .reason = snapshots::Reason::kSetAside,
+      .time = record_.copy_time,
+      .has_left = true,
+      .is_round = true};
+  for (const moves::Volume& one : record_.volumes) {
+    if (shelf_.has_round(one.name, round))
+      snapshot.volumes.push_back({.claim = one.claim, .name = one.name, .bytes = one.pool_bytes});
+  }
+  if (snapshot.volumes.empty()) return change(next, nullptr);
+  ends_ = true;
+  edges_.snapshots.keep_old_files(snapshot, lifetime_.bind([this, next](const Status& kept) {
+    ends_ = false;
+    if (kept) return change(next, nullptr);
+    error_ = "the last copy can't be set aside: " + kept.error().message;
+  }));
+}
+
+// ---- rounds ----
+
+Status StandbyReplica::check_open() const {
+  if (!standby_ || saves_ || ends_ || is_damaged_ != record_.is_damaged ||
+      !shelf_.records().contains(record_.uid))
+    return Error(Code::kUnavailable, "node " + edges_.node + " isn't ready for a copy");
+  if (fails_over_ || !standbys::Standby(standby_).state.failover.empty())
+    return Error(Code::kConflict, "a failover is under way");
+  return {};
+}
+
+Status StandbyReplica::admit(const RoundOffer& offer, const SenderPtr& sender) {
+  if (Status s = check_open(); !s) return s;
+  const standbys::Standby standby(standby_);
+  const auto volume = std::ranges::find(standby.volumes, offer.volume, &moves::Volume::name);
+  if (volume == standby.volumes.end())
+    return Error(Code::kForbidden, "the standby has no such volume");
+  const int64_t age = edges_.ports.clock.wall_seconds() - record_.copy_time;
+  if (offer.is_first && !record_.rounds.empty() && age > standbys::kCurrentSeconds) {
+    StandbyRecord next = record_;
+    next.rounds.clear();
+    set_copy_aside(next);
+    return Error(Code::kUnavailable, "the standby sets its earlier copy aside");
+  }
+  const bool has_parent = !is_damaged_ && std::ranges::count(record_.rounds, offer.parent) > 0 &&
+                          shelf_.has_round(offer.volume, offer.parent);
+  if (!offer.parent.empty() && !has_parent)
+    return Error(Code::kNotFound, "the standby lacks the previous round");
+  const bool has_stream = offer.parent != offer.round;
+  if (has_stream && shelf_.has_round(offer.volume, offer.round))
+    return Error(Code::kConflict, "the standby has a round of that name");
+
+  sender_.reset();
+  if (!round_ || *round_ != offer.round) parents_.clear();
+  round_ = shelf_.pin(offer.round);
+  compare(offer);
+  if (!has_stream) {
+    on_arrived(offer, sender);
+    return {};
+  }
+  sender_ = sender;
+  const CopyPass pass{.directory = offer.volume,
+                      .quota_bytes = volume->pool_bytes * storage::kQuotaFactor,
+                      .round = offer.round,
+                      .parent = offer.parent};
+  sender->receive(pass, [this, offer](const Status& received) {
+    const SenderPtr ended = std::move(sender_);
+    const Status status = received ? check_open() : received;
+    if (status) return on_arrived(offer, ended);
+    round_.reset();
+    ended->answer(status);
+  });
+  return {};
+}
+
+void StandbyReplica::on_arrived(const RoundOffer& offer, const SenderPtr& sender) {
+  parents_[offer.volume] = offer.parent;
+  if (offer.volume != record_.volumes.back().name) return sender->answer({});
+  const auto parents = std::exchange(parents_, {});
+  const StandbyShelf::Pin complete = std::move(round_);
+  if (parents.size() != record_.volumes.size())
+    return sender->answer(Error(Code::kUnavailable, "the standby has missed a part of the round"));
+  error_.clear();
+  const int64_t time = std::min(offer.time, edges_.ports.clock.wall_seconds());
+  if (has_copy() && record_.rounds.front() == offer.round) {
+    record_.copy_time = time;
+    return sender->answer({});
+  }
+  StandbyRecord next = record_;
+  next.copy_time = time;
+  next.rounds = {offer.round};
+  next.is_damaged = false;
+  for (const auto& [volume, parent] : parents) {
+    if (!parent.empty() && std::ranges::count(next.rounds, parent) == 0)
+      next.rounds.push_back(parent);
+  }
+  change(next, [this, sender, repairs = is_damaged_](const Status& marked) {
+    if (marked && repairs) is_damaged_ = false;
+    sender->answer(marked);
+  });
+}
+
+// Later rounds have inherited a difference, so a full copy must replace them.
+void StandbyReplica::compare(const RoundOffer& offer) {
+  if (compared_ && *compared_ != offer.compared) compared_.reset();
+  if (!compared_ && !is_damaged_ && shelf_.has_whole_round(record_, offer.compared))
+    compared_ = shelf_.pin(offer.compared);
+  if (!compared_ || offer.digest.empty() || std::exchange(compares_, true)) return;
+  auto on_read = [this, expected = offer.digest](const Result<std::string>& digest) {
+    compares_ = false;
+    if (digest && *digest == expected) {
+      compared_time_ = edges_.ports.clock.wall_seconds();
+      return;
+    }
+    differed_time_ = edges_.ports.clock.wall_seconds();
+    error_ = "the copy differed from its source, and is being replaced";
+    if (!digest) error_ = "the copy is being replaced: " + digest.error().message;
+    edges_.ports.log.error("the standby of " + record_.name + ": " + error_);
+    is_damaged_ = true;
+    sender_.reset();
+    round_.reset();
+    compared_.reset();
+  };
+  shelf_.digest(record_, compared_, lifetime_.bind(on_read));
+}
+
+void StandbyReplica::clone(const std::vector<moves::Volume>& volumes, const std::string& round,
+                           StandbyShelf::Done done) {
+  if ((is_damaged_ && !fails_over_) || saves_ || ends_ || !shelf_.has_whole_round(record_, round))
+    return done(Error(Code::kUnavailable, "the standby's copy is changing"));
+  StandbyRecord next = record_;
+  next.was_cloned = true;
+  change(next, [this, volumes, round, done = std::move(done)](const Status& saved) {
+    if (!saved) return done(saved);
+    shelf_.clone(volumes, shelf_.pin(round), done);
+  });
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,57 @@
+// The standby's end of one pair. Loop thread only.
+#pragma once
+
+#include "agents/kubelet/storage/standbys/standby_edges.h"
+
+namespace kubus::kubelet {
+
+class StandbyReplica {
+ public:
+  using SenderPtr = std::shared_ptr<MoveFiles::Sender>;
+
+  StandbyReplica(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord record);
+
+  const StandbyRecord& record() const { return record_; }
+  standbys::Report report() const;
+  // Answers the source's question whether its files are still the valid ones.
+  Confirmation confirmation() const;
+
+  // Must be called after each change of the VolumeStandby, and each second. Empty: it is gone.
+  void follow(const Object& standby);
+  // Returns why the volume of a round is refused. Otherwise it answers the sender by itself.
+  Status admit(const RoundOffer& offer, const SenderPtr& sender);
+  // See VolumeMover::Standbys.
+  void clone(const std::vector<moves::Volume>& volumes, const std::string& round,
+             StandbyShelf::Done done);
+
+ private:
+  bool has_copy() const;
+  Status check_open() const;
+  void change(const StandbyRecord& next, StandbyShelf::Done done);
+  void on_arrived(const RoundOffer& offer, const SenderPtr& sender);
+  void compare(const RoundOffer& offer);
+  void end();
+  void set_copy_aside(const StandbyRecord& next);
+
+  // ---- failover.cc ----
+  void read_failover();
+  void promote(const Object& move);
+  void report_failover(const Object& move, const moves::Report& report);
+
+  const StandbyEdges& edges_;
+  StandbyShelf& shelf_;
+  StandbyRecord record_;  // as on the disk, but rounds without changes advance `copy_time`
+  Object standby_;
+  bool saves_ = false, fails_over_ = false, compares_ = false, ends_ = false;
+  bool is_damaged_ = record_.is_damaged;  // it is no parent, and only force promotes it
+  std::string error_;
+  int64_t compared_time_ = 0, differed_time_ = 0;
+
+  // ---- the round that arrives ----
+  StandbyShelf::Pin round_, compared_;
+  std::map<std::string, std::string> parents_;  // of its volumes so far
+  SenderPtr sender_;
+  Lifetime lifetime_;
+};
+
+}  // namespace kubus::kubelet

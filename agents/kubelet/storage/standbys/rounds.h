@@ -1,0 +1,51 @@
+// Sends the rounds of one source, one at a time. Loop thread only.
+#pragma once
+
+#include "agents/kubelet/storage/standbys/standby_edges.h"
+
+namespace kubus::kubelet {
+
+class RoundSender {
+ public:
+  // It changes and saves `record`, which outlives it.
+  RoundSender(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord& record)
+      : edges_(edges), shelf_(shelf), record_(record) {}
+
+  // After a success, the record's newest round has all writes from before this call, and the
+  // standby has marked it.
+  void send(StandbyShelf::Done done);
+  // Gives up the snapshots that a slow or dead standby holds, if the pool is almost full.
+  void give_way();
+
+ private:
+  void take();
+  void offer(size_t index);
+  std::string parent_of(const std::string& volume) const;
+  void on_sent(size_t index, const std::string& parent, const Status& status);
+  void on_acknowledged();
+  void compare();
+  void finish(const Status& status);
+
+  const StandbyEdges& edges_;
+  StandbyShelf& shelf_;
+  StandbyRecord& record_;
+
+  // ---- the round ----
+  StandbyShelf::Done done_;
+  StandbyShelf::Pin round_;
+  int64_t time_ = 0;
+  bool sends_digest_ = false;
+  MoveFiles::Work work_;
+  Lifetime of_round_;
+
+  std::set<std::pair<std::string, std::string>> missing_;  // on the standby: volumes and rounds
+  int failed_streams_ = 0;
+  // When the snapshots last held no space, and the pool's use then.
+  bus::Instant free_at_ = edges_.ports.clock.now();
+  int64_t used_percent_ = shelf_.used_percent();
+  StandbyShelf::Pin compared_;
+  std::string digest_;
+  Lifetime lifetime_;
+};
+
+}  // namespace kubus::kubelet

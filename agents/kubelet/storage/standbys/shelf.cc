@@ -1,0 +1,280 @@
+#include "agents/kubelet/storage/standbys/shelf.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "agents/kubelet/storage/moves/move_files.h"
+#include "bus/ports/lanes.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/storage/pools.h"
+#include "services/common/kinds/storage/snapshots.h"
+
+namespace kubus::kubelet {
+namespace {
+
+using ShelfPaths = std::vector<std::filesystem::path>;
+
+// Rounds share the second lane with all else that freezes containers or replaces a volume.
+constexpr std::string_view kShelfLane = "standbys", kFreezerLane = "snapshots";
+
+ShelfPaths sorted_entries(const std::filesystem::path& directory) {
+  ShelfPaths out;
+  std::error_code code;
+  for (std::filesystem::directory_iterator at(directory, code), end; !code && at != end;
+       at.increment(code))
+    out.push_back(at->path());
+  std::ranges::sort(out);
+  return out;
+}
+
+// The blocking work on the volumes of one record.
+struct RoundFiles {
+  std::string live(const moves::Volume& volume) const {
+    return path_of_directory(state_dir, directory_name(volume.name, true));
+  }
+  std::string folder(const moves::Volume& volume) const {
+    return folder_of_rounds(state_dir, volume.name);
+  }
+  Status sync() const { return subvolumes->sync(state_dir + "/pool"); }
+
+  bool differs_from(const std::string& round) const {
+    return std::ranges::any_of(volumes, [&](const moves::Volume& one) {
+      return !exists(folder(one) + round) ||
+             subvolumes->has_changed(live(one), folder(one) + round);
+    });
+  }
+
+  Status snapshot_each(const std::string& round) const {
+    for (const moves::Volume& one : volumes) {
+      Status s = subvolumes->create_folder(folder(one));
+      if (s) s = subvolumes->create_snapshot(live(one), folder(one) + round);
+      if (!s) return Error(Code::kInternal, "pvc/" + one.claim + ": " + s.error().message);
+    }
+    return {};
+  }
+
+  // The snapshot of one volume is like a power cut even without a freeze.
+  Status take(const std::string& round, const std::set<std::string>& writers) const {
+    if (volumes.size() == 1) return snapshot_each(round);
+    return subvolumes->while_frozen(writers, [&]() -> Status {
+      Status s = sync();
+      if (s) s = snapshot_each(round);
+      if (s) s = sync();
+      // A container that has just started isn't frozen.
+      if (s && differs_from(round))
+        return Error(Code::kUnavailable, "the claims were written between their snapshots");
+      return s;
+    });
+  }
+
+  std::shared_ptr<Subvolumes> subvolumes;
+  std::string state_dir;
+  std::vector<moves::Volume> volumes;
+};
+
+}  // namespace
+
+StandbyShelf::StandbyShelf(bus::Ports ports, std::shared_ptr<Subvolumes> subvolumes,
+                           std::string state_dir)
+    : ports_(ports), subvolumes_(std::move(subvolumes)), state_dir_(std::move(state_dir)) {
+  for (const auto& path : sorted_entries(state_dir_ + "/standbys")) {
+    if (path.extension() != ".json") continue;
+    const auto record = read_standby_record(read_or_empty(path));
+    if (!record) unreadable_.push_back(path.stem());
+    if (record) records_[record->uid] = *record;
+  }
+}
+
+void StandbyShelf::run(std::string_view lane, std::function<Status()> job, Done done) {
+  auto status = std::make_shared<Status>();
+  ports_.workers.run(
+      lane, [status, job = std::move(job)] { *status = job(); },
+      lifetime_.bind([status, done = std::move(done)] { done(*status); }));
+}
+
+// ---- records ----
+
+std::string StandbyShelf::record_file(const std::string& uid) const {
+  return state_dir_ + "/standbys/" + uid + ".json";
+}
+
+std::string StandbyShelf::overrule_file(const StandbyRecord& record) const {
+  return state_dir_ + "/standbys/" + record.uid + ".valid";
+}
+
+Status StandbyShelf::check_readable(const std::string& volume) const {
+  for (const std::string& uid : unreadable_) {
+    if (records_.contains(uid) || !exists(record_file(uid))) continue;
+    if (!exists(folder_of_rounds(state_dir_, volume))) break;
+    return Error(Code::kUnavailable, record_file(uid) +
+                                         " is damaged, and may be about the standby of " + volume +
+                                         "; to go on without it, remove it");
+  }
+  return {};
+}
+
+void StandbyShelf::save(const StandbyRecord& record, Done done) {
+  std::vector<Pin> pins;
+  pins.reserve(record.rounds.size());
+  for (const std::string& round : record.rounds) pins.push_back(pin(round));
+  auto job = [folder = state_dir_ + "/standbys", file = record_file(record.uid),
+              text = record_text(record)] {
+    Status s = exists(file) ? Status() : make_durable_directory(folder);
+    if (s) s = write_file(file, text);
+    return s ? sync_directory(folder) : s;
+  };
+  const auto saving = saving_.insert(record.uid);
+  run(kShelfLane, job, [this, record, pins, saving, done = std::move(done)](const Status& status) {
+    saving_.erase(saving);
+    if (status) records_[record.uid] = record;
+    if (!status) ports_.log.warn("recording a standby: " + status.error().message);
+    if (done) done(status);
+  });
+}
+
+void StandbyShelf::inherit(StandbyRecord* record) const {
+  for (const auto& [uid, other] : records_) {
+    if (other.shares_volume(*record) && !other.is_damaged)
+      record->rounds.insert(record->rounds.end(), other.rounds.begin(), other.rounds.end());
+  }
+}
+
+// A dead source may ask about a switch long after it.
+void StandbyShelf::expire(StandbyRecord record) {
+  constexpr int64_t kRememberSwitchSeconds = 366 * snapshots::kKeptSeconds, kHeirSeconds = 60;
+  const int64_t age = ports_.clock.wall_seconds() - record.ended_at;
+  if (record.rounds.empty()) {
+    if (record.role == StandbyRole::kPromoted && age < kRememberSwitchSeconds) return;
+    std::error_code code;
+    std::filesystem::remove(record_file(record.uid), code);
+    if (!code) records_.erase(record.uid);
+    return;
+  }
+  const bool has_heir = std::ranges::any_of(records_, [&](const auto& other) {
+    return other.second.is_active() && other.second.shares_volume(record);
+  });
+  const bool needs_room = age >= kHeirSeconds && used_percent() >= storage::kTightPercent;
+  if (!has_heir && !needs_room && age < snapshots::kKeptSeconds) return;
+  record.rounds.clear();
+  save(record, nullptr);
+}
+
+void StandbyShelf::tidy() {
+  std::vector<StandbyRecord> ended;
+  for (const auto& [uid, record] : records_) {
+    if (!record.is_active() && !saving_.contains(uid)) ended.push_back(record);
+  }
+  for (StandbyRecord& record : ended) expire(std::move(record));
+  if (!sweeps_ && exists(state_dir_ + "/pool/standby")) sweep();
+}
+
+// ---- the pool ----
+
+bool StandbyShelf::is_needed(const std::string& volume, const std::string& round) const {
+  for (const auto& weak : pins_) {
+    if (const Pin pin = weak.lock(); pin && *pin == round) return true;
+  }
+  return std::ranges::any_of(records_, [&](const auto& entry) {
+    return entry.second.has_volume(volume) && std::ranges::count(entry.second.rounds, round) > 0;
+  });
+}
+
+// A round is pinned before it is created, so one that isn't needed now never will be.
+void StandbyShelf::sweep() {
+  ShelfPaths unneeded;
+  for (const auto& folder : sorted_entries(state_dir_ + "/pool/standby")) {
+    const std::string volume = folder.filename();
+    const bool has_record = std::ranges::any_of(
+        records_, [&](const auto& one) { return one.second.has_volume(volume); });
+    if (!has_record && !check_readable(volume)) continue;
+    for (const auto& path : sorted_entries(folder)) {
+      if (!is_needed(volume, path.filename())) unneeded.push_back(path);
+    }
+    std::error_code not_empty;
+    if (!has_record) std::filesystem::remove(folder, not_empty);
+  }
+  if (unneeded.empty()) return;
+  sweeps_ = true;
+  const bool is_tight = used_percent() >= storage::kTightPercent;
+  auto job = [unneeded, is_tight, subvolumes = subvolumes_, pool = state_dir_ + "/pool"] {
+    for (const auto& path : unneeded) {
+      // A stream can also leave plain files. What is still being sent goes in a later sweep.
+      std::error_code ignored;
+      (void)subvolumes->remove(path);
+      std::filesystem::remove_all(path, ignored);
+    }
+    if (is_tight) subvolumes->await_deletions(pool);
+    return Status();
+  };
+  run(bus::hanging_lane("old rounds"), job, [this](const Status&) { sweeps_ = false; });
+}
+
+bool StandbyShelf::has_pool() const {
+  return exists(state_dir_ + "/pool/volumes");
+}
+
+int64_t StandbyShelf::used_percent() const {
+  const auto space = subvolumes_->space_of(state_dir_ + "/pool");
+  if (!space || space->total < 100) return 0;
+  return (space->total - space->available) / (space->total / 100);
+}
+
+StandbyShelf::Pin StandbyShelf::pin(std::string round) {
+  std::erase_if(pins_, [](const auto& weak) { return weak.expired(); });
+  auto out = std::make_shared<const std::string>(std::move(round));
+  pins_.push_back(out);
+  return out;
+}
+
+bool StandbyShelf::has_round(const std::string& volume, const std::string& round) const {
+  return !round.empty() && exists(folder_of_rounds(state_dir_, volume) + round);
+}
+
+bool StandbyShelf::has_whole_round(const StandbyRecord& record, const std::string& round) const {
+  return std::ranges::count(record.rounds, round) > 0 &&
+         std::ranges::all_of(record.volumes,
+                             [&](const auto& v) { return has_round(v.name, round); });
+}
+
+void StandbyShelf::take(const StandbyRecord& record, const Pin& round,
+                        std::set<std::string> writers, Done done) {
+  auto job = [files = RoundFiles{subvolumes_, state_dir_, record.volumes}, earlier = record.rounds,
+              round, writers = std::move(writers)]() -> Status {
+    if (Status s = files.sync(); !s) return s;
+    if (!earlier.empty() && !files.differs_from(earlier.front()))
+      return Error(Code::kAlreadyExists, "nothing has changed");
+    return files.take(*round, writers);
+  };
+  run(kFreezerLane, job, std::move(done));
+}
+
+void StandbyShelf::clone(const std::vector<moves::Volume>& volumes, const Pin& round, Done done) {
+  auto job = [files = RoundFiles{subvolumes_, state_dir_, volumes}, round]() -> Status {
+    for (const moves::Volume& one : files.volumes) {
+      const int64_t quota = one.pool_bytes * storage::kQuotaFactor;
+      Status s = files.subvolumes->remove(files.live(one));
+      if (s) s = files.subvolumes->create_clone(files.folder(one) + *round, files.live(one), quota);
+      if (!s) return s;
+    }
+    return {};
+  };
+  run(kShelfLane, job, std::move(done));
+}
+
+void StandbyShelf::digest(const StandbyRecord& record, const Pin& round,
+                          std::function<void(const Result<std::string>&)> done) {
+  auto all = std::make_shared<std::string>();
+  auto job = [files = RoundFiles{subvolumes_, state_dir_, record.volumes}, round, all]() -> Status {
+    for (const moves::Volume& one : files.volumes) {
+      const auto digest = files.subvolumes->digest(files.folder(one) + *round);
+      if (!digest) return digest.error();
+      *all += *digest;
+    }
+    return {};
+  };
+  run(bus::hanging_lane("comparisons"), job, [all, done = std::move(done)](const Status& status) {
+    done(status ? Result<std::string>(*all) : status.error());
+  });
+}
+
+}  // namespace kubus::kubelet

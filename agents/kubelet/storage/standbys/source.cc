@@ -1,0 +1,275 @@
+#include "agents/kubelet/storage/standbys/source.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "services/common/kinds/backups/restores.h"
+#include "services/common/kinds/storage/storage.h"
+
+namespace kubus::kubelet {
+namespace {
+
+constexpr std::chrono::seconds kRoundEvery{standbys::kRoundSeconds}, kAskStandbyEvery{2};
+
+// A node may not read what belongs to other nodes.
+bool is_store_answer(const Result<Object>& read) {
+  return read || read.error().code == Code::kNotFound || read.error().code == Code::kForbidden;
+}
+
+}  // namespace
+
+StandbySource::StandbySource(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord record,
+                             bool is_new)
+    : edges_(edges),
+      shelf_(shelf),
+      record_(std::move(record)),
+      rounds_(edges, shelf, record_),
+      is_confirmed_(!record_.is_paired),
+      is_saved_(!is_new) {
+  continue_after({});
+}
+
+standbys::Report StandbySource::report() const {
+  return {.uid = record_.uid, .error = error_, .copy_time = record_.copy_time};
+}
+
+// ---- whether the files are valid ----
+
+Status StandbySource::check_valid() const {
+  if (is_confirmed_ || has_ended_) return {};
+  const std::string why =
+      is_superseded_ ? fmt::format("was switched to its standby on {}, which has the newer files",
+                                   record_.peer)
+                     : fmt::format(
+                           "waits until the control plane or its standby on {} confirms that it "
+                           "wasn't switched there",
+                           record_.peer);
+  return Error(Code::kUnavailable,
+               fmt::format("pvc/{} {}. {}{} anyway, run `touch {}` there as root",
+                           record_.volumes.front().claim, why, standbys::kHowToOverrule,
+                           edges_.node, shelf_.overrule_file(record_)));
+}
+
+void StandbySource::confirm() {
+  if (!is_superseded_ && !std::exchange(is_confirmed_, true)) edges_.wake_pods();
+}
+
+// After SIGTERM, a database may go on committing.
+void StandbySource::supersede() {
+  is_superseded_ = true;
+  is_confirmed_ = false;
+  for (const std::string& container : edges_.containers_of(record_)) edges_.kill(container);
+}
+
+void StandbySource::watch() {
+  if (std::error_code code; std::filesystem::remove(shelf_.overrule_file(record_), code)) {
+    edges_.ports.log.warn("root has declared the files of " + record_.name + " valid");
+    if (std::exchange(is_superseded_, false)) record_.is_paired = false;
+    answer_.reset();
+    shelf_.save(record_, nullptr);
+    confirm();
+  }
+  if (is_superseded_) supersede();  // a container may have been starting
+  // Only the kubelet has restarted.
+  if (!is_confirmed_ && !edges_.containers_of(record_).empty()) confirm();
+  if (!asks_ && edges_.ports.clock.now() >= ask_at_) ask_standby();
+  if (is_idle_ && has_news()) continue_after({});
+  rounds_.give_way();
+}
+
+bool StandbySource::has_news() const {
+  return edges_.volumes.synced() && std::ranges::any_of(record_.volumes, [&](const auto& one) {
+           const Object volume = edges_.volumes.find("", one.name);
+           return !volume || volume.annotation(standbys::kNodeOnVolume) != record_.peer;
+         });
+}
+
+// While rounds fail, the standby may be the only one who can tell of a switch.
+void StandbySource::ask_standby() {
+  asks_ = true;
+  auto on_answer = [this](const Result<Confirmation>& answer) {
+    asks_ = false;
+    ask_at_ = std::max(ask_at_, edges_.ports.clock.now() + kAskStandbyEvery);
+    if (answer_ == Confirmation::kSuperseded) return;
+    const auto before = std::exchange(answer_, answer ? *answer : Confirmation::kUndecided);
+    // These files were overruled or put back after that switch.
+    if (answer_ == Confirmation::kSuperseded && !record_.is_paired)
+      answer_ = Confirmation::kUnknown;
+    if (answer_ == Confirmation::kValid) confirm();
+    if (answer_ == Confirmation::kSuperseded) supersede();
+    // Without the control plane, the Pod's Events can't tell anyone.
+    if (Status s = check_valid(); !s && answer_ != before) edges_.ports.log.warn(s.error().message);
+  };
+  edges_.files.ask({record_.peer, record_.endpoint}, record_.uid, lifetime_.bind(on_answer));
+}
+
+// ---- steps ----
+
+void StandbySource::continue_after(bus::Duration delay) {
+  is_idle_ = true;
+  timer_ = edges_.ports.clock.after(delay, [this] { read_standby(); });
+}
+
+void StandbySource::retry(const Error& error, bus::Duration delay) {
+  if (std::exchange(error_, error.message) != error.message)
+    edges_.ports.log.warn(
+        fmt::format("the standby of {}/{}: {}", record_.ns, record_.name, error_));
+  continue_after(delay);
+  for (const auto& done : std::exchange(flushes_, {})) done(Error(Code::kUnavailable, error_));
+}
+
+void StandbySource::flush(VolumeMover::RoundDone done) {
+  flushes_.push_back(std::move(done));
+  if (is_idle_) continue_after({});
+}
+
+// In this order: a pair that has ended switches no volume, and a restore in between is noticed.
+void StandbySource::read_standby() {
+  is_idle_ = false;
+  edges_.client.get(record_.key(), lifetime_.bind([this](const Result<Object>& standby) {
+    if (!is_store_answer(standby)) return retry(standby.error());
+    Reading reading;
+    if (standby && standby->uid() == record_.uid) reading.standby = *standby;
+    read_volume(std::move(reading), 0);
+  }));
+}
+
+void StandbySource::read_volume(Reading reading, size_t index) {
+  const bool is_last = index == record_.volumes.size();
+  auto on_read = [this, reading = std::move(reading), index,
+                  is_last](const Result<Object>& read) mutable {
+    const bool is_absent = !read && read.error().code == Code::kNotFound;
+    if (!is_store_answer(read) || (is_last && !read && !is_absent)) return retry(read.error());
+    if (is_last) {
+      reading.restore = moves::restore_of(read ? *read : Object());
+      return act_on(reading);
+    }
+    const bool is_here = read && read->label(storage::kHostname) == edges_.node;
+    if (!is_here && !is_absent) reading.left.push_back(record_.volumes[index]);
+    read_volume(std::move(reading), index + 1);
+  };
+  ObjectKey key = backups::system_namespace();
+  if (!is_last) key = {edges_.volumes.options().kind, "", record_.volumes[index].name};
+  edges_.client.get(key, lifetime_.bind(on_read));
+}
+
+void StandbySource::act_on(const Reading& reading) {
+  const bool has_standby(reading.standby);
+  const SourceFindings found{
+      .has_standby = has_standby,
+      .fails_over = has_standby && !standbys::Standby(reading.standby).state.failover.empty(),
+      .has_left = !reading.left.empty(),
+      .is_restored = reading.restore != record_.restore,
+      .is_confirmed = is_confirmed_,
+      .answer = answer_};
+  if (has_standby) {
+    const StandbyRecord now = new_standby_record(StandbyRole::kSource, reading.standby);
+    if (std::exchange(record_.endpoint, now.endpoint) != now.endpoint) is_saved_ = false;
+    record_.volumes = now.volumes;  // they may have grown
+  }
+  const SourceStep step = next_source_step(found);
+  if (step == SourceStep::kSetAside) return set_aside(reading.left);
+  if (step == SourceStep::kEnd) return end();
+  if (step == SourceStep::kWait) {
+    const Status valid = check_valid();
+    return retry(valid ? Error(Code::kUnavailable, "the claims may be switched") : valid.error());
+  }
+  confirm();
+  if (answer_ == Confirmation::kValid && !std::exchange(record_.is_paired, true)) is_saved_ = false;
+  if (is_saved_ && !found.is_restored) return send_round();
+  record_.restore = reading.restore;
+  shelf_.save(record_, lifetime_.bind([this](const Status& saved) {
+    is_saved_ = saved.ok();
+    if (!saved) return retry(saved.error());
+    send_round();
+  }));
+}
+
+void StandbySource::send_round() {
+  // A stream that fails at its end must not keep the disks busy.
+  static constexpr int kRestFactor = 5;
+  if (!record_.is_paired)
+    return retry({Code::kUnavailable, "waiting for an answer from node " + record_.peer});
+  const bus::Instant began = edges_.ports.clock.now();
+  rounds_.send([this, began, flushes = std::exchange(flushes_, {})](const Status& status) {
+    const bus::Duration took = edges_.ports.clock.now() - began;
+    if (!status) {
+      const Code code = status.error().code;
+      bus::Duration rest = error_.empty() ? std::chrono::seconds(1) : kRoundEvery / 2;
+      if (code == Code::kInternal || code == Code::kInvalid) rest += took * kRestFactor;
+      retry(status.error(), rest);
+      for (const auto& done : flushes) done(status.error());
+      return;
+    }
+    error_.clear();
+    if (!is_superseded_) answer_.reset();
+    ask_at_ = began + kRoundEvery + kAskStandbyEvery;
+    continue_after(flushes_.empty() ? std::max<bus::Duration>(kRoundEvery - took, {})
+                                    : bus::Duration());
+    for (const auto& done : flushes) done(record_.rounds.front());
+  });
+}
+
+// After a planned switch, the files have nothing that the standby lacks, so they may be pruned.
+void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
+  constexpr size_t kUniqueDigits = 8;
+  supersede();
+  if (!shelf_.has_pool()) return retry({Code::kUnavailable, "the pool isn't mounted"}, kRoundEvery);
+  // They write until the kill takes effect.
+  if (!edges_.containers_of(record_).empty())
+    return retry({Code::kUnavailable, "pvc/" + left.front().claim + " is still in use"});
+  auto named = [&](const char* word) {
+    return snapshots::name_prefix(left.front().claim) + word + record_.uid.substr(0, kUniqueDigits);
+  };
+  SnapshotRecord snapshot{.id = record_.uid,
+                          .ns = record_.ns,
+                          .name = named("switched-"),
+                          .note = "before the switch to " + record_.peer,
+                          .reason = snapshots::Reason::kRelease,
+                          .has_left = true};
+  for (const moves::Volume& one : left) {
+    const std::string directory = directory_name(one.name, true);
+    if (!edges_.files.has_directory(directory)) continue;
+    const auto mark = edges_.mover.marks().find(directory);
+    const bool is_fenced = mark && mark->state == kFencedMark;
+    if (is_fenced && !mark->by_standby)
+      return retry({Code::kUnavailable, "volumemove/" + mark->move + " has the old files"});
+    if (!is_fenced || !mark->verified) {
+      snapshot.name = named("aside-");
+      snapshot.reason = snapshots::Reason::kSetAside;
+      snapshot.note = "with the writes that the failover to " + record_.peer + " has lost";
+    }
+    snapshot.volumes.push_back({.claim = one.claim, .name = one.name, .bytes = one.pool_bytes});
+  }
+  if (snapshot.volumes.empty()) return end();
+  edges_.snapshots.keep_old_files(snapshot, lifetime_.bind([this, snapshot](const Status& kept) {
+    if (!kept) return retry(kept.error());
+    discard(snapshot.volumes);
+  }));
+}
+
+void StandbySource::discard(std::vector<snapshots::Volume> volumes) {
+  if (volumes.empty()) return end();
+  const std::string directory = directory_name(volumes.back().name, true);
+  volumes.pop_back();
+  const MoveMark mark{.state = std::string(kOutdatedMark), .target = record_.peer, .to_pool = true};
+  if (Status s = edges_.mover.marks().put(directory, mark); !s) return retry(s.error());
+  edges_.files.discard(directory, lifetime_.bind([this, volumes](const Status& status) {
+    if (!status) return retry(status.error());
+    discard(volumes);
+  }));
+}
+
+void StandbySource::end() {
+  record_.role = StandbyRole::kSpare;
+  record_.ended_at = edges_.ports.clock.wall_seconds();
+  shelf_.save(record_, lifetime_.bind([this](const Status& saved) {
+    if (!saved) return retry(saved.error());
+    has_ended_ = true;
+    edges_.wake_pods();
+  }));
+}
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,62 @@
+// The node of the valid files in one pair: finds out whether they still are, sends them, and sets
+// them aside after a switch. Loop thread only.
+#pragma once
+
+#include "agents/kubelet/storage/standbys/rounds.h"
+#include "agents/kubelet/storage/standbys/validity.h"
+
+namespace kubus::kubelet {
+
+class StandbySource {
+ public:
+  // `is_new`: the store has just confirmed the files, and the record isn't on the disk yet.
+  StandbySource(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord record, bool is_new);
+
+  const StandbyRecord& record() const { return record_; }
+  bool has_ended() const { return has_ended_; }
+  standbys::Report report() const;
+  // Returns why nothing may use the volumes now.
+  Status check_valid() const;
+  // Must be called each second.
+  void watch();
+  // See VolumeMover::Standbys.
+  void flush(VolumeMover::RoundDone done);
+
+ private:
+  struct Reading {
+    Object standby;  // empty: the pair has ended
+    std::vector<moves::Volume> left;
+    std::string restore;
+  };
+
+  void confirm();
+  void ask_standby();
+  void supersede();
+  bool has_news() const;
+
+  // ---- the steps, of which one runs at a time ----
+  void continue_after(bus::Duration delay);
+  void retry(const Error& error, bus::Duration delay = std::chrono::seconds(1));
+  void read_standby();
+  void read_volume(Reading reading, size_t index);
+  void act_on(const Reading& reading);
+  void send_round();
+  void set_aside(const std::vector<moves::Volume>& left);
+  void discard(std::vector<snapshots::Volume> volumes);
+  void end();
+
+  const StandbyEdges& edges_;
+  StandbyShelf& shelf_;
+  StandbyRecord record_;
+  RoundSender rounds_;
+  bool is_confirmed_, is_saved_;
+  bool is_superseded_ = false, is_idle_ = false, has_ended_ = false, asks_ = false;
+  std::optional<Confirmation> answer_;  // since the last acknowledged round
+  bus::Instant ask_at_;
+  std::string error_;
+  std::vector<VolumeMover::RoundDone> flushes_;  // that wait for the next round
+  std::unique_ptr<bus::Timer> timer_;
+  Lifetime lifetime_;
+};
+
+}  // namespace kubus::kubelet

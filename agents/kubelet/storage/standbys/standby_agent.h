@@ -1,0 +1,52 @@
+// A node's part in VolumeStandbys (kinds/storage/standbys.h), as their source and as their target.
+// Loop thread only.
+#pragma once
+
+#include "agents/kubelet/storage/standbys/replica.h"
+#include "agents/kubelet/storage/standbys/source.h"
+
+namespace kubus::kubelet {
+
+class StandbyAgent final : public VolumeMover::Standbys {
+ public:
+  // It follows the store only once the pool is mounted.
+  StandbyAgent(StandbyEdges edges, std::shared_ptr<Subvolumes> subvolumes, std::string state_dir);
+  ~StandbyAgent() override;
+
+  // Returns why nothing may begin to use, move or delete the volume's directory now.
+  Status check_free(const std::string& volume) const;
+  std::vector<standbys::Report> reports() const;
+  // Those whose copies this node keeps.
+  const kit::Informer& informer() const { return standbys_; }
+
+  bool is_source_of(const std::string& volume) const override;
+  void flush(const std::string& uid, VolumeMover::RoundDone done) override;
+  void clone(const moves::Move& move, const std::string& round, MoveFiles::Done done) override;
+  Status admit(const CopyRequest& request, const StandbyReplica::SenderPtr& sender) override;
+
+ private:
+  void wake(bus::Duration delay = {});
+  void watch();
+  void export_ages();
+  bool is_taken(const std::string& volume) const;
+  Status check_new_replica(const StandbyRecord& record) const;
+  void follow_standbys();
+  void find_sources();
+  void begin_source(const Object& standby, const std::string& restore);
+  Confirmation answer(const std::string& uid) const;
+
+  StandbyEdges edges_;
+  StandbyShelf shelf_;
+  kit::Informer standbys_;
+  bool follows_ = false;
+  // By the uid of the VolumeStandby.
+  std::map<std::string, std::unique_ptr<StandbySource>> sources_;
+  std::map<std::string, std::unique_ptr<StandbyReplica>> replicas_;
+  std::map<std::string, std::string> refusals_;
+  std::set<ObjectKey> reading_;
+  std::set<std::map<std::string, std::string>> exported_;  // the labels of the gauges
+  std::unique_ptr<bus::Timer> timer_;
+  Lifetime lifetime_;
+};
+
+}  // namespace kubus::kubelet

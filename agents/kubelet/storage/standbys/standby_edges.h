@@ -1,0 +1,25 @@
+// What the parts of a StandbyAgent see of their kubelet. All of it outlives them.
+#pragma once
+
+#include "agents/kubelet/storage/moves/mover.h"
+#include "agents/kubelet/storage/snapshots/snapshot_keeper.h"
+#include "agents/kubelet/storage/standbys/shelf.h"
+
+namespace kubus::kubelet {
+
+struct StandbyEdges {
+  bus::Ports ports;
+  std::string node;
+  kit::Client& client;
+  const kit::Informer& volumes;  // of this node
+  MoveFiles& files;
+  VolumeMover& mover;
+  SnapshotKeeper& snapshots;
+  // Returns the ids of the containers that run with the record's volumes.
+  std::function<std::set<std::string>(const StandbyRecord&)> containers_of;
+  std::function<void(const std::string& container)> kill;
+  std::function<bool(std::string_view ns, const std::string& claim)> is_restored;
+  std::function<void()> wake_pods;
+};
+
+}  // namespace kubus::kubelet
