@@ -4,7 +4,7 @@
 
 #include "agents/kubelet/storage/standbys/replica.h"
 #include "schemas/bus/envelope_generated.h"
-#include "schemas/lib/codec/codec.h"
+#include "schemas/lib/codec/scalars.h"
 
 namespace kubus::kubelet {
 namespace {
