@@ -144,6 +144,7 @@ e2e_test(e2e_pod_lost ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pod_lost.sh SKIP)
 e2e_test(e2e_volumes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/volumes.sh SKIP)
 e2e_test(e2e_snapshots ${CMAKE_CURRENT_SOURCE_DIR}/e2e/snapshots.sh SKIP)
 e2e_test(e2e_pool ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pool.sh SKIP)
+e2e_test(e2e_pool_space ${CMAKE_CURRENT_SOURCE_DIR}/e2e/pool_space.sh SKIP)
 e2e_test(e2e_volume_snapshots ${CMAKE_CURRENT_SOURCE_DIR}/e2e/volume_snapshots.sh SKIP)
 e2e_test(e2e_snapshot_controller ${CMAKE_CURRENT_SOURCE_DIR}/e2e/snapshot_controller.sh SKIP DOWNLOADS)
 set_tests_properties(e2e_snapshot_controller PROPERTIES TIMEOUT 1200) # its first run builds the controller

@@ -9,9 +9,10 @@
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
-#include "agents/kubelet/reclaim/pool_watch.h"
 #include "agents/kubelet/storage/backups/backup_service.h"
 #include "agents/kubelet/storage/moves/mover.h"
+#include "agents/kubelet/storage/pool_listing.h"
+#include "agents/kubelet/storage/pool_watch.h"
 #include "agents/kubelet/storage/snapshots/snapshot_keeper.h"
 #include "agents/kubelet/storage/standbys/standby_agent.h"
 #include "agents/kubelet/storage/standbys/standby_images.h"
@@ -135,6 +136,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
       &keeper_);
   start_backups();
   streams_->serve_moves(options_.move_files.get());
+  streams_->serve_pool(pool_listing_.get());
 }
 
 Kubelet::~Kubelet() = default;
@@ -264,8 +266,11 @@ void Kubelet::start_snapshots() {
           .containers_of = containers_of,
           .is_in_use = is_in_use,
           .wake_pods = [this] { retry_volumes(); }},
-      SnapshotFiles(options_.subvolumes, options_.state_dir + "/pool"), options_.node.name);
+      SnapshotFiles(options_.subvolumes, options_.state_dir), options_.node.name);
   start_standbys();
+  pool_listing_ = std::make_unique<PoolListing>(
+      ports_, PoolListing::Edges{volumes_.informer(), *snapshots_, *standbys_}, options_.subvolumes,
+      options_.state_dir);
   mover_->marks().other_fence = [this](const std::string& volume) {
     const Status status = standbys_->check_free(volume);
     return status ? snapshots_->check_free(volume) : status;
@@ -305,7 +310,11 @@ void Kubelet::start_standbys() {
       [this] { return reclaimer_ && !reclaimer_->pressure().disk.empty(); });
   node_.encode_heartbeat = [this](bool starting) {
     std::vector<standbys::Report> reports = standbys_->reports();
-    for (standbys::Report& one : reports) one.obstacle = standby_images_->obstacle(one.uid);
+    for (standbys::Report& one : reports) {
+      one.obstacle = standby_images_->obstacle(one.uid);
+      if (snapshots_->shortage() == PoolShortage::kFull)
+        one.obstacle = "the standby's pool is nearly full, so writes may fail after a failover";
+    }
     return standbys::encode_heartbeat(starting, reports);
   };
 }
@@ -318,8 +327,8 @@ void Kubelet::retry_volumes() {
 void Kubelet::start_pool_watch() {
   if (!options_.may_mount || options_.state_dir.empty()) return;
   auto wake_pods = [this] { retry_volumes(); };
-  pool_watch_ = std::make_unique<PoolWatch>(ports_, PoolWatch::Edges{node_, volumes_, wake_pods},
-                                            options_.state_dir);
+  pool_watch_ = std::make_unique<PoolWatch>(
+      ports_, PoolWatch::Edges{node_, volumes_, snapshots_.get(), wake_pods}, options_.state_dir);
 }
 
 void Kubelet::start_reclaimer() {

@@ -34,6 +34,7 @@ class BackupService;
 class CallMeter;
 class CsiPlugins;
 class MoveFiles;
+class PoolListing;
 class PoolWatch;
 class PressureMeter;
 class RuntimeTrial;
@@ -172,6 +173,7 @@ class Kubelet {
   std::unique_ptr<SnapshotKeeper> snapshots_;
   std::unique_ptr<StandbyAgent> standbys_;
   std::unique_ptr<StandbyImages> standby_images_;
+  std::unique_ptr<PoolListing> pool_listing_;
   std::unique_ptr<StreamService> streams_;
   std::unique_ptr<bus::Timer> prepare_timer_;
   std::unique_ptr<RuntimeTrial> trial_;

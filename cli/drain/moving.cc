@@ -182,6 +182,13 @@ Result<ObjectKey> start_move(Session& session, const plan::ClaimMove& claim,
   return created;
 }
 
+Result<boost::json::value> ask_disk(Session& session, const std::string& node, const char* what) {
+  const auto texts = fetch_for(session)({disk_ticket(session, node, what)});
+  if (!texts) return texts.error();
+  if (!texts->front()) return texts->front().error();
+  return disk_report(texts->front());
+}
+
 Status await_move(Session& session, const ObjectKey& key, const Deadline& deadline) {
   auto before = session.list_all(schema::builtin_kind("", "pods"), key.ns, "", "");
   if (!before) return before.error();

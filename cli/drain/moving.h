@@ -26,6 +26,9 @@ Result<Object> await_switch(Session& session, const ObjectKey& move, const Deadl
 // Also waits until the Pods that were ready are ready again.
 Status await_move(Session& session, const ObjectKey& move, const Deadline& deadline);
 
+// Returns a node's answer to a question about its disk, such as moves::kAskRoom, as a table Usage.
+Result<boost::json::value> ask_disk(Session& session, const std::string& node, const char* what);
+
 // The claims on a node. A size that isn't known has no entry.
 struct NodeClaims {
   std::vector<plan::ClaimMove> moves;    // the largest first, to the nodes with the most room

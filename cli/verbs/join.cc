@@ -16,6 +16,9 @@ void declare(Options* options) {
   options->text("pool", "SIZE|PATH",
                 "Give the node a pool for claims with snapshots: a file of that size, which a "
                 "larger size grows, or a directory on btrfs");
+  options->text("pool-sizes", "limits|reserved",
+                "Whether the size of a claim only limits it, as in a new pool, or reserves three "
+                "times as much of the pool");
   declare_start_options(options);
 }
 

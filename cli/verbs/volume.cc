@@ -15,6 +15,7 @@ std::vector<VolumeTopic> topics() {
       backup_topic(),
       snapshot_topic(),
       move_topic(),
+      pool_topic(),
   };
 }
 

@@ -29,5 +29,6 @@ struct VolumeTopic {
 VolumeTopic backup_topic();
 VolumeTopic snapshot_topic();
 VolumeTopic move_topic();
+VolumeTopic pool_topic();
 
 }  // namespace kubus::cli

@@ -37,7 +37,9 @@ eventually 20 "give a node a pool with" said why pod/data
 started plain 1
 
 say "a running node gets a pool"
-kubus up --pool 256Mi >/dev/null
+refuse "needs a pool" kubus up --pool-sizes reserved
+refuse "takes limits or reserved" kubus up --pool 256Mi --pool-sizes some
+kubus up --pool 256Mi --pool-sizes reserved >/dev/null
 started data 1
 volume=$(volume_of data)
 data=$pool/volumes/$volume

@@ -155,7 +155,11 @@ int port_of(const std::string& endpoint) {
 json::object annotations_of(const NodeReport& r) {
   json::object out;
   if (!r.volumes_dir.empty()) out[storage::kVolumesDirectory] = r.volumes_dir;
-  if (r.pool && r.pool->bytes > 0) out[storage::kPoolBytes] = std::to_string(r.pool->bytes);
+  if (r.pool && r.pool->bytes > 0) {
+    out[storage::kPoolBytes] = std::to_string(r.pool->bytes);
+    out[storage::kPoolSizes] =
+        r.pool->sizes_are_limits ? storage::kSizesAreLimits : storage::kSizesAreReserved;
+  }
   if (!r.allowed_sysctls.empty()) out[nodes::kAllowedSysctls] = r.allowed_sysctls;
   if (r.stream_endpoint.empty()) return out;
   out[stream::kEndpointAnnotation] = r.stream_endpoint;

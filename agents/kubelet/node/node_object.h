@@ -18,6 +18,7 @@ namespace kubus::kubelet {
 struct PoolReport {
   int64_t bytes = 0;                      // 0: the node has no usable pool
   std::string reason = {}, message = {};  // of kPoolCondition; "": nothing is wrong
+  bool sizes_are_limits = false;
   bool operator==(const PoolReport&) const = default;
 };
 

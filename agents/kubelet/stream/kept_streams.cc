@@ -5,6 +5,7 @@
 #include <map>
 
 #include "agents/kubelet/pods/units.h"
+#include "agents/kubelet/storage/pool_listing.h"
 #include "agents/kubelet/stream/stream_service.h"
 #include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/disk_use.h"
@@ -13,6 +14,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -69,6 +71,15 @@ void StreamService::serve_kept(const Command& c, Opened opened) {
     client->write(stream::Channel::kOut, *text);
     client->end({});
   };
+  if (query->of_node && c->connect->container == storage::kAskCatalog) {
+    if (pool_listing_ == nullptr) return send(Error(Code::kNotFound, "the node has no pool"));
+    return pool_listing_->read([send, listing = pool_listing_](const Result<Catalog>& catalog) {
+      if (!catalog) return send(catalog.error());
+      const Buffer table = kit::encode_report(
+          kit::Report::kUsage, boost::json::object{{"subvolumes", listing->value_of(*catalog)}});
+      send(std::string(table.begin(), table.end()));
+    });
+  }
   bool sizes = c->connect->container == moves::kAskSizes;
   if (query->of_node && (sizes || c->connect->container == moves::kAskRoom)) {
     auto text = std::make_shared<std::string>();

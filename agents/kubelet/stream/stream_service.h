@@ -25,6 +25,7 @@ struct StreamCommandT;
 namespace kubus::kubelet {
 
 class MoveFiles;
+class PoolListing;
 
 class StreamService {
  public:
@@ -45,6 +46,8 @@ class StreamService {
   void serve_backups(ServePages serve) { backups_ = std::move(serve); }
   // The same for the streams of VolumeMoves.
   void serve_moves(MoveFiles* files) { move_files_ = files; }
+  // The same for questions about the pool.
+  void serve_pool(PoolListing* listing) { pool_listing_ = listing; }
   size_t serving() const { return logs_.size() + bridges_.size(); }
 
  private:
@@ -88,6 +91,7 @@ class StreamService {
   HasListed has_listed_;
   ServePages pages_, backups_;
   MoveFiles* move_files_ = nullptr;
+  PoolListing* pool_listing_ = nullptr;
   Keeper* keeper_;  // null: past logs and usage aren't served
   std::list<std::unique_ptr<LogStream>> logs_;
   std::list<std::unique_ptr<stream::Bridge>> bridges_;

@@ -57,8 +57,7 @@ bool shows(const std::vector<std::filesystem::path>& views, const std::string& d
 
 std::vector<std::filesystem::path> own_directories(const std::string& state_dir) {
   std::vector<std::filesystem::path> out = paths_in(state_dir + "/volumes");
-  std::ranges::copy(paths_in(agents::pool_mount_point(state_dir) + "/volumes"),
-                    std::back_inserter(out));
+  std::ranges::copy(paths_in(agents::PoolLayout(state_dir).volumes()), std::back_inserter(out));
   return out;
 }
 

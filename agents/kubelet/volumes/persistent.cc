@@ -47,9 +47,9 @@ Status clone_snapshot(const PersistentSource& source, const std::string& path) {
   std::string_view name = *source.cloned_from;
   const std::string_view id = take_until(&name, '/');
   const std::string snapshot =
-      agents::pool_mount_point(source.state_dir) + "/snapshots/" + *source.cloned_from;
+      agents::PoolLayout(source.state_dir).snapshots() + *source.cloned_from;
   if (is_name(id) && is_name(name) && btrfs::is_subvolume(snapshot))
-    return btrfs::create_clone(snapshot, path, pool_quota(source.bytes));
+    return btrfs::create_clone(snapshot, path, storage::quota_of_size(source.bytes));
   return Error(Code::kInvalid,
                "it is a clone of the snapshot " + printable(*source.cloned_from) +
                    ", which this node doesn't have; delete the claim, and clone another snapshot");
@@ -70,7 +70,7 @@ Status create_in_pool(const PersistentSource& source) {
   if (source.cloned_from && !source.created) {
     s = clone_snapshot(source, fresh);
   } else {
-    s = btrfs::create_subvolume(fresh, pool_quota(source.bytes));
+    s = btrfs::create_subvolume(fresh, storage::quota_of_size(source.bytes));
     if (s) s = create_directory(fresh, 0777);
   }
   if (!s) return s;
@@ -127,7 +127,7 @@ std::string own_directory(const std::string& state_dir, std::string_view name,
                           const std::string& local_path) {
   fs::path path = (fs::path(local_path) / "").lexically_normal().parent_path();
   if (storage::is_pool_path(path.native()))
-    return agents::pool_mount_point(state_dir) + "/volumes/" + path.filename().string();
+    return agents::PoolLayout(state_dir).volume(path.filename());
   fs::path all = fs::path(state_dir) / "volumes", named = all / name;
   std::error_code code;
   // Earlier releases used this directory whatever the path was: it may hold the data.

@@ -44,12 +44,8 @@ bool set_project(int fd, uint32_t project, bool is_directory = true) {
 
 }  // namespace
 
-int64_t pool_quota(int64_t bytes) {
-  return std::min(bytes, INT64_MAX / storage::kQuotaFactor) * storage::kQuotaFactor;
-}
-
 bool limit_size(const std::string& dir, int64_t bytes) {
-  if (storage::is_pool_path(dir)) return btrfs::set_quota(dir, pool_quota(bytes)).ok();
+  if (storage::is_pool_path(dir)) return btrfs::set_quota(dir, storage::quota_of_size(bytes)).ok();
   int fd = ::open(dir.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return false;
   uint32_t project = project_of(dir);

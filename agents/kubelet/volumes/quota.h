@@ -8,10 +8,8 @@ namespace kubus::kubelet {
 
 // Limits everything below the empty or already limited directory to `bytes`; 0: no limit. Returns
 // false if the file system has no project quotas switched on. A volume in the pool gets
-// pool_quota().
+// storage::quota_of_size().
 bool limit_size(const std::string& dir, int64_t bytes);
-// Returns the quota of a subvolume with that capacity.
-int64_t pool_quota(int64_t bytes);
 // A quota follows the directory's name. After a rename, this makes the files count for the new name
 // and lifts its limit. Nothing else may use them meanwhile.
 void move_to_own_quota(std::string dir);

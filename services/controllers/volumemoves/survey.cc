@@ -219,8 +219,8 @@ Status Survey::plan_conversion(const json::object& convert, moves::Move* move) c
   return {};
 }
 
-Status Survey::check_pool(const moves::Move& move) const {
-  if (!move.standby.empty()) return {};  // the standby has their shares
+// Returns the move's volumes, and the others that are on their way to the target's pool.
+storage::PoolDemands Survey::pool_demands(const moves::Move& move) const {
   storage::PoolDemands wanted;
   for (const moves::Volume& one : move.volumes) {
     // The claim may have grown since the move began.
@@ -240,8 +240,27 @@ Status Survey::check_pool(const moves::Move& move) const {
     if (standby.target != move.target) continue;
     for (const moves::Volume& one : standby.volumes) wanted.emplace(one.name, one.pool_bytes);
   }
+  return wanted;
+}
+
+Status Survey::check_pool(const moves::Move& move) const {
+  if (!move.standby.empty()) return {};  // the standby has their shares
+  const storage::PoolDemands wanted = pool_demands(move);
+  if (wanted.empty()) return {};
   return storage::check_pool_room(find("nodes", move.target),
                                   informers_.of("", "persistentvolumes").all(), wanted);
+}
+
+void Survey::sort_by_pool(moves::Move move, std::vector<std::string>* nodes) const {
+  std::map<std::string, double> fits;
+  for (const std::string& node : *nodes) {
+    move.target = node;
+    const storage::PoolDemands wanted = pool_demands(move);
+    if (wanted.empty()) return;
+    fits[node] = storage::pool_fit(find("nodes", node),
+                                   informers_.of("", "persistentvolumes").all(), wanted);
+  }
+  std::ranges::stable_sort(*nodes, std::greater(), [&](const auto& node) { return fits[node]; });
 }
 
 std::string Survey::check_node(const std::string& name, const moves::Move& move) const {
@@ -397,6 +416,7 @@ std::string Survey::choose(moves::Move* move) const {
 std::string Survey::choose_target(std::vector<std::string> nodes, bool converts,
                                   moves::Move* move) const {
   constexpr size_t kMaxReasons = 3;
+  sort_by_pool(*move, &nodes);
   std::ranges::stable_partition(nodes, [&](const std::string& name) {
     Object node = find("nodes", name);
     return node && control_plane::effect_of_taint(node).empty();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "services/common/kinds/storage/moves.h"
+#include "services/common/kinds/storage/pool_room.h"
 #include "services/controllers/controller.h"
 
 namespace kubus::controllers::volumemoves {
@@ -36,6 +37,8 @@ class Survey {
   std::string check(const moves::Move& move) const;
   std::string check_placement(const moves::Move& move) const;
   Status check_pool(const moves::Move& move) const;
+  // Puts the nodes first whose pools suit the move's volumes best. Equal ones keep their order.
+  void sort_by_pool(moves::Move move, std::vector<std::string>* nodes) const;
 
   Object volume_of(std::string_view claim) const;
   // Returns the VolumeStandby that has the claim; empty if there is none.
@@ -50,6 +53,7 @@ class Survey {
   std::string choose_failover(const std::string& claim, moves::Move* move) const;
   std::string choose_target(std::vector<std::string> nodes, bool converts, moves::Move* move) const;
   std::vector<std::set<std::string>> claims_used_together() const;
+  storage::PoolDemands pool_demands(const moves::Move& move) const;
   Status plan_conversion(const boost::json::object& convert, moves::Move* move) const;
   std::string check_node(const std::string& name, const moves::Move& move) const;
   std::string check_evictions(const moves::Move& move) const;

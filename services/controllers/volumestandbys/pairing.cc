@@ -102,9 +102,11 @@ class Group {
           survey_.is_ready(key.second))
         out.push_back(key.second);
     }
+    std::ranges::stable_sort(out, {}, [&](const std::string& name) { return load[name]; });
+    survey_.sort_by_pool(move_, &out);
     std::ranges::stable_sort(out, {}, [&](const std::string& name) {
       const bool is_tainted = !control_plane::effect_of_taint(survey_.find("nodes", name)).empty();
-      return std::tuple(name != former_, is_tainted, load[name]);
+      return std::pair(name != former_, is_tainted);
     });
     return out;
   }

@@ -2,6 +2,8 @@
 
 #include <endian.h>
 #include <fcntl.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <linux/btrfs.h>
 #include <linux/btrfs_tree.h>
 #include <linux/magic.h>
@@ -13,10 +15,12 @@
 #include <algorithm>
 #include <cstring>
 #include <filesystem>
+#include <span>
 #include <thread>
 #include <vector>
 
 #include "schemas/lib/base/bytes.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/utf8.h"
 #include "services/common/host/os/file_system.h"
@@ -98,6 +102,18 @@ Status snapshot_with(uint64_t flags, const std::string& subvolume,
     out = errno_error("cannot create " + path.string() + " from " + subvolume);
   if (source >= 0) ::close(source);
   return out;
+}
+
+// Returns a number of the file system's folder `allocation` in sysfs; 0 if it can't be read.
+int64_t allocation_figure(const std::string& pool, std::string_view name) {
+  btrfs_ioctl_fs_info_args info{};
+  if (!control(pool, BTRFS_IOC_FS_INFO, &info)) return 0;
+  auto hex = [&](size_t from, size_t count) {
+    return fmt::format("{:02x}", fmt::join(std::span(info.fsid).subspan(from, count), ""));
+  };
+  return leading_integer<int64_t>(
+      read_or_empty(fmt::format("/sys/fs/btrfs/{}-{}-{}-{}-{}/allocation/{}", hex(0, 4), hex(4, 2),
+                                hex(6, 2), hex(8, 2), hex(10, 6), name)));
 }
 
 }  // namespace
@@ -248,6 +264,12 @@ Result<int64_t> referenced_bytes(const std::string& subvolume) {
   return static_cast<int64_t>(le64toh(use->as<btrfs_qgroup_info_item>().rfer));
 }
 
+Result<int64_t> exclusive_bytes(const std::string& subvolume) {
+  auto use = quota_item(subvolume, BTRFS_QGROUP_INFO_KEY);
+  if (!use) return use.error();
+  return static_cast<int64_t>(le64toh(use->as<btrfs_qgroup_info_item>().excl));
+}
+
 Result<Space> quota_of(const std::string& subvolume) {
   auto limit = quota_item(subvolume, BTRFS_QGROUP_LIMIT_KEY);
   auto used = limit ? referenced_bytes(subvolume) : limit.error();
@@ -262,7 +284,45 @@ Result<Space> space_of(const std::string& pool) {
   if (system.f_type != BTRFS_SUPER_MAGIC)
     return Error(Code::kInvalid, pool + " isn't on a btrfs file system");
   return Space{static_cast<int64_t>(system.f_blocks) * system.f_bsize,
-               static_cast<int64_t>(system.f_bavail) * system.f_bsize};
+               static_cast<int64_t>(system.f_bavail) * system.f_bsize,
+               allocation_figure(pool, "data/bytes_reserved") +
+                   allocation_figure(pool, "data/bytes_may_use")};
+}
+
+Result<Chunks> chunks_of(const std::string& pool) {
+  btrfs_ioctl_dev_info_args device{};
+  device.devid = 1;
+  if (!control(pool, BTRFS_IOC_DEV_INFO, &device)) return errno_error("cannot measure " + pool);
+  return Chunks{
+      static_cast<int64_t>(device.total_bytes), static_cast<int64_t>(device.bytes_used),
+      allocation_figure(pool, "data/total_bytes") - allocation_figure(pool, "data/bytes_used"),
+      allocation_figure(pool, "metadata/total_bytes"),
+      allocation_figure(pool, "metadata/bytes_used")};
+}
+
+// The kernel takes the first chunk that passes the filter, so the cheap ones are tried first.
+Result<bool> free_a_chunk(const std::string& pool) {
+  for (const uint64_t used_percent : {25U, 50U, 75U, 90U}) {
+    btrfs_ioctl_balance_args request{};
+    request.flags = BTRFS_BALANCE_DATA;
+    request.data.flags = BTRFS_BALANCE_ARGS_USAGE | BTRFS_BALANCE_ARGS_LIMIT;
+    request.data.usage = used_percent;
+    request.data.limit = 1;
+    if (!control(pool, BTRFS_IOC_BALANCE_V2, &request))
+      return errno_error("cannot compact " + pool);
+    if (request.stat.completed > 0) return true;
+  }
+  return false;
+}
+
+Result<bool> renew_metadata(const std::string& pool) {
+  btrfs_ioctl_balance_args request{};
+  request.flags = BTRFS_BALANCE_METADATA;
+  request.meta.flags = BTRFS_BALANCE_ARGS_LIMIT;
+  request.meta.limit = 1;
+  if (!control(pool, BTRFS_IOC_BALANCE_V2, &request))
+    return errno_error("cannot enlarge the metadata of " + pool);
+  return request.stat.completed > 0;
 }
 
 }  // namespace kubus::kubelet::btrfs

@@ -38,11 +38,30 @@ Result<std::string> digest(const std::string& snapshot);
 
 // Returns the size of the extents that the subvolume or snapshot refers to.
 Result<int64_t> referenced_bytes(const std::string& subvolume);
+// Returns the size of those that no other subvolume refers to.
+Result<int64_t> exclusive_bytes(const std::string& subvolume);
+// For a subvolume that may be new, or just deleted.
+inline int64_t or_zero(const Result<int64_t>& bytes) {
+  return bytes ? *bytes : 0;
+}
 struct Space {
   int64_t total = 0, available = 0;
+  int64_t pending = 0;  // of `available`: what writes since the last commit have taken
 };
 Result<Space> space_of(const std::string& pool);
 // Returns the quota of a subvolume, and what is left of it.
 Result<Space> quota_of(const std::string& subvolume);
+
+// btrfs gives its device away in chunks, each for data or for metadata.
+struct Chunks {
+  int64_t device = 0, allocated = 0, free_in_data = 0, metadata = 0, used_metadata = 0;
+  bool operator==(const Chunks&) const = default;
+};
+Result<Chunks> chunks_of(const std::string& pool);
+// Both move the contents of one chunk into others, and return whether they have found one. The
+// first takes a partly empty chunk of data. The second makes the kernel allocate a new one for
+// metadata.
+Result<bool> free_a_chunk(const std::string& pool);
+Result<bool> renew_metadata(const std::string& pool);
 
 }  // namespace kubus::kubelet::btrfs

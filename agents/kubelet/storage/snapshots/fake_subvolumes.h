@@ -41,6 +41,7 @@ class FakeSubvolumes : public Subvolumes {
     return false;
   }
   Result<int64_t> referenced_bytes(const std::string& /*subvolume*/) override { return 0; }
+  Result<int64_t> exclusive_bytes(const std::string& /*subvolume*/) override { return 0; }
   Result<btrfs::Space> space_of(const std::string& /*pool*/) override {
     return btrfs::Space{.total = INT64_MAX, .available = INT64_MAX};
   }

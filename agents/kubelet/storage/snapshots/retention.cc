@@ -30,14 +30,16 @@ std::set<std::string> recent_snapshots(const NewestFirst& records, const PoolSur
 }
 
 // Anyone who may edit can set a hold, so only the latest few of a volume count.
-void add_held(NewestFirst records, int64_t now, std::set<std::string>* needed) {
+std::set<std::string> held_snapshots(NewestFirst records, int64_t now) {
+  std::set<std::string> out;
   std::ranges::stable_sort(records, std::greater(), &SnapshotRecord::held_until);
   std::map<std::string, size_t> holds;
   for (const SnapshotRecord* record : records) {
     const bool is_held = record->held_until > now && record->released_at == 0 &&
                          snapshots::is_automatic(record->reason);
-    if (is_held && ++holds[record->volumes.front().name] <= kKeptHeld) needed->insert(record->id);
+    if (is_held && ++holds[record->volumes.front().name] <= kKeptHeld) out.insert(record->id);
   }
+  return out;
 }
 
 }  // namespace
@@ -52,13 +54,15 @@ std::string next_to_prune(const SnapshotRecords& records, const PoolSurvey& pool
   std::ranges::stable_sort(sorted, std::greater(), [](const SnapshotRecord* record) {
     return std::pair(record->time, record->listed_revision);
   });
-  add_held(sorted, now, &needed);
+  const std::set<std::string> held = held_snapshots(sorted, now);
   const std::set<std::string> recent = recent_snapshots(sorted, pool);
 
-  std::string oldest_released, oldest_automatic;
+  std::string oldest_released, oldest_automatic, oldest_held;
   for (const SnapshotRecord* record : sorted) {
     if (needed.contains(record->id)) continue;
-    if (snapshots::is_automatic(record->reason)) {
+    if (held.contains(record->id)) {
+      oldest_held = record->id;
+    } else if (snapshots::is_automatic(record->reason)) {
       if (!recent.contains(record->id)) return record->id;
       oldest_automatic = record->id;
     } else if (record->released_at != 0) {
@@ -66,8 +70,10 @@ std::string next_to_prune(const SnapshotRecords& records, const PoolSurvey& pool
       oldest_released = record->id;
     }
   }
-  if (!pool.is_tight) return "";
-  return oldest_released.empty() ? oldest_automatic : oldest_released;
+  if (!pool.is_tight()) return "";
+  if (!oldest_released.empty()) return oldest_released;
+  if (!oldest_automatic.empty()) return oldest_automatic;
+  return pool.pressure == PoolPressure::kShort ? oldest_held : "";
 }
 
 // Each of the two bounds is enough. The first counts shared extents for each snapshot, and the

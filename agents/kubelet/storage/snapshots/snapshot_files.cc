@@ -10,31 +10,14 @@
 #include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
-namespace {
 
-constexpr const char* kSnapshotRecord = "record.json";
-
-// A directory that doesn't exist has none.
-Result<std::set<std::string>> subdirectories_of(const std::string& directory) {
-  std::set<std::string> out;
-  std::error_code code;
-  for (std::filesystem::directory_iterator at(directory, code), end; !code && at != end;
-       at.increment(code)) {
-    if (std::error_code ignored; at->is_directory(ignored)) out.insert(at->path().filename());
-  }
-  if (!code || code == std::errc::no_such_file_or_directory) return out;
-  return Error(Code::kInternal, "can't read " + directory + ": " + code.message());
-}
-
-}  // namespace
-
-Result<SnapshotRecords> SnapshotFiles::load() const {
-  const auto ids = subdirectories_of(pool_ + "/snapshots");
+Result<SnapshotRecords> SnapshotFiles::recover() const {
+  const auto ids = subdirectories_of(pool_.snapshots());
   if (!ids) return ids.error();
   (void)remove_folder(backup_path(""));
   SnapshotRecords out;
   for (const std::string& id : *ids) {
-    const std::string file = folder_of(id) + kSnapshotRecord;
+    const std::string file = pool_.record(id);
     if (::access(file.c_str(), F_OK) != 0 && errno == ENOENT) {
       (void)remove_folder(folder_of(id));
       continue;
@@ -45,24 +28,47 @@ Result<SnapshotRecords> SnapshotFiles::load() const {
   return out;
 }
 
-Result<PoolSurvey> SnapshotFiles::survey() const {
-  if (!exists(volume_path(""))) return Error(Code::kUnavailable, "the pool isn't mounted");
-  auto volumes = subdirectories_of(volume_path(""));
-  if (!volumes) return volumes.error();
-  // A volume can return to its standby, where its snapshots are then of use again.
-  if (auto copies = subdirectories_of(pool_ + "/standby")) volumes->merge(*copies);
-  const auto space = subvolumes_->space_of(pool_);
+Result<PoolSurvey> SnapshotFiles::survey(const Volumes& bound,
+                                         const SnapshotRecords& set_aside) const {
+  if (!exists(pool_.volumes())) return Error(Code::kUnavailable, "the pool isn't mounted");
+  auto live = subdirectories_of(pool_.volumes());
+  if (!live) return live.error();
+  const auto space = subvolumes_->space_of(pool_.root());
   if (!space) return space.error();
-  const int64_t used = space->total - space->available;
-  return PoolSurvey{.volumes = *std::move(volumes),
-                    .is_tight = used >= space->total / 100 * storage::kTightPercent};
+  PoolSurvey out{.volumes = *std::move(live),
+                 .space = *space,
+                 .sizes_are_limits = exists(pool_.limits_mark())};
+  auto bytes_of = [this](const std::string& path) {
+    return btrfs::or_zero(subvolumes_->referenced_bytes(path));
+  };
+  std::vector<ClaimUse> uses;
+  for (const snapshots::Volume& volume : bound)
+    uses.push_back({volume.bytes, bytes_of(volume_path(volume.name))});
+  // A standby's copy is rewritten with its source, and a failover makes it a claim.
+  std::map<std::string, int64_t> copies;
+  const auto rounds = list_subvolumes(pool_, PoolArea::kRounds);
+  if (!rounds) return rounds.error();
+  for (const Subvolume& round : *rounds) {
+    if (!out.volumes.contains(round.volume))
+      copies[round.volume] = std::max(copies[round.volume], bytes_of(round.path));
+  }
+  for (const auto& [name, bytes] : copies) uses.push_back({bytes, bytes});
+  out.pressure = pressure_of(*space, uses);
+  // A volume can return to its standby, where its snapshots are then of use again.
+  if (auto names = subdirectories_of(pool_.rounds())) out.volumes.merge(*names);
+  for (const auto& [id, record] : set_aside) {
+    for (const snapshots::Volume& volume : record.volumes)
+      out.set_aside_bytes[id] +=
+          btrfs::or_zero(subvolumes_->exclusive_bytes(folder_of(id) + volume.name));
+  }
+  return out;
 }
 
 // The sync comes first, so that little is left to write while the containers are frozen.
 Status SnapshotFiles::take_into(const std::string& folder, const Volumes& volumes,
                                 const Containers& writers) const {
   if (Status s = make_directories(folder, 0700); !s) return s;
-  if (Status s = subvolumes_->sync(pool_); !s) return s;
+  if (Status s = subvolumes_->sync(pool_.root()); !s) return s;
   return subvolumes_->while_frozen(writers, [&]() -> Status {
     for (const snapshots::Volume& volume : volumes) {
       const Status s = subvolumes_->create_snapshot(volume_path(volume.name), folder + volume.name);
@@ -75,14 +81,14 @@ Status SnapshotFiles::take_into(const std::string& folder, const Volumes& volume
 Status SnapshotFiles::copy_round(const SnapshotRecord& record) const {
   Status s = make_directories(folder_of(record.id), 0700);
   for (const snapshots::Volume& volume : record.volumes) {
-    const std::string round = pool_ + "/standby/" + volume.name + "/" + record.id;
+    const std::string round = pool_.rounds_of(volume.name) + record.id;
     if (s) s = subvolumes_->create_snapshot(round, folder_of(record.id) + volume.name);
   }
   return s;
 }
 
 Status SnapshotFiles::take(const SnapshotRecord& record, const Containers& writers) const {
-  if (exists(folder_of(record.id) + kSnapshotRecord))
+  if (exists(pool_.record(record.id)))
     return Error(Code::kAlreadyExists, "the record in " + folder_of(record.id) + " is damaged");
   Status taken = record.is_round ? copy_round(record)
                                  : take_into(folder_of(record.id), record.volumes, writers);
@@ -92,9 +98,8 @@ Status SnapshotFiles::take(const SnapshotRecord& record, const Containers& write
 }
 
 Status SnapshotFiles::save(const SnapshotRecord& record) const {
-  const std::string folder = folder_of(record.id);
-  if (Status s = write_file(folder + kSnapshotRecord, record_text(record)); !s) return s;
-  return sync_directory(folder);
+  if (Status s = write_file(pool_.record(record.id), record_text(record)); !s) return s;
+  return sync_directory(folder_of(record.id));
 }
 
 Status SnapshotFiles::remove_folder(const std::string& folder) const {
@@ -109,12 +114,12 @@ Status SnapshotFiles::remove_folder(const std::string& folder) const {
 }
 
 Status SnapshotFiles::remove(const std::string& id, bool awaits_space) const {
-  const std::string record = folder_of(id) + kSnapshotRecord;
+  const std::string record = pool_.record(id);
   if (::unlink(record.c_str()) != 0 && errno != ENOENT) return errno_error(record);
   if (Status s = remove_folder(folder_of(id)); !s) return s;
   // A record that came back after a power cut could start a revert that has failed.
-  if (Status s = subvolumes_->sync(pool_); !s) return s;
-  if (awaits_space) subvolumes_->await_deletions(pool_);
+  if (Status s = subvolumes_->sync(pool_.root()); !s) return s;
+  if (awaits_space) subvolumes_->await_deletions(pool_.root());
   return {};
 }
 
@@ -130,7 +135,7 @@ Status SnapshotFiles::finish_revert(SnapshotRecord set_aside) const {
       return errno_error("can't replace " + live);
   }
   if (Status s = subvolumes_->remove(spare); !s) return s;
-  if (Status s = subvolumes_->sync(pool_); !s) return s;
+  if (Status s = subvolumes_->sync(pool_.root()); !s) return s;
   set_aside.reverts_to.clear();
   return save(set_aside);
 }
@@ -148,18 +153,17 @@ Status SnapshotFiles::remove_for_backup(const Volumes& volumes) const {
 }
 
 bool SnapshotFiles::has_changed(const std::string& volume, const std::string& id) const {
-  return !subvolumes_->sync(pool_) ||
+  return !subvolumes_->sync(pool_.root()) ||
          subvolumes_->has_changed(volume_path(volume), folder_of(id) + volume);
 }
 
 Status SnapshotFiles::check_room(const SnapshotRecord& wanted, const Volumes& all,
                                  const SnapshotRecords& records) const {
-  if (Status s = subvolumes_->sync(pool_); !s) return s;
-  const auto space = subvolumes_->space_of(pool_);
+  if (Status s = subvolumes_->sync(pool_.root()); !s) return s;
+  const auto space = subvolumes_->space_of(pool_.root());
   if (!space) return space.error();
   auto bytes_of = [this](const std::string& subvolume) {
-    const auto bytes = subvolumes_->referenced_bytes(subvolume);
-    return bytes ? *bytes : 0;  // a new volume may have no directory yet
+    return btrfs::or_zero(subvolumes_->referenced_bytes(subvolume));
   };
   std::vector<VolumeRoom> rooms;
   for (const snapshots::Volume& volume : all) {

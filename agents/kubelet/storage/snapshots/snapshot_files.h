@@ -1,9 +1,10 @@
 // The snapshots in a pool, and the replacement of a volume's files. Blocks.
 //
-// Invariant: a snapshot exists from the durable write of its record until that is deleted. load()
-// removes whatever a crash has left before or after that.
+// Invariant: a snapshot exists from the durable write of its record until that is deleted.
+// recover() removes whatever a crash has left before or after that.
 #pragma once
 
+#include "agents/kubelet/storage/pool/catalog.h"
 #include "agents/kubelet/storage/snapshots/retention.h"
 #include "agents/kubelet/storage/snapshots/subvolumes.h"
 
@@ -14,15 +15,17 @@ class SnapshotFiles {
   using Volumes = std::vector<snapshots::Volume>;
   using Containers = std::set<std::string>;  // that may write the volumes
 
-  SnapshotFiles(std::shared_ptr<Subvolumes> subvolumes, std::string pool)
-      : subvolumes_(std::move(subvolumes)), pool_(std::move(pool)) {}
+  SnapshotFiles(std::shared_ptr<Subvolumes> subvolumes, const std::string& state_dir)
+      : subvolumes_(std::move(subvolumes)), pool_(state_dir) {}
 
-  std::string volume_path(const std::string& volume) const { return pool_ + "/volumes/" + volume; }
-  std::string backup_path(const std::string& volume) const { return pool_ + "/backup/" + volume; }
+  const agents::PoolLayout& layout() const { return pool_; }
+  std::string volume_path(const std::string& volume) const { return pool_.volume(volume); }
+  std::string backup_path(const std::string& volume) const { return pool_.backups() + volume; }
 
-  // A snapshot with a damaged record stays on the disk, but isn't returned.
-  Result<SnapshotRecords> load() const;
-  Result<PoolSurvey> survey() const;
+  // Returns the records. A snapshot with a damaged record stays on the disk, but isn't returned.
+  Result<SnapshotRecords> recover() const;
+  // `bound`: the volumes that have claims. `set_aside`: the snapshots to measure.
+  Result<PoolSurvey> survey(const Volumes& bound, const SnapshotRecords& set_aside) const;
 
   // Leaves nothing behind if it fails.
   Status take(const SnapshotRecord& record, const Containers& writers) const;
@@ -42,14 +45,14 @@ class SnapshotFiles {
                     const SnapshotRecords& records) const;
 
  private:
-  std::string folder_of(const std::string& id) const { return pool_ + "/snapshots/" + id + "/"; }
+  std::string folder_of(const std::string& id) const { return pool_.snapshot(id); }
   Status take_into(const std::string& folder, const Volumes& volumes,
                    const Containers& writers) const;
   Status copy_round(const SnapshotRecord& record) const;
   Status remove_folder(const std::string& folder) const;
 
   std::shared_ptr<Subvolumes> subvolumes_;
-  std::string pool_;
+  agents::PoolLayout pool_;
 };
 
 }  // namespace kubus::kubelet

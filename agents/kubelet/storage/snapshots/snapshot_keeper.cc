@@ -7,14 +7,9 @@
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/host/os/files.h"
-#include "services/common/kinds/storage/directories.h"
-#include "services/common/kinds/storage/moves.h"
-#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::kubelet {
 namespace {
-
-constexpr std::chrono::seconds kSurveyPoolEvery{5};
 
 kit::InformerOptions objects_of_node(const schema::KindInfo& kind, const std::string& node) {
   return {.kind = &kind, .field_selector = "spec.nodeName=" + node, .node = node};
@@ -110,7 +105,7 @@ bool SnapshotKeeper::check_or_postpone(const Status& status, std::string_view jo
 void SnapshotKeeper::load() {
   auto found = std::make_shared<SnapshotRecords>();
   auto read = [found](const SnapshotFiles& files) -> Status {
-    auto records = files.load();
+    auto records = files.recover();
     if (!records) return records.error();
     *found = *std::move(records);
     return {};
@@ -135,64 +130,6 @@ bool SnapshotKeeper::start_saving() {
         if (!check_or_postpone(status, "saving the record of a snapshot")) unsaved_.insert(id);
       });
   return true;
-}
-
-bool SnapshotKeeper::start_pruning() {
-  if (ports_.clock.now() < survey_at_) return false;
-  auto found = std::make_shared<PoolSurvey>();
-  auto left = std::make_shared<std::set<std::string>>(undeleted_);
-  auto survey = [found, left](const SnapshotFiles& files) -> Status {
-    std::erase_if(*left, [&](const std::string& id) { return files.remove(id, false).ok(); });
-    auto pool = files.survey();
-    if (!pool) return pool.error();
-    *found = *std::move(pool);
-    return {};
-  };
-  run(survey, [this, found, left](const Status& status) {
-    undeleted_ = *left;
-    survey_at_ = ports_.clock.now() + kSurveyPoolEvery;
-    if (status) prune(*found);
-  });
-  return true;
-}
-
-void SnapshotKeeper::prune(const PoolSurvey& pool) {
-  constexpr std::chrono::milliseconds kTurnOfOthers{200};
-  pool_ = pool;
-  // The store may have holds, reverts and undone deletions that the disk lacks.
-  if (!pool.is_tight && !(snapshots_.synced() && reverts_.synced() && edges_.volumes.synced()))
-    return;
-  std::set<std::string> needed;
-  for (const auto& [key, object] : reverts_.all()) {
-    const snapshots::Revert revert(object);
-    if (!revert.has_ended()) needed.insert({revert.snapshot_id, std::string(object.uid())});
-  }
-  // The snapshots of a volume that has moved stay as long as its old files.
-  PoolSurvey with_moved = pool;
-  for (const auto& [key, volume] : edges_.volumes.all()) {
-    if (auto name = volume.annotation(moves::kOldFilesOf)) with_moved.volumes.emplace(*name);
-  }
-  for (const auto& [key, volume] : edges_.volumes.all()) {
-    const auto source = volume.annotation(storage::kClonedFrom);
-    if (source && !volume.annotation(storage::kDirectoryCreated))
-      needed.emplace(source->substr(0, source->find('/')));
-  }
-  const std::string id = next_to_prune(records_, with_moved, needed, ports_.clock.wall_seconds());
-  if (id.empty()) return;
-  const SnapshotRecord record = records_.extract(id).mapped();
-  if (!KUBUS_HOLDS(ports_.log, snapshots::is_automatic(record.reason) || record.released_at != 0))
-    return;
-  const std::string key = record.ns + "/" + record.name;
-  if (pool.is_tight) ports_.log.warn("the pool is filling up: deleting the snapshot " + key);
-  reconciler_.add(key);
-  run([id, tight = pool.is_tight](const SnapshotFiles& files) { return files.remove(id, tight); },
-      [this, id, key, kTurnOfOthers](const Status& status) {
-        if (!status) {
-          undeleted_.insert(id);
-          return ports_.log.warn("deleting " + key + ": " + status.error().message);
-        }
-        survey_at_ = ports_.clock.now() + kTurnOfOthers;
-      });
 }
 
 }  // namespace kubus::kubelet

@@ -40,7 +40,17 @@ class SnapshotKeeper {
   void take_for_backup(const std::string& ns, const std::vector<std::string>& claims,
                        BackupDone done);
 
+  // ---- the pool, as of the last survey ----
+  bool is_tight() const { return pool_.is_tight(); }
+  PoolShortage shortage() const { return judge_.shortage(); }
+  // Returns the largest set-aside snapshots.
+  std::vector<Holder> largest_set_aside() const;
+  // For a snapshot, or the snapshot of a backup.
+  std::vector<Holder> holders_of(const Subvolume& subvolume) const;
+
  private:
+  static constexpr std::chrono::seconds kSurveyPoolEvery{5};
+
   using Volumes = SnapshotFiles::Volumes;
   using Job = std::function<Status(const SnapshotFiles&)>;
   using Done = std::function<void(const Status&)>;
@@ -53,8 +63,12 @@ class SnapshotKeeper {
   bool check_or_postpone(const Status& status, std::string_view job);
   void load();
   bool start_saving();
+
+  // ---- pruning.cc ----
   bool start_pruning();
+  std::set<std::string> needed_snapshots() const;
   void prune(const PoolSurvey& pool);
+  void delete_snapshot(const std::string& id);
 
   // ---- taking.cc ----
   // The volumes of the pool whose claims are bound in that namespace; "": in any.
@@ -106,6 +120,7 @@ class SnapshotKeeper {
   std::map<std::string, int64_t> checked_at_;  // when each volume was last checked for changes
   std::set<std::string> undeleted_;            // ids of pruned snapshots whose deletion has failed
   PoolSurvey pool_;
+  ShortageJudge judge_;
   bus::Instant survey_at_, retry_at_, ask_store_at_;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;

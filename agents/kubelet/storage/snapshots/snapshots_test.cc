@@ -60,8 +60,10 @@ TEST_F(Retention, ATightPoolLosesOnlyWhatNobodyNeeds) {
   add("newer", Reason::kHourly, 4);
   add("deleted", Reason::kManual, 1).released_at = kNow;
   EXPECT_EQ(prune_all(), Ids{});
-  pool.is_tight = true;
+  pool.pressure = PoolPressure::kTight;
   EXPECT_EQ(prune_all({"ordered"}), (Ids{"deleted", "older", "newer"}));
+  pool.pressure = PoolPressure::kShort;
+  EXPECT_EQ(prune_all({"ordered"}), Ids{"held"});
 }
 
 TEST_F(Retention, DeletedFilesStayForADay) {
@@ -73,7 +75,7 @@ TEST_F(Retention, DeletedFilesStayForADay) {
 TEST_F(Retention, HoldsAreBounded) {
   for (int i = 0; i < 20; ++i)
     add(std::to_string(i), Reason::kRelease, i).held_until = kNow + 99 - i;
-  pool.is_tight = true;
+  pool.pressure = PoolPressure::kTight;
   prune_all();
   EXPECT_EQ(records.size(), kKeptHeld);
   EXPECT_TRUE(records.contains("0"));
@@ -90,7 +92,7 @@ TEST(SnapshotRoom, ManualSnapshotsLeaveTheNeighbourItsQuota) {
 
 class SnapshotDisk : public testing::Test {
  protected:
-  void TearDown() override { std::filesystem::remove_all(pool); }
+  void TearDown() override { std::filesystem::remove_all(state); }
   void write(const std::string& rows) {
     for (const char* volume : {"v1", "v2"}) {
       ASSERT_TRUE(make_directories(files.volume_path(volume)));
@@ -108,9 +110,10 @@ class SnapshotDisk : public testing::Test {
             .reverts_to = reverts_to};
   }
 
-  std::string pool = testing::TempDir() + "pool-" + std::to_string(::getpid());
+  std::string state = testing::TempDir() + "pool-" + std::to_string(::getpid());
+  std::string pool = state + "/pool";
   std::shared_ptr<FakeSubvolumes> disk = std::make_shared<FakeSubvolumes>();
-  SnapshotFiles files{disk, pool};
+  SnapshotFiles files{disk, state};
 };
 
 TEST_F(SnapshotDisk, ARevertThatBreaksOffAnywhereEndsWithAllOrNothing) {
@@ -124,7 +127,7 @@ TEST_F(SnapshotDisk, ARevertThatBreaksOffAnywhereEndsWithAllOrNothing) {
     if (files.take(record("aside", "then"), {})) (void)files.finish_revert(record("aside", "then"));
     disk->fails = [] { return false; };
 
-    SnapshotRecords found = *files.load();
+    SnapshotRecords found = *files.recover();
     EXPECT_EQ(found.at("then"), record("then"));
     if (!found["aside"].reverts_to.empty()) {
       ASSERT_TRUE(files.finish_revert(found["aside"]));
@@ -138,7 +141,7 @@ TEST_F(SnapshotDisk, FilesWithADamagedRecordStay) {
   write("a");
   ASSERT_TRUE(files.take(record("then"), {}));
   ASSERT_TRUE(write_in_place(pool + "/snapshots/then/record.json", "{"));
-  EXPECT_TRUE(files.load()->empty());
+  EXPECT_TRUE(files.recover()->empty());
   EXPECT_FALSE(files.take(record("then"), {}));
   EXPECT_EQ(read("/snapshots/then"), "aa");
 }

@@ -29,6 +29,9 @@ class BtrfsSubvolumes final : public Subvolumes {
   Result<int64_t> referenced_bytes(const std::string& subvolume) override {
     return btrfs::referenced_bytes(subvolume);
   }
+  Result<int64_t> exclusive_bytes(const std::string& subvolume) override {
+    return btrfs::exclusive_bytes(subvolume);
+  }
   Result<btrfs::Space> space_of(const std::string& pool) override { return btrfs::space_of(pool); }
   Result<std::string> digest(const std::string& snapshot) override {
     return btrfs::digest(snapshot);

@@ -27,6 +27,7 @@ class Subvolumes {
   virtual void await_deletions(const std::string& pool) = 0;
   virtual bool has_changed(const std::string& subvolume, const std::string& snapshot) = 0;
   virtual Result<int64_t> referenced_bytes(const std::string& subvolume) = 0;
+  virtual Result<int64_t> exclusive_bytes(const std::string& subvolume) = 0;
   virtual Result<btrfs::Space> space_of(const std::string& pool) = 0;
   // Reads a snapshot. The result is equal for two that agree in all that `btrfs send` carries.
   virtual Result<std::string> digest(const std::string& snapshot) = 0;

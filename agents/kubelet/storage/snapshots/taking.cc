@@ -141,6 +141,15 @@ void SnapshotKeeper::take(SnapshotRecord record, Job condition, Done done) {
 }
 
 SnapshotKeeper::Job SnapshotKeeper::room_check(const SnapshotRecord& record) const {
+  if (pool_.sizes_are_limits) {
+    // Pruning keeps room for a rewrite of all claims, and that is all that a snapshot can cost.
+    if (pool_.pressure != PoolPressure::kShort || shortage() != PoolShortage::kFull) return nullptr;
+    return [](const SnapshotFiles&) -> Status {
+      return Error(Code::kInvalid,
+                   "the pool is nearly full; delete a manual or set-aside snapshot, or let an "
+                   "administrator enlarge the pool");
+    };
+  }
   return [record, all = bound_volumes(""), records = records_](const SnapshotFiles& files) {
     return files.check_room(record, all, records);
   };
@@ -193,7 +202,7 @@ bool SnapshotKeeper::is_settled(const Volumes& volumes) const {
 void SnapshotKeeper::start_hourly() {
   constexpr int64_t kHourSeconds = 3600;
   constexpr size_t kUniqueDigits = 8;
-  if (pool_.is_tight) return;
+  if (is_tight()) return;
   const int64_t now = ports_.clock.wall_seconds();
   std::erase_if(checked_at_,
                 [&](const auto& at) { return std::abs(now - at.second) >= kHourSeconds; });

@@ -35,7 +35,7 @@ struct RoundFiles {
   std::string folder(const moves::Volume& volume) const {
     return folder_of_rounds(state_dir, volume.name);
   }
-  Status sync() const { return subvolumes->sync(state_dir + "/pool"); }
+  Status sync() const { return subvolumes->sync(agents::PoolLayout(state_dir).root()); }
 
   bool differs_from(const std::string& round) const {
     return std::ranges::any_of(volumes, [&](const moves::Volume& one) {
@@ -140,7 +140,7 @@ void StandbyShelf::inherit(StandbyRecord* record) const {
 }
 
 // A dead source may ask about a switch long after it.
-void StandbyShelf::expire(StandbyRecord record) {
+void StandbyShelf::expire(StandbyRecord record, bool is_pool_tight) {
   constexpr int64_t kRememberSwitchSeconds = 366 * snapshots::kKeptSeconds, kHeirSeconds = 60;
   const int64_t age = ports_.clock.wall_seconds() - record.ended_at;
   if (record.rounds.empty()) {
@@ -153,68 +153,78 @@ void StandbyShelf::expire(StandbyRecord record) {
   const bool has_heir = std::ranges::any_of(records_, [&](const auto& other) {
     return other.second.is_active() && other.second.shares_volume(record);
   });
-  const bool needs_room = age >= kHeirSeconds && used_percent() >= storage::kTightPercent;
+  const bool needs_room = age >= kHeirSeconds && is_pool_tight;
   if (!has_heir && !needs_room && age < snapshots::kKeptSeconds) return;
   record.rounds.clear();
   save(record, nullptr);
 }
 
-void StandbyShelf::tidy() {
+void StandbyShelf::tidy(bool is_pool_tight) {
   std::vector<StandbyRecord> ended;
   for (const auto& [uid, record] : records_) {
     if (!record.is_active() && !saving_.contains(uid)) ended.push_back(record);
   }
-  for (StandbyRecord& record : ended) expire(std::move(record));
-  if (!sweeps_ && exists(state_dir_ + "/pool/standby")) sweep();
+  for (StandbyRecord& record : ended) expire(std::move(record), is_pool_tight);
+  if (!sweeps_ && exists(pool_.rounds())) sweep(is_pool_tight);
 }
 
 // ---- the pool ----
 
-bool StandbyShelf::is_needed(const std::string& volume, const std::string& round) const {
-  for (const auto& weak : pins_) {
-    if (const Pin pin = weak.lock(); pin && *pin == round) return true;
+std::vector<Holder> StandbyShelf::holders_of(const Subvolume& round) const {
+  std::vector<Holder> out;
+  bool has_record = false;
+  for (const auto& [uid, record] : records_) {
+    if (!record.has_volume(round.volume)) continue;
+    has_record = true;
+    const auto kind = record.is_active() ? Holder::Kind::kStandby : Holder::Kind::kEndedStandby;
+    if (std::ranges::count(record.rounds, round.id) > 0)
+      out.push_back({kind, record.ns, record.name});
   }
-  return std::ranges::any_of(records_, [&](const auto& entry) {
-    return entry.second.has_volume(volume) && std::ranges::count(entry.second.rounds, round) > 0;
+  if (!has_record && !check_readable(round.volume))
+    out.push_back({.kind = Holder::Kind::kDamagedRecord, .name = record_file(unreadable_.front())});
+  const bool is_pinned = std::ranges::any_of(pins_, [&](const auto& weak) {
+    const Pin pin = weak.lock();
+    return pin && *pin == round.id;
   });
+  if (is_pinned && out.empty()) out.push_back({.kind = Holder::Kind::kRunningWork});
+  return out;
 }
 
-// A round is pinned before it is created, so one that isn't needed now never will be.
-void StandbyShelf::sweep() {
+// A round is pinned before it is created, so one that has no holder now never will.
+void StandbyShelf::sweep(bool is_pool_tight) {
   ShelfPaths unneeded;
-  for (const auto& folder : sorted_entries(state_dir_ + "/pool/standby")) {
+  for (const auto& folder : sorted_entries(pool_.rounds())) {
     const std::string volume = folder.filename();
+    for (const auto& path : sorted_entries(folder)) {
+      if (holders_of({PoolArea::kRounds, volume, path.filename(), path}).empty())
+        unneeded.push_back(path);
+    }
     const bool has_record = std::ranges::any_of(
         records_, [&](const auto& one) { return one.second.has_volume(volume); });
-    if (!has_record && !check_readable(volume)) continue;
-    for (const auto& path : sorted_entries(folder)) {
-      if (!is_needed(volume, path.filename())) unneeded.push_back(path);
-    }
     std::error_code not_empty;
-    if (!has_record) std::filesystem::remove(folder, not_empty);
+    if (!has_record && check_readable(volume)) std::filesystem::remove(folder, not_empty);
   }
   if (unneeded.empty()) return;
   sweeps_ = true;
-  const bool is_tight = used_percent() >= storage::kTightPercent;
-  auto job = [unneeded, is_tight, subvolumes = subvolumes_, pool = state_dir_ + "/pool"] {
+  auto job = [unneeded, is_pool_tight, subvolumes = subvolumes_, pool = pool_.root()] {
     for (const auto& path : unneeded) {
       // A stream can also leave plain files. What is still being sent goes in a later sweep.
       std::error_code ignored;
       (void)subvolumes->remove(path);
       std::filesystem::remove_all(path, ignored);
     }
-    if (is_tight) subvolumes->await_deletions(pool);
+    if (is_pool_tight) subvolumes->await_deletions(pool);
     return Status();
   };
   run(bus::hanging_lane("old rounds"), job, [this](const Status&) { sweeps_ = false; });
 }
 
 bool StandbyShelf::has_pool() const {
-  return exists(state_dir_ + "/pool/volumes");
+  return exists(pool_.volumes());
 }
 
 int64_t StandbyShelf::used_percent() const {
-  const auto space = subvolumes_->space_of(state_dir_ + "/pool");
+  const auto space = subvolumes_->space_of(pool_.root());
   if (!space || space->total < 100) return 0;
   return (space->total - space->available) / (space->total / 100);
 }

@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "agents/kubelet/storage/pool/catalog.h"
 #include "agents/kubelet/storage/snapshots/subvolumes.h"
 #include "agents/kubelet/storage/standbys/standby_record.h"
 #include "bus/ports/ports.h"
@@ -27,7 +28,7 @@ class StandbyShelf {
   // Gives a new record the rounds of the ended ones with its volumes.
   void inherit(StandbyRecord* record) const;
   // Ends what has waited long enough, and deletes the rounds that nothing needs.
-  void tidy();
+  void tidy(bool is_pool_tight);
 
   // Fails if a record that can't be read may be the volume's.
   Status check_readable(const std::string& volume) const;
@@ -37,6 +38,7 @@ class StandbyShelf {
   // ---- the pool ----
   bool has_pool() const;
   int64_t used_percent() const;
+  std::vector<Holder> holders_of(const Subvolume& round) const;
   Pin pin(std::string round);
   bool has_round(const std::string& volume, const std::string& round) const;
   bool has_whole_round(const StandbyRecord& record, const std::string& round) const;
@@ -51,14 +53,14 @@ class StandbyShelf {
 
  private:
   void run(std::string_view lane, std::function<Status()> job, Done done);
-  void expire(StandbyRecord record);
-  void sweep();
-  bool is_needed(const std::string& volume, const std::string& round) const;
+  void expire(StandbyRecord record, bool is_pool_tight);
+  void sweep(bool is_pool_tight);
   std::string record_file(const std::string& uid) const;
 
   bus::Ports ports_;
   std::shared_ptr<Subvolumes> subvolumes_;
   std::string state_dir_;
+  agents::PoolLayout pool_{state_dir_};
   std::map<std::string, StandbyRecord> records_;
   std::vector<std::weak_ptr<const std::string>> pins_;
   std::multiset<std::string> saving_;    // uids

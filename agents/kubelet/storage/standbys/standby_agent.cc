@@ -55,7 +55,7 @@ void StandbyAgent::watch() {
   if (!std::exchange(follows_, true)) standbys_.start();
   if (standbys_.synced()) follow_standbys();
   find_sources();
-  shelf_.tidy();
+  shelf_.tidy(edges_.snapshots.is_tight());
 }
 
 bool StandbyAgent::is_taken(const std::string& volume) const {

@@ -16,6 +16,7 @@ class StandbyAgent final : public VolumeMover::Standbys {
   // Returns why nothing may begin to use, move or delete the volume's directory now.
   Status check_free(const std::string& volume) const;
   std::vector<standbys::Report> reports() const;
+  std::vector<Holder> holders_of(const Subvolume& round) const { return shelf_.holders_of(round); }
   // Those whose copies this node keeps.
   const kit::Informer& informer() const { return standbys_; }
 

@@ -11,6 +11,7 @@
 #include "services/common/host/node/pool.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
+#include "services/common/kinds/storage/pools.h"
 
 namespace kubus::machine::commands {
 
@@ -20,9 +21,10 @@ uint64_t least_free_percent(const ClusterConfig& config, uint64_t capacity) {
   return 2 * static_cast<uint64_t>(agents::eviction_percent(static_cast<int64_t>(capacity)));
 }
 
-Status take_pool_option(const Command& call, const ClusterConfig& config, const Layout& layout) {
+namespace {
+
+Status set_up_pool(const Command& call, const ClusterConfig& config, const Layout& layout) {
   constexpr int64_t kMebibyte = 1 << 20;
-  if (!call.options.given("pool")) return {};
   const std::string value = call.options.text("pool"), kubelet = layout.kubelet();
   const int64_t bytes = Quantity::parse(value).value_or(Quantity()).units();
   if (!value.starts_with('/') && bytes < agents::kMinPoolBytes) {
@@ -49,6 +51,24 @@ Status take_pool_option(const Command& call, const ClusterConfig& config, const 
   fmt::print("  pool       {}, for claims of the StorageClass snapshots\n", printable(value));
   std::fflush(stdout);
   return {};
+}
+
+}  // namespace
+
+Status take_pool_option(const Command& call, const ClusterConfig& config, const Layout& layout) {
+  const bool chooses_sizes = call.options.given("pool-sizes");
+  const std::string sizes = chooses_sizes ? call.options.text("pool-sizes") : "";
+  if (chooses_sizes && sizes != storage::kSizesAreLimits && sizes != storage::kSizesAreReserved)
+    return Error(Code::kBadRequest,
+                 fmt::format("--pool-sizes takes {} or {}, not \"{}\"", storage::kSizesAreLimits,
+                             storage::kSizesAreReserved, printable(sizes)));
+  if (call.options.given("pool")) {
+    if (Status s = set_up_pool(call, config, layout); !s) return s;
+  }
+  if (!chooses_sizes) return {};
+  if (!agents::has_pool(layout.kubelet()))
+    return Error(Code::kBadRequest, "--pool-sizes needs a pool; add --pool SIZE");
+  return agents::set_sizes_are_limits(layout.kubelet(), sizes == storage::kSizesAreLimits);
 }
 
 }  // namespace kubus::machine::commands

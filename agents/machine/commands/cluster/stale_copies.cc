@@ -44,7 +44,7 @@ std::string cache_of_volumes(const Layout& layout) {
 std::vector<std::string> volume_folders(const Layout& layout) {
   std::vector<std::string> out{layout.kubelet() + "/volumes/"};
   if (agents::is_pool_mounted(layout.kubelet()))
-    out.push_back(agents::pool_mount_point(layout.kubelet()) + "/volumes/");
+    out.push_back(agents::PoolLayout(layout.kubelet()).volumes());
   return out;
 }
 

@@ -130,8 +130,10 @@ Status mount_pool_from(const std::string& kubelet, const std::string& source) {
   s = source == kPoolFile ? mount_pool_file(path, point) : mount_pool_folder(path, point);
   if (!s) return s;
   ::chmod(point.c_str(), kPoolMode);
-  s = make_durable_directory(point + "/volumes");
-  return s ? make_durable_directory(point + "/snapshots") : s;
+  const PoolLayout pool(kubelet);
+  s = make_directories(pool.volumes(), kPoolMode);
+  if (s) s = make_directories(pool.snapshots(), kPoolMode);
+  return s ? sync_directory(point) : s;
 }
 
 // Takes the lock. Returns the recorded source; "": the node has no pool.
@@ -144,7 +146,8 @@ Result<std::string> lock_pool(const std::string& kubelet, FileLock* lock) {
 }
 
 Status record_pool(const std::string& kubelet, const std::string& source) {
-  Status s = write_file(kubelet + kPoolRecord, source);
+  Status s = set_sizes_are_limits(kubelet, true);
+  if (s) s = write_file(kubelet + kPoolRecord, source);
   return s ? sync_directory(kubelet) : s;
 }
 
@@ -209,8 +212,22 @@ bool has_pool(const std::string& kubelet) {
 }
 
 bool is_pool_mounted(const std::string& kubelet) {
-  const std::string point = pool_mount_point(kubelet);
-  return is_mount_root(point) && exists(point + "/snapshots");
+  const PoolLayout pool(kubelet);
+  return is_mount_root(pool.root()) && exists(pool.snapshots());
+}
+
+Status set_sizes_are_limits(const std::string& kubelet, bool are_limits) {
+  const std::string mark = PoolLayout(kubelet).limits_mark();
+  if (!are_limits && ::unlink(mark.c_str()) != 0 && errno != ENOENT) return errno_error(mark);
+  const Status s = are_limits ? write_file(mark, "") : Status();
+  return s ? sync_directory(kubelet) : s;
+}
+
+Status maintain_pool_file(const std::string& kubelet, const std::function<Status()>& work) {
+  FileLock lock;
+  const auto source = lock_pool(kubelet, &lock);
+  if (!source) return source.error();
+  return *source == kPoolFile && is_pool_mounted(kubelet) ? work() : Status();
 }
 
 Status set_up_pool_file(const std::string& kubelet, int64_t bytes, int64_t spare_percent) {

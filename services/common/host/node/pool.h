@@ -7,16 +7,18 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "schemas/lib/base/result.h"
+#include "services/common/host/node/pool_layout.h"
 
 namespace kubus::agents {
 
 inline constexpr int64_t kMinPoolBytes = int64_t{256} << 20;
 
 inline std::string pool_mount_point(const std::string& kubelet) {
-  return kubelet + "/pool";
+  return PoolLayout(kubelet).root();
 }
 
 // Whether root has given the node a pool.
@@ -28,6 +30,13 @@ Status set_up_pool_file(const std::string& kubelet, int64_t bytes, int64_t spare
 // Creates a pool as the folder `name` in a directory on btrfs, and mounts it.
 Status set_up_pool_folder(const std::string& kubelet, const std::string& directory,
                           const std::string& name);
+
+// Chooses whether the sizes of claims are only limits, as in a new pool, or reserve shares.
+Status set_sizes_are_limits(const std::string& kubelet, bool are_limits);
+
+// Runs `work` while nothing else mounts or grows the pool. Does nothing unless the pool is a file:
+// a file system that root has named isn't Kubus' to maintain.
+Status maintain_pool_file(const std::string& kubelet, const std::function<Status()>& work);
 
 // Does nothing if the node has no pool, or it is mounted. Never creates a pool. The kernel detaches
 // its loop device when the last mount ends.

@@ -11,8 +11,10 @@ inline constexpr const char* kVolumeDiskNearlyFull = "KubeletVolumeDiskNearlyFul
 inline constexpr const char* kPoolCondition = "PoolProblem";
 inline constexpr const char* kPoolNearlyFull = "KubeletPoolNearlyFull";
 inline constexpr const char* kPoolUnusable = "KubeletPoolUnusable";
-// Begins the message of kPoolNearlyFull.
+inline constexpr const char* kPoolCrowded = "KubeletPoolHasSetAsideFiles";
+// Begin the messages of kPoolNearlyFull and kPoolCrowded.
 inline constexpr const char* kPoolUsedTo = "the use of its pool has reached ";
+inline constexpr const char* kPoolSetAside = "set-aside files take a fifth of its pool: ";
 // The reason of a pressure condition that is still true, although the shortage has ended.
 inline constexpr const char* kShortageEnded = "KubeletShortageEnded";
 // Begins the message of such a condition.

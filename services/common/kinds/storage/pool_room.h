@@ -15,14 +15,22 @@ inline constexpr const char* kHowToGetPool = "give a node a pool with `kubus up 
 // Returns the size of the Node's pool; 0: it has no usable one, or the Node is empty.
 int64_t pool_bytes(const Object& node);
 
+// Whether its pool takes claims of any size.
+bool are_sizes_limits(const Object& node);
+// Whether it reports that its pool is nearly full, or unusable.
+bool has_pool_problem(const Object& node);
+
 // The capacities that volumes are about to have in one pool, by the volumes' names.
 using PoolDemands = std::map<std::string, int64_t, std::less<>>;
 
 // Checks that the Node's pool has a share for each of `wanted` and of its other `volumes`. Those of
 // other nodes are ignored. A volume keeps its share until it is gone, so that an undo can attach a
 // kept one again. kNotFound: the node has no usable pool. kConflict: the pool is too small. Both
-// messages have the remedy.
+// messages have the remedy. A pool whose sizes are limits is never too small.
 Status check_pool_room(const Object& node, const Objects& volumes, const PoolDemands& wanted);
+// Returns how well the pool suits, to choose among nodes: 1 if it has all shares, less if it is
+// smaller, and 0 if it has a problem.
+double pool_fit(const Object& node, const Objects& volumes, const PoolDemands& wanted);
 
 // Of a volume in a pool: the reason of a Risk, which its node reports. The volume controller
 // repeats it in a condition of the claim, because most users can't read volumes.

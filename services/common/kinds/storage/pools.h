@@ -1,9 +1,9 @@
 // Volumes of kubus.io/local that are btrfs subvolumes in their node's pool. Pure.
 //
-// The pool is mounted at pool/ in the kubelet's state directory. It has volumes/NAME for each
-// volume, and the read-only snapshots/ID/NAME for each of its snapshots.
+// host/node/pool_layout.h names the paths in a pool.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -16,6 +16,11 @@ namespace kubus::storage {
 inline constexpr std::string_view kSnapshotClass = "snapshots", kSnapshotsParameter = "snapshots";
 // Of a Node with a usable pool: its size.
 inline constexpr std::string_view kPoolBytes = "kubus.io/pool-bytes";
+// Of such a Node: whether the sizes of its volumes reserve shares. Without it, they do.
+inline constexpr std::string_view kPoolSizes = "kubus.io/pool-sizes", kSizesAreLimits = "limits",
+                                  kSizesAreReserved = "reserved";
+// As the container in a question for a node's kept::kUsage: it returns `subvolumes`.
+inline constexpr const char* kAskCatalog = "pool-catalog";
 // Of a volume that starts with the files of a snapshot on its node: "ID/NAME".
 inline constexpr std::string_view kClonedFrom = "kubus.io/cloned-from";
 
@@ -24,8 +29,12 @@ inline constexpr std::string_view kClonedFrom = "kubus.io/cloned-from";
 inline constexpr int64_t kQuotaFactor = 2;
 // The share of the pool that a volume reserves: its quota, and room for snapshots.
 inline constexpr int64_t kShareFactor = 3;
-// From this use on, a pool has a Problem, and its oldest automatic snapshots are pruned.
+// From this use on at the latest, a pool's oldest automatic snapshots are pruned.
 inline constexpr int64_t kTightPercent = 80;
+
+inline int64_t quota_of_size(int64_t bytes) {
+  return std::min(bytes, INT64_MAX / kQuotaFactor) * kQuotaFactor;
+}
 
 bool has_snapshots(const Object& storage_class);
 // Whether a spec.local.path has the form …/pool/volumes/NAME.

@@ -43,8 +43,9 @@ std::string placement_advice(const diagnosis::Finding& finding) {
     return "a node waits for the cloud controller: check that it runs, and read its logs";
   if (has_phrase(finding.message, phrase::kPoolReserved))
     return fmt::format(
-        "a claim reserves {} times its size: request less, delete Released PersistentVolumes, or "
-        "grow a pool with `kubus up --pool SIZE`",
+        "a claim reserves {} times its size: request less, delete Released PersistentVolumes, "
+        "grow a pool with `kubus up --pool SIZE`, or end its reservations with `--pool-sizes "
+        "limits`",
         storage::kShareFactor);
   if (has_phrase(finding.message, guests::kCannot))
     return "do without what guests lack, or let the Pods run on another node";
@@ -82,8 +83,11 @@ std::optional<std::string> pool_advice(const diagnosis::Finding& finding) {
   if (finding.reason == Reason::kVolumeMissing && finding.subject.kind->builtin_name() == "Node")
     return "repair that on its machine; the node then mounts the pool by itself";
   if (finding.reason == Reason::kNodeFull && finding.message.starts_with(nodes::kPoolUsedTo))
-    return "delete snapshots or Released PersistentVolumes, or grow the pool with `kubus up --pool "
-           "SIZE` on its machine";
+    return "delete snapshots or Released PersistentVolumes, which `kubus volume pool NODE` lists, "
+           "or grow the pool with `kubus up --pool SIZE` on its machine";
+  if (finding.reason == Reason::kNodeFull && finding.message.starts_with(nodes::kPoolSetAside))
+    return "fetch what you need of them with `kubus volume clone`, and then delete them; Kubus "
+           "never does";
   const storage::Risk* risk = storage::risk_named(finding.message);
   if (finding.reason == Reason::kVolumeAtRisk && risk) return std::string(risk->remedy);
   return std::nullopt;

@@ -96,6 +96,13 @@ class VolumeBinding final : public PluginWith<VolumeNeeds> {
     }
   }
 
+  // ---- score: a new volume prefers a pool that has room for its entire size ----
+  bool scores(const Demand& demand) const override { return part(demand) != nullptr; }
+  int64_t score(const Demand& demand, NodeRef node) const override {
+    const double fit = claims_.pool_fit(*part(demand), demand.serial, node.text(node.facts().name));
+    return static_cast<int64_t>(fit * kMaxScore);
+  }
+
   // ---- state ----
   std::vector<const schema::KindInfo*> follows() const override {
     return {&schema::builtin_kind("", "persistentvolumeclaims"),

@@ -37,6 +37,11 @@ bool occupies_node(const Object& pod) {
   return spec && !text_of(spec->node_name()).empty() && !pods::is_finished(pod);
 }
 
+std::tuple<int64_t, bool, bool> state_of_pool(const Object& node) {
+  return {storage::pool_bytes(node), storage::are_sizes_limits(node),
+          storage::has_pool_problem(node)};
+}
+
 }  // namespace
 
 // ---- state ----
@@ -68,7 +73,7 @@ bool VolumeClaims::on_object(const Object& before, const Object& now) {
       objects.erase(key);
     }
     if (resource == "persistentvolumes") index_pooled(before, now);
-    concerns = resource != "nodes" || storage::pool_bytes(before) != storage::pool_bytes(now);
+    concerns = resource != "nodes" || state_of_pool(before) != state_of_pool(now);
   }
   version_ += concerns;
   return concerns;
@@ -250,19 +255,40 @@ storage::PoolDemands VolumeClaims::pool_demands(const Resolved& claims,
   return out;
 }
 
-VolumeClaims::Verdict VolumeClaims::check_pool(storage::PoolDemands wanted,
-                                               const std::string& node) const {
+const storage::Objects& VolumeClaims::pooled_on(const std::string& node) const {
   static const storage::Objects kNone;
-  if (wanted.empty()) return Verdict::kFits;
-  const Object object = find_in(nodes_, "", node);
-  if (storage::pool_bytes(object) == 0) return Verdict::kNoPool;
+  auto here = pooled_.find(node);
+  return here == pooled_.end() ? kNone : here->second;
+}
+
+storage::PoolDemands VolumeClaims::with_reserved(storage::PoolDemands wanted,
+                                                 const std::string& node) const {
   for (const auto& [uid, r] : reservations_) {
     if (r.node == node) wanted.insert(r.pooled.begin(), r.pooled.end());
   }
-  auto here = pooled_.find(node);
-  if (storage::check_pool_room(object, here == pooled_.end() ? kNone : here->second, wanted))
+  return wanted;
+}
+
+VolumeClaims::Verdict VolumeClaims::check_pool(storage::PoolDemands wanted,
+                                               const std::string& node) const {
+  if (wanted.empty()) return Verdict::kFits;
+  const Object object = find_in(nodes_, "", node);
+  if (storage::pool_bytes(object) == 0) return Verdict::kNoPool;
+  if (storage::check_pool_room(object, pooled_on(node), with_reserved(std::move(wanted), node)))
     return Verdict::kFits;
   return Verdict::kPoolReserved;
+}
+
+double VolumeClaims::pool_fit(const VolumeNeeds& needs, uint64_t demand,
+                              const std::string& node) const {
+  storage::PoolDemands wanted;
+  for (const Unbound& one : resolved(needs, demand).unbound) {
+    if (one.needs_pool)
+      wanted[storage::new_volume_name(one.claim)] = storage::requested(one.claim).units();
+  }
+  if (wanted.empty()) return 0;
+  return storage::pool_fit(find_in(nodes_, "", node), pooled_on(node),
+                           with_reserved(std::move(wanted), node));
 }
 
 void VolumeClaims::count(const std::string& key, DriverVolumes* out) const {

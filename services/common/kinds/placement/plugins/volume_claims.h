@@ -49,6 +49,10 @@ class VolumeClaims {
   // Whether the node can. `demand` identifies `needs`.
   Verdict check(const VolumeNeeds& needs, uint64_t demand, NodeRef node) const;
 
+  // Returns storage::pool_fit() for the new volumes of a node that check() accepts; 0 if none of
+  // them is in a pool.
+  double pool_fit(const VolumeNeeds& needs, uint64_t demand, const std::string& node) const;
+
   // Keeps the choice for the Pod's unbound claims until release(). An error: the claims have
   // changed since check().
   Result<std::vector<Choice>> reserve(const VolumeNeeds& needs, const std::string& pod_uid,
@@ -90,6 +94,8 @@ class VolumeClaims {
   void index_pooled(const Object& before, const Object& now);
   static storage::PoolDemands pool_demands(const Resolved& claims,
                                            const std::vector<Choice>& chosen);
+  const storage::Objects& pooled_on(const std::string& node) const;
+  storage::PoolDemands with_reserved(storage::PoolDemands wanted, const std::string& node) const;
   Verdict check_pool(storage::PoolDemands wanted, const std::string& node) const;
   static Result<std::vector<Choice>> choose(const Resolved& claims, const storage::NodeView& node);
 

@@ -1,5 +1,6 @@
-// Keeps the node's pool mounted and its quotas enforced. Reports the state of the pool to the Node,
-// and the risks of its volumes to their keeper. Needs no control plane. Loop thread only.
+// Keeps the node's pool mounted, its quotas enforced and a part of it unallocated. Reports the
+// state of the pool to the Node, and the risks of its volumes to their keeper. Needs no control
+// plane. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -8,6 +9,7 @@
 #include <string>
 
 #include "agents/kubelet/node/node_agent.h"
+#include "agents/kubelet/storage/snapshots/snapshot_keeper.h"
 #include "agents/kubelet/volumes/volume_keeper.h"
 #include "services/common/kinds/storage/pool_room.h"
 
@@ -18,6 +20,7 @@ class PoolWatch {
   struct Edges {
     NodeAgent& node;
     VolumeKeeper& volumes;
+    const SnapshotKeeper* snapshots;  // may be null
     std::function<void()> on_usable;  // the pool has become usable
   };
   PoolWatch(bus::Ports ports, Edges edges, std::string state_dir);
@@ -25,7 +28,8 @@ class PoolWatch {
  private:
   struct Measured {
     std::string directory;
-    int64_t capacity = 0;
+    int64_t capacity = 0, created_at = 0;
+    bool is_bound = false;
     storage::PooledUse use;
     // When the files were last counted, and the size of the extents then.
     bus::Instant counted_at;
@@ -33,15 +37,21 @@ class PoolWatch {
 
     void update(bus::Instant now);
   };
+  using MeasuredVolumes = std::map<std::string, Measured>;  // by the name of the volume
+
   void check();
-  void on_report(const PoolReport& report);
+  void on_report(PoolReport report);
   void measure_volumes();
+  static void set_quotas(const agents::PoolLayout& pool, const MeasuredVolumes& volumes);
+  void compact();
 
   bus::Ports ports_;
   Edges edges_;
   std::string state_dir_;
-  std::map<std::string, Measured> measured_;  // by the name of the volume
-  bool usable_ = false, has_warned_ = false, measuring_ = false;
+  MeasuredVolumes measured_;
+  bool usable_ = false, measuring_ = false, compacting_ = false;
+  bus::Instant compact_at_;
+  btrfs::Chunks compacted_in_vain_;
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

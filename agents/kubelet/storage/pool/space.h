@@ -1,0 +1,59 @@
+// Decides how a pool's space is used: when Kubus' own copies must yield, when a person must act,
+// and how far each claim may grow. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "agents/kubelet/storage/pool/btrfs.h"
+
+namespace kubus::kubelet {
+
+// Of a claim in the pool, or of the copy of one.
+struct ClaimUse {
+  int64_t size = 0, used = 0;
+};
+
+enum class PoolPressure : uint8_t {
+  kRoomy,
+  kCalm,   // nothing yields, but little more would make it tight
+  kTight,  // automatic snapshots yield, except held ones
+  kShort   // the next writes of the claims might not fit, so held snapshots yield too
+};
+
+// The claims' writes come faster than snapshots can be deleted, so the room for them is kept free
+// beforehand.
+PoolPressure pressure_of(const btrfs::Space& space, const std::vector<ClaimUse>& volumes);
+
+// What only a person can end.
+enum class PoolShortage : uint8_t { kNone, kFull, kSetAside };
+
+// Finds a shortage in successive surveys. Pruning and the rounds of standbys get their time first.
+class ShortageJudge {
+ public:
+  struct Survey {
+    PoolPressure pressure = PoolPressure::kRoomy;
+    btrfs::Space space;
+    bool will_yield = false;      // a snapshot is left that this or more pressure deletes
+    int64_t set_aside_bytes = 0;  // that only set-aside snapshots take
+  };
+  // `now`: seconds of a steady clock.
+  void update(const Survey& survey, int64_t now);
+  PoolShortage shortage() const;
+
+ private:
+  std::optional<int64_t> exhausted_since_, calm_since_;
+  bool is_full_ = false, is_crowded_ = false;
+};
+
+// Returns the quotas of claims whose sizes reserve nothing. `volumes`: the oldest is first. Who
+// came first keeps room: the younger a claim is, the less it can take of the pool's last tenth.
+std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<ClaimUse>& volumes);
+
+// Metadata can only grow into unallocated space. Without that all writes fail, however much room
+// the chunks of data have.
+enum class ChunkWork : uint8_t { kNone, kRenewMetadata, kFreeAChunk };
+ChunkWork plan_chunks(const btrfs::Chunks& chunks);
+
+}  // namespace kubus::kubelet

@@ -1,0 +1,211 @@
+#include "agents/kubelet/storage/pool_watch.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "agents/kubelet/storage/pool/btrfs.h"
+#include "agents/kubelet/volumes/disk_use.h"
+#include "bus/full_second.h"
+#include "bus/ports/lanes.h"
+#include "services/common/host/node/pool.h"
+#include "services/common/host/os/files.h"
+#include "services/common/kinds/nodes/conditions.h"
+
+namespace kubus::kubelet {
+namespace {
+
+// Returns the space that the snapshots of volumes take which are gone, and so have no share any
+// more. Snapshots have extents in common, so those of a volume count up to its former share.
+int64_t bytes_without_share(const agents::PoolLayout& pool, const std::set<std::string>& volumes) {
+  std::map<std::string, int64_t> by_volume;
+  const auto listed = list_subvolumes(pool, PoolArea::kSnapshots);
+  if (!listed) return 0;
+  for (const Subvolume& one : *listed) {
+    const std::string& name = one.volume;
+    if (volumes.contains(name) || exists(pool.volume(name))) continue;
+    // With rounds, the node has the share of a standby, or is about to get it after a switch.
+    std::error_code absent;
+    if (!std::filesystem::is_empty(pool.rounds_of(name), absent) && !absent) continue;
+    const auto quota = btrfs::quota_of(one.path);  // a snapshot inherits it
+    if (!quota) continue;
+    const int64_t share = quota->total / storage::kQuotaFactor * storage::kShareFactor;
+    int64_t& bytes = by_volume[name];
+    bytes = std::max(bytes, std::min(bytes + quota->total - quota->available, share));
+  }
+  int64_t mib = 0;
+  for (const auto& [name, bytes] : by_volume) mib += bytes >> 20;
+  return mib << 20;
+}
+
+PoolReport maintain_pool(const std::string& state_dir, const std::set<std::string>& volumes) {
+  const agents::PoolLayout pool(state_dir);
+  Status s = agents::mount_pool(state_dir);
+  // btrfs becomes read-only after an error of its disk.
+  if (s && ::access(pool.root().c_str(), W_OK) != 0)
+    s = errno_error("cannot write to " + pool.root());
+  if (s) s = btrfs::enforce_quotas(pool.root());
+  Result<btrfs::Space> space = s ? btrfs::space_of(pool.root()) : s.error();
+  if (!space) return {0, nodes::kPoolUnusable, space.error().message};
+  if (exists(pool.limits_mark())) return {.bytes = space->total, .sizes_are_limits = true};
+  return {std::max<int64_t>(space->total - bytes_without_share(pool, volumes), 1)};
+}
+
+void add_shortage(const SnapshotKeeper& snapshots, PoolReport* report) {
+  if (snapshots.shortage() == PoolShortage::kNone) return;
+  std::vector<std::string> names;
+  for (const Holder& holder : snapshots.largest_set_aside()) names.push_back(describe(holder));
+  if (snapshots.shortage() == PoolShortage::kSetAside) {
+    report->reason = nodes::kPoolCrowded;
+    report->message = fmt::format("{}{}", nodes::kPoolSetAside, fmt::join(names, ", "));
+    return;
+  }
+  report->reason = nodes::kPoolNearlyFull;
+  report->message = fmt::format("{}{} %, or leaves no room to rewrite its claims",
+                                nodes::kPoolUsedTo, storage::kTightPercent);
+  if (!names.empty())
+    report->message += fmt::format("; its set-aside files include {}", fmt::join(names, ", "));
+}
+
+}  // namespace
+
+PoolWatch::PoolWatch(bus::Ports ports, Edges edges, std::string state_dir)
+    : ports_(ports), edges_(std::move(edges)), state_dir_(std::move(state_dir)) {
+  check();
+}
+
+void PoolWatch::check() {
+  if (!agents::has_pool(state_dir_)) return on_report({});
+  std::set<std::string> volumes;
+  for (const auto& [name, one] : measured_) volumes.insert(name);
+  auto report = std::make_shared<PoolReport>();
+  ports_.workers.run(
+      bus::hanging_lane("state of the pool"),
+      [report, volumes, state_dir = state_dir_] { *report = maintain_pool(state_dir, volumes); },
+      lifetime_.bind([this, report] { on_report(*report); }));
+}
+
+void PoolWatch::on_report(PoolReport report) {
+  constexpr std::chrono::seconds kCheckPoolEvery{3};
+  timer_ =
+      ports_.clock.after(bus::to_full_second(ports_.clock, kCheckPoolEvery), [this] { check(); });
+  if (report.bytes > 0 && edges_.snapshots != nullptr) add_shortage(*edges_.snapshots, &report);
+  edges_.node.set_pool(report);
+  const bool was_usable = std::exchange(usable_, report.bytes > 0);
+  if (usable_ && !was_usable) edges_.on_usable();
+  if (usable_ && !measuring_) measure_volumes();
+  if (usable_ && !compacting_ && ports_.clock.now() >= compact_at_) compact();
+}
+
+// An attempt writes to the pool, so one that has gained nothing isn't repeated on the same state.
+void PoolWatch::compact() {
+  static constexpr std::chrono::minutes kTryAgainAfter{1};
+  auto before = std::make_shared<btrfs::Chunks>();
+  auto freed = std::make_shared<std::optional<Result<bool>>>();
+  auto job = [before, freed, state_dir = state_dir_, in_vain = compacted_in_vain_] {
+    const std::string pool = agents::pool_mount_point(state_dir);
+    const auto chunks = btrfs::chunks_of(pool);
+    if (!chunks || *chunks == in_vain) return;
+    const ChunkWork work = plan_chunks(*chunks);
+    if (work == ChunkWork::kNone) return;
+    *before = *chunks;
+    (void)agents::maintain_pool_file(state_dir, [&] {
+      *freed =
+          work == ChunkWork::kFreeAChunk ? btrfs::free_a_chunk(pool) : btrfs::renew_metadata(pool);
+      return Status();
+    });
+  };
+  auto on_done = [this, before, freed] {
+    compacting_ = false;
+    if (!freed->has_value()) return;
+    const Result<bool>& result = freed->value();
+    if (!result) ports_.log.warn(result.error().message);
+    if (result && *result) return;
+    compacted_in_vain_ = *before;
+    compact_at_ = ports_.clock.now() + kTryAgainAfter;
+  };
+  compacting_ = true;
+  ports_.workers.run(bus::hanging_lane("chunks of the pool"), job, lifetime_.bind(on_done));
+}
+
+void PoolWatch::measure_volumes() {
+  auto all = std::make_shared<MeasuredVolumes>();
+  for (const auto& [key, volume] : edges_.volumes.informer().all()) {
+    if (!storage::is_pooled(volume)) continue;
+    Measured& one = (*all)[key.second] = measured_[key.second];
+    one.directory = own_directory(state_dir_, volume);
+    one.capacity = storage::capacity_of(volume).units();
+    one.created_at = volume.meta().creation_timestamp().value_or(0);
+    one.is_bound = storage::phase_of(volume) == "Bound";
+  }
+  measuring_ = true;
+  ports_.workers.run(
+      bus::hanging_lane("volumes of the pool"),
+      [all, now = ports_.clock.now(), pool = agents::PoolLayout(state_dir_)] {
+        set_quotas(pool, *all);
+        for (auto& [name, one] : *all) one.update(now);
+      },
+      lifetime_.bind([this, all] {
+        measuring_ = false;
+        measured_ = std::move(*all);
+        for (const auto& [name, one] : measured_) {
+          const storage::Risk* risk = storage::risk_of(one.use, one.capacity);
+          edges_.volumes.set_risk(name, risk ? risk->reason : "");
+        }
+      }));
+}
+
+// Blocks. It also repairs the quota after an expansion that came while the pool was full or
+// missing.
+void PoolWatch::set_quotas(const agents::PoolLayout& pool, const MeasuredVolumes& volumes) {
+  std::vector<const Measured*> oldest_first;
+  for (const auto& [name, one] : volumes) {
+    if (one.is_bound) oldest_first.push_back(&one);
+  }
+  std::ranges::stable_sort(oldest_first, {}, &Measured::created_at);
+  const bool sizes_are_limits = exists(pool.limits_mark());
+  auto find_changes = [&] {
+    std::map<std::string, int64_t> out;
+    const auto space = btrfs::space_of(pool.root());
+    if (!space) return out;
+    std::vector<ClaimUse> uses;
+    uses.reserve(oldest_first.size());
+    for (const Measured* one : oldest_first)
+      uses.push_back({one->capacity, btrfs::or_zero(btrfs::referenced_bytes(one->directory))});
+    const std::vector<int64_t> planned = plan_quotas(*space, uses);
+    for (size_t i = 0; i < uses.size(); ++i) {
+      const int64_t entire = storage::quota_of_size(uses[i].size);
+      const int64_t wanted = sizes_are_limits ? planned[i] : entire;
+      const int64_t tolerance = wanted == entire ? 0 : space->total / 100;
+      const auto present = btrfs::quota_of(oldest_first[i]->directory);
+      if (present && std::abs(present->total - wanted) > tolerance)
+        out[oldest_first[i]->directory] = wanted;
+    }
+    return out;
+  };
+  if (find_changes().empty()) return;
+  // Until a commit, a write can be missing from the free space and not yet count for its claim.
+  if (!btrfs::sync(pool.root())) return;
+  for (const auto& [directory, quota] : find_changes()) (void)btrfs::set_quota(directory, quota);
+}
+
+// Counting visits each file. So it waits until the extents exceed the capacity, and is repeated
+// only after some time or a clear change.
+void PoolWatch::Measured::update(bus::Instant now) {
+  constexpr std::chrono::minutes kCountEvery{5};
+  use.extent_bytes = btrfs::or_zero(btrfs::referenced_bytes(directory));
+  Status flat = btrfs::check_not_nested(directory);
+  use.has_subvolume = !flat && flat.error().code == Code::kInvalid;
+  if (use.extent_bytes <= capacity) {
+    use.file_bytes = counted_extent_bytes = 0;
+  } else if (std::abs(use.extent_bytes - counted_extent_bytes) > capacity / 20 ||
+             now - counted_at >= kCountEvery) {
+    use.file_bytes = size_below(directory).bytes;
+    counted_at = now;
+    counted_extent_bytes = use.extent_bytes;
+  }
+}
+
+}  // namespace kubus::kubelet
