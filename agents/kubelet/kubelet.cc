@@ -265,7 +265,8 @@ void Kubelet::start_snapshots() {
           .knows_containers = [this] { return pods_.synced() && workers_.has_listed(); },
           .containers_of = containers_of,
           .is_in_use = is_in_use,
-          .wake_pods = [this] { retry_volumes(); }},
+          .wake_pods = [this] { retry_volumes(); },
+          .copies = [this] { return standbys_->copied_volumes(); }},
       SnapshotFiles(options_.subvolumes, options_.state_dir), options_.node.name);
   start_standbys();
   pool_listing_ = std::make_unique<PoolListing>(

@@ -55,14 +55,13 @@ PoolReport maintain_pool(const std::string& state_dir, const std::set<std::strin
 
 void add_shortage(const SnapshotKeeper& snapshots, PoolReport* report) {
   if (snapshots.shortage() == PoolShortage::kNone) return;
+  report->reason = nodes::kPoolNearlyFull;
   std::vector<std::string> names;
   for (const Holder& holder : snapshots.largest_set_aside()) names.push_back(describe(holder));
   if (snapshots.shortage() == PoolShortage::kSetAside) {
-    report->reason = nodes::kPoolCrowded;
     report->message = fmt::format("{}{}", nodes::kPoolSetAside, fmt::join(names, ", "));
     return;
   }
-  report->reason = nodes::kPoolNearlyFull;
   report->message = fmt::format("{}{} %, or leaves no room to rewrite its claims",
                                 nodes::kPoolUsedTo, storage::kTightPercent);
   if (!names.empty())
@@ -89,6 +88,15 @@ void PoolWatch::check() {
 
 void PoolWatch::on_report(PoolReport report) {
   constexpr std::chrono::seconds kCheckPoolEvery{3};
+  // A report before the first survey would end a Problem that goes on.
+  constexpr std::chrono::milliseconds kAwaitSurvey{200};
+  if (report.bytes > 0 && edges_.snapshots != nullptr && !edges_.snapshots->has_surveyed() &&
+      ports_.clock.now() < await_survey_until_) {
+    timer_ = ports_.clock.after(kAwaitSurvey, [this] { check(); });
+    if (!std::exchange(usable_, true)) edges_.on_usable();
+    return;
+  }
+  await_survey_until_ = {};
   timer_ =
       ports_.clock.after(bus::to_full_second(ports_.clock, kCheckPoolEvery), [this] { check(); });
   if (report.bytes > 0 && edges_.snapshots != nullptr) add_shortage(*edges_.snapshots, &report);
@@ -102,28 +110,32 @@ void PoolWatch::on_report(PoolReport report) {
 // An attempt writes to the pool, so one that has gained nothing isn't repeated on the same state.
 void PoolWatch::compact() {
   static constexpr std::chrono::minutes kTryAgainAfter{1};
-  auto before = std::make_shared<btrfs::Chunks>();
+  auto state = std::make_shared<Result<btrfs::Chunks>>(btrfs::Chunks());
   auto freed = std::make_shared<std::optional<Result<bool>>>();
-  auto job = [before, freed, state_dir = state_dir_, in_vain = compacted_in_vain_] {
+  auto job = [state, freed, state_dir = state_dir_, in_vain = compacted_in_vain_] {
     const std::string pool = agents::pool_mount_point(state_dir);
     const auto chunks = btrfs::chunks_of(pool);
     if (!chunks || *chunks == in_vain) return;
     const ChunkWork work = plan_chunks(*chunks);
     if (work == ChunkWork::kNone) return;
-    *before = *chunks;
     (void)agents::maintain_pool_file(state_dir, [&] {
       *freed =
           work == ChunkWork::kFreeAChunk ? btrfs::free_a_chunk(pool) : btrfs::renew_metadata(pool);
       return Status();
     });
+    // The kernel may have moved the contents into a chunk that is just like the old one.
+    *state = btrfs::chunks_of(pool);
+    const bool has_gained = *state && ((*state)->allocated < chunks->allocated ||
+                                       (*state)->metadata > chunks->metadata);
+    if (freed->has_value() && freed->value() && !has_gained) *freed = false;
   };
-  auto on_done = [this, before, freed] {
+  auto on_done = [this, state, freed] {
     compacting_ = false;
     if (!freed->has_value()) return;
     const Result<bool>& result = freed->value();
     if (!result) ports_.log.warn(result.error().message);
     if (result && *result) return;
-    compacted_in_vain_ = *before;
+    if (*state) compacted_in_vain_ = **state;
     compact_at_ = ports_.clock.now() + kTryAgainAfter;
   };
   compacting_ = true;

@@ -50,6 +50,7 @@ class PoolWatch {
   std::string state_dir_;
   MeasuredVolumes measured_;
   bool usable_ = false, measuring_ = false, compacting_ = false;
+  bus::Instant await_survey_until_ = ports_.clock.now() + std::chrono::seconds(10);
   bus::Instant compact_at_;
   btrfs::Chunks compacted_in_vain_;
   std::unique_ptr<bus::Timer> timer_;

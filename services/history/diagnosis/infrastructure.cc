@@ -122,10 +122,10 @@ Verdict check_room(const Object& node) {
     }
   }
   if (const auto* pool = condition_in(status, nodes::kPoolCondition, "True")) {
+    if (text_of(pool->message()).starts_with(nodes::kPoolSetAside))
+      return found(*pool, "Set-aside files are filling the node's pool");
     if (text_of(pool->reason()) == nodes::kPoolNearlyFull)
       return found(*pool, "The node's pool is nearly full, so its claims' writes may fail");
-    if (text_of(pool->reason()) == nodes::kPoolCrowded)
-      return found(*pool, "Set-aside files are filling the node's pool");
     Finding out = found(*pool, "The node can't use its pool");
     out.reason = Reason::kVolumeMissing;
     return out;

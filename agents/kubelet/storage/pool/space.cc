@@ -1,6 +1,7 @@
 #include "agents/kubelet/storage/pool/space.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "services/common/kinds/storage/pools.h"
 
@@ -40,17 +41,22 @@ PoolPressure pressure_of(const btrfs::Space& space, const std::vector<ClaimUse>&
                                                          : PoolPressure::kRoomy;
 }
 
+bool is_almost_full(const btrfs::Space& space) {
+  constexpr int64_t kUrgentPercent = 5;
+  return space.available - space.pending < percent_of(space, kUrgentPercent);
+}
+
 void ShortageJudge::update(const Survey& survey, int64_t now) {
   // A round keeps replaced files for up to 20 seconds, and their space returns within 30 more.
   constexpr int64_t kPatienceSeconds = 60, kCalmSeconds = 600;
-  constexpr int64_t kUrgentPercent = 5, kCrowdedPercent = 20, kUncrowdedPercent = 15;
+  constexpr int64_t kCrowdedPercent = 20, kUncrowdedPercent = 15;
   auto lasts = [now](bool holds, std::optional<int64_t>* since, int64_t seconds) {
     *since = holds ? std::optional(since->value_or(now)) : std::nullopt;
     return holds && now - since->value_or(now) >= seconds;
   };
   const bool is_exhausted = survey.pressure >= PoolPressure::kTight && !survey.will_yield;
-  const bool is_urgent =
-      survey.space.available - survey.space.pending < percent_of(survey.space, kUrgentPercent);
+  // The first survey continues a shortage from before a restart of the kubelet.
+  const bool is_urgent = !std::exchange(has_judged_, true) || is_almost_full(survey.space);
   if (lasts(is_exhausted, &exhausted_since_, is_urgent ? 0 : kPatienceSeconds)) is_full_ = true;
   if (lasts(survey.pressure <= PoolPressure::kCalm, &calm_since_, kCalmSeconds) ||
       survey.pressure == PoolPressure::kRoomy)
@@ -72,8 +78,8 @@ std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<Cl
     int64_t quota = storage::quota_of_size(volume.size);
     if (rank > 0) {
       const int64_t kept_for_older = space.total / 10 * rank / (count - 1);
-      const int64_t room = std::max<int64_t>(space.available - kept_for_older, 1);
-      quota = std::min(quota, volume.used + room);
+      const int64_t room = std::max<int64_t>(space.available - kept_for_older, 0);
+      quota = std::min(quota, std::max(volume.used + room, space.total / 10 / count));
     }
     out.push_back(quota);
   }

@@ -26,6 +26,9 @@ enum class PoolPressure : uint8_t {
 // beforehand.
 PoolPressure pressure_of(const btrfs::Space& space, const std::vector<ClaimUse>& volumes);
 
+// Whether writes are about to fail, so nothing may wait any more.
+bool is_almost_full(const btrfs::Space& space);
+
 // What only a person can end.
 enum class PoolShortage : uint8_t { kNone, kFull, kSetAside };
 
@@ -40,15 +43,17 @@ class ShortageJudge {
   };
   // `now`: seconds of a steady clock.
   void update(const Survey& survey, int64_t now);
+  bool has_judged() const { return has_judged_; }
   PoolShortage shortage() const;
 
  private:
   std::optional<int64_t> exhausted_since_, calm_since_;
-  bool is_full_ = false, is_crowded_ = false;
+  bool has_judged_ = false, is_full_ = false, is_crowded_ = false;
 };
 
 // Returns the quotas of claims whose sizes reserve nothing. `volumes`: the oldest is first. Who
 // came first keeps room: the younger a claim is, the less it can take of the pool's last tenth.
+// A claim that is smaller than its part of that tenth can still write.
 std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<ClaimUse>& volumes);
 
 // Metadata can only grow into unallocated space. Without that all writes fail, however much room

@@ -56,6 +56,10 @@ TEST_F(PoolShortages, PruningComesFirst) {
   EXPECT_EQ(after(1, PoolPressure::kTight), PoolShortage::kFull);
 }
 
+TEST_F(PoolShortages, OneOutlastsARestart) {
+  EXPECT_EQ(after(0, PoolPressure::kTight), PoolShortage::kFull);
+}
+
 TEST_F(PoolShortages, OnlyRoomEndsOne) {
   survey.space.available = 40;
   EXPECT_EQ(after(0, PoolPressure::kShort), PoolShortage::kFull);
@@ -81,8 +85,7 @@ TEST(PoolQuotas, YoungerClaimsLeaveRoomForOlderOnes) {
   EXPECT_EQ(plan_quotas({1000, 600}, {{5000, 200}, {5000, 100}, {5000, 100}}),
             (Quotas{10'000, 650, 600}));
   EXPECT_EQ(plan_quotas({1000, 600}, {{5000, 390}, {50, 10}}), (Quotas{10'000, 100}));
-  // A quota of 0 would be none.
-  EXPECT_EQ(plan_quotas({1000, 50}, {{5000, 950}, {5000, 0}}), (Quotas{10'000, 1}));
+  EXPECT_EQ(plan_quotas({1000, 50}, {{5000, 950}, {5000, 0}}), (Quotas{10'000, 50}));
 }
 
 TEST(PoolChunks, LeaveRoomForMetadata) {

@@ -28,9 +28,10 @@ bool SnapshotKeeper::start_pruning() {
   }
   auto found = std::make_shared<PoolSurvey>();
   auto left = std::make_shared<std::set<std::string>>(undeleted_);
-  auto survey = [found, left, set_aside, bound = bound_volumes("")](const SnapshotFiles& files) {
+  auto survey = [found, left, set_aside, bound = bound_volumes(""),
+                 copies = edges_.copies()](const SnapshotFiles& files) {
     std::erase_if(*left, [&](const std::string& id) { return files.remove(id, false).ok(); });
-    auto pool = files.survey(bound, set_aside);
+    auto pool = files.survey(bound, copies, set_aside);
     if (!pool) return Status(pool.error());
     *found = *std::move(pool);
     return Status();
@@ -77,9 +78,12 @@ void SnapshotKeeper::prune(const PoolSurvey& pool) {
   judge_.update(judged, (ports_.clock.now() - bus::Instant()) / std::chrono::seconds(1));
 
   // The store may have holds, reverts and undone deletions that the disk lacks.
-  if (!pool.is_tight() && !(snapshots_.synced() && reverts_.synced() && edges_.volumes.synced()))
-    return;
-  const std::string id = next_to_prune(records_, pool_, needed, now);
+  PoolSurvey certain = pool_;
+  if (!(snapshots_.synced() && reverts_.synced() && edges_.volumes.synced())) {
+    if (!pool.is_tight()) return;
+    if (!is_almost_full(pool.space)) certain.pressure = PoolPressure::kTight;
+  }
+  const std::string id = next_to_prune(records_, certain, needed, now);
   if (!id.empty() && KUBUS_HOLDS(ports_.log, is_prunable(records_.at(id)) && !needed.contains(id)))
     delete_snapshot(id);
 }

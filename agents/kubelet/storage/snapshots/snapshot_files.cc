@@ -28,7 +28,7 @@ Result<SnapshotRecords> SnapshotFiles::recover() const {
   return out;
 }
 
-Result<PoolSurvey> SnapshotFiles::survey(const Volumes& bound,
+Result<PoolSurvey> SnapshotFiles::survey(const Volumes& bound, const Volumes& copies,
                                          const SnapshotRecords& set_aside) const {
   if (!exists(pool_.volumes())) return Error(Code::kUnavailable, "the pool isn't mounted");
   auto live = subdirectories_of(pool_.volumes());
@@ -42,17 +42,18 @@ Result<PoolSurvey> SnapshotFiles::survey(const Volumes& bound,
     return btrfs::or_zero(subvolumes_->referenced_bytes(path));
   };
   std::vector<ClaimUse> uses;
+  uses.reserve(bound.size() + copies.size());
   for (const snapshots::Volume& volume : bound)
     uses.push_back({volume.bytes, bytes_of(volume_path(volume.name))});
   // A standby's copy is rewritten with its source, and a failover makes it a claim.
-  std::map<std::string, int64_t> copies;
   const auto rounds = list_subvolumes(pool_, PoolArea::kRounds);
   if (!rounds) return rounds.error();
-  for (const Subvolume& round : *rounds) {
-    if (!out.volumes.contains(round.volume))
-      copies[round.volume] = std::max(copies[round.volume], bytes_of(round.path));
+  for (const snapshots::Volume& copy : copies) {
+    ClaimUse& use = uses.emplace_back(ClaimUse{.size = copy.bytes});
+    for (const Subvolume& round : *rounds) {
+      if (round.volume == copy.name) use.used = std::max(use.used, bytes_of(round.path));
+    }
   }
-  for (const auto& [name, bytes] : copies) uses.push_back({bytes, bytes});
   out.pressure = pressure_of(*space, uses);
   // A volume can return to its standby, where its snapshots are then of use again.
   if (auto names = subdirectories_of(pool_.rounds())) out.volumes.merge(*names);

@@ -24,8 +24,10 @@ class SnapshotFiles {
 
   // Returns the records. A snapshot with a damaged record stays on the disk, but isn't returned.
   Result<SnapshotRecords> recover() const;
-  // `bound`: the volumes that have claims. `set_aside`: the snapshots to measure.
-  Result<PoolSurvey> survey(const Volumes& bound, const SnapshotRecords& set_aside) const;
+  // `bound`: the volumes that have claims. `copies`: those of standbys. `set_aside`: the snapshots
+  // to measure.
+  Result<PoolSurvey> survey(const Volumes& bound, const Volumes& copies,
+                            const SnapshotRecords& set_aside) const;
 
   // Leaves nothing behind if it fails.
   Status take(const SnapshotRecord& record, const Containers& writers) const;

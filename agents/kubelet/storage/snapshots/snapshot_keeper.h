@@ -25,6 +25,8 @@ class SnapshotKeeper {
     std::function<bool(const std::string& ns, const std::string& claim, const std::string& path)>
         is_in_use;
     std::function<void()> wake_pods;
+    // Returns the volumes whose standby this node is.
+    std::function<SnapshotFiles::Volumes()> copies;
   };
   // It follows the store only once the pool is mounted.
   SnapshotKeeper(bus::Ports ports, Edges edges, SnapshotFiles files, const std::string& node);
@@ -42,6 +44,7 @@ class SnapshotKeeper {
 
   // ---- the pool, as of the last survey ----
   bool is_tight() const { return pool_.is_tight(); }
+  bool has_surveyed() const { return judge_.has_judged(); }
   PoolShortage shortage() const { return judge_.shortage(); }
   // Returns the largest set-aside snapshots.
   std::vector<Holder> largest_set_aside() const;

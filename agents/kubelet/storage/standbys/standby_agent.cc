@@ -39,6 +39,16 @@ StandbyAgent::~StandbyAgent() {
   edges_.mover.use(nullptr);
 }
 
+std::vector<snapshots::Volume> StandbyAgent::copied_volumes() const {
+  std::vector<snapshots::Volume> out;
+  for (const auto& [uid, record] : shelf_.records()) {
+    if (record.role != StandbyRole::kReplica) continue;
+    for (const moves::Volume& one : record.volumes)
+      out.push_back({one.claim, one.name, one.pool_bytes});
+  }
+  return out;
+}
+
 void StandbyAgent::wake(bus::Duration delay) {
   timer_ = edges_.ports.clock.after(delay, [this] { watch(); });
 }

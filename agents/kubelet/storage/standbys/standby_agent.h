@@ -17,6 +17,8 @@ class StandbyAgent final : public VolumeMover::Standbys {
   Status check_free(const std::string& volume) const;
   std::vector<standbys::Report> reports() const;
   std::vector<Holder> holders_of(const Subvolume& round) const { return shelf_.holders_of(round); }
+  // Returns the volumes whose standby this node is.
+  std::vector<snapshots::Volume> copied_volumes() const;
   // Those whose copies this node keeps.
   const kit::Informer& informer() const { return standbys_; }
 

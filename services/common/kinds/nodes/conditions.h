@@ -11,8 +11,7 @@ inline constexpr const char* kVolumeDiskNearlyFull = "KubeletVolumeDiskNearlyFul
 inline constexpr const char* kPoolCondition = "PoolProblem";
 inline constexpr const char* kPoolNearlyFull = "KubeletPoolNearlyFull";
 inline constexpr const char* kPoolUnusable = "KubeletPoolUnusable";
-inline constexpr const char* kPoolCrowded = "KubeletPoolHasSetAsideFiles";
-// Begin the messages of kPoolNearlyFull and kPoolCrowded.
+// One of these begins the message of kPoolNearlyFull.
 inline constexpr const char* kPoolUsedTo = "the use of its pool has reached ";
 inline constexpr const char* kPoolSetAside = "set-aside files take a fifth of its pool: ";
 // The reason of a pressure condition that is still true, although the shortage has ended.
