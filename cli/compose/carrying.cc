@@ -31,6 +31,20 @@ struct Predecessor {
   size_t replica = 1;
 
   const json::object& manifest() const { return step->apply.manifest.value.as_object(); }
+  bool gives_up(const std::string& path) const {
+    return step->workload->disposable.contains({name, path}) ||
+           (is_temporary_folder(path) && volumes_by_path(manifest(), name)[path].claim().empty());
+  }
+  // Returns the volumes on the Pod's disk that end with it, as far as its spec shows them.
+  std::vector<std::string> paths_at_risk() const {
+    std::vector<std::string> out;
+    for (const auto& [path, mounted] : volumes_by_path(as_workload(fields_in(pod)), name)) {
+      const json::value& folder = value_in(mounted.volume, "emptyDir");
+      if (folder.is_object() && text_in(folder, "medium").empty() && !gives_up(path))
+        out.push_back(printable(path));
+    }
+    return out;
+  }
 };
 
 bool is_on_lost_node(const Object& pod) {
@@ -57,8 +71,7 @@ class CarryPlanner {
         continue;
       }
       for (const auto& [path, written] : *answers[i]) {
-        if (!all[i].step->workload->disposable.contains({all[i].name, path}))
-          on_volume(all[i], path, written);
+        if (!all[i].gives_up(path)) on_volume(all[i], path, written);
       }
     }
     if (refusals_.empty()) return std::move(out_);
@@ -73,21 +86,26 @@ class CarryPlanner {
            !one.pod.annotation(agents::kReplica);
   }
 
-  // A dead machine or an earlier release must not block every update.
+  // A silent node may return with the files. But a node that can never answer must not block every
+  // update, and a dead one blocks only services that are known to have such volumes.
   void on_no_answer(const Predecessor& one, const Error& error) {
-    const bool is_earlier = format_in(one.manifest()) < Format::kLikeDocker;
-    if (!one.step->renews_pods || (!is_earlier && !begins_to_keep(one))) return;
-    const std::string why = fmt::format(
-        "can't tell whether {} has files in a volume of its image: {}", one.name, error.message);
-    const bool may_answer = error.code != Code::kMethodNotAllowed &&
-                            error.code != Code::kForbidden && !is_on_lost_node(one.pod);
-    if (begins_to_keep(one) || may_answer) {
-      refusals_.insert(
-          fmt::format("{}. Try again, or give such files up with `kubus compose down {}`", why,
-                      one.step->workload->service));
-    } else {
-      fmt::print(stderr, "Warning: {}\n", why);
-    }
+    const std::vector<std::string> paths = one.paths_at_risk();
+    const bool has_unknown_volumes =
+        format_in(one.manifest()) < Format::kLikeDocker || begins_to_keep(one);
+    if (!one.step->renews_pods || (paths.empty() && !has_unknown_volumes)) return;
+    const std::string listed = fmt::format("{}", fmt::join(paths, ", "));
+    const std::string why = fmt::format("can't tell whether {} has files in {} on the node {}: {}",
+                                        one.name, paths.empty() ? "a volume of its image" : listed,
+                                        one.pod.field("spec.nodeName").value_or(""), error.message);
+    const bool can_answer = error.code != Code::kMethodNotAllowed && error.code != Code::kForbidden;
+    const bool waits = can_answer && (!paths.empty() || !is_on_lost_node(one.pod));
+    if (!waits && !begins_to_keep(one)) return fmt::print(stderr, "Warning: {}\n", why);
+    const std::string give_up =
+        has_unknown_volumes ? fmt::format("`kubus compose down {}`", one.step->workload->service)
+                            : fmt::format("`{}: [{}]` in the service", kDisposableField, listed);
+    refusals_.insert(
+        fmt::format("{}. This update would discard such files. Try again, or give them up with {}",
+                    why, give_up));
   }
 
   void on_volume(const Predecessor& one, const std::string& path, bool written) {
@@ -179,8 +197,7 @@ Status check_kept_volumes(const Project& project, const std::vector<std::string>
     const std::string name = service_name(given);
     const json::object& running = running_workload(project, name);
     const Node* paths = node.find(kKeepField);
-    if (paths == nullptr || running.empty() || (!services.empty() && !is_among(services, name)))
-      continue;
+    if (paths == nullptr || running.empty() || !is_among(services, name)) continue;
     for (const std::string& path : texts_of(*paths)) {
       if (volumes_by_path(running, name)[normal_path(path)].claim().empty())
         return Error(

@@ -16,12 +16,12 @@ struct Carrying {
 };
 
 // Writes nothing. Warns about the files of Pods that stay. kConflict names the files that would be
-// lost, and the lines that keep them or give them up.
+// lost, or the silent node that may have some, and the lines that keep them or give them up.
 Result<Carrying> plan_carrying(Session& session, const Place& place,
                                const std::vector<ReleaseStep>& steps);
 
-// For `down` of these services; none named: of all. kConflict: one has a line to keep a volume that
-// no `up` has carried over yet.
+// For `down` of these services. kConflict: one has a line to keep a volume that no `up` has carried
+// over yet.
 Status check_kept_volumes(const Project& project, const std::vector<std::string>& services);
 
 // Docker keeps a container whose mounted files have changed, or whose command has ended. If `after`

@@ -12,7 +12,9 @@
 
 #include "cli/compose/arguments.h"
 #include "cli/compose/node.h"
+#include "cli/compose/origin.h"
 #include "cli/compose/ports.h"
+#include "cli/compose/scope.h"
 #include "cli/compose/translate.h"
 #include "cli/compose/values.h"
 #include "schemas/lib/base/strings.h"
@@ -22,6 +24,7 @@ namespace {
 
 namespace json = boost::json;
 using testing::Contains;
+using testing::ElementsAre;
 using testing::HasSubstr;
 
 class ComposeTest : public testing::Test {
@@ -610,6 +613,73 @@ TEST_F(ComposeTest, AnUnknownImageKeepsTheVolumesOfTheRunningOne) {
   standing_.format = Format::kNewProject;
   standing_.workloads["a"] = only_workload("    x-kubus-keep: [/data]\n");
   EXPECT_EQ(only_workload(""), standing_.workloads["a"]);
+}
+
+TEST_F(ComposeTest, TemporaryFoldersGetAClaimOnlyOnRequest) {
+  standing_.format = Format::kNewProject;
+  for (const std::string path : {"/tmp", "/var/tmp", "/run", "/var/run"}) {
+    standing_.workloads.clear();
+    standing_.images["a"] = {"i", "", json::object{{"Volumes", json::object{{path + "/", 0}}}}};
+    EXPECT_THAT(part_of("", "/spec/volumes/0"), HasSubstr("emptyDir"));
+    EXPECT_EQ(only_workload("    x-kubus-domain: a.example\n").at("spec").at("strategy").at("type"),
+              "RollingUpdate");
+    const json::object kept = only_workload("    x-kubus-keep: " + path + "\n");
+    EXPECT_THAT(part_of(kept, "/spec/volumes/0"), HasSubstr("volumes-of-a.p"));
+    standing_.workloads["a"] = kept;
+    EXPECT_EQ(only_workload(""), kept);
+  }
+  EXPECT_THAT(part_of("    volumes: [/tmp/logs]\n", "/spec/volumes/0"), HasSubstr("volumes-of-a"));
+}
+
+TEST_F(ComposeTest, DownDeletesOnlyWhatTheFilesName) {
+  translate_text(R"(name: p
+services:
+  a: {image: i, volumes: ['own:/a', 'both:/b', 'outside:/c']}
+  b: {image: i, profiles: [debug], volumes: ['both:/b', 'of_b:/d']}
+volumes: {own: {name: mine}, both: , of_b: , unused: , outside: {external: true}})");
+  const DownScope whole = scope_of_down(project_, {.volumes = true});
+  EXPECT_THAT(whole.claims, ElementsAre("both", "mine", "unused", "volumes-of-a.p"));
+  EXPECT_THAT(whole.idle_claims, ElementsAre("of-b"));
+  EXPECT_THAT(scope_of_down(project_, {}).claims, ElementsAre());
+  EXPECT_THAT(scope_of_down(project_, {{"b"}, true}).claims, ElementsAre("of-b", "volumes-of-b.p"));
+  const DownScope wide = scope_of_down(project_, {.volumes = true, .remove_orphans = true});
+  EXPECT_EQ(wide.claims, whole.claims);
+  for (const std::string label : {"a", "a.run", "b", "b.run", "other", "other.run", ""}) {
+    EXPECT_EQ(whole.covers(label), label.starts_with('a')) << label;
+    EXPECT_EQ(wide.covers(label), label.starts_with('a') || label.starts_with("other")) << label;
+  }
+}
+
+TEST(ComposeOrigin, CheckoutsOfOneRepositoryAreTheSame) {
+  for (const char* url :
+       {"git@Example.org:ann/app.git", "ssh://git@example.org:2222/ann/app",
+        "https://ci:p@ss@example.org/ann/app.git/", "https://example.org/ann/app?token=1"})
+    EXPECT_EQ(repository_name(url), "example.org/ann/app") << url;
+  EXPECT_EQ(repository_name("file:///home/Ann/app/.git"), "/home/Ann/app");
+  const ProjectOrigin laptop{"example.org/ann/app", "/app"};
+  EXPECT_TRUE(laptop.is_same({"example.org/ann/app", "/ci/app"}));
+  EXPECT_TRUE(laptop.is_same({"", "/app"}));
+  EXPECT_FALSE(laptop.is_same({"example.org/bob/app", "/app"}));
+  EXPECT_FALSE(laptop.is_same({"", "/bob/app"}));
+}
+
+TEST_F(ComposeTest, ALargeFileIsNotReadWhole) {
+  EXPECT_THAT(errors_of("    configs: [seed]\nconfigs: {seed: {file: /dev/zero}}\n"),
+              HasSubstr("seed exceeds 1 MiB"));
+  EXPECT_THAT(errors_of("    env_file: /dev/zero\n"), HasSubstr("/dev/zero exceeds 16 MiB"));
+  EXPECT_THAT(errors_of("    env_file: .\n"), HasSubstr("Is a directory"));
+  write("full", std::string(1 << 20, 'x'));
+  EXPECT_EQ(errors_of("    secrets: [full]\nsecrets: {full: {file: full}}\n"), "");
+  const std::string extending = write("more.yaml", R"(services:
+  a: {extends: {file: /dev/zero, service: b}})");
+  for (const ProjectOptions& options :
+       {ProjectOptions{.files = {"/dev/zero"}}, ProjectOptions{.files = {extending}},
+        ProjectOptions{.env_file = "/dev/zero"}})
+    EXPECT_THAT(read_project(options).error().message, HasSubstr("/dev/zero exceeds 16 MiB"));
+  // The refusal comes before the mistake at the end, so before the tree is built.
+  std::string list = "a:\n";
+  for (int i = 0; i < 201'000; ++i) list += "- b\n";
+  EXPECT_THAT(parse_nodes(list + "- [", "f").error().message, HasSubstr("exceeds 100,000 values"));
 }
 
 TEST_F(ComposeTest, OnlyFilesThatNobodyWritesTravel) {

@@ -94,7 +94,7 @@ void read_env_file(Service& s, const Node& entry) {
   const Node *required = entry.find("required"), *format = entry.find("format");
   if (required != nullptr && !bool_of(*required, &s.report).value_or(true) && !exists(path)) return;
   if (format != nullptr && !is_one_of(*format, {"raw"}, &s.report)) return;
-  auto text = read_file(path);
+  auto text = read_text_file(path);
   if (!text) return s.report.error(entry, text.error().message);
   Node own = s.node.find("environment") != nullptr ? as_map(*s.node.find("environment")) : Node();
   Lookup lookup = [&](std::string_view name) -> std::optional<std::string> {

@@ -9,7 +9,6 @@
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/validation/validation.h"
-#include "services/common/host/os/files.h"
 #include "services/common/kinds/acme/names.h"
 
 namespace kubus::cli::compose {
@@ -30,8 +29,10 @@ std::set<int64_t> ports_of_dockerfile(const Service& s) {
       std::filesystem::path(s.build->arguments.back()) / (name.empty() ? "Dockerfile" : name);
   std::error_code code;
   if (!std::filesystem::is_regular_file(file, code)) return out;
-  for (const std::string& line : read_lines(file.string())) {
-    std::istringstream words(line);
+  auto text = read_text_file(file.string());
+  if (!text) return out;  // the builder reports it
+  for (std::string_view rest = *text; !rest.empty();) {
+    std::istringstream words(std::string(take_until(&rest, '\n')));
     std::string word;
     if (!(words >> word) || to_lower(word) != "expose") continue;
     for (out.clear(); words >> word;) out.insert(leading_integer<uint16_t>(word));

@@ -66,13 +66,15 @@ std::string mount_replica_folder(Service& s, const Node& at, const Mount& m) {
 bool keeps_volume(Service& s, const Node& at, const std::string& path) {
   if (listed_paths(s, kDisposableField).contains(path) || s.replicas == Replicas::kOneOff)
     return false;
+  const bool is_wanted = listed_paths(s, kKeepField).contains(path) || kept_paths(s).contains(path);
+  if (is_temporary_folder(path) && !is_wanted) return false;
   if (s.replicas == Replicas::kUnnumbered) {
     s.report.note(at, printable(path) +
                           " is emptied when the Pod is replaced, because the Pods of a global "
                           "service or a parallel Job have no volumes of their own");
     return false;
   }
-  if (listed_paths(s, kKeepField).contains(path) || kept_paths(s).contains(path)) return true;
+  if (is_wanted) return true;
   if (s.format() < Format::kLikeDocker) {
     s.report.note(at, fmt::format("{0} is emptied when the Pod is replaced; name the volume, or "
                                   "write `{1}: [{0}]`, to keep its files",
@@ -136,6 +138,10 @@ Node completed_healthcheck(const Service& s) {
 
 std::string claim_of_unnamed_volumes(const std::string& project, const std::string& service) {
   return kUnnamedVolumesPrefix + service + "." + project;
+}
+
+bool is_temporary_folder(std::string_view path) {
+  return path == "/tmp" || path == "/var/tmp" || path == "/run" || path == "/var/run";
 }
 
 void add_unnamed_volume(Service& s, const Node& at, const Mount& m) {

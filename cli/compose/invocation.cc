@@ -9,6 +9,7 @@
 #include "cli/compose/building.h"
 #include "cli/compose/carrying.h"
 #include "cli/compose/machines.h"
+#include "cli/compose/origin.h"
 #include "cli/compose/ports.h"
 #include "cli/compose/pulling.h"
 #include "cli/compose/release.h"
@@ -151,6 +152,7 @@ Result<Translation> prepare_release(const Invocation& call, Session& session,
   if (!all) return all;
   Translation draft = only(*std::move(all), services, !o.has("no-deps"));
   if (purpose != BuildOptions::Purpose::kConfig) {
+    if (Status s = check_origin(session, place, *project, false); !s) return s.error();
     if (Status s = check_paths(session, place, draft); !s) return s.error();
     if (Status s = check_classes(session, place, draft); !s) return s.error();
     PortSurroundings around{{}, {}, place.ns, place.project, o.flag("remove-orphans")};
@@ -163,6 +165,7 @@ Result<Translation> prepare_release(const Invocation& call, Session& session,
     pull = {PullOptions::Purpose::kRelease, o.text("pull"),
             !o.has("pull") && (o.given("guard") || !o.flag("wait"))};
   if (Status s = find_images_for(call, session, draft, pull, project); !s) return s.error();
+  if (purpose == BuildOptions::Purpose::kUp) record_origin(session, place, *project, false);
   all = project->standing.one_off.empty() ? translation_of(*project) : draft_of(*project);
   if (!all) return all;
   return only(*std::move(all), services, !o.has("no-deps"));

@@ -29,6 +29,9 @@ std::string mount(Service& s, const Node& at, const std::string& wish, boost::js
                   const Mount& m);
 boost::json::object claim_manifest(const std::string& name, const std::string& size);
 
+// Whether programs expect to lose their files at this path, as in /tmp. A volume without a name is
+// then disposable, unless the service keeps it.
+bool is_temporary_folder(std::string_view path);
 // Mounts an anonymous volume or one of the image: a folder for each replica, or an emptyDir.
 void add_unnamed_volume(Service& s, const Node& at, const Mount& m);
 

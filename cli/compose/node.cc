@@ -17,6 +17,7 @@ namespace {
 // Aliases may name the same node again and again.
 constexpr size_t kMaxNodes = 100'000, kMaxTextBytes = 16 << 20;
 constexpr int kMaxDepth = 100;
+constexpr const char* kLimitsOfFile = "the file exceeds 100,000 values, 16 MiB or 100 levels";
 
 class NodeReader {
  public:
@@ -25,7 +26,7 @@ class NodeReader {
   Node read(const YAML::Node& from, int depth = 0) {
     bytes_ += from.IsScalar() ? from.Scalar().size() : 0;
     if (++count_ > kMaxNodes || bytes_ > kMaxTextBytes || depth > kMaxDepth)
-      throw YAML::Exception(from.Mark(), "the file exceeds 100,000 values, 16 MiB or 100 levels");
+      throw YAML::Exception(from.Mark(), kLimitsOfFile);
     Node out;
     out.file = file_;
     out.line = from.Mark().line + 1;
@@ -92,8 +93,9 @@ class NodeReader {
   size_t count_ = 0, bytes_ = 0;
 };
 
-// At a stray comma yaml-cpp reports empty documents without end, and LoadAll() would keep them all.
-void check_documents_end(const std::string& text) {
+// LoadAll() keeps hundreds of bytes for each key and value, so they are counted first. At a stray
+// comma, yaml-cpp even reports empty documents without end.
+void check_size(const std::string& text) {
   struct Progress : YAML::EventHandler {
     using At = const YAML::Mark&;
     using Text = const std::string&;
@@ -102,13 +104,19 @@ void check_documents_end(const std::string& text) {
         throw YAML::Exception(mark, "unexpected character");
     }
     void OnDocumentEnd() override {}
-    void OnNull(At, YAML::anchor_t) override {}
-    void OnAlias(At, YAML::anchor_t) override {}
-    void OnScalar(At, Text, YAML::anchor_t, Text) override {}
-    void OnSequenceStart(At, Text, YAML::anchor_t, YAML::EmitterStyle::value) override {}
+    void OnNull(At at, YAML::anchor_t) override { count(at); }
+    void OnAlias(At at, YAML::anchor_t) override { count(at); }
+    void OnScalar(At at, Text, YAML::anchor_t, Text) override { count(at); }
+    void OnSequenceStart(At at, Text, YAML::anchor_t, YAML::EmitterStyle::value) override {
+      count(at);
+    }
     void OnSequenceEnd() override {}
-    void OnMapStart(At, Text, YAML::anchor_t, YAML::EmitterStyle::value) override {}
+    void OnMapStart(At at, Text, YAML::anchor_t, YAML::EmitterStyle::value) override { count(at); }
     void OnMapEnd() override {}
+    void count(At at) {
+      if (++keys_and_values > 2 * kMaxNodes) throw YAML::Exception(at, kLimitsOfFile);
+    }
+    size_t keys_and_values = 0;
     int position = -1;
   };
   std::istringstream in(text);
@@ -166,7 +174,7 @@ Result<std::vector<Node>> parse_nodes(std::string_view bytes, const std::string&
   auto text = codec::decode_text(bytes);
   if (!text) return Error(Code::kBadRequest, file + ": " + text.error().message);
   try {
-    check_documents_end(*text);
+    check_size(*text);
     NodeReader reader(file);
     std::vector<Node> out;
     for (const YAML::Node& document : YAML::LoadAll(*text)) {

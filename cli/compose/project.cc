@@ -1,9 +1,11 @@
 #include "cli/compose/project.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 
 #include "cli/compose/extends.h"
 #include "cli/compose/merge.h"
@@ -80,7 +82,7 @@ Status replace_variables(Node* node, Project* project) {
 Result<std::vector<Node>> documents_of(const std::vector<std::string>& files) {
   std::vector<Node> out;
   for (const std::string& file : files) {
-    auto bytes = read_file(file);
+    auto bytes = read_text_file(file);
     if (!bytes) return bytes.error();
     auto documents = parse_nodes(*bytes, file);
     if (!documents) return documents;
@@ -114,6 +116,7 @@ Status set_name(const ProjectOptions& options, const std::vector<Node>& document
     // An error is reported with those of the other values.
     if (auto given = interpolate(file->text_of("name"), project->lookup())) name = *given;
   }
+  project->is_named_after_folder = name.empty();
   if (name.empty()) name = fs::path(project->directory).filename().string();
   project->name = object_name(name);
   if (project->name.empty())
@@ -128,7 +131,7 @@ Status set_name(const ProjectOptions& options, const std::vector<Node>& document
 Status read_variables(const std::string& file, bool required, Project* project) {
   std::error_code code;
   if (!required && (!exists(file) || fs::is_directory(file, code))) return {};
-  auto text = read_file(file);
+  auto text = read_text_file(file);
   if (!text) return text.error();
   std::set<std::string> unset;
   auto variables = parse_env_file(*text, project->lookup(), &unset);
@@ -217,6 +220,27 @@ Result<Project> read_project(const ProjectOptions& options) {
     (is_active(service.second, profiles) ? services : out.inactive.members)
         .push_back(std::move(service));
   return out;
+}
+
+Result<std::string> read_start_of_file(const std::string& path, size_t max_bytes) {
+  std::ifstream in(path, std::ios::binary);
+  if (!in) return errno_error("cannot read " + path);
+  std::string out;
+  std::array<char, 16 << 10> piece{};
+  while (in && out.size() < max_bytes) {
+    const size_t wanted = std::min(piece.size(), max_bytes - out.size());
+    in.read(piece.data(), static_cast<std::streamsize>(wanted));
+    out.append(piece.data(), static_cast<size_t>(in.gcount()));
+  }
+  if (in.bad()) return errno_error("cannot read " + path);
+  return out;
+}
+
+Result<std::string> read_text_file(const std::string& path) {
+  constexpr size_t kMaxBytes = 16 << 20;
+  auto text = read_start_of_file(path, kMaxBytes + 1);
+  if (text && text->size() > kMaxBytes) return Error(Code::kBadRequest, path + " exceeds 16 MiB");
+  return text;
 }
 
 std::string service_name(std::string_view name) {

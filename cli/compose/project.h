@@ -31,6 +31,7 @@ struct Project {
   // The services that run without kFormatAnnotation. Their Pods stay as earlier releases made them.
   std::set<std::string> earlier_services;
   Standing standing;
+  bool is_named_after_folder = false;  // no option, variable or line of the files gives its name
 
   const Node& services() const { return *root.find("services"); }
   // Variables of the environment take precedence over those of the env file.
@@ -41,6 +42,11 @@ struct Project {
 
 // kNotFound: there is no Compose file; kBadRequest names file and line.
 Result<Project> read_project(const ProjectOptions& options);
+
+// Reads no more than `max_bytes`, also from a pipe or a device, whose size isn't known before.
+Result<std::string> read_start_of_file(const std::string& path, size_t max_bytes);
+// Reads a Compose file, an env file or a Dockerfile. kBadRequest: it exceeds 16 MiB.
+Result<std::string> read_text_file(const std::string& path);
 
 // Returns the service in whose Pod this one runs, by `network_mode`; usually itself. Both are
 // results of service_name().

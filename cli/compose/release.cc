@@ -205,7 +205,7 @@ class ReleasePlanner {
     if (!claims) return claims.error();
     for (const Object& claim : *claims) {
       if (!wanted_.contains(claim.key()))
-        fmt::print(stderr, "{} is no longer used; its files stay until `down --volumes`\n",
+        fmt::print(stderr, "{} isn't used by the file; it stays with its files\n",
                    display_name(claim.kind(), claim.name()));
     }
     return {};

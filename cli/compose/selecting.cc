@@ -43,16 +43,6 @@ Translation only(Translation all, const std::vector<std::string>& services, bool
   return all;
 }
 
-std::set<ObjectName> own_claims(const Translation& all, const std::vector<std::string>& services) {
-  std::set<ObjectName> own, others;
-  for (const Workload& w : all.workloads)
-    (is_among(services, w.service) ? own : others).merge(sources_of(w.object));
-  std::erase_if(own, [&](const ObjectName& source) {
-    return source.first != "PersistentVolumeClaim" || others.count(source) != 0;
-  });
-  return own;
-}
-
 ObjectName name_of_manifest(const json::object& manifest) {
   return {string_in(manifest, "kind"), string_in(value_in(manifest, "metadata"), "name")};
 }

@@ -12,9 +12,6 @@ namespace kubus::cli::compose {
 // they depend on. The others become inactive, so start() leaves them alone. None named: all of it.
 Translation only(Translation all, const std::vector<std::string>& services, bool dependencies);
 
-// Returns the claims that these services mount, and no other service does.
-std::set<ObjectName> own_claims(const Translation& all, const std::vector<std::string>& services);
-
 // Returns the workload that runs the service, also as a guest; nullptr: there is none.
 const Workload* find_workload(const Translation& translation, std::string_view service);
 

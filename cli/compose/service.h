@@ -130,6 +130,8 @@ void add_names(const Service& service, std::map<std::string, std::string>* owner
 bool is_external(const Node& definition);
 // Whether the volume is a claim, and not what its `driver_opts` name.
 bool is_claim(const Node& definition);
+// Returns the claim of the volume with this key.
+std::string claim_name(const Project& project, const Node& definition, const std::string& key);
 // Whether the service has only `internal` networks, or none.
 bool is_internal(const Project& project, const Node& service);
 // Returns the policy that separates the service from other networks; nullopt: it needs none.

@@ -4,14 +4,17 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 
 #include "bus/kit/requests.h"
 #include "cli/compose/machines.h"
+#include "cli/compose/origin.h"
 #include "cli/compose/pulling.h"
 #include "cli/compose/selecting.h"
 #include "cli/objects/command_group.h"
 #include "cli/objects/data_losses.h"
 #include "cli/objects/resources.h"
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/hex.h"
 #include "schemas/lib/base/lookup.h"
 #include "schemas/meta/v1/meta_generated.h"
@@ -19,6 +22,8 @@
 #include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/images/pushed.h"
+#include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -50,21 +55,8 @@ Status remove(Session& session, const Object& object) {
   return {};
 }
 
-// No services named: the objects of all, and those that belong to none.
-Status remove_all(Session& session, const schema::KindInfo& kind, const Place& place,
-                  const std::vector<std::string>& services = {}) {
-  auto objects = objects_of(session, kind, place);
-  if (!objects) return objects.error();
-  for (const Object& object : *objects) {
-    if (object.key() == record_of_machines(place) || object.key() == record_of_images(place))
-      continue;
-    // The services that keep running may have resolved that address.
-    if (!services.empty() && object.annotation(agents::kAllPorts)) continue;
-    if (!services.empty() && !is_among(services, object.label(kServiceLabel).value_or("")))
-      continue;
-    if (Status s = remove(session, object); !s) return s;
-  }
-  return {};
+std::string_view service_label(const Object& object) {
+  return object.label(kServiceLabel).value_or("");
 }
 
 bool has_owner(const Object& object) {
@@ -72,57 +64,22 @@ bool has_owner(const Object& object) {
   return owners != nullptr && owners->size() > 0;
 }
 
-// Waits until the Pods of deleted workloads are gone. No services named: those of all.
+// Waits until the Pods of deleted workloads are gone.
 Status await_pods_end(Session& session, const Place& place,
-                      const std::vector<std::string>& services, const Deadline& deadline) {
-  auto pods = pods_of(session, place, services);
+                      const std::function<bool(std::string_view service)>& is_deleted,
+                      const Deadline& deadline) {
+  auto pods = pods_of(session, place, {});
   if (!pods) return pods.error();
   for (const Object& pod : *pods) {
-    if (!has_owner(pod)) continue;
+    if (!has_owner(pod) || !is_deleted(service_label(pod))) continue;
     if (Status s = await_end(session, pod, deadline); !s) return s;
   }
   return {};
 }
 
-// Deletes the Pods of `run`, which would keep their claims from being deleted.
-Status remove_one_offs(Session& session, const Place& place, std::vector<std::string> services,
-                       const Deadline& deadline) {
-  std::ranges::transform(services, services.begin(), one_off_label);
-  auto pods = pods_of(session, place, services);
-  if (!pods) return pods.error();
-  for (const Object& pod : *pods) {
-    if (!pod.annotation(agents::kAttended) || has_owner(pod) || !was_applied(pod)) continue;
-    // An undo of `down` must not run their commands again.
-    auto sent = call_aside(session, kit::delete_request(pod.key(), std::nullopt, {}));
-    if (!sent && sent.error().code != Code::kNotFound) return sent.error();
-    if (Status s = await_end(session, pod, deadline); !s) return s;
-  }
-  return {};
-}
-
-// The images stay pinned while the project has data, which an older image may not open.
-Status remove_record_of_images(Session& session, const Place& place) {
-  auto record = session.get(record_of_images(place));
-  auto claims = objects_of(session, schema::builtin_kind("", "persistentvolumeclaims"), place);
-  if (!record || !claims || !std::ranges::all_of(*claims, &Object::terminating)) return {};
-  return remove(session, *record);
-}
-
-// Deletes workloads, then their other objects. No services named: those of all.
-Status remove_services(Session& session, const Place& place,
-                       const std::vector<std::string>& services, const Deadline& deadline) {
-  if (Status s = record_machines(session, place); !s) return s;
-  for (const auto& [group, resource] : kWorkloads) {
-    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place, services); !s)
-      return s;
-  }
-  if (Status s = remove_one_offs(session, place, services, deadline); !s) return s;
-  if (Status s = await_pods_end(session, place, services, deadline); !s) return s;
-  for (const auto& [group, resource] : kPartsOfServices) {
-    if (Status s = remove_all(session, schema::builtin_kind(group, resource), place, services); !s)
-      return s;
-  }
-  return {};
+// These stay while the project has services or claims.
+std::vector<ObjectKey> lasting_records(const Place& place) {
+  return {record_of_images(place), record_of_origin(place)};
 }
 
 // Whether the cluster created the object by itself, for the namespace or for the project's objects.
@@ -150,7 +107,7 @@ Result<std::string> remaining_object(Session& session, const Place& place, bool 
     auto page = session.list_all(*kind, place.ns, "", "");
     if (!page) return page.error();
     for (const Object& object : page->items) {
-      if (object.key() == record_of_images(place)) continue;  // it stays only beside a claim
+      if (is_among(lasting_records(place), object.key())) continue;
       // The next `up` builds and orders these again.
       if (volumes && (is_build(object) || object.label(acme::kMark))) continue;
       if (!object.terminating() && !is_derived(object, place))
@@ -160,19 +117,8 @@ Result<std::string> remaining_object(Session& session, const Place& place, bool 
   return std::string();
 }
 
-}  // namespace
-
-Status stop(Session& session, const Place& place, bool volumes, const Deadline& deadline,
-            const schema::Registry& kinds) {
-  if (Status s = remove_services(session, place, {}, deadline); !s) return s;
-  if (Status s = remove_all(session, schema::builtin_kind("", "configmaps"), place); !s) return s;
-  if (volumes) {
-    const schema::KindInfo& claims = schema::builtin_kind("", "persistentvolumeclaims");
-    if (Status s = remove_all(session, claims, place); !s) return s;
-    auto record = session.get(record_of_machines(place));
-    if (Status s = record ? remove(session, *record) : Status(); !s) return s;
-  }
-  if (Status s = remove_record_of_images(session, place); !s) return s;
+Status remove_empty_namespace(Session& session, const Place& place, bool volumes,
+                              const schema::Registry& kinds) {
   auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", place.ns});
   if (!ns || ns->terminating() || !is_ours(*ns, place)) return {};
   auto remaining = remaining_object(session, place, volumes, kinds);
@@ -187,23 +133,149 @@ Status stop(Session& session, const Place& place, bool volumes, const Deadline& 
   return {};
 }
 
-Status stop_services(Session& session, const Place& place, const std::vector<std::string>& services,
-                     std::set<ObjectName> claims, const Deadline& deadline) {
-  if (Status s = remove_services(session, place, services, deadline); !s) return s;
-  // What runs may differ from the files.
-  auto workloads = workloads_of(session, place);
-  if (!workloads) return workloads.error();
-  for (const Object& workload : *workloads) {
-    if (is_among(services, workload.name())) continue;
-    for (const ObjectName& source : sources_of(fields_in(workload))) claims.erase(source);
+class Stopper {
+ public:
+  Stopper(Session& session, const Place& place, const DownScope& scope, const Deadline& deadline)
+      : session_(session), place_(place), scope_(scope), deadline_(deadline) {}
+
+  Status run(const schema::Registry& kinds) {
+    if (Status s = record_machines(session_, place_); !s) return s;
+    if (Status s = remove_workloads(); !s) return s;
+    if (Status s = remove_one_offs(); !s) return s;
+    auto is_deleted = [&](std::string_view service) { return scope_.covers(service); };
+    if (Status s = await_pods_end(session_, place_, is_deleted, deadline_); !s) return s;
+    for (const auto& [group, resource] : kPartsOfServices) {
+      if (Status s = remove_parts(schema::builtin_kind(group, resource)); !s) return s;
+    }
+    if (Status s = scope_.options.volumes ? remove_claims() : Status(); !s) return s;
+    if (!ends_project()) return {};
+    if (Status s = remove_config_maps(); !s) return s;
+    return remove_empty_namespace(session_, place_, scope_.options.volumes, kinds);
   }
-  auto all = objects_of(session, schema::builtin_kind("", "persistentvolumeclaims"), place);
-  if (!all) return all.error();
-  for (const Object& claim : *all) {
-    if (claims.count({claim.kind().kind, std::string(claim.name())}) == 0) continue;
-    if (Status s = remove(session, claim); !s) return s;
+
+ private:
+  bool ends_project() const { return scope_.is_whole() && !has_remaining_services_; }
+
+  // The folders of other services outlive a `down`, and their next Pods must find them.
+  bool forgets_machines() const {
+    return scope_.options.volumes && ends_project() &&
+           std::ranges::all_of(former_folders(session_, place_),
+                               [&](const auto& entry) { return scope_.covers(entry.first); });
   }
-  return {};
+
+  static void say_stays(const Object& object, const std::string& why) {
+    std::fflush(stdout);
+    fmt::print(stderr, "{} stays: {}\n", display_name(object.kind(), object.name()), why);
+  }
+
+  void keep(const Object& object, const boost::json::object& workload) {
+    has_remaining_services_ = true;
+    for (const ObjectName& source : sources_of(workload))
+      users_.emplace(source, display_name(object.kind(), object.name()));
+    if (!scope_.is_whole()) return;
+    say_stays(object, scope_.spares(service_label(object))
+                          ? "its profile isn't active; --profile '*' includes all profiles"
+                          : "it isn't in the file; --remove-orphans deletes it");
+  }
+
+  Status remove_workloads() {
+    auto workloads = workloads_of(session_, place_);
+    if (!workloads) return workloads.error();
+    for (const Object& workload : *workloads) {
+      if (!scope_.covers(service_label(workload))) {
+        keep(workload, fields_in(workload));
+      } else if (Status s = remove(session_, workload); !s) {
+        return s;
+      }
+    }
+    return {};
+  }
+
+  // Deletes the Pods of `run`, which would keep their claims from being deleted.
+  Status remove_one_offs() {
+    auto all = pods_of(session_, place_, {});
+    if (!all) return all.error();
+    for (const Object& pod : *all) {
+      if (!pod.annotation(agents::kAttended) || has_owner(pod) || !was_applied(pod)) continue;
+      const bool is_left_over = pod.annotation(agents::kDescribeImages) ||
+                                (scope_.spares(service_label(pod)) && pods::is_finished(pod));
+      if (!scope_.covers(service_label(pod)) && !(scope_.is_whole() && is_left_over)) {
+        keep(pod, as_workload(fields_in(pod)));
+        continue;
+      }
+      // An undo of `down` must not run their commands again.
+      auto sent = call_aside(session_, kit::delete_request(pod.key(), std::nullopt, {}));
+      if (!sent && sent.error().code != Code::kNotFound) return sent.error();
+      if (Status s = await_end(session_, pod, deadline_); !s) return s;
+    }
+    return {};
+  }
+
+  Status remove_parts(const schema::KindInfo& kind) {
+    auto objects = objects_of(session_, kind, place_);
+    if (!objects) return objects.error();
+    for (const Object& object : *objects) {
+      // The services that keep running may have resolved a fixed address.
+      const bool is_of_deleted_service =
+          scope_.covers(service_label(object)) && !object.annotation(agents::kAllPorts);
+      if (!is_of_deleted_service && !ends_project()) continue;
+      if (Status s = remove(session_, object); !s) return s;
+    }
+    return {};
+  }
+
+  Status remove_claims() {
+    KUBUS_CHECK(scope_.options.volumes);
+    auto claims = objects_of(session_, schema::builtin_kind("", "persistentvolumeclaims"), place_);
+    if (!claims) return claims.error();
+    for (const Object& claim : *claims) {
+      const std::string name(claim.name());
+      const bool is_idle = scope_.idle_claims.contains(name);
+      const bool is_in_scope =
+          claim.key() == key_in(place_, machine_claim(place_))
+              ? forgets_machines()
+              : scope_.claims.contains(name) || (is_idle && storage::volume_of(claim).empty());
+      if (auto user = users_.find({claim.kind().kind, name}); user != users_.end()) {
+        if (is_in_scope || scope_.is_whole()) say_stays(claim, user->second + " uses it");
+      } else if (is_in_scope) {
+        if (Status s = remove(session_, claim); !s) return s;
+      } else if (scope_.is_whole() && !claim.terminating()) {
+        say_stays(claim,
+                  fmt::format("{}; `kubus delete pvc {} -n {}` deletes it",
+                              is_idle ? "only inactive profiles use it" : "it isn't in the file",
+                              name, place_.ns));
+      }
+    }
+    return {};
+  }
+
+  Status remove_config_maps() {
+    auto maps = objects_of(session_, schema::builtin_kind("", "configmaps"), place_);
+    if (!maps) return maps.error();
+    auto claims = objects_of(session_, schema::builtin_kind("", "persistentvolumeclaims"), place_);
+    // The images stay pinned while the project has data, which an older image may not open.
+    const bool has_data = !claims || !std::ranges::all_of(*claims, &Object::terminating);
+    for (const Object& map : *maps) {
+      if (has_data && is_among(lasting_records(place_), map.key())) continue;
+      if (map.key() == record_of_machines(place_) && !forgets_machines()) continue;
+      if (Status s = remove(session_, map); !s) return s;
+    }
+    return {};
+  }
+
+  Session& session_;
+  const Place& place_;
+  const DownScope& scope_;
+  const Deadline& deadline_;
+  bool has_remaining_services_ = false;
+  std::map<ObjectName, std::string> users_;  // a remaining workload or Pod that reads the object
+};
+
+}  // namespace
+
+Status stop(Session& session, const Place& place, const DownScope& scope, const Deadline& deadline,
+            const schema::Registry& kinds) {
+  return Stopper(session, place, scope, deadline).run(kinds);
 }
 
 Status retire(Session& session, const Place& place, const Object& object,
@@ -211,7 +283,8 @@ Status retire(Session& session, const Place& place, const Object& object,
   if (Status s = remove(session, object); !s) return s;
   if (Status s = await_end(session, object, deadline); !s) return s;
   if (pod_spec_of(fields_in(object)).empty()) return {};
-  return await_pods_end(session, place, {std::string(object.name())}, deadline);
+  auto is_deleted = [&](std::string_view service) { return service == object.name(); };
+  return await_pods_end(session, place, is_deleted, deadline);
 }
 
 Status await_end(Session& session, const Object& object, const Deadline& deadline) {

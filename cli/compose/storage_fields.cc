@@ -12,7 +12,6 @@
 #include "schemas/lib/base/nearest.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/host/node/pod_options.h"
-#include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/standbys.h"
 
@@ -70,11 +69,6 @@ std::string defined_name(const Node& definition, std::string_view key) {
   std::string_view given = definition.text_of("name");
   if (given.empty() && external != nullptr) given = external->text_of("name");
   return object_name(given.empty() ? key : given);
-}
-
-std::string claim_name(const Project& project, const Node& definition, const std::string& key) {
-  auto own = project.standing.claims.find(key);
-  return own == project.standing.claims.end() ? defined_name(definition, key) : own->second;
 }
 
 // ---- driver_opts ----
@@ -277,7 +271,7 @@ std::optional<std::string> content_of(const Project& project, const Node& v, Rep
     report->error(v, "expected `file`, `environment`, `content` or `external: true`");
     return std::nullopt;
   }
-  auto text = read_file(project.path_of(file->text));
+  auto text = read_start_of_file(project.path_of(file->text), kMaxFileBytes + 1);
   if (!text) report->error(*file, text.error().message);
   return text ? std::optional(*text) : std::nullopt;
 }
@@ -314,8 +308,10 @@ void add_files(const Project& project, const FileKind& kind, Report* report, jso
     if (is_external(definition) || !is_used(project, kind, name)) continue;
     auto content = content_of(project, definition, report);
     if (!content) continue;
-    if (content->size() > kMaxFileBytes)
+    if (content->size() > kMaxFileBytes) {
       report->error(definition, name + " exceeds 1 MiB; mount it as a volume");
+      continue;
+    }
     bool secret = kind.list == kSecrets.list;
     json::object o =
         object(secret ? "Secret" : "ConfigMap", file_object_name(kind, &definition, name));
@@ -384,6 +380,11 @@ bool is_claim(const Node& definition) {
   return is_external(definition) || options == nullptr ||
          std::all_of(options->members.begin(), options->members.end(),
                      [](const auto& option) { return option.first == "size"; });
+}
+
+std::string claim_name(const Project& project, const Node& definition, const std::string& key) {
+  auto own = project.standing.claims.find(key);
+  return own == project.standing.claims.end() ? defined_name(definition, key) : own->second;
 }
 
 std::set<ObjectName> external_objects(const Project& project) {

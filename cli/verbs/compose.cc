@@ -15,6 +15,7 @@
 #include "cli/compose/executing.h"
 #include "cli/compose/invocation.h"
 #include "cli/compose/logs.h"
+#include "cli/compose/origin.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/starting.h"
 #include "cli/compose/stopping.h"
@@ -236,6 +237,8 @@ Status release(const Invocation& call, const compose::Project& project, bool may
   Status started =
       compose::start(call, **session, place, *translation, options, Deadline(**session, *timeout));
   if (!started || call.exit_code != 0) return started;
+  // A folder can have the project's name by chance, so its `up` keeps warning.
+  if (!project.is_named_after_folder) record_origin(**session, place, project, true);
   // A Pod has got an image that couldn't be pulled before, so its volumes are known now.
   if (may_repeat && active.standing.has_unpulled_image && options.wait && !options.atomic)
     return release(call, project, false);
@@ -269,22 +272,17 @@ Status down(const Invocation& call, const compose::Project& project) {
               name, host));
   }
   begin_slow_command(**session);
-  bool volumes = call.options.flag("volumes");
-  compose::Project whole = with_profiles(project, {}, true);
-  const Status surveyed = read_standing(**session, place, &whole);
-  if (Status s = volumes ? Status() : check_kept_volumes(whole, services); !s) return s;
-  if (services.empty()) return compose::stop(**session, place, volumes, deadline, call.kinds);
-  std::set<compose::ObjectName> claims;
-  if (volumes) {
-    if (!surveyed) return surveyed;
-    auto all = draft_of(whole);
-    if (!all) return all.error();
-    claims = compose::own_claims(*all, services);
-    for (const std::string& name : services)
-      claims.emplace("PersistentVolumeClaim",
-                     compose::claim_of_unnamed_volumes(place.project, name));
+  const bool volumes = call.options.flag("volumes");
+  if (Status s = check_origin(**session, place, project, volumes); !s) return s;
+  compose::Project surveyed = project;
+  (void)read_standing(**session, place, &surveyed);  // a conflict that stops `up` mustn't stop this
+  const compose::DownScope scope =
+      scope_of_down(surveyed, {services, volumes, call.options.flag("remove-orphans")});
+  if (!volumes) {
+    if (Status s = check_kept_volumes(with_profiles(surveyed, {}, true), scope.services); !s)
+      return s;
   }
-  return compose::stop_services(**session, place, services, std::move(claims), deadline);
+  return compose::stop(**session, place, scope, deadline, call.kinds);
 }
 
 Result<std::vector<Object>> named_pods(const Invocation& call, const compose::Project& project,

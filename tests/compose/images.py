@@ -16,6 +16,7 @@ MEDIA = "application/vnd.docker."
 KINDS: dict[str, dict[str, Any]] = {
     "plain": {},
     "volume": {"Volumes": {"/declared": {}}},
+    "temporary": {"Volumes": {"/tmp": {}}},
     "user": {"Volumes": {"/declared": {}}, "User": "app", "WorkingDir": "/data"},
     "checked": {"Healthcheck": {"Test": ["CMD", "/app", "healthy"], "Interval": 2 * 10**9, "Retries": 20}},
 }

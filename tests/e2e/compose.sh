@@ -132,7 +132,7 @@ refuse "not found in \$PATH" up typo
 failure() { ! kubus compose up --timeout 2 "$1"; }
 eventually 30 "not found in \$PATH" failure loops
 eventually 30 "its healthcheck failed: no answer" failure sick
-expect "namespace/some deleted" kubus compose down --volumes
+expect "namespace/some deleted" kubus compose --profile bad down --volumes
 cd "$work/shop"
 
 say "a guard keeps a release that serves, and reverts one that can't start"
@@ -163,5 +163,7 @@ say "an anonymous volume works where the image has no folder"
 echo 'services: {own: {image: "kubus.local/web:1", entrypoint: [ls, -d, /empty], volumes: [/empty]}}' >compose.yaml
 expect "deployment.apps/own" up --remove-orphans
 eventually 20 /empty kubus compose logs own
-expect "namespace/shop deleted" kubus compose down --volumes
+expect "persistentvolumeclaim/conf stays: it isn't in the file" kubus compose down --volumes
+kubus delete pvc conf -n shop >/dev/null
+expect "namespace/shop deleted" kubus compose down
 say "passed"

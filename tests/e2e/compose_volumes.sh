@@ -67,6 +67,74 @@ ann undo last --yes >/dev/null
 up >/dev/null
 equal kept inside reader 'cat /declared/a'
 
+say "down deletes only the services and volumes of its file and its profiles"
+project shop <<'YAML'
+services:
+  db: {<<: *idle, image: "$REGISTRY/site:1", env_file: .env, secrets: [key], volumes: ["orders:/data"]}
+  debug: {<<: *idle, image: "$REGISTRY/site:1", profiles: [debug], volumes: ["traces:/data"]}
+  never: {<<: *idle, image: "$REGISTRY/site:1", profiles: [never], volumes: ["empty:/data"]}
+volumes: {orders: , traces: , empty: }
+secrets: {key: {file: .env}}
+YAML
+echo WORD=open >.env
+cat >tests.yaml <<'YAML'
+services: {checks: {image: "$REGISTRY/site:1", init: true, volumes: ["cache:/data", "orders:/own"]}}
+volumes: {cache: , orders: }
+YAML
+# objects KINDS: those of the project that aren't being deleted, on one line.
+objects() {
+  ann get "$1" -l kubus.io/compose-project=shop -o json |
+    jq -r '[.items[].metadata | select(.deletionTimestamp | not) | .name] | join(" ")'
+}
+up --profile debug >/dev/null
+inside db 'echo rows | tee /data/a >/declared/a'
+settings=$(objects secrets,configmaps)
+up -f tests.yaml >/dev/null
+expect "deployment.apps/db stays: it isn't in the file" ann compose -f tests.yaml down --volumes
+equal "db debug" objects deployments
+equal "empty orders traces volumes-of-db.shop volumes-of-debug.shop" objects pvc
+equal "$settings" objects secrets,configmaps
+sed -i 's/, "orders:.own"//; s/, orders: //' tests.yaml
+ann compose -f tests.yaml down --volumes --remove-orphans >/dev/null
+equal "" objects deployments,secrets
+up --profile debug >/dev/null
+equal "rows rows" inside db 'echo $(cat /data/a /declared/a)'
+
+say "another folder of the same name is warned, and deletes no volume"
+said() { "$@" 2>&1; }
+mkdir "$work/bob" "$work/ci"
+cp -r "$work/shop" "$work/bob/"
+git init -q
+git remote add origin git@example.test:ann/shop.git
+lacks "came from" said up
+cp -r "$work/shop" "$work/ci/"
+git -C "$work/ci/shop" remote set-url origin https://ci:token@example.test/ann/shop
+lacks "came from" said up -f "$work/ci/shop/compose.yaml"
+cd "$work/bob/shop"
+expect "came from example.test/ann/shop, and these files come from $PWD" up
+refuse 'add `-p shop`. Nothing was changed' ann compose down --volumes
+equal rows inside db 'cat /data/a'
+expect "came from" up -p shop
+expect "deployment.apps/debug stays: its profile isn't active" ann compose down --volumes
+equal "traces volumes-of-debug.shop" objects pvc
+ann compose --profile '*' down --volumes >/dev/null
+equal "" objects deployments,pvc,secrets,configmaps,services
+
+say "a silent node may have files, so its Pod isn't replaced"
+project agent <<'YAML'
+services:
+  agent: {<<: *idle, image: "$REGISTRY/site:1", labels: {v: $V}, deploy: {mode: global}, volumes: [/tmp]}
+YAML
+V=1 up >/dev/null
+kill -STOP "$(pid_of kubelet)"
+# The subshell lets the kubelet go on after a failure too.
+(V=2 refuse 'give them up with `x-kubus-disposable: [/declared]`' up --wait=false) || failed=yes
+kill -CONT "$(pid_of kubelet)"
+[[ -z ${failed:-} ]]
+inside agent 'echo 1 >/tmp/a; echo 1 >/declared/a'
+sed -i 's|volumes: |x-kubus-disposable: [/declared], &|' compose.yaml
+V=2 expect "agent configured" up
+
 say "an earlier service stays as it is, and no update discards its files"
 project earlier <<'YAML'
 services:
@@ -95,4 +163,12 @@ up --pull always >/dev/null
 equal "2 1" inside old 'echo $VERSION $(cat /declared/a)'
 ann undo last --yes >/dev/null
 eventually 60 "1 1" inside old 'echo $VERSION $(cat /declared/a)'
+
+say "files in an image's /tmp don't hold up an earlier service"
+ann compose down --volumes >/dev/null
+publish java:1 temporary 1
+project java <<<'services: {old: {<<: *idle, image: "$REGISTRY/java:1", labels: {v: $V}}}'
+up_as_earlier >/dev/null
+inside old 'echo 1 >/tmp/a'
+V=2 expect "old configured" up
 say "passed"
