@@ -9,6 +9,7 @@
 #include "agents/machine/commands/cluster/starting.h"
 #include "agents/machine/commands/doctor/wireguard.h"
 #include "agents/machine/interface/commands.h"
+#include "agents/machine/join/holder.h"
 #include "agents/machine/join/joining.h"
 #include "agents/machine/join/plane_token.h"
 #include "agents/machine/setup/components.h"
@@ -59,7 +60,8 @@ Status end_previous_node(const Layout& layout) {
     std::filesystem::remove_all(network, code);
     if (code) return Error(Code::kInternal, "cannot remove " + network + ": " + code.message());
   }
-  return drop_cached_volumes(layout);
+  if (Status s = drop_cached_volumes(layout); !s) return s;
+  return remove_refusal(layout);
 }
 
 // nullopt: the cluster's view of this machine decides.

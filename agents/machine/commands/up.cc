@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "agents/machine/commands/cluster/after_restore.h"
+#include "agents/machine/commands/cluster/clones.h"
 #include "agents/machine/commands/cluster/foreground.h"
 #include "agents/machine/commands/cluster/node_options.h"
 #include "agents/machine/commands/cluster/other_machines.h"
@@ -17,6 +18,7 @@
 #include "agents/machine/commands/cluster/starting.h"
 #include "agents/machine/commands/cluster/visitors_address.h"
 #include "agents/machine/interface/commands.h"
+#include "agents/machine/join/holder.h"
 #include "agents/machine/join/membership.h"
 #include "agents/machine/settings/choices.h"
 #include "agents/machine/setup/components.h"
@@ -338,10 +340,11 @@ Status finish_switch(const Command& call, const Layout& layout,
   return switch_network(layout, *network, static_cast<int>(call.options.number("wait")));
 }
 
-// A node that has lost its address continues with the one that leads to the control plane.
+// A node that has lost its address continues with the one that leads to the control plane, unless
+// another machine runs as that node.
 Status follow_address(const Command& call, const Layout& layout, const ClusterConfig& saved,
                       ClusterConfig* c) {
-  if (c->behind_nat) return {};
+  if (c->behind_nat) return become_holder(layout, saved, *c);
   c->fixed_address |= call.options.given("address");
   if (free_port(c->address, 0) == 0) {
     if (call.options.given("address")) return choose_address(call, c);
@@ -359,6 +362,7 @@ Status follow_address(const Command& call, const Layout& layout, const ClusterCo
   }
   // A refused restart must leave the node its certificate.
   if (Status s = runs && moves ? check_restart(call, layout, saved, c) : Status(); !s) return s;
+  if (Status s = become_holder(layout, saved, *c); !s) return s;
   return take_address(layout, *c, ::time(nullptr));
 }
 
@@ -375,6 +379,7 @@ Status check_joined(const Layout& layout, const ClusterConfig& config) {
 Result<Settings> take_changes(const Command& call, const Layout& layout, ClusterConfig* config,
                               ClusterConfig* requested) {
   if (Status s = check_not_removed(layout); !s) return s.error();
+  if (Status s = check_not_refused(layout, *config); !s) return s.error();
   if (Status s = take_backup_settings(layout, config); !s) return s.error();
   *requested = *config;
   auto taken = take_options(call, requested);
@@ -383,9 +388,9 @@ Result<Settings> take_changes(const Command& call, const Layout& layout, Cluster
     note("a node ignores " + option_names(ignored) + "; set that on the control plane");
   if (Status s = check_fixed_settings(*taken, *config, *requested); !s) return s.error();
   if (Status s = check_changed_settings(layout, *config, *requested); !s) return s.error();
-  if (!config->joined()) return taken;
-  Status s = follow_address(call, layout, *config, requested);
-  if (s) s = check_joined(layout, *requested);
+  Status s = config->joined() ? follow_address(call, layout, *config, requested)
+                              : check_former_address(layout, *config, *requested);
+  if (s && config->joined()) s = check_joined(layout, *requested);
   return s ? taken : s.error();
 }
 

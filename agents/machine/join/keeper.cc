@@ -51,21 +51,36 @@ void NodeKeeper::announce() {
   });
 }
 
+void NodeKeeper::restore_address(const std::string& address) {
+  // A node can't read its NodeCredential, but gets it as the answer to a patch.
+  report_release(client_, options_.node, "", [this, address](const Result<Object>& credential) {
+    if (!credential || !*credential) {
+      restoring_ = ports_.clock.after(kRepeatAfter, [this, address] { restore_address(address); });
+    } else if (credential->field("spec.address") != address) {
+      lost_address_ = address;
+      renew();
+    }
+  });
+}
+
 void NodeKeeper::renew() {
   if (std::exchange(renewing_, true)) return;
-  auto done = [this, confirm = std::exchange(confirm_, nullptr)](const Result<bool>& renewed) {
+  auto done = [this, confirm = std::exchange(confirm_, nullptr),
+               address = lost_address_](const Result<bool>& renewed) {
     renewing_ = false;
+    if (renewed && address == lost_address_) lost_address_.clear();
     if (!renewed) ports_.log.error("certificate not renewed: " + renewed.error().message);
     if (renewed && *renewed) ports_.log.info("certificate renewed");
     // A CA that expires must not keep the node from getting the next one.
     bool follows = renewed || renewed.error().code == Code::kExpired;
     if (confirm && follows) confirm();
     if (!follows && !confirm_) confirm_ = confirm;
-    auto wait = confirm_ ? kRepeatAfter : renewed ? kCheckEvery : kRenewAgainAfter;
+    const bool is_due = confirm_ || (renewed && !lost_address_.empty());
+    auto wait = is_due ? kRepeatAfter : renewed ? kCheckEvery : kRenewAgainAfter;
     next_ = ports_.clock.after(wait, [this] { renew(); });
   };
   renew_membership(client_, edges_.disk, options_.layout, options_.node,
-                   ports_.clock.wall_seconds(), done);
+                   ports_.clock.wall_seconds(), done, lost_address_);
 }
 
 void NodeKeeper::check_order() {

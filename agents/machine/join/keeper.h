@@ -31,6 +31,10 @@ class NodeKeeper {
  public:
   NodeKeeper(bus::Ports ports, NodeKeeperEdges edges, NodeKeeperOptions options);
 
+  // Gets a certificate for this address if the NodeCredential has another one, which a clone of
+  // this machine has left there.
+  void restore_address(const std::string& address);
+
  private:
   void announce();
   void renew();
@@ -42,9 +46,10 @@ class NodeKeeper {
   kit::Client client_;
   kit::Informer nodes_;
   std::optional<ServerKeeper> servers_;
-  std::unique_ptr<bus::Timer> next_, upgrading_;
+  std::unique_ptr<bus::Timer> next_, upgrading_, restoring_;
   std::optional<agents::NodeOrder> renewal_order_;
   std::function<void()> confirm_;  // set while that order waits for a renewal to start
+  std::string lost_address_;       // set until a renewal has restored it
   bool renewing_ = false;
 };
 

@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 #include <filesystem>
 
+#include "agents/machine/join/holder.h"
 #include "agents/machine/join/https.h"
 #include "agents/machine/state/control_plane.h"
 #include "schemas/lib/codec/codec.h"
@@ -98,6 +99,7 @@ ObjectKey credential_key(const std::string& node) {
 }
 
 Status check_membership(const Layout& layout, const ClusterConfig& config, int64_t now) {
+  if (Status s = check_not_refused(layout, config); !s) return s;
   auto lost = [&](const std::string& why) {
     return Error(Code::kForbidden, why + ". To join again, run `kubus node remove " + config.node +
                                        " --lost` and `kubus token create` on the control plane");

@@ -13,8 +13,8 @@ namespace kubus::machine {
 Result<std::unique_ptr<Session>> open_as_node(const Layout& layout, const ClusterConfig& config);
 ObjectKey credential_key(const std::string& node);
 
-// Returns an error with the remedy if the machine has lost its address, or its certificate has
-// expired.
+// Returns an error with the remedy if the machine has lost its address, its certificate has
+// expired, or another machine runs as its node.
 Status check_membership(const Layout& layout, const ClusterConfig& config,
                         int64_t now_unix_seconds);
 

@@ -363,6 +363,20 @@ TEST_F(Diagnosis, ReportsLostAndFullNodes) {
   EXPECT_EQ(of(set), "NodeLost: Its Pod is on a lost node. No Pod serves");
 }
 
+TEST_F(Diagnosis, ReportsARefusedClone) {
+  auto node = [&](const char* ready, const char* second) {
+    std::string annotations = fmt::format(
+        R"("annotations":{{"kubus.io/holder":"192.0.2.1/a","{}":"192.0.2.2/b"}},)", second);
+    return of(put("nodes", "n", fmt::format(R"("status":{{{}}})", condition("Ready", ready)),
+                  annotations));
+  };
+  EXPECT_EQ(node("True", "kubus.io/holder-candidate"), "") << "the holder may be gone";
+  EXPECT_TRUE(node("Unknown", "kubus.io/refused-machine").starts_with("NodeLost: "));
+  EXPECT_TRUE(node("True", "kubus.io/refused-machine").starts_with("NodeCloned: "));
+  EXPECT_EQ(found_.message,
+            "the machine at 192.0.2.1 runs the Pods, and the machine at 192.0.2.2 runs none");
+}
+
 TEST_F(Diagnosis, ReportsStuckDeletions) {
   std::string held = fmt::format(R"("finalizers":["a/b"],"deletionTimestamp":{},)", ago(0));
   Object map = put("configmaps", "m", "", held);

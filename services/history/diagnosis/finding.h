@@ -54,6 +54,7 @@ enum class Reason : uint8_t {
   kStandbyAtRisk,      // of the claim whose name the VolumeStandby has
   kReverted,           // this and the next: of a Guard, only for the controller of Problems
   kGuardFailed,
+  kNodeCloned,
 };
 // In the order of requests::kSignals.
 inline constexpr std::array kRequestReasons = {Reason::kRequestsFailing, Reason::kPagesMissing,

@@ -17,6 +17,7 @@
 #include "services/common/kinds/backups/consistency.h"
 #include "services/common/kinds/backups/names.h"
 #include "services/common/kinds/nodes/conditions.h"
+#include "services/common/kinds/nodes/holder.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/pool_room.h"
 #include "services/common/kinds/storage/provisioning.h"
@@ -146,6 +147,20 @@ Verdict check_room(const Object& node) {
   return out;
 }
 
+Verdict check_clone(const Object& node) {
+  auto refused = node.annotation(nodes::kRefusedMachine);
+  if (!refused) return {};
+  // The annotation has no time. The Problem keeps the time at which it was first seen.
+  Finding out = finding_of(node, Reason::kNodeCloned,
+                           "Two machines have started as this node, from copies of one disk. The "
+                           "second one was refused, and may have the newer files",
+                           last_write_of(node));
+  out.message = fmt::format("the machine at {} runs the Pods, and the machine at {} runs none",
+                            nodes::address_of_machine(node.annotation(nodes::kHolder).value_or("")),
+                            nodes::address_of_machine(*refused));
+  return out;
+}
+
 Verdict check_risk(const Object& claim) {
   const auto* c = condition_in(claim.as<core::v1::PersistentVolumeClaim>()->status(),
                                storage::kRiskCondition, "True");
@@ -252,7 +267,8 @@ Verdict check_node(View& view, const Object& node) {
         view.moment().lasted(out.start, kOrderSeconds))
       return out;
   }
-  return check_room(node);
+  Verdict clone = check_clone(node);
+  return clone ? clone : check_room(node);
 }
 
 Verdict check_store(View& view, const Object& ns) {

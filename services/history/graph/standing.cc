@@ -60,8 +60,9 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "At risk",
                                                 "Standby at risk",
                                                 "Reverted",
-                                                "Failed"};
-  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kGuardFailed) + 1);
+                                                "Failed",
+                                                "Cloned"};
+  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kNodeCloned) + 1);
   return kWords[static_cast<size_t>(reason)];
 }
 

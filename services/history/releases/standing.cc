@@ -142,6 +142,8 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
   // Such a claim works, and no revert would change its files.
   if (out.finding && out.finding->reason == Reason::kVolumeAtRisk) out.finding.reset();
   if (out.finding && out.finding->reason == Reason::kStandbyAtRisk) out.finding.reset();
+  // Such a node works too.
+  if (out.finding && out.finding->reason == Reason::kNodeCloned) out.finding.reset();
   // Only the next backup shows whether a change has helped.
   if (out.finding && out.finding->reason == Reason::kBackupInconsistent) out.finding.reset();
   // DNS and the CA take their own time, and no revert brings a certificate.

@@ -17,6 +17,7 @@
 #include "services/common/kinds/guests/limits.h"
 #include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/nodes/conditions.h"
+#include "services/common/kinds/nodes/holder.h"
 #include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/common/kinds/storage/pool_room.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -118,6 +119,26 @@ std::optional<std::string> guest_advice(const Case& problem) {
       finding.subject.name);
 }
 
+std::string node_advice(const diagnosis::Finding& finding) {
+  if (finding.reason == Reason::kNodeCloned) {
+    return fmt::format(
+        "delete the refused machine, or run `kubus up` there, which says how to add it as a new "
+        "node or to continue with its files. Then run `kubus annotate node {} {}-`",
+        finding.subject.name, nodes::kRefusedMachine);
+  }
+  if (finding.reason == Reason::kNodeFull) {
+    if (finding.message.starts_with(nodes::kRoomAgain)) return "none is needed: wait";
+    if (has_phrase(finding.message, nodes::kClaimNamed))
+      return "delete files in the claim, move it with `kubus volume move`, or enlarge the disk";
+    return "free some on its machine, or add a node";
+  }
+  if (finding.subject.kind->namespaced) return "ask an administrator to check the node";
+  if (finding.message == agents::kNoPodRange) return "add a range with `kubus range add CIDR`";
+  return fmt::format(
+      "run `kubus doctor` on its machine; if that is gone, `kubus node remove {} --lost`",
+      finding.subject.name);
+}
+
 constexpr std::string_view kNoWayKnown = "none is known; ";
 
 std::string advice_for(const Case& problem) {
@@ -147,16 +168,9 @@ std::string advice_for(const Case& problem) {
       return "raise the quota, or request less";
     case Reason::kNodeLost:
     case Reason::kNodeNotReady:
-      if (finding.subject.kind->namespaced) return "ask an administrator to check the node";
-      if (finding.message == agents::kNoPodRange) return "add a range with `kubus range add CIDR`";
-      return fmt::format(
-          "run `kubus doctor` on its machine; if that is gone, `kubus node remove {} --lost`",
-          finding.subject.name);
     case Reason::kNodeFull:
-      if (finding.message.starts_with(nodes::kRoomAgain)) return "none is needed: wait";
-      if (has_phrase(finding.message, nodes::kClaimNamed))
-        return "delete files in the claim, move it with `kubus volume move`, or enlarge the disk";
-      return "free some on its machine, or add a node";
+    case Reason::kNodeCloned:
+      return node_advice(finding);
     case Reason::kNotDelivering:
       return fmt::format(
           "correct what it reports, then run `kubus subscribe --test --name {} -n {}`",

@@ -683,7 +683,7 @@ Repair find_cause(Reader& reader, const Case& problem, Explanation* out) {
   out->certainty = Certainty::kNoChange;
   if (problem.finding.message == agents::kNoPodRange) return {};
   using enum diagnosis::Reason;
-  if (std::ranges::count(std::array{kNodeLost, kNodeNotReady, kNodeFull, kStoreFull},
+  if (std::ranges::count(std::array{kNodeLost, kNodeNotReady, kNodeFull, kNodeCloned, kStoreFull},
                          problem.finding.reason) > 0)
     out->fault = Fault::kMachine;
   return {};
