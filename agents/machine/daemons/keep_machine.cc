@@ -75,8 +75,9 @@ Status keep_machine(const Layout& layout) {
     host.stop();
   };
   if (has_others()) {
-    holder.emplace(host.ports(), holder_client, own_machine_id(*config),
-                   NodeHolder::Handlers{on_held, on_refused});
+    holder.emplace(
+        host.ports(), holder_client, own_machine_id(*config),
+        NodeHolder::Handlers{on_held, on_refused, std::bind_front(kubelet_answers, layout)});
   }
   host.run();
   return is_refused ? stop_machine(layout) : outcome;

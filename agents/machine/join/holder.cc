@@ -5,8 +5,10 @@
 #include <boost/json.hpp>
 #include <cstdio>
 
+#include "agents/machine/join/https.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/lookup.h"
+#include "services/common/host/node/kubelet_address.h"
 #include "services/common/host/node/wireguard.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/nodes/holder.h"
@@ -64,6 +66,12 @@ Status check_not_refused(const Layout& layout, const ClusterConfig& config) {
           "  To continue {0} with the files of this machine instead, run `kubus down` on the other "
           "one, delete {2}, and run `kubus up` here",
           config.node, *holder, refusal_file(layout)));
+}
+
+bool kubelet_answers(const Layout& layout, const std::string& server) {
+  const http::DownloadOptions options{.ca_file = layout.pki("ca.crt"),
+                                      .max_silence = std::chrono::seconds(1)};
+  return request_https(options, server, "/healthz").ok();
 }
 
 NodeHolder::NodeHolder(bus::Ports ports, kit::Client& client, std::string machine,
@@ -131,10 +139,21 @@ void NodeHolder::ask() {
   start_over();
   write({{nodes::kCandidate, machine_}}, Revision(), [this] {
     state_ = State::kAsking;
-    answer_timer_ = ports_.clock.after(kAnswerTime, [this] {
-      state_ = State::kOverdue;
-      reconcile();
-    });
+    await_answer(kAnswerTime);
+  });
+}
+
+// `waited` is the time since the question when the timer ends.
+void NodeHolder::await_answer(std::chrono::seconds waited) {
+  answer_timer_ = ports_.clock.after(kAnswerTime, [this, waited] {
+    const std::string_view address = nodes::address_of_machine(holder_);
+    if (node_ && waited < kLongAnswerTime && address != nodes::address_of_machine(machine_)) {
+      const uint16_t port = kubelet_address(*node_.as<core::v1::Node>()).port;
+      if (handlers_.kubelet_answers(fmt::format("{}:{}", address, port)))
+        return await_answer(waited + kAnswerTime);
+    }
+    state_ = State::kOverdue;
+    reconcile();
   });
 }
 

@@ -24,14 +24,21 @@ Status remove_refusal(const Layout& layout);
 // Returns kForbidden with the remedies if a refusal is recorded.
 Status check_not_refused(const Layout& layout, const ClusterConfig& config);
 
+// Returns whether a kubelet of this cluster answers at ADDRESS:PORT. Blocks for up to a second.
+bool kubelet_answers(const Layout& layout, const std::string& server);
+
 class NodeHolder {
  public:
   // A holder that doesn't answer within this time is replaced. It covers a restart of its agents.
   static constexpr std::chrono::seconds kAnswerTime{5};
+  // The same while a kubelet answers at its address. It covers a connection that still leads to the
+  // control plane as it was before a reboot. It ends, because another node may have that address.
+  static constexpr std::chrono::seconds kLongAnswerTime{45};
 
   struct Handlers {
     std::function<void()> on_held;  // each time that this machine finds itself the holder again
     std::function<void(const std::string& holder_address)> on_refused;  // once, and last
+    std::function<bool(const std::string& server)> kubelet_answers;
   };
 
   NodeHolder(bus::Ports ports, kit::Client& client, std::string machine, Handlers handlers);
@@ -44,7 +51,7 @@ class NodeHolder {
   enum class State : uint8_t {
     kNew,      // it hasn't asked the present holder
     kAsking,   // it is the candidate
-    kOverdue,  // it has been the candidate for kAnswerTime
+    kOverdue,  // the time for an answer has passed
     kHolding,
     kRefused,
   };
@@ -53,6 +60,7 @@ class NodeHolder {
   void hold();
   void take_over();
   void ask();
+  void await_answer(std::chrono::seconds waited);
   void start_over();
   void write(boost::json::object annotations, Revision precondition, std::function<void()> done);
   std::string_view annotation(const char* key) const { return node_.annotation(key).value_or(""); }

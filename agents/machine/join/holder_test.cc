@@ -22,7 +22,8 @@ struct StartedMachine {
         nodes(ports, client, {.kind = &kit::testing::kind("nodes")}),
         holder(ports, client, id,
                {[this] { verdict = "holds"; },
-                [this](const std::string& other) { verdict = "refused by " + other; }}) {
+                [this](const std::string& other) { verdict = "refused by " + other; },
+                [this](const std::string&) { return sees_kubelet; }}) {
     nodes.on_change([this](const kit::Informer::Change& change) { holder.on_node(change.now); });
     nodes.start();
   }
@@ -31,6 +32,7 @@ struct StartedMachine {
   kit::Client client;
   kit::Informer nodes;
   std::string verdict;
+  bool sees_kubelet = false;  // at the holder's address
   NodeHolder holder;
 };
 
@@ -83,6 +85,16 @@ TEST_F(NodeHolderTest, WaitsForAHolderWhoseAgentsRestart) {
   StartedMachine first(c, "192.0.2.1/first");
   c.world.run_for(seconds(60));
   EXPECT_EQ(clone.verdict, "refused by 192.0.2.1");
+}
+
+TEST_F(NodeHolderTest, WaitsLongerWhileAKubeletHasTheHoldersAddress) {
+  put_node({});
+  StartedMachine moved(c, "192.0.2.2/second");
+  moved.sees_kubelet = true;
+  c.world.run_for(NodeHolder::kLongAnswerTime - seconds(1));
+  EXPECT_EQ(moved.verdict, "");
+  c.world.run_for(seconds(2));
+  EXPECT_EQ(moved.verdict, "holds");
 }
 
 TEST_F(NodeHolderTest, ReplacesASilentHolderAlsoAfterAnEarlierRefusal) {

@@ -17,7 +17,12 @@ clone_disk m2 m3
 power_on m2
 on m2 kubus up >/dev/null
 eventually 30 "$(boot_of m2)" holder_of m2
+# Its keeper answers late, as after a reboot of the control plane.
+keeper=$(jq '.. | objects | select(.name == "machine").pid' "$LAB/disks/m2/state/run/status.json")
+on m2 sh -c "kill -STOP $keeper"
+on m2 sh -c "sleep 8; kill -CONT $keeper" &
 refuse "another machine runs as the node m2, at 10.77.0.2" on m3 kubus up
+wait $!
 refuse "another machine runs as the node m2" on m3 kubus status
 eventually 60 running database_on m2
 equal absent database_on m3

@@ -21,7 +21,7 @@ namespace {
 std::chrono::seconds patience_with(std::string_view holder, const ClusterConfig& next) {
   // With the same address, it is nearly always this machine before its reboot.
   if (nodes::address_of_machine(holder) == next.address) return std::chrono::seconds(1);
-  return 3 * NodeHolder::kAnswerTime;
+  return NodeHolder::kLongAnswerTime + 2 * NodeHolder::kAnswerTime;
 }
 
 }  // namespace
@@ -40,7 +40,9 @@ Status become_holder(const Layout& layout, const ClusterConfig& saved, const Clu
     verdict = recorded ? check_not_refused(layout, next) : recorded;
   };
   NodeHolder holder(ports, session.client(), own_machine_id(next),
-                    {.on_held = [&] { verdict = Status(); }, .on_refused = on_refused});
+                    {.on_held = [&] { verdict = Status(); },
+                     .on_refused = on_refused,
+                     .kubelet_answers = std::bind_front(kubelet_answers, layout)});
   const bool moves = next.address != saved.address;
   bool is_late = false;
   auto give_up = [&] { is_late = true; };
