@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2034,SC2154
 # For tests of cloned machines in life/in-lab, whose first machine is m1. Source it after ../lib.sh.
 state=$LAB/disk/state
 trap 'rc=$?; ((rc == 0)) || tail -n 8 "$LAB"/disks/*/state/logs/{machine,supervisor}.log; rm -rf "$work"; exit $rc' EXIT
