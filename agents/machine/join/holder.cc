@@ -99,7 +99,7 @@ void NodeHolder::reconcile() {
   if (holder_ == machine_) return hold();
   const bool has_asked = state_ != State::kNew;
   if (has_asked && annotation(nodes::kCandidate).empty()) {
-    if (annotation(nodes::kRefusedMachine).empty()) return ask();
+    if (annotation(nodes::kRefusedMachine) != machine_) return ask();
     state_ = State::kRefused;
     answer_timer_.reset();
     return handlers_.on_refused(std::string(nodes::address_of_machine(holder_)));

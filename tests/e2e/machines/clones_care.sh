@@ -65,7 +65,7 @@ power_on m7
 on m7 kubus up >/dev/null
 refuse "doesn't have the cluster's address 10.77.0.7" on m8 kubus up
 eventually 30 "$(boot_of m7)" holder_of m7
-refuse "a copy of the disk of 10.77.0.7" on m8 kubus up --address 10.77.0.8
+refuse "answers at 10.77.0.7" on m8 kubus up --address 10.77.0.8
 
 say "a member that returns after its clone has replaced it stops"
 halt m7

@@ -80,9 +80,9 @@ Status check_former_address(const Layout& layout, const ClusterConfig& saved,
   if (!request_https(options, api, "/livez")) return {};
   return Error(
       Code::kForbidden,
-      fmt::format("this machine has a copy of the disk of {}, which still runs in the control "
-                  "plane. To add this machine to the cluster, delete {} here, and join with "
-                  "`--node NAME`",
+      fmt::format("a member of the control plane answers at {}, this machine's former address. If "
+                  "this machine is a clone of it, delete {} here, and join with `--node NAME`. If "
+                  "another member has taken that address, stop that one during this command",
                   saved.address, layout.dir));
 }
 
