@@ -143,12 +143,15 @@ Kubelet::~Kubelet() = default;
 
 std::optional<int64_t> Kubelet::pause(int64_t seconds) {
   std::optional<int64_t> running = workers_.pause(seconds);
-  if (running == 0 && departure_.awaits_deletions()) return 1;
-  return running;
+  if (standbys_ && running) standbys_->begin_shutdown(std::chrono::seconds(seconds));
+  if (running != 0) return running;
+  const bool sends = standbys_ && standbys_->send_last_rounds();
+  return departure_.awaits_deletions() || sends ? 1 : 0;
 }
 
 void Kubelet::resume() {
   departure_.cancel();
+  if (standbys_) standbys_->cancel_shutdown();
   workers_.resume();
 }
 
@@ -255,6 +258,10 @@ void Kubelet::start_snapshots() {
     // Without a claim, Pods count only by their mounts. One that waits for the revert has none.
     return workers_.may_use(ns, "", path) || (backups_ && backups_->restores(ns, claim));
   };
+  auto await_standby = [this](const std::vector<std::string>& volumes, MoveFiles::Done done) {
+    constexpr std::chrono::seconds kMaxPause{15};  // the Pods wait for the end of the revert
+    standbys_->catch_up(volumes, kMaxPause, std::move(done));
+  };
   snapshots_ = std::make_unique<SnapshotKeeper>(
       ports_,
       SnapshotKeeper::Edges{
@@ -266,7 +273,8 @@ void Kubelet::start_snapshots() {
           .containers_of = containers_of,
           .is_in_use = is_in_use,
           .wake_pods = [this] { retry_volumes(); },
-          .copies = [this] { return standbys_->copied_volumes(); }},
+          .copies = [this] { return standbys_->copied_volumes(); },
+          .await_standby = await_standby},
       SnapshotFiles(options_.subvolumes, options_.state_dir), options_.node.name);
   start_standbys();
   pool_listing_ = std::make_unique<PoolListing>(

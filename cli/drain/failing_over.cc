@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <functional>
 #include <iostream>
 
 #include "cli/drain/moving.h"
@@ -13,7 +14,9 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
+#include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/storage/snapshots.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/inquiry/claim_standbys.h"
 #include "services/history/inquiry/only_copies.h"
@@ -33,6 +36,28 @@ bool uses_volumes(const Object& pod, std::string_view ns, const std::vector<move
          std::ranges::any_of(storage::claims_of(pod), [&](const storage::PodClaim& used) {
            return std::ranges::count(all, used.name, &moves::Volume::claim) > 0;
          });
+}
+
+// Returns the names of the claims' reverts that a copy from that time may lack. No round is taken
+// between the snapshot that a revert sets aside and its end.
+std::vector<std::string> reverts_after(Session& session, const ClaimStandby& copy, int64_t time) {
+  std::vector<std::string> out;
+  const auto all = session.list_all(snapshots::revert_kind(), copy.key.ns, "", "");
+  if (!all) return out;
+  for (const Object& object : all->items) {
+    const snapshots::Revert revert(object);
+    auto is_copied = [&](const snapshots::Volume& one) { return copy.has_claim(one.claim); };
+    if (revert.phase == snapshots::RevertPhase::kFailed || revert.node != copy.source ||
+        std::ranges::none_of(revert.volumes, is_copied))
+      continue;
+    int64_t reverted_at = object.meta().creation_timestamp().value_or(0);
+    if (const auto aside = session.get({&snapshots::kind(), copy.key.ns, revert.set_aside}))
+      reverted_at = std::max(reverted_at, snapshots::Snapshot(*aside).time);
+    const bool was_lacking = revert.message.find(standbys::kLacksRevert) != std::string::npos;
+    if (!revert.has_ended() || time < reverted_at || (was_lacking && time == reverted_at))
+      out.emplace_back(object.name());
+  }
+  return out;
 }
 
 class NodeFailover {
@@ -59,6 +84,7 @@ class NodeFailover {
   Status read_copies() {
     const Deadline patience(session_, std::chrono::seconds(10));
     auto is_current = [](const auto& one) { return one.state.phase == standbys::Phase::kCurrent; };
+    auto is_ahead = [](const auto& one) { return one.state.phase == standbys::Phase::kAhead; };
     do {
       auto all = read_claim_standbys(session_);
       if (!all) return all.error();
@@ -66,6 +92,11 @@ class NodeFailover {
       std::erase_if(copies_, [&](auto& c) { return c.source != node_ || !c.state.has_copy(); });
       if (copies_.empty() || options_.flag("force")) return {};
       if (!node_answers(session_, node_) && std::ranges::none_of(copies_, is_current)) return {};
+      // The other claims of a working node have nothing to gain.
+      is_outdated_ = std::ranges::any_of(copies_, is_ahead);
+      if (!is_outdated_) continue;
+      std::erase_if(copies_, std::not_fn(is_ahead));
+      return {};
     } while (pause(session_, kPoll, patience));
     if (session_.interrupted()) return Error(Code::kTimeout, "interrupted");
     if (!node_answers(session_, node_)) return {};
@@ -76,6 +107,7 @@ class NodeFailover {
   }
 
   Status announce_other_claims() {
+    if (is_outdated_) return {};
     auto others = only_copies_on(session_, node_);
     if (!others) return others.error();
     std::erase_if(*others, [&](auto& o) { return find_standby_copy(copies_, o.claim) != nullptr; });
@@ -122,12 +154,18 @@ class NodeFailover {
   // Returns the time up to which it has promised the writes.
   int64_t announce(const ClaimStandby& copy) {
     const int64_t now = session_.now_ns();
-    const bool is_exact = copy.state.phase == standbys::Phase::kBehind;
+    const bool is_exact = copy.state.phase != standbys::Phase::kCurrent;
     const int64_t time =
         is_exact ? copy.state.copy_time : now / std::nano::den - standbys::kCurrentSeconds;
     fmt::print("{}: the copy on {} is from {} ({}){}\n", copy.title(), copy.target,
                short_time(time * std::nano::den, now), time_ago(time * std::nano::den, now),
                is_exact ? "" : " or later");
+    for (const std::string& revert : reverts_after(session_, copy, time)) {
+      fmt::print(
+          "! The copy may be from before volumerevert/{}, so the writes that it has reverted may "
+          "return.\n",
+          revert);
+    }
     if (!copy.state.obstacle.empty()) fmt::print("! {}\n", printable(copy.state.obstacle));
     for (const Object& pod : pods_) {
       if (controller_reference(pod) == nullptr && pod.field("spec.nodeName") == node_ &&
@@ -162,10 +200,14 @@ class NodeFailover {
           copy.volumes.at(0).claim,
           {.node = node_, .not_before = announce(copy), .force = options_.flag("force")}));
     }
-    fmt::print(
-        "! A failover loses all writes after the copy.\n! If {} is only cut off, its Pods still "
-        "run, and clients on its side can still write there. Switch it off if you can.\n",
-        node_);
+    if (is_outdated_) {
+      fmt::print("! The older files on {} are set aside.\n", node_);
+    } else {
+      fmt::print(
+          "! A failover loses all writes after the copy.\n! If {} is only cut off, its Pods still "
+          "run, and clients on its side can still write there. Switch it off if you can.\n",
+          node_);
+    }
     std::fflush(stdout);
     if (Status s = confirm(); !s) return s;
     for (size_t i = 0; i < copies_.size(); ++i) {
@@ -212,7 +254,7 @@ class NodeFailover {
       failures_ +=
           fmt::format("\n  volumemove/{} in {}: {}", key.name, key.ns, ended.error().message);
     }
-    if (!switched.empty()) {
+    if (!switched.empty() && !is_outdated_) {
       fmt::print(
           "If {} returns, `kubus volume snapshots` lists the old files, with the lost writes, as "
           "CLAIM-aside-…; `kubus volume clone` opens them.\nwaiting for the Pods\n",
@@ -231,6 +273,7 @@ class NodeFailover {
   const std::string& node_;
   const OptionValues& options_;
   std::vector<ClaimStandby> copies_;  // that need a move
+  bool is_outdated_ = false;          // the node works, but has older files than those copies
   std::vector<ObjectKey> moves_;
   std::vector<Object> pods_;  // before the switches
   std::string failures_;      // a line for each

@@ -171,7 +171,8 @@ extern const Verb kVerb{
         "`failover` starts the applications of a dead node on the standbys of their claims, and "
         "loses all writes since the last copies. It shows their age, asks, and waits up to 10 "
         "minutes for the Pods. With --force it also switches if the node still answers, or the "
-        "Pods don't fit.\n\n"
+        "Pods don't fit. If a working node has older files than some of its standbys, it switches "
+        "only those.\n\n"
         "`invite` admits a machine with Kubernetes' own kubelet as a guest node, and writes the "
         "files that it needs. Repeat it for a new token. Run it on the control plane.",
     .examples = {{"kubus node remove n2 --ignore-daemonsets"},

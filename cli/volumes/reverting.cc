@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "bus/kit/request_group.h"
+#include "bus/kit/requests.h"
 #include "cli/objects/rollouts.h"
 #include "cli/volumes/snapshotting.h"
 #include "schemas/bus/event_generated.h"
@@ -16,6 +17,7 @@
 #include "services/common/kinds/guards/guards.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/undo/past.h"
@@ -161,13 +163,24 @@ bool is_reverted_to(const Object& snapshot, Session& session) {
 }
 
 Status check_not_lost(Session& session, const Object& snapshot) {
-  const auto lost = with_lost_writes(session, std::string(snapshot.ns()), {snapshot});
+  const std::string ns(snapshot.ns());
+  const auto all = list_snapshots(session, ns);
+  const auto lost = all ? with_lost_writes(session, ns, *all) : all.error();
   if (!lost) return lost.error();
-  if (lost->empty()) return {};
+  if (!lost->contains(std::string(snapshot.name()))) return {};
   return Error(Code::kConflict,
                fmt::format("localsnapshot/{} may have writes that a failover has lost, so nothing "
                            "was undone; `kubus volume clone` and `revert` accept its name",
                            snapshot.name()));
+}
+
+// The claim may have left the snapshot's node for one without a copy.
+bool can_revert_to(Session& session, const Object& snapshot) {
+  const UndoStep step = revert_step(session, snapshot, {});
+  auto request = kit::create_request(*step.key.kind, step.key.ns, step.body, {});
+  if (!request) return false;
+  request->dry_run = true;
+  return session.call(*std::move(request)).ok() && check_not_lost(session, snapshot).ok();
 }
 
 // `last` skips a one-off command, which may be the migration that the user means.
@@ -263,6 +276,7 @@ Status await_revert(Session& session, const ObjectKey& key, const Deadline& dead
   if (last->phase == snapshots::RevertPhase::kFailed)
     return Error(Code::kConflict, "the revert has failed: " + printable(last->message));
   say("the files have returned; localsnapshot/" + last->set_aside + " has the later writes");
+  if (last->message.find(standbys::kLacksRevert) != std::string::npos) say(last->message);
   const Deadline limit(session, std::chrono::minutes(10));
   while (pause(session, std::chrono::milliseconds(250), deadline) && !limit.passed()) {
     if (!is_ready_again(session, key.ns, *last)) continue;
@@ -336,6 +350,8 @@ std::string hint_at_data(Session& session, const UndoPlan& plan) {
   if (!plan.files.empty() || plan.request.empty() || plan.scope == UndoScope::kAuthor) return "";
   const auto found = snapshots_before(session, plan.request);
   if (!found) return "";
+  auto is_usable = [&](const Object& one) { return can_revert_to(session, one); };
+  if (!std::ranges::all_of(*found, is_usable)) return "";
   std::string out;
   for (const Object& object : *found) {
     if (!has_steps(plan) && is_reverted_to(object, session)) continue;

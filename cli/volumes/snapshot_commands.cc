@@ -15,6 +15,7 @@
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/snapshots.h"
+#include "services/common/kinds/storage/standbys.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/inquiry/points.h"
 
@@ -64,6 +65,9 @@ Result<Object> chosen_snapshot(const SnapshotCommand& c, const std::string& opti
     if (one.phase != snapshots::Phase::kReady || !find_claim(one.volumes, c.claim)) continue;
     if (object.name() == text) return object;
     if (lost && lost->contains(std::string(object.name()))) continue;
+    // A standby's copy of a snapshot has the same id and time, but not its reason.
+    if (last && snapshots::Snapshot(last).id == one.id && object.annotation(standbys::kFilesOf))
+      continue;
     if (one.time <= time_ns / std::nano::den) last = object;
   }
   if (last && !lost) return lost.error();

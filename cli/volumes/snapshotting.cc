@@ -126,7 +126,10 @@ Result<std::set<std::string>> with_lost_writes(Session& session, const std::stri
   std::set<std::string> out;
   for (const Object& object : all) {
     const snapshots::Snapshot one(object);
-    if (has_lost_writes(past, one.claim, one.node, one.time)) out.emplace(object.name());
+    if (!has_lost_writes(past, one.claim, one.node, one.time)) continue;
+    // A standby gets a snapshot only after a round with its writes.
+    auto has_id = [&](const Object& other) { return snapshots::Snapshot(other).id == one.id; };
+    if (std::ranges::count_if(all, has_id) == 1) out.emplace(object.name());
   }
   return out;
 }

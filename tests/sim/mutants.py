@@ -111,6 +111,8 @@ MUTANTS = [
      "      is_confirmed_(!record_.is_paired),", "      is_confirmed_(true),"),
     ("gives a standby two claims from different instants", "agents/kubelet/storage/standbys/shelf.cc", "standbys", 20,
      "    if (volumes.size() == 1) return", "    if (!volumes.empty()) return"),
+    ("forgets a round whose acknowledgement is lost", "agents/kubelet/storage/standbys/shelf.cc", "standbys", 20,
+     "    return s ? files.add_to_history(*round) : s;", "    return s;"),
     ("dates a standby's copy by its arrival", "agents/kubelet/storage/standbys/replica.cc", "standbys", 20,
      "std::min(offer.time, ", "std::max(offer.time, "),
     ("approves a release while its Job runs", "services/history/verdict/object_rules.cc", "releases", 400,

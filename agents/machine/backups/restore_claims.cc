@@ -133,7 +133,7 @@ class ClaimRestorer {
     if (copy == nullptr) return {};
     const bool is_usable = cluster_.check_node(copy->target).ok();
     if (!is_usable && options_.claim.empty()) return {};
-    const bool is_behind = is_usable && copy->state.phase == standbys::Phase::kBehind;
+    const bool is_behind = is_usable && copy->state.phase != standbys::Phase::kCurrent;
     if (cluster_.check_node(copy->source) && !is_behind) return {};
     return Error(Code::kConflict, copy->restore_advice());
   }

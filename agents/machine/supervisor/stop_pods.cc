@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "agents/machine/containerd/leftovers.h"
+#include "agents/machine/state/config.h"
 #include "agents/machine/supervisor/background.h"
 #include "agents/machine/supervisor/supervisor.h"
+#include "services/common/host/os/files.h"
 
 namespace kubus::machine {
 namespace {
@@ -16,6 +18,14 @@ namespace {
 // that end after the grace period.
 constexpr std::chrono::seconds kMargin{15};
 constexpr std::chrono::milliseconds kPoll{50};
+
+// A standby may lack the last writes of a Pod that has just ended.
+bool has_work_before_stop(const Layout& layout) {
+  if (!agents::shims_of(layout.containerd()).empty()) return true;
+  if (lock_owner(layout.lock()) == 0 || !exists(layout.kubelet() + "/standbys")) return false;
+  const auto config = read_config(layout);
+  return config && config->runtime_endpoint.empty();  // the Pods of another runtime keep running
+}
 
 }  // namespace
 
@@ -42,9 +52,9 @@ Status move_pods(const Layout& layout, int64_t seconds, StopRequest* request) {
 }
 
 Status stop_pods(const Layout& layout, int64_t seconds, StopRequest* request) {
-  if (agents::shims_of(layout.containerd()).empty()) return {};
+  if (!has_work_before_stop(layout)) return {};
   if (Status s = request->send(seconds); !s) return s;
-  if (agents::shims_of(layout.containerd()).empty()) return {};  // another `down` came first
+  if (!has_work_before_stop(layout)) return {};  // another `down` came first
   if (lock_owner(layout.lock()) == 0) {
     if (Status s = start_supervisor(layout); !s) return s;
   }

@@ -14,8 +14,8 @@ namespace kubus::machine {
 Status move_pods(const Layout& layout, int64_t seconds, StopRequest* request);
 
 // Has the kubelet stop the Pods of a private containerd, with grace periods of up to `seconds`, and
-// waits for that. They stay stopped as long as `request` lives. Starts the supervisor if the Pods
-// run without one. An error means that some may still run.
+// waits for that and for the last rounds to their standbys. They stay stopped as long as `request`
+// lives. Starts the supervisor if the Pods run without one. An error means that some may still run.
 Status stop_pods(const Layout& layout, int64_t seconds, StopRequest* request);
 
 }  // namespace kubus::machine

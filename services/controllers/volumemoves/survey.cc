@@ -379,7 +379,7 @@ std::string Survey::choose_failover(const std::string& claim, moves::Move* move)
   move->standby = object.uid();
   if (std::string why = check_node(move->target, *move); !why.empty()) return why;
   if (move->failover->force) return "";
-  if (is_ready(move->source))
+  if (is_ready(move->source) && standby.state.phase != standbys::Phase::kAhead)
     return "node " + move->source + " is ready, so `kubus volume move` switches without a loss";
   const std::string why = check_placement(*move);
   return why.empty() ? "" : why + "; --force switches anyway";

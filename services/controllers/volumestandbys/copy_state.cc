@@ -15,6 +15,11 @@ int64_t known_copy_time(const standbys::State& before, const Evidence& evidence)
   return std::max(proven, evidence.source ? evidence.source->copy_time : 0);
 }
 
+bool is_source_outdated(const standbys::State& before, const Evidence& evidence) {
+  if (!evidence.is_source_ready) return false;
+  return evidence.source ? evidence.source->is_outdated : before.phase == Phase::kAhead;
+}
+
 std::string trouble_of(const standbys::Standby& standby, const Evidence& evidence) {
   if (!evidence.is_source_ready) return "node " + standby.source + " isn't ready";
   if (!evidence.is_target_ready) return "node " + standby.target + " isn't ready";
@@ -39,6 +44,10 @@ standbys::State judge_copy(const standbys::Standby& standby, const Evidence& evi
 
   if (out.copy_time == 0) {
     out.phase = Phase::kCopying;
+  } else if (is_source_outdated(before, evidence)) {
+    out.phase = Phase::kAhead;
+    out.message =
+        "node " + standby.source + " has older files, as from an earlier image of its disk";
   } else if (evidence.is_source_ready && now - out.copy_time <= max_age) {
     out.phase = Phase::kCurrent;
     out.copy_time = 0;

@@ -39,5 +39,18 @@ TEST(StandbyState, RoundsChangeNothingButADeadSourceShowsTheExactTime) {
   EXPECT_EQ(judge_copy(standby, evidence, 1000).copy_time, 990);
 }
 
+TEST(StandbyState, IsAheadWhileAWorkingSourceHasOlderFiles) {
+  using standbys::Phase;
+  Evidence evidence{.source = standbys::Report{.is_outdated = true}, .target = standbys::Report{}};
+  EXPECT_EQ(judge_copy(standby_in({}), evidence, 1000).phase, Phase::kCopying);
+  evidence.target->copy_time = 995;
+  const auto ahead = standby_in(judge_copy(standby_in({.phase = Phase::kCurrent}), evidence, 1000));
+  EXPECT_EQ(ahead.state.phase, Phase::kAhead);
+  EXPECT_EQ(ahead.state.copy_time, 995);
+  EXPECT_EQ(judge_copy(ahead, {}, 1001), ahead.state);  // a new leader has heard nothing yet
+  evidence.is_source_ready = false;
+  EXPECT_EQ(judge_copy(ahead, evidence, 1001).phase, Phase::kBehind);
+}
+
 }  // namespace
 }  // namespace kubus::controllers::volumestandbys

@@ -83,7 +83,9 @@ class Group {
       down_since = std::max(down_since, changed.value_or(0));
     }
     const bool works = survey_.is_ready(standby.target) && storage::pool_bytes(node) > 0;
-    if (!works && now - down_since >= kPatienceSeconds && choose_target().empty()) return true;
+    // Only a person gives up the newer copy.
+    const bool may_go = !works && standby.state.phase != standbys::Phase::kAhead;
+    if (may_go && now - down_since >= kPatienceSeconds && choose_target().empty()) return true;
     move_.target = standby.target;
     // A further claim that doesn't fit there must not end the copies of the others.
     if (room_ = survey_.check_pool(move_); !room_)

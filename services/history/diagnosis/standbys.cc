@@ -24,10 +24,16 @@ Object standby_named_as(View& view, const Object& subject) {
 std::optional<StandbyFault> fault_of_standby(const Object& object, Moment& moment) {
   using standbys::Phase;
   constexpr int64_t kSwitchSeconds = 60, kObstacleSeconds = 300, kFirstCopySeconds = 3600;
-  const standbys::State state = standbys::Standby(object).state;
+  const standbys::Standby standby(object);
+  const standbys::State& state = standby.state;
   const int64_t since = std::max(state.phase_time, creation_of(object));
   if (state.phase == Phase::kUnplaced)
     return StandbyFault{"No node suits its standby", since, kSwitchSeconds, state.message};
+  if (state.phase == Phase::kAhead) {
+    return StandbyFault{
+        "Its Pods wait, because its standby has newer files", since, 0,
+        state.message + ". " + standbys::choice_of_copies(object.key(), standby.source)};
+  }
   if (state.phase == Phase::kBehind)
     return StandbyFault{"Its standby's copy has fallen behind", since, kSwitchSeconds,
                         state.message};

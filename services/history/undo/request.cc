@@ -148,6 +148,19 @@ Result<uint64_t> start_of_finished_command(Source& source, const Events& request
   return static_cast<uint64_t>(number_in(value_in(*object, "status"), "firstRevision"));
 }
 
+// Only the move's last status shows whether its target was the standby.
+bool is_switch_to_standby(Source& source, const kit::EventView& e) {
+  const ObjectKey key{&schema::builtin_kind("kubus.io", "volumemoves"), string_of(e->namespace_()),
+                      string_of(e->name())};
+  VersionRange range;
+  range.limit = 2;  // the newest may be its deletion
+  const auto versions = versions_of(source, key, range);
+  return versions && std::ranges::any_of(*versions, [&](const kit::EventView& version) {
+           const auto move = past_value(source, key, version.revision());
+           return move && !text_in(value_in(*move, "status"), "standby").empty();
+         });
+}
+
 // Whose changes `last` means. A pipeline that takes its release back must never revert the repair
 // that a person has made, and a person means no operator's write.
 class DefaultAuthors {
@@ -165,11 +178,12 @@ class DefaultAuthors {
   bool made(const kit::EventView& e) const {
     return program_.empty() ? by_person(e) : is_authored(e) && has_author(e, program_);
   }
-  bool made_undoable(const kit::EventView& e) const {
-    // Whoever wants to take back a move or a revert must not get the change before it.
+  bool made_undoable(Source& source, const kit::EventView& e) const {
+    // Whoever wants to take back a move or a revert must not get the change before it. But a switch
+    // is part of a reboot or an outage, and the snapshots of the last release follow it.
     if (e.builtin_resource() == "volumereverts")
       return made(e) && e->type() == wire::EventType::Added;
-    if (e.builtin_resource() == "volumemoves") return made(e);
+    if (e.builtin_resource() == "volumemoves") return made(e) && !is_switch_to_standby(source, e);
     if (text_of(e->request_id()).find(kit::kAsideGroupPrefix) != std::string_view::npos)
       return false;
     return made(e) && !is_push(e) && !is_record(e.builtin_resource()) &&
@@ -204,7 +218,7 @@ Result<std::optional<kit::EventView>> last_old_change(LongReach& all, const Defa
                                                       const std::string& ns, EventSpan span) {
   std::optional<kit::EventView> last;
   auto take = [&](const kit::EventView& e) {
-    if (authors.made_undoable(e) && is_within(e, ns)) last = e;
+    if (is_within(e, ns) && authors.made_undoable(all, e)) last = e;
     return Status();
   };
   for (uint64_t window = kMaxWindow; !last && span.after < span.to; window *= 2) {
@@ -318,7 +332,7 @@ Result<uint64_t> last_change_by_person_in(Source& source, const std::string& ns)
   uint64_t newest = range->newest.value();
   uint64_t end = std::max(newest - std::min(newest, kMaxSearched), range->oldest.value()) + 1;
   auto wanted = [&](const kit::EventView& e) {
-    return authors->made_undoable(e) && is_within(e, ns);
+    return is_within(e, ns) && authors->made_undoable(source, e);
   };
   for (Walk walk(source, newest + 1, false); !walk.reached(end);) {
     auto events = walk.next(end);

@@ -145,6 +145,19 @@ Status check_revertible(const Context& ctx, const snapshots::Volume& wanted,
                              snapshots::kMaxSetAside));
 }
 
+// After a switch to a standby, the claim's node may have a copy of the snapshot.
+snapshots::Snapshot copy_beside_claim(const Context& ctx, const snapshots::Snapshot& snapshot) {
+  const auto volume = pooled_volume_of(ctx, snapshot.claim);
+  if (!volume || volume->label(storage::kHostname) == snapshot.node) return snapshot;
+  for (const Object& object : ctx.lookup.in(snapshots::kind(), ctx.ns)) {
+    snapshots::Snapshot copy(object);
+    if (copy.id == snapshot.id && copy.phase == snapshots::Phase::kReady &&
+        volume->label(storage::kHostname) == copy.node)
+      return copy;
+  }
+  return snapshot;
+}
+
 class VolumeRevertRules final : public KindBehaviour {
  public:
   void prepare_create(Context& /*ctx*/, json::object& object) const override {
@@ -164,7 +177,7 @@ class VolumeRevertRules final : public KindBehaviour {
     if (!check_name(name).empty() || !text_in(spec, "nodeName").empty()) return {};
     const auto found = ctx.lookup.get({&snapshots::kind(), std::string(ctx.ns), name});
     if (!found) return forbidden(ctx.kind, object, "localsnapshot/" + name + " doesn't exist");
-    const snapshots::Snapshot snapshot(*found);
+    const snapshots::Snapshot snapshot = copy_beside_claim(ctx, snapshots::Snapshot(*found));
     if (snapshot.phase != snapshots::Phase::kReady)
       return forbidden(ctx.kind, object, "localsnapshot/" + name + " isn't Ready");
     for (const snapshots::Volume& volume : snapshot.volumes) {

@@ -98,6 +98,9 @@ void StandbyRules::on_event(const kit::EventView& event) {
   if (resource == "volumereverts") on_revert(object);
   if (resource == "volumestandbys" && standbys::Standby(object).state.differed_time != 0)
     story_.wrong("standbys", object.key().str() + " has differed from its source");
+  if (resource == "volumestandbys" &&
+      standbys::Standby(object).state.phase == standbys::Phase::kAhead)
+    story_.wrong("standbys", object.key().str() + " is Ahead, but no disk has gone back in time");
   if (resource == "volumemoves") {
     const moves::Move move(object);
     if (move.phase == moves::kSucceeded && handled_.emplace(object.uid()).second) on_switch(move);

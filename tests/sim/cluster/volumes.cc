@@ -10,9 +10,9 @@
 namespace kubus::sim {
 namespace {
 
-using kubelet::Confirmation;
 using kubelet::CopyPass;
 using kubelet::MoveFiles;
+using kubelet::PeerAnswer;
 
 // Calls functions after random delays, unless it is destroyed first. A function may destroy it.
 class Delays {
@@ -133,11 +133,11 @@ class SimMoveFiles : public MoveFiles {
   bool has_directory(const std::string& volume) const override { return exists(path(volume)); }
   Status check_room(const std::string&, int64_t) const override { return {}; }
 
-  void ask(const Peer& peer, const std::string& standby_uid,
-           std::function<void(const Result<Confirmation>&)> done) override {
+  void ask(const Peer& peer, const std::string& subject,
+           std::function<void(const Result<PeerAnswer>&)> done) override {
     Machine* other = std::ranges::find(cluster_.machines(), peer.node, &Machine::name)->get();
     delays_.add(100, [=, this] {
-      const Result<Confirmation> answer = answer_of(*other, standby_uid);
+      const Result<PeerAnswer> answer = answer_of(*other, subject);
       // A late answer can be outdated.
       const bool is_late = !answer || cluster_.strikes("late answers", 10);
       delays_.add(is_late ? 2900 : 100, [done, answer] { done(answer); });
@@ -182,11 +182,11 @@ class SimMoveFiles : public MoveFiles {
   static constexpr uint64_t kDiskMs = 300;
 
   std::string path(const std::string& volume) const { return volume_path(machine_, volume); }
-  Result<Confirmation> answer_of(const Machine& other, const std::string& standby_uid) const {
+  Result<PeerAnswer> answer_of(const Machine& other, const std::string& subject) const {
     if (!machine_.works() || !other.works()) return Error(Code::kTimeout, "it is silent");
     const auto files = other.move_files.lock();
     if (!files || !files->on_question) return link_closed().error();
-    return files->on_question(standby_uid);
+    return files->on_question(subject);
   }
   void admit(const kubelet::CopyRequest& request, const std::shared_ptr<CopyLink>& link) {
     delays_.add(10, [this, request, sender = std::make_shared<SimSender>(cluster_, ports_, link)] {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -58,12 +59,19 @@ struct CopyPass {
   std::string round = {}, parent = {};
 };
 
-// What a standby says about the files of its source.
+// What a standby says about the files of its source. A source says the same about its own files if
+// it is asked about a round: kSuperseded means that they have never gone through it.
 enum class Confirmation : uint8_t {
   kValid,
   kUndecided,   // a switch may happen, or have happened
   kSuperseded,  // by a switch
   kUnknown      // the node has no such standby
+};
+
+struct PeerAnswer {
+  Confirmation confirmation = Confirmation::kUndecided;
+  // The round of the standby's copy; "" if it has none. Release 0.4.0 doesn't set it.
+  std::optional<std::string> round = {};
 };
 
 class MoveFiles {
@@ -97,9 +105,10 @@ class MoveFiles {
   };
   // Gets the answer of the peer's `on_question` within three seconds, without the control plane.
   // kTimeout: its machine is silent or can't be reached. Other errors prove that it runs.
-  virtual void ask(const Peer& peer, const std::string& standby_uid,
-                   std::function<void(const Result<Confirmation>&)> done) = 0;
-  std::function<Confirmation(const std::string& standby_uid)> on_question;
+  // `subject` is the uid of a VolumeStandby, or the name of a numbered round.
+  virtual void ask(const Peer& peer, const std::string& subject,
+                   std::function<void(const Result<PeerAnswer>&)> done) = 0;
+  std::function<PeerAnswer(const std::string& subject)> on_question;
 
   // ---- the source ----
   // Finds the disk space of the files. kInvalid: the directory can't be moved.

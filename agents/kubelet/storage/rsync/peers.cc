@@ -13,6 +13,8 @@ namespace kubus::kubelet {
 namespace {
 
 constexpr const char* kStandbyQuestionHeader = "kubus-standby";
+// Its value is quoted, because it can be empty.
+constexpr const char* kStandbyRoundHeader = "kubus-round";
 // In the order of Confirmation.
 constexpr std::array<const char*, 4> kConfirmationLines{"valid\n", "undecided\n", "superseded\n",
                                                         "unknown\n"};
@@ -22,6 +24,14 @@ bool means_unreachable(const Error& error) {
     if (error.message.ends_with(std::system_category().message(code))) return true;
   }
   return false;
+}
+
+std::optional<std::string> round_in_answer(std::string_view text) {
+  const std::string start = std::string("\r\n") + kStandbyRoundHeader + ": \"";
+  const size_t at = text.find(start);
+  if (at == std::string_view::npos) return std::nullopt;
+  text.remove_prefix(at + start.size());
+  return std::string(text.substr(0, text.find('"')));
 }
 
 }  // namespace
@@ -56,7 +66,7 @@ struct RsyncFiles::Question : std::enable_shared_from_this<Question> {
   explicit Question(RsyncFiles& owner) : files(owner) {}
 
   // The kernel of a machine that runs accepts or refuses the connection, even if its kubelet hangs.
-  void start(const Peer& peer, const std::string& uid) {
+  void start(const Peer& peer, const std::string& subject) {
     constexpr std::chrono::seconds kMaxSilence{2};
     silence = Error(Code::kTimeout, "node " + peer.node + " doesn't answer");
     deadline = files.ports_.clock.after(kMaxSilence, [this] { finish(silence); });
@@ -71,7 +81,8 @@ struct RsyncFiles::Question : std::enable_shared_from_this<Question> {
       };
       connection->listen(std::move(h));
     };
-    files.call_peer(peer.endpoint, "/", {{"Connection", "close"}, {kStandbyQuestionHeader, uid}},
+    files.call_peer(peer.endpoint, "/",
+                    {{"Connection", "close"}, {kStandbyQuestionHeader, subject}},
                     lifetime.bind(on_dialed));
   }
 
@@ -80,17 +91,17 @@ struct RsyncFiles::Question : std::enable_shared_from_this<Question> {
     if (!text.append(bytes).starts_with("HTTP/1.1 200 ")) return;
     for (size_t i = 0; i < kConfirmationLines.size(); ++i) {
       if (text.ends_with(std::string("\r\n\r\n") + kConfirmationLines[i]))
-        return finish(static_cast<Confirmation>(i));
+        return finish(PeerAnswer{static_cast<Confirmation>(i), round_in_answer(text)});
     }
   }
 
-  void finish(const Result<Confirmation>& answer) {
+  void finish(const Result<PeerAnswer>& answer) {
     const auto ended = files.questions_.extract(shared_from_this());
     done(answer);
   }
 
   RsyncFiles& files;
-  std::function<void(const Result<Confirmation>&)> done;
+  std::function<void(const Result<PeerAnswer>&)> done;
   Error silence;
   std::string text;
   std::unique_ptr<stream::Stream> connection;
@@ -98,19 +109,23 @@ struct RsyncFiles::Question : std::enable_shared_from_this<Question> {
   Lifetime lifetime;
 };
 
-void RsyncFiles::ask(const Peer& peer, const std::string& standby_uid,
-                     std::function<void(const Result<Confirmation>&)> done) {
+void RsyncFiles::ask(const Peer& peer, const std::string& subject,
+                     std::function<void(const Result<PeerAnswer>&)> done) {
   Question* question = questions_.insert(std::make_shared<Question>(*this)).first->get();
   question->done = std::move(done);
-  question->begin = ports_.clock.after({}, [=] { question->start(peer, standby_uid); });
+  question->begin = ports_.clock.after({}, [=] { question->start(peer, subject); });
 }
 
-// A question changes nothing, so knowing the UID is enough to get an answer.
+// A question changes nothing, so knowing its subject is enough to get an answer.
 bool RsyncFiles::answer_question(http::Exchange& exchange) const {
-  const std::string uid = exchange.request().header(kStandbyQuestionHeader);
-  if (uid.empty()) return false;
-  const Confirmation answer = on_question ? on_question(uid) : Confirmation::kUndecided;
-  exchange.respond(200, "text/plain", kConfirmationLines.at(static_cast<size_t>(answer)));
+  const std::string subject = exchange.request().header(kStandbyQuestionHeader);
+  if (subject.empty()) return false;
+  const PeerAnswer answer = on_question ? on_question(subject) : PeerAnswer{.round = ""};
+  http::Headers headers;
+  if (answer.round) headers.emplace_back(kStandbyRoundHeader, '"' + *answer.round + '"');
+  exchange.respond(200, "text/plain",
+                   kConfirmationLines.at(static_cast<size_t>(answer.confirmation)),
+                   std::move(headers));
   return true;
 }
 

@@ -27,8 +27,8 @@ class RsyncFiles final : public MoveFiles {
   std::map<std::string, std::string> marks() const override;
   Status set_mark(const std::string& directory, const std::string& text) override;
   bool has_directory(const std::string& directory) const override;
-  void ask(const Peer& peer, const std::string& standby_uid,
-           std::function<void(const Result<Confirmation>&)> done) override;
+  void ask(const Peer& peer, const std::string& subject,
+           std::function<void(const Result<PeerAnswer>&)> done) override;
   void measure(const std::string& directory, std::function<void(Result<int64_t>)> done) override;
   Work send(const Destination& to, const CopyPass& pass, std::function<void(int64_t)> progress,
             Done done) override;

@@ -83,9 +83,9 @@ struct PeersTest : testing::Test {
     EXPECT_TRUE(out) << script << ": " << out.error().message;
     return out ? *out : "";
   }
-  Result<Confirmation> ask(const std::string& endpoint) {
-    std::optional<Result<Confirmation>> out;
-    a->files.ask({"b", endpoint}, "uid", [&](const Result<Confirmation>& answer) { out = answer; });
+  Result<PeerAnswer> ask(const std::string& endpoint) {
+    std::optional<Result<PeerAnswer>> out;
+    a->files.ask({"b", endpoint}, "uid", [&](const Result<PeerAnswer>& answer) { out = answer; });
     EXPECT_FALSE(out.has_value());
     while (!out.has_value()) loop.run_one();
     return *out;
@@ -108,9 +108,13 @@ TEST_F(PeersTest, AnAnswerNeedsTheClustersCertificate) {
                                     Confirmation::kSuperseded, Confirmation::kValid}) {
     b->files.on_question = [=](const std::string& uid) {
       EXPECT_EQ(uid, "uid");
-      return answer;
+      return PeerAnswer{answer};
     };
-    EXPECT_EQ(*ask(b->port->endpoint()), answer);
+    EXPECT_EQ(ask(b->port->endpoint())->confirmation, answer);
+  }
+  for (const std::optional<std::string>& round : {std::optional<std::string>(), {""}, {"a-b-1"}}) {
+    b->files.on_question = [=](const std::string&) { return PeerAnswer{.round = round}; };
+    EXPECT_EQ(ask(b->port->endpoint())->round, round);
   }
   ASSERT_TRUE(
       write_file(top + "ca", pki::make_authority("test", clock.wall_seconds())->certificate_pem));

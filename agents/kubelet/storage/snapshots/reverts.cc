@@ -1,9 +1,12 @@
 // The node's part in VolumeReverts.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 
 #include "agents/kubelet/storage/snapshots/snapshot_keeper.h"
 #include "schemas/lib/object_meta.h"
+#include "services/common/kinds/storage/standbys.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -123,6 +126,20 @@ bool SnapshotKeeper::start_finishing() {
   return true;
 }
 
+// Returns nothing until the standby has the reverted files, or has failed to get them.
+std::optional<Status> SnapshotKeeper::ask_for_copy(const Object& revert) {
+  const std::string uid(revert.uid());
+  if (!copies_.try_emplace(uid).second) return copies_.at(uid);
+  std::vector<std::string> volumes;
+  for (const snapshots::Volume& one : records_.at(uid).volumes) volumes.push_back(one.name);
+  edges_.await_standby(
+      volumes, lifetime_.bind([this, uid, key = namespaced_name(revert)](const Status& status) {
+        if (copies_.contains(uid)) copies_.at(uid) = status;
+        reconciler_.add(key);
+      }));
+  return copies_.at(uid);
+}
+
 void SnapshotKeeper::report_revert(kit::Pass& pass, const Object& object) {
   const snapshots::Revert revert(object);
   if (!is_nodes_turn(revert)) return;
@@ -132,9 +149,17 @@ void SnapshotKeeper::report_revert(kit::Pass& pass, const Object& object) {
   };
   const auto record = records_.find(object.uid());
   const bool has_begun = record != records_.end();
-  if (has_begun && record->second.reverts_to.empty())
-    return report(RevertPhase::kSucceeded,
-                  "the earlier files are localsnapshot/" + revert.set_aside);
+  if (has_begun && record->second.reverts_to.empty()) {
+    const std::optional<Status> copy = ask_for_copy(object);
+    if (!copy) return report(RevertPhase::kReverting, "updating the standby");
+    std::string message = "the earlier files are localsnapshot/" + revert.set_aside;
+    if (!*copy) {
+      message +=
+          fmt::format(". The standby lacks the revert, so {}; see `kubus get volumestandbys`",
+                      standbys::kLacksRevert);
+    }
+    return report(RevertPhase::kSucceeded, message);
+  }
   if (const auto failure = failures_.find(object.uid()); failure != failures_.end())
     report(has_begun ? RevertPhase::kReverting : RevertPhase::kFailed, failure->second);
 }

@@ -29,6 +29,7 @@ SnapshotKeeper::SnapshotKeeper(bus::Ports ports, Edges edges, SnapshotFiles file
   auto on_change = [this](const kit::Informer::Change& change) {
     if (!change.before && !change.now) return;
     if (!change.now) failures_.erase(std::string(change.before.uid()));
+    if (!change.now) copies_.erase(std::string(change.before.uid()));
     const Object& object = change.now ? change.now : change.before;
     reconciler_.add(namespaced_name(object), change.event ? change.event->revision() : Revision());
     if (object.kind() == snapshots::revert_kind()) edges_.wake_pods();

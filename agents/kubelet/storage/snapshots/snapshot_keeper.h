@@ -27,6 +27,9 @@ class SnapshotKeeper {
     std::function<void()> wake_pods;
     // Returns the volumes whose standby this node is.
     std::function<SnapshotFiles::Volumes()> copies;
+    // Calls back when the volumes' standby, if any, has their present files, or with why it hasn't.
+    std::function<void(const std::vector<std::string>& volumes, std::function<void(Status)>)>
+        await_standby;
   };
   // It follows the store only once the pool is mounted.
   SnapshotKeeper(bus::Ports ports, Edges edges, SnapshotFiles files, const std::string& node);
@@ -34,6 +37,7 @@ class SnapshotKeeper {
   // Returns why nothing may begin to use, move or delete the volume's directory now.
   Status check_free(const std::string& volume);
   Status check_not_reverted(const std::string& volume);
+  const SnapshotRecords& records() const { return records_; }
   // Takes the snapshot of volumes that have left the node, unless it exists. kUnavailable:
   // something still uses them.
   void keep_old_files(const SnapshotRecord& record, std::function<void(const Status&)> done);
@@ -96,6 +100,7 @@ class SnapshotKeeper {
   Result<SnapshotRecord> record_to_set_aside(const Object& object) const;
   void set_aside(const Object& revert, const SnapshotRecord& record);
   void report_revert(kit::Pass& pass, const Object& object);
+  std::optional<Status> ask_for_copy(const Object& revert);
 
   // ---- listing.cc: keeps records and objects alike. The keys are "NAMESPACE/NAME". ----
   void reconcile(kit::Pass& pass);
@@ -117,6 +122,7 @@ class SnapshotKeeper {
   SnapshotRecords records_;
   std::set<std::string> unsaved_;                             // ids of records
   std::map<std::string, std::string, std::less<>> failures_;  // by the object's uid
+  std::map<std::string, std::optional<Status>> copies_;       // on standbys, by the revert's uid
   Volumes locked_;                                            // by the running job
   std::set<std::string> backed_up_;                           // volumes with a BackupSnapshot
   std::deque<std::function<void()>> ordered_jobs_;

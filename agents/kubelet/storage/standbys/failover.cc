@@ -31,7 +31,9 @@ void StandbyReplica::read_failover() {
           *object,
           failed_report(
               "the copy differed from its source in a comparison; --force uses it anyway"));
-    auto on_answer = [this, object = *object](const Result<Confirmation>& answer) {
+    // Such a source has stopped its Pods.
+    if (standby.state.phase == standbys::Phase::kAhead) return promote(*object);
+    auto on_answer = [this, object = *object](const Result<PeerAnswer>& answer) {
       if (!answer && answer.error().code == Code::kTimeout) return promote(object);
       report_failover(object,
                       failed_report(fmt::format("node {} still hears {}, whose Pods may be "

@@ -70,12 +70,17 @@ void StandbyReplica::end() {
   next.ended_at = edges_.ports.clock.wall_seconds();
   if (next.role == StandbyRole::kPromoted) return change(next, nullptr);
   ends_ = true;
-  auto on_answer = [this, next](const Result<Confirmation>& answer) {
+  const bool is_numbered = is_numbered_round(copy_round());
+  auto on_answer = [this, next, is_numbered](const Result<PeerAnswer>& answer) {
     ends_ = false;
-    if (!answer) return set_copy_aside(next);
-    change(next, nullptr);
+    // Release 0.4.0 knows no round.
+    const bool may_lack_copy =
+        !answer || (is_numbered && answer->confirmation != Confirmation::kValid &&
+                    answer->confirmation != Confirmation::kUnknown);
+    may_lack_copy ? set_copy_aside(next) : change(next, nullptr);
   };
-  edges_.files.ask({record_.peer, record_.endpoint}, record_.uid, lifetime_.bind(on_answer));
+  edges_.files.ask({record_.peer, record_.endpoint}, is_numbered ? copy_round() : record_.uid,
+                   lifetime_.bind(on_answer));
 }
 
 // For a copy that may have the newest files that are left. Then it saves `next`.
@@ -97,8 +102,9 @@ void StandbyReplica::set_copy_aside(const StandbyRecord& next) {
   }
   if (snapshot.volumes.empty()) return change(next, nullptr);
   ends_ = true;
-  edges_.snapshots.keep_old_files(snapshot, lifetime_.bind([this, next](const Status& kept) {
+  edges_.snapshots.keep_old_files(snapshot, lifetime_.bind([this, next, round](const Status& kept) {
     ends_ = false;
+    if (kept) round_set_aside_ = round;
     if (kept) return change(next, nullptr);
     error_ = "the last copy can't be set aside: " + kept.error().message;
   }));
@@ -115,19 +121,29 @@ Status StandbyReplica::check_open() const {
   return {};
 }
 
+// Older files never replace a copy, unless it is set aside.
+Status StandbyReplica::check_order(const RoundOffer& offer) {
+  const std::string round = copy_round();
+  const OfferStep step = step_for_offer(offer, round);
+  if (step == OfferStep::kRefuse)
+    return Error(Code::kConflict, "the standby has another round than its source expects");
+  StandbyRecord next = record_;
+  if (offer.is_first && round.empty() && !record_.rounds.empty()) {
+    next.rounds.clear();  // of an earlier pair
+  } else if (step == OfferStep::kAccept || round == round_set_aside_) {
+    return {};
+  }
+  set_copy_aside(next);
+  return Error(Code::kUnavailable, "the standby sets its earlier copy aside");
+}
+
 Status StandbyReplica::admit(const RoundOffer& offer, const SenderPtr& sender) {
   if (Status s = check_open(); !s) return s;
   const standbys::Standby standby(standby_);
   const auto volume = std::ranges::find(standby.volumes, offer.volume, &moves::Volume::name);
   if (volume == standby.volumes.end())
     return Error(Code::kForbidden, "the standby has no such volume");
-  const int64_t age = edges_.ports.clock.wall_seconds() - record_.copy_time;
-  if (offer.is_first && !record_.rounds.empty() && age > standbys::kCurrentSeconds) {
-    StandbyRecord next = record_;
-    next.rounds.clear();
-    set_copy_aside(next);
-    return Error(Code::kUnavailable, "the standby sets its earlier copy aside");
-  }
+  if (Status s = check_order(offer); !s) return s;
   const bool has_parent = !is_damaged_ && std::ranges::count(record_.rounds, offer.parent) > 0 &&
                           shelf_.has_round(offer.volume, offer.parent);
   if (!offer.parent.empty() && !has_parent)
@@ -137,6 +153,7 @@ Status StandbyReplica::admit(const RoundOffer& offer, const SenderPtr& sender) {
     return Error(Code::kConflict, "the standby has a round of that name");
 
   sender_.reset();
+  snapshot_.reset();
   if (!round_ || *round_ != offer.round) parents_.clear();
   round_ = shelf_.pin(offer.round);
   compare(offer);
@@ -172,6 +189,10 @@ void StandbyReplica::on_arrived(const RoundOffer& offer, const SenderPtr& sender
     record_.copy_time = time;
     return sender->answer({});
   }
+  // The mark lets the earlier copy be deleted.
+  if (!KUBUS_HOLDS(edges_.ports.log, step_for_offer(offer, copy_round()) == OfferStep::kAccept ||
+                                         copy_round() == round_set_aside_))
+    return sender->answer(Error(Code::kUnavailable, "the standby's copy has changed"));
   StandbyRecord next = record_;
   next.copy_time = time;
   next.rounds = {offer.round};
@@ -208,6 +229,63 @@ void StandbyReplica::compare(const RoundOffer& offer) {
     compared_.reset();
   };
   shelf_.digest(record_, compared_, lifetime_.bind(on_read));
+}
+
+// ---- the source's snapshots ----
+
+Status StandbyReplica::admit(const SnapshotOffer& offer, const SenderPtr& sender) {
+  constexpr size_t kUniqueDigits = 8, kMaxNoteBytes = 200;
+  if (Status s = check_open(); !s) return s;
+  if (edges_.snapshots.records().contains(offer.id))
+    return Error(Code::kAlreadyExists, "the standby has the snapshot");
+  SnapshotRecord copy{.id = offer.id,
+                      .ns = record_.ns,
+                      .note = ("the standby's copy of " + offer.name).substr(0, kMaxNoteBytes),
+                      .reason = snapshots::Reason::kRelease,
+                      .time = std::min(offer.time, edges_.ports.clock.wall_seconds()),
+                      .has_left = true,
+                      .is_round = true};
+  const standbys::Standby standby(standby_);
+  for (const std::string& name : offer.volumes) {
+    const auto one = std::ranges::find(standby.volumes, name, &moves::Volume::name);
+    if (one == standby.volumes.end()) break;
+    copy.volumes.push_back({.claim = one->claim, .name = name, .bytes = one->pool_bytes});
+  }
+  const auto volume = std::ranges::find(copy.volumes, offer.volume, &snapshots::Volume::name);
+  if (copy.volumes.size() != offer.volumes.size() || volume == copy.volumes.end())
+    return Error(Code::kForbidden, "the standby has no such volume");
+  copy.name = snapshots::name_prefix(copy.volumes.front().claim) + "copy-" +
+              offer.id.substr(0, kUniqueDigits);
+  if (is_damaged_ || offer.parent != copy_round() || shelf_.has_round(offer.volume, offer.id))
+    return Error(Code::kUnavailable, "the standby's copy is changing");
+  if (shelf_.used_percent() >= storage::kTightPercent)
+    return Error(Code::kUnavailable, "the standby's pool has no room for snapshots");
+
+  if (!snapshot_ || *snapshot_ != offer.id) snapshot_volumes_.clear();
+  snapshot_ = shelf_.pin(offer.id);
+  sender_ = sender;
+  const CopyPass pass{.directory = offer.volume,
+                      .quota_bytes = volume->bytes * storage::kQuotaFactor,
+                      .round = offer.id,
+                      .parent = offer.parent};
+  sender->receive(pass, [this, offer, copy](const Status& received) {
+    const SenderPtr ended = std::move(sender_);
+    if (received) return on_arrived(offer, copy, ended);
+    snapshot_.reset();
+    ended->answer(received);
+  });
+  return {};
+}
+
+void StandbyReplica::on_arrived(const SnapshotOffer& offer, const SnapshotRecord& copy,
+                                const SenderPtr& sender) {
+  snapshot_volumes_.push_back(offer.volume);
+  if (offer.volume != offer.volumes.back()) return sender->answer({});
+  const StandbyShelf::Pin complete = std::move(snapshot_);
+  if (snapshot_volumes_ != offer.volumes)
+    return sender->answer(Error(Code::kUnavailable, "the standby has missed a part of it"));
+  edges_.snapshots.keep_old_files(
+      copy, lifetime_.bind([complete, sender](const Status& kept) { sender->answer(kept); }));
 }
 
 void StandbyReplica::clone(const std::vector<moves::Volume>& volumes, const std::string& round,

@@ -16,10 +16,15 @@ class StandbyReplica {
   // Answers the source's question whether its files are still the valid ones.
   Confirmation confirmation() const;
 
+  // Returns the round of the copy that this source has sent; "" if there is none.
+  std::string copy_round() const { return has_copy() ? record_.rounds.front() : ""; }
+
   // Must be called after each change of the VolumeStandby, and each second. Empty: it is gone.
   void follow(const Object& standby);
   // Returns why the volume of a round is refused. Otherwise it answers the sender by itself.
   Status admit(const RoundOffer& offer, const SenderPtr& sender);
+  // The same for a snapshot, whose copy becomes an automatic LocalSnapshot of this node.
+  Status admit(const SnapshotOffer& offer, const SenderPtr& sender);
   // See VolumeMover::Standbys.
   void clone(const std::vector<moves::Volume>& volumes, const std::string& round,
              StandbyShelf::Done done);
@@ -27,8 +32,10 @@ class StandbyReplica {
  private:
   bool has_copy() const;
   Status check_open() const;
+  Status check_order(const RoundOffer& offer);
   void change(const StandbyRecord& next, StandbyShelf::Done done);
   void on_arrived(const RoundOffer& offer, const SenderPtr& sender);
+  void on_arrived(const SnapshotOffer& offer, const SnapshotRecord& copy, const SenderPtr& sender);
   void compare(const RoundOffer& offer);
   void end();
   void set_copy_aside(const StandbyRecord& next);
@@ -45,11 +52,14 @@ class StandbyReplica {
   bool saves_ = false, fails_over_ = false, compares_ = false, ends_ = false;
   bool is_damaged_ = record_.is_damaged;  // it is no parent, and only force promotes it
   std::string error_;
+  std::string round_set_aside_;
   int64_t compared_time_ = 0, differed_time_ = 0;
 
   // ---- the round that arrives ----
   StandbyShelf::Pin round_, compared_;
   std::map<std::string, std::string> parents_;  // of its volumes so far
+  StandbyShelf::Pin snapshot_;
+  std::vector<std::string> snapshot_volumes_;  // that have arrived
   SenderPtr sender_;
   Lifetime lifetime_;
 };

@@ -12,6 +12,12 @@ constexpr int64_t kCompareEverySeconds = 86'400, kCompareAgainSeconds = 3600;
 
 }  // namespace
 
+void RoundSender::set_copy(const PeerAnswer& answer, bool is_seen) {
+  knows_copy_ = true;
+  checks_order_ = answer.round.has_value();
+  follows_ = is_seen ? answer.round : std::nullopt;
+}
+
 void RoundSender::send(StandbyShelf::Done done) {
   done_ = std::move(done);
   take();
@@ -23,8 +29,11 @@ void RoundSender::take() {
     if (edges_.is_restored(record_.ns, one.claim))
       return finish(Error(Code::kUnavailable, "pvc/" + one.claim + " is being restored"));
   }
+  const auto history = shelf_.history();
+  if (!history) return finish(history.error());
   time_ = edges_.ports.clock.wall_seconds();
-  round_ = shelf_.pin(edges_.ports.random.uuid());
+  round_ = shelf_.pin(
+      round_name(edges_.ports.random.suffix(kRandomLetters), series_, history->next_number()));
   sends_digest_ = !digest_.empty();
   // A round that the standby lacks can't stand for unchanged files.
   StandbyRecord known = record_;
@@ -53,6 +62,10 @@ void RoundSender::offer(size_t index) {
   const std::string& volume = record_.volumes[index].name;
   RoundOffer one{.volume = volume, .round = *round_, .parent = parent_of(volume), .time = time_};
   one.is_first = record_.rounds.empty() && record_.copy_time == 0;
+  // A standby that lacks an acknowledged round may have later ones. Release 0.4.0 sets them aside
+  // only for a first round.
+  if (!checks_order_ && !missing_.empty() && record_.copy_time != 0) one.is_first = true;
+  one.follows = follows_;
   if (compared_) one.compared = *compared_;
   if (sends_digest_) one.digest = digest_;
   auto on_ticket = [this, index, one](const Result<kit::Answer>& answer) {
@@ -86,6 +99,7 @@ void RoundSender::on_acknowledged() {
     record_.compared_at =
         std::min(record_.compared_at, time_ + kCompareAgainSeconds - kCompareEverySeconds);
   missing_.clear();
+  follows_ = *round_;
   failed_streams_ = 0;
   free_at_ = edges_.ports.clock.now();
   used_percent_ = shelf_.used_percent();
@@ -137,6 +151,8 @@ void RoundSender::give_way() {
 }
 
 void RoundSender::finish(const Status& status) {
+  // The standby may have marked the round all the same.
+  if (!status) knows_copy_ = false;
   of_round_.end_callbacks();
   work_.reset();
   round_.reset();

@@ -11,6 +11,10 @@ class RoundSender {
   RoundSender(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord& record)
       : edges_(edges), shelf_(shelf), record_(record) {}
 
+  // Whether send() may be called. After a start or a failed round, the standby must be asked first.
+  bool knows_copy() const { return knows_copy_; }
+  // `is_seen`: the files have gone through the answer's round, or the standby has none.
+  void set_copy(const PeerAnswer& answer, bool is_seen);
   // After a success, the record's newest round has all writes from before this call, and the
   // standby has marked it.
   void send(StandbyShelf::Done done);
@@ -29,6 +33,12 @@ class RoundSender {
   const StandbyEdges& edges_;
   StandbyShelf& shelf_;
   StandbyRecord& record_;
+
+  static constexpr size_t kRandomLetters = 10;
+  std::string series_ = edges_.ports.random.suffix(kRandomLetters);
+  bool knows_copy_ = false;
+  bool checks_order_ = false;           // the standby does, unless it runs release 0.4.0
+  std::optional<std::string> follows_;  // see RoundOffer
 
   // ---- the round ----
   StandbyShelf::Done done_;

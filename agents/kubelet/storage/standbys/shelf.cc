@@ -1,5 +1,7 @@
 #include "agents/kubelet/storage/standbys/shelf.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -25,6 +27,18 @@ ShelfPaths sorted_entries(const std::filesystem::path& directory) {
     out.push_back(at->path());
   std::ranges::sort(out);
   return out;
+}
+
+std::string round_history_file(const std::string& state_dir) {
+  return state_dir + "/pool/round-history";
+}
+
+Result<RoundHistory> read_round_history(const std::string& state_dir) {
+  const std::string file = round_history_file(state_dir);
+  if (::access(file.c_str(), F_OK) != 0 && errno == ENOENT) return RoundHistory("");
+  const auto text = read_file(file);
+  if (!text) return text.error();
+  return RoundHistory(*text);
 }
 
 // The blocking work on the volumes of one record.
@@ -65,6 +79,15 @@ struct RoundFiles {
         return Error(Code::kUnavailable, "the claims were written between their snapshots");
       return s;
     });
+  }
+
+  // Only after the snapshot, so that no image of the disk has the entry without the files.
+  Status add_to_history(const std::string& round) const {
+    auto history = read_round_history(state_dir);
+    if (!history) return history.error();
+    if (!history->add(round)) return {};
+    const Status s = write_file(round_history_file(state_dir), history->text());
+    return s ? sync_directory(state_dir + "/pool") : s;
   }
 
   std::shared_ptr<Subvolumes> subvolumes;
@@ -246,14 +269,46 @@ bool StandbyShelf::has_whole_round(const StandbyRecord& record, const std::strin
                              [&](const auto& v) { return has_round(v.name, round); });
 }
 
+Result<RoundHistory> StandbyShelf::history() const {
+  if (!has_pool()) return Error(Code::kUnavailable, "the pool isn't mounted");
+  return read_round_history(state_dir_);
+}
+
+Result<bool> StandbyShelf::has_seen(const std::string& round) const {
+  const auto rounds = history();
+  if (!rounds) return rounds.error();
+  auto has_it = [&](const std::filesystem::path& folder) {
+    return std::ranges::count(sorted_entries(folder), folder / round) > 0;
+  };
+  return rounds->includes(round) ||
+         std::ranges::any_of(sorted_entries(state_dir_ + "/pool/standby"), has_it);
+}
+
 void StandbyShelf::take(const StandbyRecord& record, const Pin& round,
                         std::set<std::string> writers, Done done) {
   auto job = [files = RoundFiles{subvolumes_, state_dir_, record.volumes}, earlier = record.rounds,
               round, writers = std::move(writers)]() -> Status {
     if (Status s = files.sync(); !s) return s;
-    if (!earlier.empty() && !files.differs_from(earlier.front()))
-      return Error(Code::kAlreadyExists, "nothing has changed");
-    return files.take(*round, writers);
+    if (!earlier.empty() && !files.differs_from(earlier.front())) {
+      const Status s = files.add_to_history(earlier.front());
+      return s ? Error(Code::kAlreadyExists, "nothing has changed") : s;
+    }
+    const Status s = files.take(*round, writers);
+    return s ? files.add_to_history(*round) : s;
+  };
+  run(kFreezerLane, job, std::move(done));
+}
+
+void StandbyShelf::copy_snapshot(const std::vector<std::string>& volumes, const Pin& id,
+                                 Done done) {
+  auto job = [subvolumes = subvolumes_, state_dir = state_dir_, volumes, id]() -> Status {
+    const std::string snapshot = state_dir + "/pool/snapshots/" + *id + "/";
+    for (const std::string& volume : volumes) {
+      const std::string path = folder_of_rounds(state_dir, volume) + *id;
+      if (exists(path)) return Error(Code::kUnavailable, "an earlier attempt has left " + path);
+      if (Status s = subvolumes->create_snapshot(snapshot + volume, path); !s) return s;
+    }
+    return {};
   };
   run(kFreezerLane, job, std::move(done));
 }

@@ -6,6 +6,7 @@
 
 #include "agents/kubelet/storage/pool/catalog.h"
 #include "agents/kubelet/storage/snapshots/subvolumes.h"
+#include "agents/kubelet/storage/standbys/round_history.h"
 #include "agents/kubelet/storage/standbys/standby_record.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
@@ -42,9 +43,16 @@ class StandbyShelf {
   Pin pin(std::string round);
   bool has_round(const std::string& volume, const std::string& round) const;
   bool has_whole_round(const StandbyRecord& record, const std::string& round) const;
-  // Takes all volumes at one instant. kAlreadyExists: they equal the record's newest round.
+  Result<RoundHistory> history() const;
+  // Returns whether the pool's files have gone through the round. Of the rounds without a number,
+  // it knows only those that it still has.
+  Result<bool> has_seen(const std::string& round) const;
+  // Takes all volumes at one instant. kAlreadyExists: they equal the record's newest round. Either
+  // round is then durably in the history.
   void take(const StandbyRecord& record, const Pin& round, std::set<std::string> writers,
             Done done);
+  // Puts the volumes of the LocalSnapshot with that id beside their rounds, to be sent like one.
+  void copy_snapshot(const std::vector<std::string>& volumes, const Pin& id, Done done);
   // Replaces the volumes' directories by writable clones of the round, durably.
   void clone(const std::vector<moves::Volume>& volumes, const Pin& round, Done done);
   // Reads all files of the round.

@@ -26,29 +26,41 @@ StandbySource::StandbySource(const StandbyEdges& edges, StandbyShelf& shelf, Sta
       shelf_(shelf),
       record_(std::move(record)),
       rounds_(edges, shelf, record_),
+      snapshots_(edges, shelf, record_),
       is_confirmed_(!record_.is_paired),
       is_saved_(!is_new) {
   continue_after({});
 }
 
 standbys::Report StandbySource::report() const {
-  return {.uid = record_.uid, .error = error_, .copy_time = record_.copy_time};
+  return {.uid = record_.uid,
+          .error = error_,
+          .copy_time = record_.copy_time,
+          .is_outdated = is_outdated()};
 }
 
 // ---- whether the files are valid ----
 
+std::string StandbySource::why_unusable() const {
+  if (is_superseded_)
+    return fmt::format("was switched to its standby on {}, which has the newer files",
+                       record_.peer);
+  if (is_outdated()) {
+    return fmt::format("has older files on {} than its standby on {}. {}", edges_.node,
+                       record_.peer, standbys::choice_of_copies(record_.key(), edges_.node));
+  }
+  return fmt::format(
+      "waits until the control plane or its standby on {} confirms that it wasn't switched there",
+      record_.peer);
+}
+
 Status StandbySource::check_valid() const {
-  if (is_confirmed_ || has_ended_) return {};
-  const std::string why =
-      is_superseded_ ? fmt::format("was switched to its standby on {}, which has the newer files",
-                                   record_.peer)
-                     : fmt::format(
-                           "waits until the control plane or its standby on {} confirms that it "
-                           "wasn't switched there",
-                           record_.peer);
+  if (is_confirmed_ && !is_outdated()) return {};
+  if (!shelf_.has_pool())
+    return Error(Code::kUnavailable, "the pool of node " + edges_.node + " isn't mounted");
   return Error(Code::kUnavailable,
                fmt::format("pvc/{} {}. {}{} anyway, run `touch {}` there as root",
-                           record_.volumes.front().claim, why, standbys::kHowToOverrule,
+                           record_.volumes.front().claim, why_unusable(), standbys::kHowToOverrule,
                            edges_.node, shelf_.overrule_file(record_)));
 }
 
@@ -57,21 +69,30 @@ void StandbySource::confirm() {
 }
 
 // After SIGTERM, a database may go on committing.
-void StandbySource::supersede() {
-  is_superseded_ = true;
-  is_confirmed_ = false;
+void StandbySource::kill_containers() {
   for (const std::string& container : edges_.containers_of(record_)) edges_.kill(container);
 }
 
+void StandbySource::supersede() {
+  is_superseded_ = true;
+  is_confirmed_ = false;
+  kill_containers();
+}
+
+void StandbySource::overrule() {
+  edges_.ports.log.warn("root has declared the files of " + record_.name + " valid");
+  if (std::exchange(is_superseded_, false)) record_.is_paired = false;
+  if (is_outdated()) record_.given_up_round = std::exchange(record_.newer_round, "");
+  answer_.reset();
+  shelf_.save(record_, nullptr);
+  is_confirmed_ = true;
+  edges_.wake_pods();
+}
+
 void StandbySource::watch() {
-  if (std::error_code code; std::filesystem::remove(shelf_.overrule_file(record_), code)) {
-    edges_.ports.log.warn("root has declared the files of " + record_.name + " valid");
-    if (std::exchange(is_superseded_, false)) record_.is_paired = false;
-    answer_.reset();
-    shelf_.save(record_, nullptr);
-    confirm();
-  }
-  if (is_superseded_) supersede();  // a container may have been starting
+  if (std::error_code code; std::filesystem::remove(shelf_.overrule_file(record_), code))
+    overrule();
+  if (is_superseded_ || is_outdated()) kill_containers();  // one may have been starting
   // Only the kubelet has restarted.
   if (!is_confirmed_ && !edges_.containers_of(record_).empty()) confirm();
   if (!asks_ && edges_.ports.clock.now() >= ask_at_) ask_standby();
@@ -89,20 +110,42 @@ bool StandbySource::has_news() const {
 // While rounds fail, the standby may be the only one who can tell of a switch.
 void StandbySource::ask_standby() {
   asks_ = true;
-  auto on_answer = [this](const Result<Confirmation>& answer) {
+  auto on_end = [this](const Result<PeerAnswer>& answer) {
     asks_ = false;
     ask_at_ = std::max(ask_at_, edges_.ports.clock.now() + kAskStandbyEvery);
-    if (answer_ == Confirmation::kSuperseded) return;
-    const auto before = std::exchange(answer_, answer ? *answer : Confirmation::kUndecided);
-    // These files were overruled or put back after that switch.
-    if (answer_ == Confirmation::kSuperseded && !record_.is_paired)
-      answer_ = Confirmation::kUnknown;
-    if (answer_ == Confirmation::kValid) confirm();
-    if (answer_ == Confirmation::kSuperseded) supersede();
-    // Without the control plane, the Pod's Events can't tell anyone.
-    if (Status s = check_valid(); !s && answer_ != before) edges_.ports.log.warn(s.error().message);
+    on_answer(answer);
   };
-  edges_.files.ask({record_.peer, record_.endpoint}, record_.uid, lifetime_.bind(on_answer));
+  edges_.files.ask({record_.peer, record_.endpoint}, record_.uid, lifetime_.bind(on_end));
+}
+
+void StandbySource::on_answer(const Result<PeerAnswer>& answer) {
+  if (answer_ == Confirmation::kSuperseded || !record_.is_active()) return;
+  const auto before =
+      std::exchange(answer_, answer ? answer->confirmation : Confirmation::kUndecided);
+  // These files were overruled or put back after that switch.
+  if (answer_ == Confirmation::kSuperseded && !record_.is_paired) answer_ = Confirmation::kUnknown;
+  if (answer_ == Confirmation::kSuperseded) supersede();
+  if (compare_with(answer ? *answer : PeerAnswer())) has_asked_ = true;
+  if (answer_ == Confirmation::kValid && has_asked_) confirm();
+  // Without the control plane, the Pod's Events can't tell anyone.
+  if (Status s = check_valid(); !s && answer_ != before) edges_.ports.log.warn(s.error().message);
+}
+
+// Finds out whether the files are outdated. Returns whether they have gone through the copy's
+// round.
+Result<bool> StandbySource::compare_with(const PeerAnswer& answer) {
+  const std::string round = answer.round.value_or("");
+  const auto is_seen = shelf_.has_seen(round);
+  if (!is_seen) return is_seen;
+  const bool is_newer = !*is_seen && is_numbered_round(round) && round != record_.given_up_round;
+  // A standby that is starting may have a copy that it can't read yet.
+  const bool is_certain = is_newer || answer.confirmation == Confirmation::kValid;
+  if (is_certain && is_newer != is_outdated()) {
+    record_.newer_round = is_newer ? round : "";
+    shelf_.save(record_, nullptr);
+    is_newer ? kill_containers() : edges_.wake_pods();
+  }
+  return *is_seen || round.empty();
 }
 
 // ---- steps ----
@@ -120,8 +163,10 @@ void StandbySource::retry(const Error& error, bus::Duration delay) {
   for (const auto& done : std::exchange(flushes_, {})) done(Error(Code::kUnavailable, error_));
 }
 
-void StandbySource::flush(VolumeMover::RoundDone done) {
-  flushes_.push_back(std::move(done));
+void StandbySource::flush(VolumeMover::RoundDone done, int attempts) {
+  flushes_.emplace_back([this, done = std::move(done), attempts](const Result<std::string>& round) {
+    round || attempts == 1 ? done(round) : flush(done, attempts - 1);
+  });
   if (is_idle_) continue_after({});
 }
 
@@ -176,26 +221,46 @@ void StandbySource::act_on(const Reading& reading) {
     const Status valid = check_valid();
     return retry(valid ? Error(Code::kUnavailable, "the claims may be switched") : valid.error());
   }
-  confirm();
+  if (has_asked_) confirm();
   if (answer_ == Confirmation::kValid && !std::exchange(record_.is_paired, true)) is_saved_ = false;
-  if (is_saved_ && !found.is_restored) return send_round();
+  if (is_saved_ && !found.is_restored) return prepare_round();
   record_.restore = reading.restore;
   shelf_.save(record_, lifetime_.bind([this](const Status& saved) {
     is_saved_ = saved.ok();
     if (!saved) return retry(saved.error());
-    send_round();
+    prepare_round();
   }));
+}
+
+// No round is under way, so the answer holds until the next one.
+void StandbySource::prepare_round() {
+  if (!record_.is_paired)
+    return retry({Code::kUnavailable, "waiting for an answer from node " + record_.peer});
+  if (rounds_.knows_copy() && !is_outdated()) return send_round();
+  auto on_end = [this](const Result<PeerAnswer>& answer) {
+    on_answer(answer);
+    if (has_asked_) confirm();  // the store has, before the question
+    if (Status s = check_valid(); !s) return retry(s.error(), kAskStandbyEvery);
+    if (!answer) {
+      return retry({Code::kUnavailable, fmt::format("asking the standby on {}: {}", record_.peer,
+                                                    answer.error().message)});
+    }
+    const auto is_seen = compare_with(*answer);
+    if (!is_seen) return retry(is_seen.error());
+    rounds_.set_copy(*answer, *is_seen);
+    send_round();
+  };
+  edges_.files.ask({record_.peer, record_.endpoint}, record_.uid, lifetime_.bind(on_end));
 }
 
 void StandbySource::send_round() {
   // A stream that fails at its end must not keep the disks busy.
   static constexpr int kRestFactor = 5;
-  if (!record_.is_paired)
-    return retry({Code::kUnavailable, "waiting for an answer from node " + record_.peer});
   const bus::Instant began = edges_.ports.clock.now();
+  snapshots_.choose();
   rounds_.send([this, began, flushes = std::exchange(flushes_, {})](const Status& status) {
-    const bus::Duration took = edges_.ports.clock.now() - began;
     if (!status) {
+      const bus::Duration took = edges_.ports.clock.now() - began;
       const Code code = status.error().code;
       bus::Duration rest = error_.empty() ? std::chrono::seconds(1) : kRoundEvery / 2;
       if (code == Code::kInternal || code == Code::kInvalid) rest += took * kRestFactor;
@@ -206,9 +271,12 @@ void StandbySource::send_round() {
     error_.clear();
     if (!is_superseded_) answer_.reset();
     ask_at_ = began + kRoundEvery + kAskStandbyEvery;
-    continue_after(flushes_.empty() ? std::max<bus::Duration>(kRoundEvery - took, {})
-                                    : bus::Duration());
-    for (const auto& done : flushes) done(record_.rounds.front());
+    // The source may give its round up meanwhile.
+    snapshots_.send([this, began, flushes, round = record_.rounds.front()] {
+      const bus::Duration rest = kRoundEvery - (edges_.ports.clock.now() - began);
+      continue_after(flushes_.empty() ? std::max(rest, bus::Duration()) : bus::Duration());
+      for (const auto& done : flushes) done(round);
+    });
   });
 }
 
@@ -268,7 +336,6 @@ void StandbySource::end() {
   shelf_.save(record_, lifetime_.bind([this](const Status& saved) {
     if (!saved) return retry(saved.error());
     has_ended_ = true;
-    edges_.wake_pods();
   }));
 }
 

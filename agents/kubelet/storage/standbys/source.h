@@ -3,6 +3,7 @@
 #pragma once
 
 #include "agents/kubelet/storage/standbys/rounds.h"
+#include "agents/kubelet/storage/standbys/snapshot_sender.h"
 #include "agents/kubelet/storage/standbys/validity.h"
 
 namespace kubus::kubelet {
@@ -14,13 +15,15 @@ class StandbySource {
 
   const StandbyRecord& record() const { return record_; }
   bool has_ended() const { return has_ended_; }
+  // Whether it has compared its files with the standby's copy, or has found the standby silent.
+  bool has_asked() const { return has_asked_; }
   standbys::Report report() const;
   // Returns why nothing may use the volumes now.
   Status check_valid() const;
   // Must be called each second.
   void watch();
-  // See VolumeMover::Standbys.
-  void flush(VolumeMover::RoundDone done);
+  // See VolumeMover::Standbys. The next step may be repeating a failure, so `attempts` can help.
+  void flush(VolumeMover::RoundDone done, int attempts = 1);
 
  private:
   struct Reading {
@@ -29,8 +32,14 @@ class StandbySource {
     std::string restore;
   };
 
+  bool is_outdated() const { return !record_.newer_round.empty(); }
+  std::string why_unusable() const;
   void confirm();
+  void overrule();
   void ask_standby();
+  void on_answer(const Result<PeerAnswer>& answer);
+  Result<bool> compare_with(const PeerAnswer& answer);
+  void kill_containers();
   void supersede();
   bool has_news() const;
 
@@ -40,6 +49,7 @@ class StandbySource {
   void read_standby();
   void read_volume(Reading reading, size_t index);
   void act_on(const Reading& reading);
+  void prepare_round();
   void send_round();
   void set_aside(const std::vector<moves::Volume>& left);
   void discard(std::vector<snapshots::Volume> volumes);
@@ -49,8 +59,10 @@ class StandbySource {
   StandbyShelf& shelf_;
   StandbyRecord record_;
   RoundSender rounds_;
+  SnapshotSender snapshots_;
   bool is_confirmed_, is_saved_;
   bool is_superseded_ = false, is_idle_ = false, has_ended_ = false, asks_ = false;
+  bool has_asked_ = false;
   std::optional<Confirmation> answer_;  // since the last acknowledged round
   bus::Instant ask_at_;
   std::string error_;

@@ -7,6 +7,7 @@
 
 #include "bus/metrics/metrics.h"
 #include "bus/metrics/registry.h"
+#include "schemas/lib/base/check.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/storage/storage.h"
 
@@ -57,7 +58,7 @@ void StandbyAgent::watch() {
   constexpr std::chrono::seconds kWatchEvery{1}, kAwaitPool{5};
   const bool has_pool = shelf_.has_pool();
   wake(has_pool || !shelf_.records().empty() ? kWatchEvery : kAwaitPool);
-  std::erase_if(sources_, [](const auto& one) { return one.second->has_ended(); });
+  drop_ended_sources();
   std::erase_if(replicas_, [](const auto& one) { return !one.second->record().is_active(); });
   for (const auto& [uid, source] : sources_) source->watch();
   export_ages();
@@ -66,6 +67,25 @@ void StandbyAgent::watch() {
   if (standbys_.synced()) follow_standbys();
   find_sources();
   shelf_.tidy(edges_.snapshots.is_tight());
+}
+
+// A disk image can be from before a switch and the switch back. Only the next pair notices that.
+void StandbyAgent::drop_ended_sources() {
+  constexpr std::chrono::seconds kAwaitNextPair{5};
+  const bus::Instant now = edges_.ports.clock.now();
+  for (const auto& [uid, source] : sources_) {
+    for (const moves::Volume& one : source->record().volumes) {
+      if (!source->has_ended()) {
+        if (source->has_asked() && held_.contains(one.name)) held_[one.name] = now;
+      } else if (!source->check_valid()) {
+        const bool is_here = edges_.files.has_directory(directory_name(one.name, true));
+        held_[one.name] = is_here ? now + kAwaitNextPair : now;
+      }
+    }
+  }
+  std::erase_if(sources_, [](const auto& one) { return one.second->has_ended(); });
+  if (std::erase_if(held_, [&](const auto& one) { return one.second <= now; }) > 0)
+    edges_.wake_pods();
 }
 
 bool StandbyAgent::is_taken(const std::string& volume) const {
@@ -81,6 +101,7 @@ std::vector<standbys::Report> StandbyAgent::reports() const {
   if (!follows_) return out;  // the pool may be about to be mounted
   for (const auto& [uid, replica] : replicas_) out.push_back(replica->report());
   for (const auto& [uid, why] : refusals_) out.push_back({.uid = uid, .error = why});
+  for (const auto& [key, uid] : without_files_) out.push_back({.uid = uid, .is_outdated = true});
   return out;
 }
 
@@ -108,11 +129,13 @@ void StandbyAgent::export_ages() {
 // ---- as a source ----
 
 void StandbyAgent::find_sources() {
+  std::set<ObjectKey> unpaired;
   for (const auto& [key, volume] : edges_.volumes.all()) {
     const auto name = volume.annotation(standbys::kNameOnVolume);
     if (!name || is_taken(key.second)) continue;
     const std::string claim = storage::claim_key_of(volume);
     const ObjectKey wanted{&standbys::kind(), claim.substr(0, claim.find('/')), std::string(*name)};
+    unpaired.insert(wanted);
     if (!reading_.insert(wanted).second) continue;
     auto on_system = [this, wanted](const Result<Object>& system) {
       edges_.client.get(wanted,
@@ -123,13 +146,19 @@ void StandbyAgent::find_sources() {
     };
     edges_.client.get(backups::system_namespace(), lifetime_.bind(on_system));
   }
+  std::erase_if(without_files_, [&](const auto& one) { return !unpaired.contains(one.first); });
 }
 
 void StandbyAgent::begin_source(const Object& standby, const std::string& restore) {
   StandbyRecord record = new_standby_record(StandbyRole::kSource, standby);
   if (standbys::Standby(standby).source != edges_.node || record.peer.empty()) return;
+  without_files_.erase(record.key());
   for (const moves::Volume& one : record.volumes) {
-    if (is_taken(one.name) || !edges_.files.has_directory(directory_name(one.name, true))) return;
+    if (is_taken(one.name)) return;
+    if (edges_.files.has_directory(directory_name(one.name, true))) continue;
+    // If the standby has a copy, this disk is from before the volume came here.
+    without_files_[record.key()] = record.uid;
+    return;
   }
   record.restore = restore;
   shelf_.inherit(&record);
@@ -143,6 +172,8 @@ bool StandbyAgent::is_source_of(const std::string& volume) const {
 }
 
 Status StandbyAgent::check_free(const std::string& volume) const {
+  if (held_.contains(volume))
+    return Error(Code::kUnavailable, volume + " waits for the answer of its new standby");
   for (const auto& [uid, source] : sources_) {
     if (source->record().has_volume(volume)) return source->check_valid();
   }
@@ -154,6 +185,63 @@ void StandbyAgent::flush(const std::string& uid, VolumeMover::RoundDone done) {
   if (!sources_.contains(uid))
     return done(Error(Code::kUnavailable, "the standby is being set up"));
   sources_.at(uid)->flush(std::move(done));
+}
+
+void StandbyAgent::catch_up(const std::vector<std::string>& volumes, bus::Duration limit,
+                            MoveFiles::Done done) {
+  constexpr int kAttempts = 2;
+  const uint64_t id = ++last_catch_up_;
+  size_t missing = 0;
+  for (const auto& [uid, source] : sources_) {
+    const StandbyRecord& record = source->record();
+    auto is_its = [&](const std::string& volume) { return record.has_volume(volume); };
+    if (!record.is_active() || (!volumes.empty() && std::ranges::none_of(volumes, is_its)))
+      continue;
+    ++missing;
+    auto on_round = [this, id](const Result<std::string>& round) {
+      const auto at = catch_ups_.find(id);
+      if (at == catch_ups_.end()) return;
+      if (!round) at->second.status = round.error();
+      if (--at->second.missing == 0) end_catch_up(id, at->second.status);
+    };
+    source->flush(on_round, kAttempts);
+  }
+  if (missing == 0) return done({});
+  auto on_deadline = [this, id] {
+    end_catch_up(id, Error(Code::kTimeout, "its round hasn't ended in time"));
+  };
+  catch_ups_[id] = {.done = std::move(done),
+                    .missing = missing,
+                    .deadline = edges_.ports.clock.after(limit, on_deadline)};
+}
+
+void StandbyAgent::end_catch_up(uint64_t id, const Status& status) {
+  const auto ended = catch_ups_.extract(id);
+  ended.mapped().done(status);
+}
+
+void StandbyAgent::begin_shutdown(bus::Duration grace) {
+  constexpr std::chrono::seconds kAfterGrace{10};  // `kubus down` waits for 15
+  if (shutdown_) return;
+  shutdown_ = std::make_unique<Shutdown>();
+  shutdown_->deadline = edges_.ports.clock.now() + grace + kAfterGrace;
+}
+
+bool StandbyAgent::send_last_rounds() {
+  if (!KUBUS_HOLDS(edges_.ports.log, shutdown_ != nullptr)) return false;
+  if (std::exchange(shutdown_->has_begun, true)) return !shutdown_->has_ended;
+  // Each round needs a ticket from the store.
+  const bus::Duration limit = edges_.ports.bus.connected()
+                                  ? shutdown_->deadline - edges_.ports.clock.now()
+                                  : bus::Duration();
+  catch_up({}, std::max(limit, bus::Duration()),
+           shutdown_->lifetime.bind([this](const Status& status) {
+             shutdown_->has_ended = true;
+             if (status) return;
+             edges_.ports.log.warn("a standby lacks the last writes before the shutdown: " +
+                                   status.error().message);
+           }));
+  return !shutdown_->has_ended;
 }
 
 // ---- as a standby ----
@@ -178,7 +266,7 @@ Status StandbyAgent::check_new_replica(const StandbyRecord& record) const {
                       path_of_directory("kubelet", directory), record.peer));
     }
   }
-  if (answer(record.uid) != Confirmation::kSuperseded) return {};
+  if (confirmation_of(record.uid) != Confirmation::kSuperseded) return {};
   return refusal(
       fmt::format("had switched to this standby before the cluster was restored; an administrator "
                   "makes a new one with `kubus delete volumestandby {} -n {}`",
@@ -203,19 +291,33 @@ void StandbyAgent::follow_standbys() {
   }
 }
 
-Confirmation StandbyAgent::answer(const std::string& uid) const {
+Confirmation StandbyAgent::confirmation_of(const std::string& uid) const {
   const auto record = shelf_.records().find(uid);
   if (record != shelf_.records().end() && record->second.role == StandbyRole::kPromoted)
     return Confirmation::kSuperseded;
   return replicas_.contains(uid) ? replicas_.at(uid)->confirmation() : Confirmation::kUnknown;
 }
 
+PeerAnswer StandbyAgent::answer(const std::string& subject) const {
+  if (is_numbered_round(subject)) {
+    const auto is_seen = shelf_.has_seen(subject);
+    if (!is_seen) return {Confirmation::kUndecided};
+    return {*is_seen ? Confirmation::kValid : Confirmation::kSuperseded};
+  }
+  const auto replica = replicas_.find(subject);
+  return {confirmation_of(subject),
+          replica == replicas_.end() ? "" : replica->second->copy_round()};
+}
+
 Status StandbyAgent::admit(const CopyRequest& request, const StandbyReplica::SenderPtr& sender) {
   const auto offer = RoundOffer::of_words(request.words);
-  if (!offer) return Error(Code::kBadRequest, "the description of the round is malformed");
+  const auto snapshot = SnapshotOffer::of_words(request.words);
+  if (!offer && !snapshot)
+    return Error(Code::kBadRequest, "the description of the round is malformed");
   if (!replicas_.contains(request.uid))
     return Error(Code::kUnavailable, "node " + edges_.node + " isn't ready for a copy");
-  return replicas_.at(request.uid)->admit(*offer, sender);
+  StandbyReplica& replica = *replicas_.at(request.uid);
+  return snapshot ? replica.admit(*snapshot, sender) : replica.admit(*offer, sender);
 }
 
 void StandbyAgent::clone(const moves::Move& move, const std::string& round, MoveFiles::Done done) {

@@ -19,6 +19,15 @@ class StandbyAgent final : public VolumeMover::Standbys {
   std::vector<Holder> holders_of(const Subvolume& round) const { return shelf_.holders_of(round); }
   // Returns the volumes whose standby this node is.
   std::vector<snapshots::Volume> copied_volumes() const;
+  // Calls back once the standbys of these volumes have all writes from before this call, or with
+  // the reason why one hasn't within `limit`. No volumes: all of the node. It may call back at
+  // once.
+  void catch_up(const std::vector<std::string>& volumes, bus::Duration limit, MoveFiles::Done done);
+  // The steps of a shutdown, which can be repeated. Once no container runs, send_last_rounds()
+  // returns whether they are still under way. They end soon after the Pods' grace period.
+  void begin_shutdown(bus::Duration grace);
+  bool send_last_rounds();
+  void cancel_shutdown() { shutdown_.reset(); }
   // Those whose copies this node keeps.
   const kit::Informer& informer() const { return standbys_; }
 
@@ -28,15 +37,31 @@ class StandbyAgent final : public VolumeMover::Standbys {
   Status admit(const CopyRequest& request, const StandbyReplica::SenderPtr& sender) override;
 
  private:
+  struct CatchUp {
+    MoveFiles::Done done;
+    size_t missing = 0;  // results of sources
+    Status status = {};
+    std::unique_ptr<bus::Timer> deadline = {};
+  };
+
+  struct Shutdown {
+    bus::Instant deadline;
+    bool has_begun = false, has_ended = false;  // the last rounds
+    Lifetime lifetime;
+  };
+
   void wake(bus::Duration delay = {});
   void watch();
   void export_ages();
+  void drop_ended_sources();
+  void end_catch_up(uint64_t id, const Status& status);
   bool is_taken(const std::string& volume) const;
   Status check_new_replica(const StandbyRecord& record) const;
   void follow_standbys();
   void find_sources();
   void begin_source(const Object& standby, const std::string& restore);
-  Confirmation answer(const std::string& uid) const;
+  Confirmation confirmation_of(const std::string& uid) const;
+  PeerAnswer answer(const std::string& subject) const;
 
   StandbyEdges edges_;
   StandbyShelf shelf_;
@@ -47,6 +72,12 @@ class StandbyAgent final : public VolumeMover::Standbys {
   std::map<std::string, std::unique_ptr<StandbyReplica>> replicas_;
   std::map<std::string, std::string> refusals_;
   std::set<ObjectKey> reading_;
+  std::map<ObjectKey, std::string> without_files_;  // uids of those whose source this node would be
+  // Volumes whose pair has ended unconfirmed, and how long they wait for the next pair's standby.
+  std::map<std::string, bus::Instant> held_;
+  std::map<uint64_t, CatchUp> catch_ups_;
+  uint64_t last_catch_up_ = 0;
+  std::unique_ptr<Shutdown> shutdown_;
   std::set<std::map<std::string, std::string>> exported_;  // the labels of the gauges
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;

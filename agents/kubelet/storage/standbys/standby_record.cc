@@ -14,9 +14,14 @@ namespace {
 
 constexpr std::array<std::string_view, 4> kStandbyRoles{"source", "standby", "spare", "promoted"};
 constexpr std::pair<const char*, std::string StandbyRecord::*> kStandbyTexts[] = {
-    {"uid", &StandbyRecord::uid},           {"namespace", &StandbyRecord::ns},
-    {"name", &StandbyRecord::name},         {"peer", &StandbyRecord::peer},
-    {"endpoint", &StandbyRecord::endpoint}, {"restore", &StandbyRecord::restore}};
+    {"uid", &StandbyRecord::uid},
+    {"namespace", &StandbyRecord::ns},
+    {"name", &StandbyRecord::name},
+    {"peer", &StandbyRecord::peer},
+    {"endpoint", &StandbyRecord::endpoint},
+    {"restore", &StandbyRecord::restore},
+    {"newerRound", &StandbyRecord::newer_round},
+    {"givenUpRound", &StandbyRecord::given_up_round}};
 constexpr std::pair<const char*, int64_t StandbyRecord::*> kStandbyTimes[] = {
     {"copyTime", &StandbyRecord::copy_time},
     {"comparedAt", &StandbyRecord::compared_at},
@@ -25,6 +30,13 @@ constexpr std::pair<const char*, bool StandbyRecord::*> kStandbyFlags[] = {
     {"paired", &StandbyRecord::is_paired},
     {"cloned", &StandbyRecord::was_cloned},
     {"damaged", &StandbyRecord::is_damaged}};
+
+constexpr const char* kSnapshotOfferWord = "@snapshot";
+
+bool is_safe_round_name(const std::string& name) {
+  constexpr size_t kMaxBytes = 64;
+  return !name.empty() && name.size() <= kMaxBytes && consists_of_alnum_and("-", name);
+}
 
 }  // namespace
 
@@ -84,25 +96,52 @@ std::optional<StandbyRecord> read_standby_record(std::string_view text) {
 }
 
 std::vector<std::string> RoundOffer::words() const {
-  return {volume, round, parent, std::to_string(time), compared, digest, is_first ? "first" : ""};
+  std::vector<std::string> out{
+      volume, round, parent, std::to_string(time), compared, digest, is_first ? "first" : ""};
+  if (follows) out.push_back(*follows);
+  return out;
 }
 
 std::optional<RoundOffer> RoundOffer::of_words(const std::vector<std::string>& words) {
-  enum Word : uint8_t { kVolume, kRound, kParent, kTime, kCompared, kDigest, kFirst, kCount };
-  constexpr size_t kMaxNameBytes = 64;
-  if (words.size() < kCount || words[kRound].empty()) return std::nullopt;
+  enum Word : uint8_t { kVolume, kRound, kParent, kTime, kCompared, kDigest, kFirst, kFollows };
+  if (words.size() <= kFirst || words[kRound].empty()) return std::nullopt;
   for (const Word at : {kRound, kParent, kCompared}) {
-    const std::string& name = words[at];
-    if (name.size() > kMaxNameBytes || (!name.empty() && !consists_of_alnum_and("-", name)))
-      return std::nullopt;
+    if (!words[at].empty() && !is_safe_round_name(words[at])) return std::nullopt;
   }
-  return RoundOffer{.volume = words[kVolume],
-                    .round = words[kRound],
-                    .parent = words[kParent],
-                    .time = leading_integer<int64_t>(words[kTime]),
-                    .compared = words[kCompared],
-                    .digest = words[kDigest],
-                    .is_first = !words[kFirst].empty()};
+  return RoundOffer{
+      .volume = words[kVolume],
+      .round = words[kRound],
+      .parent = words[kParent],
+      .time = leading_integer<int64_t>(words[kTime]),
+      .compared = words[kCompared],
+      .digest = words[kDigest],
+      .is_first = !words[kFirst].empty(),
+      .follows = words.size() > kFollows ? std::optional(words[kFollows]) : std::nullopt};
+}
+
+std::vector<std::string> SnapshotOffer::words() const {
+  std::vector<std::string> out{kSnapshotOfferWord, id, name, std::to_string(time), volume, parent};
+  out.insert(out.end(), volumes.begin(), volumes.end());
+  return out;
+}
+
+std::optional<SnapshotOffer> SnapshotOffer::of_words(const std::vector<std::string>& words) {
+  enum Word : uint8_t { kMark, kId, kName, kTime, kVolume, kParent, kVolumes };
+  if (words.size() <= kVolumes || words[kMark] != kSnapshotOfferWord ||
+      !is_safe_round_name(words[kId]) || !is_safe_round_name(words[kParent]) ||
+      !consists_of_alnum_and("-.", words[kName]))
+    return std::nullopt;
+  return SnapshotOffer{.id = words[kId],
+                       .name = words[kName],
+                       .time = leading_integer<int64_t>(words[kTime]),
+                       .volumes = {words.begin() + kVolumes, words.end()},
+                       .volume = words[kVolume],
+                       .parent = words[kParent]};
+}
+
+OfferStep step_for_offer(const RoundOffer& offer, const std::string& round) {
+  if (round.empty() || offer.parent == round || offer.follows == round) return OfferStep::kAccept;
+  return offer.follows ? OfferStep::kRefuse : OfferStep::kSetCopyAside;
 }
 
 }  // namespace kubus::kubelet

@@ -29,6 +29,8 @@ struct StandbyRecord {
   bool is_paired =
       false;  // of a source: the standby has confirmed it, so a switch can supersede it
   bool was_cloned = false, is_damaged = false;  // of a standby's copy
+  // Of a source: the standby's round if the files lack it, and such a round that root has given up.
+  std::string newer_round = {}, given_up_round = {};
 
   bool is_active() const { return role == StandbyRole::kSource || role == StandbyRole::kReplica; }
   bool has_volume(std::string_view volume) const;
@@ -49,10 +51,30 @@ struct RoundOffer {
   // An earlier round that the source is reading, and at last the digest of all its volumes.
   std::string compared = {}, digest = {};
   bool is_first = false;  // the source remembers no round, as after a restore of its disk
+  // The standby's round that this one may replace, because the source's files have gone through
+  // it. "": the standby had no copy. Not set: the source can't prove that, or runs release 0.4.0.
+  std::optional<std::string> follows = {};
 
   std::vector<std::string> words() const;
   // Returns nothing unless the names of rounds are safe in a path.
   static std::optional<RoundOffer> of_words(const std::vector<std::string>& words);
 };
+
+// One volume of a LocalSnapshot, which is sent like a round whose name is its id.
+struct SnapshotOffer {
+  std::string id, name;
+  int64_t time = 0;
+  std::vector<std::string> volumes = {};
+  std::string volume = {}, parent = {};
+
+  // The first word is no volume's name, so release 0.4.0 refuses them.
+  std::vector<std::string> words() const;
+  // Returns nothing for the words of a round, and unless all names are safe.
+  static std::optional<SnapshotOffer> of_words(const std::vector<std::string>& words);
+};
+
+enum class OfferStep : uint8_t { kAccept, kRefuse, kSetCopyAside };
+// Decides what a standby does, whose copy from this source is `round`; "": it has none.
+OfferStep step_for_offer(const RoundOffer& offer, const std::string& round);
 
 }  // namespace kubus::kubelet

@@ -1,5 +1,8 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
+#include "agents/kubelet/storage/standbys/round_history.h"
 #include "agents/kubelet/storage/standbys/standby_record.h"
 #include "agents/kubelet/storage/standbys/validity.h"
 
@@ -40,6 +43,79 @@ TEST(RoundOffers, NameNoOtherFolder) {
     EXPECT_FALSE(RoundOffer::of_words(RoundOffer{.round = "a", .parent = name}.words()));
   }
   EXPECT_FALSE(RoundOffer::of_words({"v", "a"}));
+}
+
+TEST(RoundOffers, ReplaceOnlyACopyThatTheirSourceHasSeen) {
+  auto step = [](const RoundOffer& offer, const char* copy) {
+    return step_for_offer(*RoundOffer::of_words(offer.words()), copy);
+  };
+  EXPECT_EQ(step({.round = "c", .parent = "a", .follows = "b"}, "b"), OfferStep::kAccept);
+  EXPECT_EQ(step({.round = "c", .parent = "a", .follows = "a"}, "b"), OfferStep::kRefuse);
+  EXPECT_EQ(step({.round = "a", .parent = "a", .follows = "a"}, "b"), OfferStep::kRefuse);
+  EXPECT_EQ(step({.round = "c", .follows = ""}, "b"), OfferStep::kRefuse);
+  EXPECT_EQ(step({.round = "c", .follows = "b"}, ""), OfferStep::kAccept);
+}
+
+TEST(RoundOffers, OfRelease040CostACopyOnlyIfTheyDontBuildOnIt) {
+  const auto offer = RoundOffer::of_words({"v", "c", "a", "100", "", "", ""});
+  EXPECT_EQ(step_for_offer(*offer, "a"), OfferStep::kAccept);
+  EXPECT_EQ(step_for_offer(*offer, "b"), OfferStep::kSetCopyAside);
+}
+
+TEST(SnapshotOffers, NameNoOtherFolderAndAreNoRounds) {
+  const SnapshotOffer good{.id = "i", .name = "n", .volumes = {"v"}, .volume = "v", .parent = "p"};
+  EXPECT_EQ(SnapshotOffer::of_words(good.words())->words(), good.words());
+  for (const auto member : {&SnapshotOffer::id, &SnapshotOffer::parent}) {
+    for (const char* name : {"", "..", "a/b"}) {
+      SnapshotOffer bad = good;
+      bad.*member = name;
+      EXPECT_FALSE(SnapshotOffer::of_words(bad.words())) << name;
+    }
+  }
+  EXPECT_FALSE(SnapshotOffer::of_words(RoundOffer{.volume = "v", .round = "a"}.words()));
+}
+
+TEST(StandbyRecords, OfRelease040OpenWhole) {
+  const auto record = read_standby_record(
+      R"({"role":"source","rounds":["0b0e8f4c-1d2a-4c3b-9e5f-123456789012"],"uid":"u",
+          "namespace":"shop","name":"data","peer":"c","endpoint":"e","restore":"","copyTime":7,
+          "comparedAt":5,"endedAt":0,"paired":true,"cloned":false,"damaged":false,
+          "volumes":[{"claim":"data","name":"v","uid":"w","poolBytes":9}]})");
+  ASSERT_TRUE(record);
+  EXPECT_TRUE(record->is_paired && record->has_volume("v") && record->newer_round.empty());
+  EXPECT_EQ(record->copy_time, 7);
+  EXPECT_FALSE(is_numbered_round(record->rounds.at(0)));
+}
+
+std::string add_round(RoundHistory* history, const std::string& random, const std::string& series) {
+  std::string round = round_name(random, series, history->next_number());
+  EXPECT_TRUE(history->add(round));
+  return round;
+}
+
+TEST(RoundHistories, OfAnOlderImageNeverReachALostRound) {
+  RoundHistory disk("");
+  const std::string first = add_round(&disk, "a", "boot1"), second = add_round(&disk, "b", "boot1");
+  RoundHistory image(disk.text());
+  const std::string lost = add_round(&disk, "c", "boot1");
+  for (const std::string& round : {first, second, lost}) EXPECT_TRUE(disk.includes(round));
+  add_round(&image, "d", "boot1");  // from a snapshot of the memory
+  for (int i = 0; i < 1000; ++i) {
+    ASSERT_FALSE(image.includes(lost)) << i;
+    add_round(&image, "e", "boot2");
+  }
+  EXPECT_TRUE(image.includes(first) && image.includes(second));
+  EXPECT_FALSE(image.add(first));
+}
+
+TEST(RoundHistories, StaySmallAndStillIncludeTheRoundOfAVeryOldStandby) {
+  RoundHistory history("");
+  const std::string oldest = add_round(&history, "a", "first");
+  for (size_t i = 0; i < 2 * RoundHistory::kMaxSeries; ++i)
+    add_round(&history, "a", "boot" + std::to_string(i));
+  EXPECT_EQ(std::ranges::count(history.text(), '\n'), RoundHistory::kMaxSeries);
+  EXPECT_TRUE(history.includes(oldest));
+  EXPECT_FALSE(history.includes(round_name("a", "other", history.next_number() - 1)));
 }
 
 }  // namespace

@@ -16,7 +16,8 @@
 namespace kubus::standbys {
 namespace {
 
-constexpr std::array<std::string_view, 4> kPhaseNames{"Unplaced", "Copying", "Current", "Behind"};
+constexpr std::array<std::string_view, 5> kPhaseNames{"Unplaced", "Copying", "Current", "Behind",
+                                                      "Ahead"};
 
 std::string reported_text(std::string_view text) {
   constexpr size_t kMaxBytes = 400;
@@ -71,7 +72,7 @@ Buffer encode_heartbeat(bool starting, const std::vector<Report>& reports) {
   for (const Report& one : reports) {
     items.push_back(wire::CreateStandbyReportDirect(
         b, one.uid.c_str(), one.copy_time, reported_text(one.error).c_str(), one.compared_time,
-        one.differed_time, reported_text(one.obstacle).c_str()));
+        one.differed_time, reported_text(one.obstacle).c_str(), one.is_outdated));
   }
   b.Finish(wire::CreateNodeHeartbeatDirect(b, starting, false, items.empty() ? nullptr : &items));
   return {b.GetBufferPointer(), b.GetBufferPointer() + b.GetSize()};
@@ -90,7 +91,8 @@ std::vector<Report> reports_in_heartbeat(ByteView bytes) {
                    .copy_time = time(one->copy_time()),
                    .compared_time = time(one->compared_time()),
                    .differed_time = time(one->differed_time()),
-                   .obstacle = reported_text(text_of(one->obstacle()))});
+                   .obstacle = reported_text(text_of(one->obstacle())),
+                   .is_outdated = one->outdated()});
   }
   return out;
 }
@@ -107,6 +109,14 @@ wire::RequestT stream_request(const ObjectKey& standby, const std::string& uid,
   out.operations[0]->connect = std::make_unique<wire::ConnectT>();
   out.operations[0]->connect->command = std::move(words);
   return out;
+}
+
+std::string choice_of_copies(const ObjectKey& standby, std::string_view source) {
+  return fmt::format(
+      "`kubus node failover {0}` continues with the standby's copy, and `kubus delete "
+      "volumestandby "
+      "{1} -n {2}` with the files on {0}. The other files are set aside",
+      source, standby.name, standby.ns);
 }
 
 // A node has set its files aside before it can be left again, so each needs only one entry.

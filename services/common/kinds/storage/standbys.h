@@ -8,6 +8,11 @@
 //            difference with a ticket that only the volumes' present node gets. The target syncs
 //            it, then marks it, then answers. Both put the copy's time into their heartbeats, so a
 //            round writes nothing to the store.
+// Snapshots  After a round, the source also sends its new snapshots, except hourly ones. Each copy
+//            is an automatic LocalSnapshot of the target with the same id, which a revert can use.
+// Order      A round replaces the copy only if the source's pool has gone through the copy's round.
+//            Otherwise the source has gone back in time: it stops its Pods, and the phase is Ahead.
+//            A person then fails over, or deletes this object. Either sets the other files aside.
 // Switch     A VolumeMove (moves.h) whose status.standby is this object's uid. In place of a copy
 //            by rsync, the target clones a marked round under the mark `incoming`. The switch
 //            deletes this object, and creates no kept volume: the source turns its directories
@@ -48,9 +53,11 @@ inline constexpr std::string_view kFilesOf = "kubus.io/files-of";
 inline constexpr std::string_view kStream = "standby";
 // In the status of a Pod whose files aren't confirmed, before the node's name.
 inline constexpr std::string_view kHowToOverrule = "To use the files on ";
+// In the message of a VolumeRevert that has succeeded before its standby got the files.
+inline constexpr std::string_view kLacksRevert = "a failover would now bring the later writes back";
 inline constexpr int64_t kRoundSeconds = 10, kCurrentSeconds = 30;
 
-enum class Phase : uint8_t { kUnplaced, kCopying, kCurrent, kBehind };
+enum class Phase : uint8_t { kUnplaced, kCopying, kCurrent, kBehind, kAhead };
 std::string_view name_of(Phase phase);
 
 // The status of a VolumeStandby. Times are Unix seconds; 0: there is none.
@@ -59,7 +66,7 @@ struct State {
   std::string message = {}, obstacle = {}, failover = {};
   int64_t phase_time = 0, copy_time = 0, compared_time = 0, differed_time = 0;
 
-  bool has_copy() const { return phase == Phase::kCurrent || phase == Phase::kBehind; }
+  bool has_copy() const { return phase != Phase::kUnplaced && phase != Phase::kCopying; }
   bool operator==(const State&) const = default;
 };
 
@@ -78,6 +85,7 @@ struct Report {
   std::string uid = {}, error = {};
   int64_t copy_time = 0, compared_time = 0, differed_time = 0;
   std::string obstacle = {};  // to the start of the Pods, such as a missing image
+  bool is_outdated = false;   // the source's files are older than the copy, or missing
 };
 Buffer encode_heartbeat(bool starting, const std::vector<Report>& reports);
 std::vector<Report> reports_in_heartbeat(ByteView bytes);
@@ -87,6 +95,9 @@ const schema::KindInfo& kind();
 // Returns the source's request for a ticket to the target; see moves::copy_stream_request().
 wire::RequestT stream_request(const ObjectKey& standby, const std::string& uid,
                               std::vector<std::string> words);
+
+// Returns the two commands that end the phase Ahead.
+std::string choice_of_copies(const ObjectKey& standby, std::string_view source);
 
 // Returns kLeft for the volume after its switch from `node`.
 std::string left_after_switch(const Object& volume, std::string_view node, std::string_view uid);

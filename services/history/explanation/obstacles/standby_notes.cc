@@ -70,6 +70,8 @@ void note_standbys(Reader& reader, Explanation* out) {
       if (!remark.empty() && remark != out->message) text += "; " + remark;
     }
     out->standbys.push_back(text + ".");
+    if (is_own && standby.state.phase == standbys::Phase::kAhead)
+      out->way_back.advice = standbys::choice_of_copies(object.key(), standby.source);
     if (is_own && lost.empty() && standby.state.has_copy() &&
         is_known_to_be_down(reader, standby.source))
       lost = standby.source;
