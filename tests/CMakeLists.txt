@@ -113,7 +113,9 @@ e2e_test(e2e_backup_keys ${CMAKE_CURRENT_SOURCE_DIR}/e2e/backup_keys.sh SKIP)
 e2e_test(e2e_backup_unreadable ${CMAKE_CURRENT_SOURCE_DIR}/e2e/backup_unreadable.sh SKIP)
 e2e_test(e2e_databases ${CMAKE_CURRENT_SOURCE_DIR}/e2e/databases/run SKIP)
 e2e_test(e2e_databases_all "${CMAKE_CURRENT_SOURCE_DIR}/e2e/databases/run;all" SKIP)
-set_tests_properties(e2e_databases e2e_databases_all PROPERTIES TIMEOUT 1200) # up to thirteen databases
+set_tests_properties(e2e_databases e2e_databases_all PROPERTIES TIMEOUT 1200) # up to seventeen databases
+e2e_test(e2e_databases_limits ${CMAKE_CURRENT_SOURCE_DIR}/e2e/databases/limits SKIP)
+e2e_test(e2e_databases_valkey ${CMAKE_CURRENT_SOURCE_DIR}/e2e/databases/valkey SKIP)
 e2e_test(e2e_spared ${CMAKE_CURRENT_SOURCE_DIR}/e2e/spared.sh SKIP)
 e2e_test(e2e_operations ${CMAKE_CURRENT_SOURCE_DIR}/e2e/operations.sh)
 e2e_test(e2e_problems ${CMAKE_CURRENT_SOURCE_DIR}/e2e/problems.sh SKIP)

@@ -21,9 +21,11 @@
 #include "agents/kubelet/web/pages.h"
 #include "agents/kubelet/web/pressure_meter.h"
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/host/image/image.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -210,11 +212,28 @@ void Kubelet::start_backups() {
   TakeBackupSnapshot take_snapshot;
   if (snapshots_)
     take_snapshot = std::bind_front(&SnapshotKeeper::take_for_backup, snapshots_.get());
+  auto read_detection = [this](const std::function<void(bool)>& done) {
+    client_.get(settings::key(), [done](const Result<Object>& object) {
+      done(object && flag_in(settings::spec_of(*object), "detectDatabases"));
+    });
+  };
+  auto volume_of = [this](const std::string& ns, const std::string& name) {
+    const Object claim =
+        known_.find({&schema::builtin_kind("", "persistentvolumeclaims"), ns, name});
+    if (!claim) return Object();
+    const std::string volume(storage::volume_of(claim));
+    const Object own = volumes_.informer().find("", volume);
+    return own ? own : known_.find({&schema::builtin_kind("", "persistentvolumes"), "", volume});
+  };
+  auto spare_bytes = [this](const std::string& directory) {
+    return reclaimer_ ? reclaimer_->spare_bytes(directory) : INT64_MAX;
+  };
   backups_ = std::make_unique<BackupService>(
       ports_,
       BackupService::Edges{runtime_, std::move(pods), options_.start_program,
                            [this](const std::string& uid) { workers_.retry_volumes(uid); },
-                           mover_ ? &mover_->marks() : nullptr, take_snapshot},
+                           mover_ ? &mover_->marks() : nullptr, take_snapshot, read_detection,
+                           volume_of, spare_bytes},
       options_.state_dir);
   streams_->serve_backups(
       [this](std::unique_ptr<stream::Stream> opened) { backups_->serve(std::move(opened)); });

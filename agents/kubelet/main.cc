@@ -157,7 +157,7 @@ static int run_kubelet(int argc, char** argv) {
 }
 
 int main(int argc, char** argv) {
-  if (argc > 4 && std::string_view(argv[1]) == kubelet::kCopySqliteOption)
-    return kubelet::copy_sqlite_databases(argv[2], argv[3], {argv + 4, argv + argc});
+  if (argc > 1 && std::string_view(argv[1]) == kubelet::kCopySqliteOption)
+    return kubelet::copy_sqlite_databases({argv + 2, argv + argc});
   return run_kubelet(argc, argv);
 }

@@ -13,6 +13,8 @@ constexpr std::chrono::seconds kCheckEvery{10}, kMaxWaitForEviction{30};
 constexpr std::chrono::milliseconds kCheckWhileFreeing{250};
 constexpr std::chrono::minutes kCollectImagesEvery{5};
 constexpr int64_t kMinGrace = 1, kMaxGraceToWait = 3600;  // seconds
+// Kept files go a little before images: by default the node is tainted for pressure at that level.
+constexpr int kPercentEarlier = 2;
 
 // How many bytes are missing until the disk is used to `percent` only.
 int64_t missing_to(int percent, const Gauge& disk) {
@@ -20,6 +22,21 @@ int64_t missing_to(int percent, const Gauge& disk) {
 }
 
 }  // namespace
+
+int64_t spare_on_node_disk(const ReclaimOptions& options, const Readings& now,
+                           bool has_kept_files) {
+  const Gauge& disk = now.of(Signal::kNodeDisk);
+  if (disk.total == 0) return INT64_MAX;
+  int64_t spare = disk.available;
+  for (const Threshold& threshold : options.thresholds) {
+    if (threshold.signal == Signal::kNodeDisk ||
+        (threshold.signal == Signal::kImageDisk && now.one_disk))
+      spare = std::min(spare, disk.available - threshold.of(disk.total));
+  }
+  if (has_kept_files && now.one_disk)
+    spare = std::min(spare, -missing_to(options.image_high - kPercentEarlier, disk));
+  return std::max<int64_t>(0, spare);
+}
 
 Reclaimer::Reclaimer(bus::Ports ports, Edges edges, Identity identity, ReclaimOptions options)
     : ports_(ports),
@@ -63,6 +80,13 @@ void Reclaimer::on_timeout() {
   relieve_next(now);
 }
 
+int64_t Reclaimer::spare_bytes(const std::string& directory) const {
+  const VolumeDisk* kept = volumes_.disk_with_kept_files(directory);
+  if (is_on_same_disk(directory, identity_.state_dir))
+    return spare_on_node_disk(options_, edges_.gauges->read(image_dir_), kept != nullptr);
+  return kept ? spare_on_volume_disk(kept->mount_point) : INT64_MAX;
+}
+
 void Reclaimer::report_pressure() {
   edges_.node.set_pressure(volumes_.with_findings(pressure()));
 }
@@ -76,8 +100,6 @@ void Reclaimer::retry_volumes() {
 bool Reclaimer::can_use_kept_space(const std::vector<Threshold>& crossed,
                                    const Readings& now) const {
   if (crossed.empty()) {
-    // A little earlier: by default the node is tainted for pressure at the same level.
-    constexpr int kPercentEarlier = 2;
     const Gauge& disk = now.of(Signal::kImageDisk);
     return now.one_disk && disk.total != 0 &&
            missing_to(options_.image_high - kPercentEarlier, disk) > 0;

@@ -34,6 +34,10 @@ struct ReclaimOptions {
   bool warns_early = false;  // see Pressure::disk_soon
 };
 
+// Returns how many bytes of the node's disk can be used before Pods are evicted, or before the kept
+// files of deleted claims are deleted, if the disk has any. Pure.
+int64_t spare_on_node_disk(const ReclaimOptions& options, const Readings& now, bool has_kept_files);
+
 class Reclaimer {
  public:
   // All must outlive it.
@@ -50,6 +54,9 @@ class Reclaimer {
   void start();
 
   const Pressure& pressure() const { return conditions_.pressure(); }
+  // Returns how many bytes can be written to a directory without harm to Pods or kept volumes. The
+  // directory must answer at once.
+  int64_t spare_bytes(const std::string& directory) const;
 
  private:
   void on_timeout();

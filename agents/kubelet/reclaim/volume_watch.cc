@@ -1,12 +1,14 @@
 #include "agents/kubelet/reclaim/volume_watch.h"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 
 #include "bus/ports/lanes.h"
 #include "services/common/host/node/disk_limits.h"
 #include "services/common/kinds/nodes/conditions.h"
+#include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -27,8 +29,12 @@ bool is_nearly_full(const VolumeDisk& disk) {
   return percent_free(disk) < 2 * agents::eviction_percent(disk.bytes.total);
 }
 
+int min_percent_for_kept(const Gauge& bytes) {
+  return 3 * agents::eviction_percent(bytes.total) + 2;
+}
+
 bool needs_kept_space(const VolumeDisk& disk) {
-  return percent_free(disk) < 3 * agents::eviction_percent(disk.bytes.total) + 2;
+  return percent_free(disk) < min_percent_for_kept(disk.bytes);
 }
 
 void add_deletable(const VolumeDisk& disk, std::set<std::string>* names) {
@@ -68,6 +74,19 @@ std::string describe_largest(const VolumeDisk& disk, const std::vector<FileUse>&
 
 }  // namespace
 
+bool is_on_same_disk(const std::string& path, const std::string& other) {
+  struct stat first {
+  }, second{};
+  return ::stat(path.c_str(), &first) == 0 && ::stat(other.c_str(), &second) == 0 &&
+         first.st_dev == second.st_dev;
+}
+
+int64_t spare_on_volume_disk(const std::string& mount_point) {
+  Gauge bytes, inodes;
+  read_disk(mount_point, &bytes, &inodes);
+  return std::max<int64_t>(0, bytes.available - bytes.total / 100 * min_percent_for_kept(bytes));
+}
+
 void VolumeWatch::check(bool node_disk_is_short) {
   node_disk_is_short_ = node_disk_is_short;
   if (std::exchange(surveying_, true)) return;
@@ -104,6 +123,18 @@ bool VolumeWatch::drop_kept_on_node_disk() const {
     if (disk.is_node_disk) add_deletable(disk, &names);
   }
   return edges_.volumes.drop_kept(names);
+}
+
+const VolumeDisk* VolumeWatch::disk_with_kept_files(const std::string& directory) const {
+  auto gives_way = [this](const VolumeDirectory& one) {
+    const Object volume = one.deletable ? edges_.volumes.find(one.name) : Object();
+    return volume && storage::is_kept(volume);
+  };
+  auto found = std::ranges::find_if(disks_.mounted, [&](const VolumeDisk& disk) {
+    return std::ranges::any_of(disk.volumes, gives_way) &&
+           is_on_same_disk(disk.mount_point, directory);
+  });
+  return found == disks_.mounted.end() ? nullptr : &*found;
 }
 
 const VolumeDisk* VolumeWatch::reported_disk() const {

@@ -16,6 +16,11 @@
 
 namespace kubus::kubelet {
 
+bool is_on_same_disk(const std::string& path, const std::string& other);
+// Returns how many bytes of another disk than the node's can be used before kept volumes are
+// deleted.
+int64_t spare_on_volume_disk(const std::string& mount_point);
+
 class VolumeWatch {
  public:
   struct Volumes {
@@ -35,6 +40,8 @@ class VolumeWatch {
   void check(bool node_disk_is_short);
   // Like VolumeKeeper::drop_kept(), for the volumes whose deletion frees space on the node's disk.
   bool drop_kept_on_node_disk() const;
+  // Returns the disk of a directory if it has kept volumes that would give way; otherwise null.
+  const VolumeDisk* disk_with_kept_files(const std::string& directory) const;
   // Sets `full_volume_disks` and `largest_volumes`.
   Pressure with_findings(Pressure pressure) const;
 

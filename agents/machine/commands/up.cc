@@ -271,6 +271,7 @@ Status create(const Command& call, const Layout& layout) {
       config->move_pods_at_shutdown = true;
     if (!has_history && !call.options.given("test-requests")) config->test_requests = true;
     if (!has_history && !call.options.given("measure-calls")) config->measure_calls = true;
+    if (!has_history && !call.options.given("detect-databases")) config->detect_databases = true;
     if (!has_history && !call.options.given("ingress-extended-annotations"))
       config->ingress_extended_annotations = true;
     if (!call.options.given("ingress-address")) leave_visitors_to_original(layout, &*config);

@@ -95,6 +95,7 @@ struct ClusterConfig {
   bool move_pods_at_shutdown = false;  // likewise
   bool test_requests = false;          // likewise
   bool measure_calls = false;          // the kubelets read it from there
+  bool detect_databases = false;       // likewise
   std::string ingress_address;         // that the machines share for visitors; "": none
   // For which a provider's groups count after a person's last login, "12h"; "": the store's
   // default.

@@ -535,6 +535,9 @@ std::vector<Setting> names_and_ports() { return {
   {"measure-calls", "measureCalls", field<&C::measure_calls>(), kCluster, kWithRestart, "on|off",
    "Whether nodes count the calls that Pods make, with an eBPF program (default: on for a new "
    "cluster)", 0, 0, {"on", "off"}},
+  {"detect-databases", "detectDatabases", field<&C::detect_databases>(), kCluster, kWithRestart,
+   "on|off", "Whether backups copy the databases in claims consistently although their Pods name "
+   "none (default: on for a new cluster)", 0, 0, {"on", "off"}},
   {"ingress-extended-annotations", "ingressExtendedAnnotations",
    field<&C::ingress_extended_annotations>(), kCluster, kWithRestart, "on|off",
    "Whether Ingresses get ingress-nginx's redirects, rate limits, CORS and headers from snippets "

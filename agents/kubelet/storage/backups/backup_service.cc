@@ -11,6 +11,7 @@
 #include "agents/kubelet/storage/backups/sqlite/sqlite_copy.h"
 #include "agents/kubelet/storage/backups/staging.h"
 #include "agents/kubelet/storage/moves/marks.h"
+#include "agents/kubelet/storage/snapshots/freezer.h"
 #include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/persistent.h"
@@ -31,6 +32,20 @@ constexpr const char* kRelayArguments = "rclone.args=-c 'cat <&3 2>/dev/null & e
 
 // In the state directory: the copies of SQLite databases, while restic reads them.
 constexpr const char* kSqliteCopies = "/backup-copies";
+// Also there: the containers that may be paused for such a copy.
+constexpr const char* kPausedForCopies = "/backup-paused";
+
+// Returns the paths that the Pods exclude; nullopt if they leave nothing to detect.
+std::optional<std::vector<std::string>> exclusions_for_detection(const std::vector<Object>& users) {
+  if (users.empty()) return std::nullopt;
+  std::vector<std::string> out;
+  for (const Object& pod : users) {
+    auto hooks = backups::hooks_of(pod);
+    if (!hooks || !hooks->allows_detection) return std::nullopt;
+    out.insert(out.end(), hooks->excluded.begin(), hooks->excluded.end());
+  }
+  return out;
+}
 
 // Returns a pattern of restic that matches only this path.
 std::string literal_pattern(std::string_view path) {
@@ -67,6 +82,7 @@ struct BackupService::Task {
   std::string input;  // the start of the Job, then answers that came before restic
   std::optional<backups::Job> job;
   std::string directory;
+  SurveyedClaims surveyed;
   std::shared_ptr<Source> source;
   BackupSnapshot snapshot;
   std::map<std::string, std::string> substitutes;  // see stream::ProgramOptions
@@ -89,7 +105,8 @@ BackupService::BackupService(bus::Ports ports, Edges edges, std::string state_di
     : ports_(ports),
       edges_(std::move(edges)),
       state_dir_(std::move(state_dir)),
-      hooks_(ports, edges_.runtime, edges_.pods, state_dir_ + "/backup-hooks.json") {
+      hooks_(ports, edges_.runtime, edges_.pods, edges_.spare_bytes, state_dir_) {
+  const Freezer thaws_what_is_left(state_dir_ + kPausedForCopies);
   if (std::string left = state_dir_ + kSqliteCopies; exists(left))
     on_worker([left] { return remove_outside_mounts(left); }, [](const Status&) {});
 }
@@ -149,7 +166,9 @@ void BackupService::on_input(const TaskPtr& task, std::string_view bytes) {
   if (!job) return end(task, job.error());
   task->job = *std::move(job);
   using Action = backups::Job::Action;
-  if (task->job->action == Action::kHold) return hold(task);
+  if (task->job->action == Action::kHold)
+    return edges_.read_detection(
+        lifetime_.bind([this, task](bool detects) { survey(task, detects); }));
   // The steps that follow use the directory on the loop, so they start only if it answers.
   files_.run(
       "backup of " + task->job->volume, {task->job->path}, [] { return Status(); },
@@ -204,6 +223,41 @@ void BackupService::end(const TaskPtr& task, Status status, const backups::Reply
 
 // ---- the commands of Pods ----
 
+void BackupService::survey(const TaskPtr& task, bool detects) {
+  const backups::Job& job = *task->job;
+  std::vector<std::string> paths;
+  std::map<std::string, std::vector<std::string>> exclusions;  // of the claims to search
+  for (const std::string& claim : job.claims) {
+    const Object volume = edges_.volume_of(job.ns, claim);
+    if (!volume) continue;
+    auto source = source_of(volume, state_dir_, "");
+    if (!source) continue;
+    SurveyedClaim& found = task->surveyed[claim] = {source->path, storage::is_pooled(volume)};
+    if (found.has_snapshot) continue;
+    paths.push_back(found.directory);
+    auto excluded = exclusions_for_detection(edges_.pods.users_of(job.ns, {claim}));
+    found.detects = detects && excluded;
+    if (found.detects) exclusions[claim] = *std::move(excluded);
+  }
+  auto surveyed = std::make_shared<SurveyedClaims>(task->surveyed);
+  auto search = [surveyed, exclusions] {
+    for (const auto& [claim, excluded] : exclusions) {
+      SurveyedClaim& found = surveyed->at(claim);
+      found.servers = find_servers(found.directory + "/", excluded);
+    }
+    return Status();
+  };
+  files_.run(
+      fmt::format("backup of {}/{}", job.ns, job.claims.front()), paths, [] { return Status(); },
+      [this, task, surveyed, search](const Status& answers) {
+        if (!answers) return end(task, answers);
+        on_worker(search, [this, task, surveyed](const Status&) {
+          task->surveyed = std::move(*surveyed);
+          hold(task);
+        });
+      });
+}
+
 void BackupService::hold(const TaskPtr& task) {
   constexpr std::chrono::milliseconds kCheckAgain{200};
   if (task->gone) return end(task, {});
@@ -213,10 +267,11 @@ void BackupService::hold(const TaskPtr& task) {
     });
     return;
   }
-  hooks_.begin(*task->job, [this, task](const std::optional<HookRunner::Failure>& failure) {
-    if (failure || task->released) return release(task, failure);
-    take_snapshot(task);
-  });
+  hooks_.begin(*task->job, task->surveyed,
+               [this, task](const std::optional<HookRunner::Failure>& failure) {
+                 if (failure || task->released) return release(task, failure);
+                 take_snapshot(task);
+               });
 }
 
 void BackupService::take_snapshot(const TaskPtr& task) {
@@ -275,6 +330,7 @@ void BackupService::save(const TaskPtr& task) {
   if (snapshot_ && snapshot_->contains(claim) &&
       snapshot_->at(claim).ends_with("/" + task->job->volume)) {
     task->snapshot = snapshot_;
+    task->source->hooks.from_snapshot = true;
     task->source->directory = std::filesystem::weakly_canonical(snapshot_->at(claim), code);
   } else if (task->job->own && storage::is_pool_path(task->directory)) {
     return end(task, Error(Code::kUnavailable, "its node has taken no snapshot of it"));
@@ -298,19 +354,25 @@ void BackupService::save(const TaskPtr& task) {
 void BackupService::copy_sqlite(const TaskPtr& task) {
   Source& source = *task->source;
   source.sqlite_copies = state_dir_ + kSqliteCopies + "/" + ports_.random.uuid();
-  std::vector<std::string> words{find_program("kubus-kubelet"), kCopySqliteOption, source.directory,
-                                 source.sqlite_copies};
+  const auto writers = edges_.pods.containers_with(task->job->ns, task->job->claims.front());
+  std::vector<std::string> words{find_program("kubus-kubelet"),
+                                 kCopySqliteOption,
+                                 source.directory,
+                                 source.sqlite_copies,
+                                 std::to_string(edges_.spare_bytes(state_dir_)),
+                                 state_dir_ + kPausedForCopies,
+                                 fmt::to_string(fmt::join(writers, ","))};
   for (const auto& [path, inode] : source.databases.sqlite) words.push_back(path);
   Task* raw = task.get();  // owns the stream, and so outlives its calls
   auto program =
       edges_.start_program({.argv = std::move(words),
                             .without_links = source.directory,
-
                             .on_line = [raw](std::string_view line) { raw->failure = line; }});
   if (!program) return end(task, program.error());
   task->sqlite = *std::move(program);
   task->on_program_end = [this, task](const Status& copied) {
-    if (!copied) return end_save(task, copied);
+    if (!copied && (task->gone || !task->source->hooks.detects)) return end_save(task, copied);
+    if (!copied) task->source->databases.omission = copied.error().message;
     save_files(task);
   };
   stream::Stream::Handlers h;
@@ -329,15 +391,21 @@ void BackupService::save_files(const TaskPtr& task) {
   std::vector<std::string> words{"backup", "--host=kubus", "--tag=" + task->job->tag};
   for (const std::string& pattern : source.hooks.excluded)
     words.push_back(fmt::format("--exclude={}/{}", literal_pattern(root), pattern));
+  if (!source.hooks.copy_names.empty()) {
+    for (const char* work : {kPostgresWork, kOtherWork})
+      words.push_back(fmt::format("--exclude={}/**/{}", literal_pattern(root), work));
+  }
   for (const auto& [data, copy] : source.databases.copies)
     task->substitutes[root + data] = root + copy;
   size_t number = 0;
   for (const auto& [path, inode] : std::exchange(source.databases.sqlite, {})) {
     std::string copy = fmt::format("{}/{}", source.sqlite_copies, number++);
     if (source.sqlite_copies.empty() || !exists(copy)) continue;
+    // A copy can only be mounted on a file that still exists.
+    if (!exists(root + path)) continue;
     source.databases.sqlite[path] = inode;
     task->substitutes[root + path] = copy;
-    for (const char* suffix : {"-wal", "-shm", "-journal"})
+    for (const char* suffix : {"-wal", "-shm", "-journal", ".lock"})
       words.push_back("--exclude=" + literal_pattern(root + path) + suffix);
   }
   if (!source.sqlite_copies.empty()) {
@@ -372,7 +440,14 @@ void BackupService::end_save(const TaskPtr& task, const Status& status) {
     if (task->snapshot) summary += ", from a snapshot";
     for (backups::Database database : source.databases.kinds)
       summary += fmt::format(", with a consistent copy of {}", backups::name_of(database));
-    if (source.unreadable > 0)
+    const std::string& omission = source.databases.omission;
+    if (source.consistency.reading == Reading::kChanged &&
+        source.consistency.database != backups::Database::kNone) {
+      for (const std::string& reason : {source.hooks.detection_failure, omission}) {
+        if (!reason.empty()) summary += "; " + reason;
+      }
+    }
+    if (source.unreadable > 0 && omission.empty())
       summary += fmt::format(", damaged SQLite files saved as they are: {}", source.unreadable);
     if (!source.hooks.excluded.empty())
       summary += fmt::format(", without ./{}", fmt::join(source.hooks.excluded, ", ./"));

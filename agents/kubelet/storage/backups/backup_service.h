@@ -34,6 +34,12 @@ class BackupService {
     std::function<void(const std::string& uid)> on_restored;
     const MoveMarks* marks = nullptr;
     TakeBackupSnapshot take_snapshot = {};  // not set: the node takes none
+    // Calls back with the cluster's setting detectDatabases.
+    std::function<void(std::function<void(bool)>)> read_detection = [](auto done) { done(false); };
+    // Returns the local PersistentVolume of a claim that a Pod of the node uses; empty if unknown.
+    std::function<Object(const std::string& ns, const std::string& claim)> volume_of =
+        [](const std::string&, const std::string&) { return Object(); };
+    SpareBytes spare_bytes = [](const std::string&) { return INT64_MAX; };
   };
 
   BackupService(bus::Ports ports, Edges edges, std::string state_dir);
@@ -53,6 +59,8 @@ class BackupService {
 
   void on_input(const TaskPtr& task, std::string_view bytes);
   void on_client_gone(const TaskPtr& task);
+  // The steps of a kHold, in their order.
+  void survey(const TaskPtr& task, bool detects);
   void hold(const TaskPtr& task);
   // Saves or restores once no other job has the directory. A restore also waits for deleted Pods.
   // `checks`: how often it has waited.

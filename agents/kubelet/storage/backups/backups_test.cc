@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "agents/kubelet/fake/fake_runtime.h"
+#include "agents/kubelet/reclaim/reclaimer.h"
 #include "agents/kubelet/storage/backups/backup_service.h"
 #include "bus/sim/world.h"
 #include "schemas/lib/codec/codec.h"
@@ -75,10 +76,17 @@ class NodeBackups : public ::testing::Test {
       restic_->open();
       return Result<std::unique_ptr<stream::Stream>>(std::move(ours));
     };
+    auto volume_of = [this](const std::string&, const std::string&) {
+      const schema::KindInfo& kind = schema::builtin_kind("", "persistentvolumes");
+      std::string text =
+          R"({"metadata":{"name":"pv"},"spec":{"local":{"path":")" + volume_ + "\"}}}";
+      return *Object::from(kind, Payload(*codec::from_json(kind, text, nullptr)));
+    };
     service_ = std::make_unique<BackupService>(
         host_.ports(),
         BackupService::Edges{runtime_, std::move(pods), start_restic, [](const std::string&) {},
-                             nullptr, take_snapshot_},
+                             nullptr, take_snapshot_, [this](const auto& done) { done(detects_); },
+                             volume_of},
         dir_);
   }
 
@@ -147,6 +155,7 @@ class NodeBackups : public ::testing::Test {
   std::string dir_, volume_, container_ = "first";
   std::vector<Object> pods_;
   TakeBackupSnapshot take_snapshot_;
+  bool detects_ = false;
   int64_t limit_seconds_ = 0;
   backups::Form form_ = backups::Form::kTable;
   stream::ProgramOptions restic_options_;
@@ -316,6 +325,82 @@ TEST_F(NodeBackups, ACopyIsSavedEntirelyAndHidesNoOtherDatabase) {
   EXPECT_FALSE(find_databases(volume_, {{"*/log"}, hooks.copy_names}));
   ASSERT_TRUE(write_file(volume_ + "/data/scratch/copy/log/PG_VERSION", ""));
   EXPECT_FALSE(find_databases(volume_, hooks));
+}
+
+TEST_F(NodeBackups, AMarkStandsForACopyOnlyInASnapshotWithAllItsFiles) {
+  fs::create_directories(volume_ + "/data/scratch");
+  fs::create_directories(volume_ + "/data/log");
+  ASSERT_TRUE(write_file(volume_ + "/data/scratch/copy", ""));
+  ClaimHooks hooks{{"cache"}, {{"copy", backups::Database::kPostgres}}};
+  EXPECT_THAT(find_databases(volume_, hooks)->kinds, ElementsAre());
+  hooks.from_snapshot = true;
+  EXPECT_THAT(find_databases(volume_, hooks)->kinds, ElementsAre(backups::Database::kPostgres));
+  EXPECT_THAT(find_databases(volume_, hooks)->copies, ElementsAre());
+  hooks.excluded = {"*/log"};
+  EXPECT_FALSE(find_databases(volume_, hooks));
+}
+
+TEST_F(NodeBackups, DetectionNeedsTheSettingAndAPodWithoutOwnChoice) {
+  ASSERT_TRUE(write_file(volume_ + "/1.incr.aof", ""));
+  auto commands_for = [this](const std::string& annotations) {
+    pods_ = {pod_with("db", annotations)};
+    const size_t earlier = commands().size();
+    release(*send(Job::Action::kHold));
+    return commands().size() - earlier;
+  };
+  EXPECT_EQ(commands_for(""), 0);
+  detects_ = true;
+  EXPECT_EQ(commands_for(""), 2);
+  EXPECT_EQ(commands_for(R"("backup.kubus.io/exclude":"cache")"), 2);
+  EXPECT_EQ(commands_for(R"("backup.kubus.io/exclude":"*.aof")"), 0);
+  EXPECT_EQ(commands_for(R"("backup.kubus.io/database":"none")"), 0);
+  EXPECT_EQ(commands_for(R"("backup.kubus.io/before":"x")"), 1);
+}
+
+TEST_F(NodeBackups, OnlyOnePodCopiesADetectedDatabase) {
+  ASSERT_TRUE(write_file(volume_ + "/ibdata1", ""));
+  detects_ = true;
+  pods_ = {pod_with("a", ""), pod_with("b", "")};
+  auto hold = send(Job::Action::kHold);
+  EXPECT_THAT(commands(), ElementsAre("/bin/sh"));
+  container_ = "";
+  release(*hold);
+  ASSERT_TRUE(hold->end);
+  EXPECT_EQ(hold->error(), "") << "a complete copy outlasts its container";
+}
+
+TEST_F(NodeBackups, ADetectedDatabaseThatCantBeCopiedIsSavedAsItIs) {
+  ASSERT_TRUE(write_file(volume_ + "/1.incr.aof", ""));
+  detects_ = true;
+  pods_ = {pod_with("db", "")};
+  runtime_.answer_exec("/bin/sh", {"it has a password", "", kExplainedFailure});
+  EXPECT_EQ(save_while_writing("/1.incr.aof"), "changed redis");
+  EXPECT_THAT(commands(), ElementsAre("/bin/sh", "/bin/sh"));
+}
+
+TEST_F(NodeBackups, DetectionLeavesOutADatabaseInsideAnother) {
+  fs::create_directories(volume_ + "/scratch/copy");
+  for (const char* path : {"/app", "/scratch/copy/app"})
+    ASSERT_TRUE(write_file(volume_ + path, "SQLite format 3" + std::string(497, '\0')));
+  ClaimHooks hooks{
+      .excluded = {}, .copy_names = {{"copy", backups::Database::kPostgres}}, .detects = true};
+  auto found = find_databases(volume_, hooks);
+  ASSERT_TRUE(found);
+  EXPECT_THAT(found->kinds, ElementsAre(backups::Database::kPostgres));
+  EXPECT_THAT(found->omission, HasSubstr("in the data directory of another"));
+}
+
+TEST(CopyRoom, EndsAtEvictionsOrAtKeptFiles) {
+  ReclaimOptions options{.thresholds =
+                             *parse_thresholds({"nodefs.available<5%,imagefs.available<10%"})};
+  Readings now;
+  now.of(Signal::kNodeDisk) = {300, 1000};
+  EXPECT_EQ(spare_on_node_disk(options, now, false), 200);
+  EXPECT_EQ(spare_on_node_disk(options, now, true), 130);
+  now.one_disk = false;
+  EXPECT_EQ(spare_on_node_disk(options, now, true), 250);
+  now.of(Signal::kNodeDisk) = {40, 1000};
+  EXPECT_EQ(spare_on_node_disk(options, now, false), 0);
 }
 
 TEST_F(NodeBackups, AfterRunsWhenTheClientLeavesDuringTheSnapshot) {

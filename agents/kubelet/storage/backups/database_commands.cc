@@ -1,7 +1,6 @@
 #include "agents/kubelet/storage/backups/database_commands.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 namespace kubus::kubelet {
 namespace {
@@ -10,14 +9,20 @@ namespace {
 
 }  // namespace
 
-void add_database_commands(const std::string& copy_name, backups::Hooks* hooks) {
+void add_database_commands(const std::string& copy_name, const CopyPlaces& places,
+                           backups::Hooks* hooks) {
   using enum backups::Database;
-  // pg_basebackup skips names with this prefix, and MySQL's recovery skips hidden folders.
-  const char* work = hooks->database == kPostgres ? "pgsql_tmp.kubus-backup" : ".kubus-backup";
-  const std::string mounts = fmt::to_string(fmt::join(hooks->claim_mounts, "\n"));
+  constexpr int64_t kKibibyte = 1024;
+  const char* work = hooks->database == kPostgres ? kPostgresWork : kOtherWork;
+  const std::string spare_on_node = std::to_string(places.spare_node_bytes / kKibibyte);
+  std::string claims;
+  for (const CopyPlaces::Mount& mount : places.claims) {
+    claims += fmt::format("{} {} {}\n", mount.has_snapshot ? "snapshot" : "plain",
+                          mount.spare_bytes / kKibibyte, mount.path);
+  }
   auto command = [&](std::string_view script) -> std::vector<std::string> {
     std::string text = std::string(kCommonScript).append(script);
-    return {"/bin/sh", "-c", text, "kubus-backup", work, copy_name, mounts};
+    return {"/bin/sh", "-c", text, "kubus-backup", work, copy_name, claims, spare_on_node};
   };
   hooks->after = command(kRemoveScript);
   if (hooks->database == kPostgres) {

@@ -23,6 +23,10 @@ struct VolumeEntry {
   struct stat info = {};
 };
 
+Error excluded_database() {
+  return {Code::kInvalid, "backup.kubus.io/exclude names files of its database"};
+}
+
 Error nested_databases() {
   return {Code::kInvalid, "one of its databases is in the data directory of another"};
 }
@@ -99,8 +103,7 @@ Status check_copy(const VolumeEntry& copy, const std::string& data, Database dat
                   const std::vector<std::string>& excluded) {
   Status out;
   Status walked = walk_volume({copy.parent, copy.name, data}, {}, [&](const VolumeEntry& entry) {
-    if (is_excluded(entry.path, excluded))
-      out = Error(Code::kInvalid, "backup.kubus.io/exclude names files of its database");
+    if (is_excluded(entry.path, excluded)) out = excluded_database();
     // Redis often shares its folder with an application.
     if (database == Database::kRedis) {
       Database other = database_of_file(entry, {});
@@ -111,13 +114,23 @@ Status check_copy(const VolumeEntry& copy, const std::string& data, Database dat
   return out ? walked : out;
 }
 
+// Checks that the backup gets all of a data directory in a snapshot.
+Status check_data(const std::string& volume, const std::string& data,
+                  const std::vector<std::string>& excluded) {
+  if (excluded.empty()) return {};
+  Status out;
+  Status walked = walk_volume({AT_FDCWD, volume + data, data}, {}, [&](const VolumeEntry& entry) {
+    if (is_excluded(entry.path, excluded)) out = excluded_database();
+    return out.ok();
+  });
+  return out ? walked : out;
+}
+
 std::chrono::nanoseconds since_epoch(const timespec& time) {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
-}  // namespace
-
-Result<FoundDatabases> find_databases(const std::string& volume, const ClaimHooks& hooks) {
+Result<FoundDatabases> find_requested(const std::string& volume, const ClaimHooks& hooks) {
   constexpr size_t kMaxDatabases = 1000;
   FoundDatabases out;
   if (hooks.copy_names.empty() && !hooks.has_sqlite) return out;
@@ -128,9 +141,15 @@ Result<FoundDatabases> find_databases(const std::string& volume, const ClaimHook
         if (places.size() > kMaxDatabases) return false;
         if (auto copy = hooks.copy_names.find(entry.name); copy != hooks.copy_names.end()) {
           std::string work = entry.path.substr(0, entry.path.rfind('/'));
-          out.copies[places.emplace_back(work.substr(0, work.rfind('/')))] = entry.path;
-          out.kinds.insert(copy->second);
-          if (checked) checked = check_copy(entry, places.back(), copy->second, hooks.excluded);
+          const std::string data = work.substr(0, work.rfind('/'));
+          if (S_ISDIR(entry.info.st_mode)) {
+            out.copies[places.emplace_back(data)] = entry.path;
+            out.kinds.insert(copy->second);
+            if (checked) checked = check_copy(entry, data, copy->second, hooks.excluded);
+          } else if (hooks.from_snapshot) {
+            out.kinds.insert(copy->second);
+            if (checked) checked = check_data(volume, data, hooks.excluded);
+          }
           return false;
         }
         if (uint64_t inode = hooks.has_sqlite ? sqlite_inode(entry.parent, entry.name) : 0) {
@@ -147,6 +166,37 @@ Result<FoundDatabases> find_databases(const std::string& volume, const ClaimHook
     auto is_inside = [&](const std::string& place) { return place.starts_with(copy.first + "/"); };
     if (std::ranges::any_of(places, is_inside)) return nested_databases();
   }
+  return out;
+}
+
+}  // namespace
+
+std::set<Database> find_servers(const std::string& volume,
+                                const std::vector<std::string>& excluded) {
+  std::set<Database> out;
+  // restic reports the files that can't be listed.
+  (void)walk_volume({AT_FDCWD, volume, ""}, excluded, [&](const VolumeEntry& entry) {
+    auto is_beside = [&](const char* name) {
+      return ::faccessat(entry.parent, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    };
+    if (entry.name == "postmaster.pid" && is_beside("PG_VERSION")) out.insert(Database::kPostgres);
+    if (entry.name == "ibdata1")
+      out.insert(is_beside("aria_log_control") ? Database::kMariaDb : Database::kMySql);
+    if (entry.name.ends_with(".aof")) out.insert(Database::kRedis);
+    return true;
+  });
+  return out;
+}
+
+Result<FoundDatabases> find_databases(const std::string& volume, const ClaimHooks& hooks) {
+  if (!hooks.detects) return find_requested(volume, hooks);
+  auto out = find_requested(volume, {hooks.excluded, hooks.copy_names, true});
+  if (out) return out;
+  const std::string reason = out.error().message;
+  out = find_requested(volume, {hooks.excluded, hooks.copy_names, false});
+  if (!out) out = find_requested(volume, {hooks.excluded, {}, true});
+  if (!out) out = FoundDatabases();
+  out->omission = reason;
   return out;
 }
 

@@ -6,10 +6,13 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <chrono>
+#include <span>
 
-#include "agents/kubelet/storage/backups/database_commands.h"
+#include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/duration.h"
+#include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/pods/pods.h"
@@ -85,24 +88,44 @@ std::vector<Object> NodePods::users_of(const std::string& ns,
   return out;
 }
 
-HookRunner::HookRunner(bus::Ports ports, Runtime& runtime, const NodePods& pods, std::string file)
-    : ports_(ports), runtime_(runtime), pods_(pods), file_(std::move(file)) {
+std::vector<std::string> NodePods::containers_with(const std::string& ns,
+                                                   const std::string& claim) const {
+  std::vector<std::string> out;
+  for (const Object& pod : users_of(ns, {claim})) {
+    const auto* spec = pod.as<core::v1::Pod>()->spec();
+    for (const auto* list : {spec->containers(), spec->init_containers()}) {
+      for (const auto* container : Elements(list))
+        out.push_back(running(std::string(pod.uid()), string_of(container->name())));
+    }
+  }
+  std::erase(out, "");
+  return out;
+}
+
+HookRunner::HookRunner(bus::Ports ports, Runtime& runtime, const NodePods& pods,
+                       SpareBytes spare_bytes, const std::string& state_dir)
+    : ports_(ports),
+      runtime_(runtime),
+      pods_(pods),
+      spare_bytes_(std::move(spare_bytes)),
+      state_dir_(state_dir),
+      file_(state_dir + "/backup-hooks.json") {
   load();
   retry_later();
 }
 
-void HookRunner::begin(const backups::Job& job, Done done) {
+void HookRunner::begin(const backups::Job& job, SurveyedClaims surveyed, Done done) {
   busy_ = true;
   ns_ = job.ns;
   claims_ = job.claims;
+  surveyed_ = std::move(surveyed);
+  detection_failures_.clear();
   owed_before_ = owed_.size();
   for (const Object& pod : pods_.users_of(ns_, claims_)) {
     auto hooks = backups::hooks_of(pod);
     if (!hooks) return done(Failure{hooks.error().message});
-    Held& held = held_.emplace_back(Held{pod, *std::move(hooks)});
-    if (!has_database_server(held.hooks)) continue;
-    held.copy_name = ports_.random.uuid();
-    add_database_commands(held.copy_name, &held.hooks);
+    held_.push_back({pod, *hooks});
+    if (hooks->allows_detection) hold_detected(pod, *hooks);
   }
   int64_t pods = std::ranges::count_if(held_, has_commands, &Held::hooks);
   int64_t share = std::max<int64_t>(1, job.limit_seconds / std::max<int64_t>(1, pods));
@@ -113,35 +136,53 @@ void HookRunner::begin(const backups::Job& job, Done done) {
   run_before(0, std::move(done));
 }
 
+void HookRunner::hold_detected(const Object& pod, const backups::Hooks& own) {
+  for (const storage::PodClaim& used : storage::claims_of(pod)) {
+    for (backups::Database database : value_or_empty(surveyed_, used.name).servers) {
+      held_.push_back({.pod = pod,
+                       .hooks = backups::hooks_for_detected(pod, own, database, used.volume),
+                       .detected_in = used.name});
+    }
+  }
+}
+
+// Any of a claim's Pods may run its detected server, so they are tried in turn.
+bool HookRunner::needs_commands(const Held& held) const {
+  return has_commands(held.hooks) && std::ranges::none_of(held_, [&](const Held& other) {
+           return other.has_copied && other.detected_in == held.detected_in &&
+                  other.hooks.database == held.hooks.database;
+         });
+}
+
+CopyPlaces HookRunner::places_of(const Held& held) const {
+  CopyPlaces out{{}, spare_bytes_(state_dir_)};
+  for (const storage::PodClaim& used : storage::claims_of(held.pod)) {
+    const SurveyedClaim claim = value_or_empty(surveyed_, used.name);
+    // In the pool, the claim's quota is the limit.
+    const bool has_limit = !claim.directory.empty() && !claim.has_snapshot;
+    const int64_t spare = has_limit ? spare_bytes_(claim.directory) : INT64_MAX;
+    for (const backups::ClaimMount& mount : held.hooks.claim_mounts) {
+      if (mount.volume == used.volume)
+        out.claims.push_back({mount.path, spare, claim.has_snapshot});
+    }
+  }
+  return out;
+}
+
 void HookRunner::run_before(size_t index, Done done) {
-  while (index < held_.size() && !has_commands(held_[index].hooks)) ++index;
+  while (index < held_.size() && !needs_commands(held_[index])) ++index;
   if (index == held_.size()) {
     holds_ = true;
     return done({});
   }
   Held& held = held_[index];
-  const backups::Hooks& hooks = held.hooks;
-  std::string uid(held.pod.uid()), name(held.pod.name());
-  held.container_id = pods_.running(uid, hooks.container);
-  if (held.container_id.empty()) {
-    return done(
-        Failure{fmt::format("the commands of Pod {} need its container {}, which isn't "
-                            "running",
-                            name, hooks.container)});
-  }
-  if (std::ranges::count(owed_, uid, &Owed::uid) > 0)
-    return done(hook_failure("after", name, "hasn't run for an earlier backup yet"));
-  if (!hooks.after.empty()) {
-    owed_.push_back({uid, name, hooks.container, hooks.after, hooks.timeout_seconds});
-    if (Status s = save(); !s) {
-      owed_.pop_back();
-      return done(Failure{s.error().message});
-    }
-  }
-  if (hooks.before.empty()) return run_before(index + 1, std::move(done));
+  auto obstacle = prepare(held);
+  if (obstacle || held.hooks.before.empty())
+    return on_before_ended(index, obstacle, std::move(done));
   runtime_.exec(
-      held.container_id, hooks.before, hooks.timeout_seconds,
-      lifetime_.bind([this, index, name, seconds = hooks.timeout_seconds,
+      held.container_id, held.hooks.before, held.hooks.timeout_seconds,
+      lifetime_.bind([this, index, name = std::string(held.pod.name()),
+                      seconds = held.hooks.timeout_seconds,
                       done = std::move(done)](const Result<ExecResult>& result) {
         bool is_ours = has_database_server(held_[index].hooks);
         auto failure = outcome_of_hook(is_ours ? "database" : "before", name, seconds, result);
@@ -152,19 +193,61 @@ void HookRunner::run_before(size_t index, Done done) {
         }
         if (failure && held_[index].shortened && !result && result.error().code == Code::kTimeout)
           failure->reason += ", its share of --claim-timeout";
-        failure ? done(failure) : run_before(index + 1, done);
+        on_before_ended(index, failure, done);
       }));
+}
+
+std::optional<HookRunner::Failure> HookRunner::prepare(Held& held) {
+  const backups::Hooks& hooks = held.hooks;
+  std::string uid(held.pod.uid()), name(held.pod.name());
+  held.container_id = pods_.running(uid, hooks.container);
+  if (held.container_id.empty()) {
+    return Failure{fmt::format("the commands of Pod {} need its container {}, which isn't running",
+                               name, hooks.container)};
+  }
+  if (std::ranges::count(std::span(owed_).first(owed_before_), uid, &Owed::uid) > 0)
+    return hook_failure("after", name, "hasn't run for an earlier backup yet");
+  if (has_database_server(hooks)) {
+    held.copy_name = ports_.random.uuid();
+    add_database_commands(held.copy_name, places_of(held), &held.hooks);
+  }
+  if (hooks.after.empty()) return std::nullopt;
+  owed_.push_back({.uid = uid,
+                   .pod = name,
+                   .container = hooks.container,
+                   .command = hooks.after,
+                   .timeout_seconds = hooks.timeout_seconds,
+                   .is_optional = !held.detected_in.empty()});
+  Status saved = save();
+  if (saved) return std::nullopt;
+  owed_.pop_back();
+  return Failure{saved.error().message};
+}
+
+void HookRunner::on_before_ended(size_t index, std::optional<Failure> failure, Done done) {
+  Held& held = held_[index];
+  if (held.detected_in.empty()) {
+    if (failure) return done(failure);
+  } else if (failure) {
+    detection_failures_[held.detected_in] = failure->reason;
+  } else {
+    held.has_copied = true;
+  }
+  run_before(index + 1, std::move(done));
 }
 
 std::optional<ClaimHooks> HookRunner::hooks_of_claim(const std::string& ns,
                                                      const std::string& claim) const {
   if (!holds_ || ns != ns_ || std::ranges::count(claims_, claim) == 0) return std::nullopt;
   ClaimHooks out;
+  out.detects = value_or_empty(surveyed_, claim).detects;
+  out.detection_failure = value_or_empty(detection_failures_, claim);
   for (const Held& held : held_) {
     if (!uses_any_claim(held.pod, {claim})) continue;
     const backups::Hooks& hooks = held.hooks;
+    if (!held.copy_name.empty()) out.copy_names[held.copy_name] = hooks.database;
+    if (!held.detected_in.empty()) continue;
     out.excluded.insert(out.excluded.end(), hooks.excluded.begin(), hooks.excluded.end());
-    if (has_database_server(hooks)) out.copy_names[held.copy_name] = hooks.database;
     out.has_sqlite |= hooks.database == backups::Database::kSqlite;
     out.has_command |= hooks.database == backups::Database::kNone && !hooks.before.empty();
   }
@@ -175,6 +258,7 @@ Status HookRunner::note_databases(const std::string& claim, const FoundDatabases
   for (Held& held : held_) {
     const backups::Database database = held.hooks.database;
     if (database == backups::Database::kNone || found.kinds.contains(database)) continue;
+    if (!held.detected_in.empty()) continue;
     held.lacking.insert(claim);
     if (Status s = check_database_found(held.pod, database, held.lacking, claims_); !s) return s;
   }
@@ -196,7 +280,7 @@ void HookRunner::finish(std::optional<Failure> failure, Done done) {
 std::optional<HookRunner::Failure> HookRunner::disturbance() const {
   std::map<std::string, std::string> before;  // containers, by the Pod's uid
   for (const Held& held : held_) {
-    if (!has_commands(held.hooks)) continue;
+    if (!has_commands(held.hooks) || !held.detected_in.empty()) continue;
     std::string uid(held.pod.uid());
     before[uid] = held.container_id;
     if (pods_.running(uid, held.hooks.container) != held.container_id)
@@ -224,7 +308,7 @@ void HookRunner::run_after(size_t left, std::optional<Failure> failure, Done don
   const Owed& owed = owed_[index];
   std::string id = pods_.running(owed.uid, owed.container);
   if (id.empty()) {
-    if (!failure && index >= owed_before_)
+    if (!failure && index >= owed_before_ && !owed.is_optional)
       failure = hook_failure("after", owed.pod, "can't run: its container isn't running");
     auto may_run = [&](const Object& pod) {
       return pod.uid() == owed.uid && !pods::is_finished(pod);
@@ -237,6 +321,7 @@ void HookRunner::run_after(size_t left, std::optional<Failure> failure, Done don
         Owed& ran = owed_[index];
         auto own = outcome_of_hook("after", ran.pod, ran.timeout_seconds, result);
         if (own) ports_.log.warn("backup: " + own->reason);
+        if (ran.is_optional) own.reset();
         // After other errors it may not have started.
         if (result || result.error().code == Code::kTimeout ||
             (result.error().code != Code::kUnavailable && ++ran.errors >= kMaxErrors))

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "agents/kubelet/cri/runtime.h"
+#include "agents/kubelet/storage/backups/database_commands.h"
 #include "agents/kubelet/storage/backups/file_survey.h"
 #include "bus/ports/ports.h"
 #include "schemas/lib/base/lifetime.h"
@@ -32,7 +33,21 @@ struct NodePods {
 
   // Returns the Pods that use one of the claims, and haven't finished.
   std::vector<Object> users_of(const std::string& ns, const std::vector<std::string>& claims) const;
+  // Returns the ids of the running containers of the claim's users.
+  std::vector<std::string> containers_with(const std::string& ns, const std::string& claim) const;
 };
+
+// What the node has found out about a claim before its backup.
+struct SurveyedClaim {
+  std::string directory;  // "": unknown
+  bool has_snapshot = false;
+  bool detects = false;                      // see ClaimHooks
+  std::set<backups::Database> servers = {};  // the detected ones
+};
+using SurveyedClaims = std::map<std::string, SurveyedClaim>;  // by name
+
+// Returns how many bytes a copy may take in a directory, within the node's limits.
+using SpareBytes = std::function<int64_t(const std::string& directory)>;
 
 class HookRunner {
  public:
@@ -41,15 +56,16 @@ class HookRunner {
   };
   using Done = std::function<void(const std::optional<Failure>&)>;
 
-  // `runtime` and `pods` outlive it. `file`: for the commands that are yet to run.
-  HookRunner(bus::Ports ports, Runtime& runtime, const NodePods& pods, std::string file);
+  // `runtime` and `pods` outlive it. The commands that are yet to run are in `state_dir`.
+  HookRunner(bus::Ports ports, Runtime& runtime, const NodePods& pods, SpareBytes spare_bytes,
+             const std::string& state_dir);
 
   // Whether begin() may be called.
   bool idle() const { return !busy_; }
   // Runs the commands before a backup, up to the first that fails. Once it has called back,
   // finish() must follow, also after a failure. Both may call back at once. The Pods with commands
-  // get equal shares of the job's limit.
-  void begin(const backups::Job& job, Done done);
+  // get equal shares of the job's limit. The commands for a detected database never fail a backup.
+  void begin(const backups::Job& job, SurveyedClaims surveyed, Done done);
   // Runs the commands after it. Also fails if a container with commands has started meanwhile.
   // `failure` is that of begin(), to which later ones are added.
   void finish(std::optional<Failure> failure, Done done);
@@ -66,15 +82,24 @@ class HookRunner {
     bool shortened = false;              // its timeout, by the job's limit
     std::string copy_name = {};          // of a database server's copy
     std::set<std::string> lacking = {};  // the claims that don't have its database
+    std::string detected_in = {};        // a claim; "": the Pod requests these hooks
+    bool has_copied = false;             // of a detected database
   };
   struct Owed {
     std::string uid, pod, container;
     std::vector<std::string> command;
     int64_t timeout_seconds = 0;
-    int errors = 0;  // of the runtime
+    int errors = 0;            // of the runtime
+    bool is_optional = false;  // it is for a detected database
   };
 
+  void hold_detected(const Object& pod, const backups::Hooks& own);
+  bool needs_commands(const Held& held) const;
+  CopyPlaces places_of(const Held& held) const;
   void run_before(size_t index, Done done);
+  // Records the command after the backup, and checks that the one before it can run.
+  std::optional<Failure> prepare(Held& held);
+  void on_before_ended(size_t index, std::optional<Failure> failure, Done done);
   std::optional<Failure> disturbance() const;
   // Runs the first `left` owed commands, the last one first.
   void run_after(size_t left, std::optional<Failure> failure, Done done);
@@ -86,10 +111,13 @@ class HookRunner {
   bus::Ports ports_;
   Runtime& runtime_;
   const NodePods& pods_;
-  std::string file_;
+  SpareBytes spare_bytes_;
+  std::string state_dir_, file_;
   bool busy_ = false, holds_ = false;
   std::string ns_;
   std::vector<std::string> claims_;
+  SurveyedClaims surveyed_;
+  std::map<std::string, std::string> detection_failures_;  // by claim
   std::vector<Held> held_;
   std::vector<Owed> owed_;
   size_t owed_before_ = 0;  // how many of them are left from earlier backups

@@ -4731,6 +4731,7 @@ type ClusterSettingsSpec struct {
 	IngressExtendedAnnotations bool              `json:"ingressExtendedAnnotations,omitempty" fb:"54"`
 	IngressDefaultCertificate  string            `json:"ingressDefaultCertificate,omitempty" fb:"55"`
 	Guests                     bool              `json:"guests,omitempty" fb:"56"`
+	DetectDatabases            bool              `json:"detectDatabases,omitempty" fb:"57"`
 }
 
 type ClusterSettingsStatus struct {

@@ -19,6 +19,8 @@ namespace {
 
 using Words = std::vector<std::string>;
 
+constexpr int64_t kDatabaseSeconds = 3600;
+
 // A value is either a JSON array of strings, or one text that follows `before_text`.
 std::optional<Words> words_in(std::string_view value, Words before_text) {
   value = trimmed(value);
@@ -61,6 +63,7 @@ const char* read_hook(std::string_view name, std::string_view value, const core:
     auto command = words_in(value, {"/bin/sh", "-c"});
     if (!command) return "must be a shell command, or a JSON array of strings";
     (name == "before" ? out->before : out->after) = *std::move(command);
+    out->allows_detection = false;
   } else if (name == "container") {
     if (!has_container(spec, value)) return "must name a container of the Pod";
     out->container = value;
@@ -76,33 +79,38 @@ const char* read_hook(std::string_view name, std::string_view value, const core:
     out->excluded = *std::move(paths);
   } else if (name == "database") {
     out->database = database_named(value);
-    if (out->database == Database::kNone)
-      return "must be postgres, mariadb, mysql, redis or sqlite";
+    if (out->database == Database::kNone && value != "none")
+      return "must be postgres, mariadb, mysql, redis, sqlite or none";
+    out->allows_detection = false;
   } else {
     return "is unknown; use database, before, after, container, timeout or exclude";
   }
   return nullptr;
 }
 
-Words claim_mounts_of(const core::v1::PodSpec& spec, const core::v1::Container& container) {
-  Words out;
+std::vector<ClaimMount> claim_mounts_of(const core::v1::PodSpec& spec,
+                                        const core::v1::Container& container) {
+  std::vector<ClaimMount> out;
   for (const auto* volume : Elements(spec.volumes())) {
     if (volume->persistent_volume_claim() == nullptr && volume->ephemeral() == nullptr) continue;
     for (const auto* mount : Elements(container.volume_mounts())) {
       if (text_of(mount->name()) == text_of(volume->name()))
-        out.emplace_back(text_of(mount->mount_path()));
+        out.push_back({string_of(volume->name()), string_of(mount->mount_path())});
     }
   }
   return out;
 }
 
-// Unless the Pod names a container, it is the first with a claim. One whose image or name has the
-// name of the database precedes the others.
-void choose_database_container(const core::v1::PodSpec& spec, Hooks* out) {
+// Unless the Pod names a container, it is the first with the volume, or with any claim if that is
+// "". One whose image or name has the name of the database precedes the others.
+void choose_database_container(const core::v1::PodSpec& spec, std::string_view volume, Hooks* out) {
+  auto has_files = [&](const ClaimMount& mount) {
+    return volume.empty() || mount.volume == volume;
+  };
   auto rank = [&](const core::v1::Container* container) {
     std::string names = string_of(container->image()) + " " + string_of(container->name());
     return std::tuple(text_of(container->name()) == out->container,
-                      !claim_mounts_of(spec, *container).empty(),
+                      std::ranges::any_of(claim_mounts_of(spec, *container), has_files),
                       names.find(name_of(out->database)) != names.npos);
   };
   const core::v1::Container* best = spec.containers()->Get(0);
@@ -132,8 +140,7 @@ Result<Hooks> hooks_of(const Object& pod) {
   Hooks out;
   const core::v1::PodSpec* spec = pod.as<core::v1::Pod>()->spec();
   if (spec == nullptr || Elements(spec->containers()).empty()) return out;
-  constexpr int64_t kDatabaseSeconds = 3600;
-  if (pod.annotation("backup.kubus.io/database")) {
+  if (pod.annotation("backup.kubus.io/database").value_or("none") != "none") {
     out.timeout_seconds = kDatabaseSeconds;
   } else {
     out.container = text_of(spec->containers()->Get(0)->name());
@@ -154,8 +161,16 @@ Result<Hooks> hooks_of(const Object& pod) {
                     "them",
                     kHookPrefix, pod.name()));
   }
-  choose_database_container(*spec, &out);
+  choose_database_container(*spec, "", &out);
   return out;
+}
+
+Hooks hooks_for_detected(const Object& pod, Hooks own, Database database, std::string_view volume) {
+  own.database = database;
+  if (!pod.annotation("backup.kubus.io/timeout")) own.timeout_seconds = kDatabaseSeconds;
+  if (!pod.annotation("backup.kubus.io/container")) own.container.clear();
+  choose_database_container(*pod.as<core::v1::Pod>()->spec(), volume, &own);
+  return own;
 }
 
 }  // namespace kubus::backups

@@ -16,9 +16,7 @@ copy_mariadb() {
 }
 
 copy_mysql() {
-  others=$(sql "SELECT COUNT(*) FROM information_schema.tables
-                WHERE engine IN ('MyISAM', 'CSV', 'ARCHIVE') AND table_schema <> 'mysql'")
-  [ "$others" = 0 ] || fail "MySQL clones only InnoDB, and $others of its tables have another engine"
+  [ "$fragile" = 0 ] || fail "MySQL clones only InnoDB, and $fragile of its tables have another engine"
   if [ -z "$(sql "SELECT 1 FROM information_schema.plugins WHERE plugin_name = 'clone'")" ]; then
     sql "INSTALL PLUGIN clone SONAME 'mysql_clone.so'" || fail "it needs the clone plugin of MySQL 8.0.17 or later"
   fi
@@ -32,13 +30,18 @@ copy_mysql() {
 }
 
 data=$(sql 'SELECT @@datadir') || fail "root can't log in with MARIADB_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD"
-begin_copy "$data"
+enter "$data"
 # The copy has these files in one folder, where the server wouldn't look for them.
 elsewhere=$(sql "SHOW VARIABLES WHERE value NOT IN ('', '.', './', @@datadir, TRIM(TRAILING '/' FROM @@datadir)) AND variable_name IN
   ('innodb_data_home_dir', 'innodb_log_group_home_dir', 'innodb_undo_directory', 'innodb_directories', 'aria_log_dir_path')")
-[ -z "$elsewhere" ] || fail "it has files outside its data directory; use the StorageClass snapshots instead"
+[ -z "$elsewhere" ] || fail "it has files outside its data directory; use the StorageClass snapshots without the annotation"
+# These tables don't survive a power cut.
+fragile=$(sql "SELECT COUNT(*) FROM information_schema.tables WHERE table_schema NOT IN ('mysql', 'information_schema') AND
+               (engine IN ('MyISAM', 'CSV', 'ARCHIVE') OR engine = 'Aria' AND row_format <> 'Page')")
+if [ "$fragile" = 0 ] && is_in_snapshot . ./*/; then leave_to_snapshot; fi
+begin_copy
 if [ -e aria_log_control ]; then copy_mariadb; else copy_mysql; fi
 own_like mysql
 # The official images keep the password of their health check and the version of their last upgrade here.
-keep .[!.]* ./*.cnf ./*.pem ./*_upgrade_*
+keep .[!.]* ./*.cnf ./*.pem ./*.sql ./*.sql.* ./*_upgrade_*
 end_copy

@@ -39,22 +39,45 @@ read_configuration() {
 redis() { "$client" -p "$port" "$@"; }
 # redis-cli exits with 0 after an error of the server, whose text is on the first line.
 setting() { redis --raw CONFIG GET "$1" | tail -n +2; }
+information() { redis INFO "$1" | tr -d '\r' | while IFS=: read -r key value; do [ "$key" != "$2" ] || echo "$value"; done; }
+
+# Has the server write its own dump, and links that into the copy.
+save_dump() {
+  # A server without persistence would load it at its next start.
+  if [ -e "$dump" ] || [ -n "$(setting save)" ]; then take='ln'; else take='mv'; fi
+  while :; do
+    case $(redis BGSAVE 2>&1) in
+      *started*) break ;;
+      *'in progress'* | *'child process'*) sleep 1 ;;
+      *) fail "it refuses BGSAVE" ;;
+    esac
+  done
+  while [ "$(information persistence rdb_bgsave_in_progress)" = 1 ]; do sleep 1; done
+  [ "$(information persistence rdb_last_bgsave_status)" = ok ] || fail "BGSAVE has failed; its log has the reason"
+  "$take" "$dump" "$copy/$dump"
+}
 
 option='' password='' port=6379
 read_options "$@"
-for REDISCLI_AUTH in "$(variable REDISCLI_AUTH)" "$password" "$(expand "$password")" "$(variable REDIS_PASSWORD)"; do
+for REDISCLI_AUTH in "$(variable REDISCLI_AUTH)" "$password" "$(expand "$password")" "$(variable REDIS_PASSWORD VALKEY_PASSWORD)"; do
   if [ -n "$REDISCLI_AUTH" ]; then export REDISCLI_AUTH; else unset REDISCLI_AUTH; fi
   data=$(setting dir)
   [ -z "$data" ] || break
 done
 [ -n "$data" ] || fail "Redis doesn't answer CONFIG GET at port $port; if it has a password, set REDIS_PASSWORD"
 
-begin_copy "$data"
+enter "$data"
 dump=$(setting dbfilename) log=$(setting appendfilename) logs=$(setting appenddirname)
 appends=$(setting appendonly)
 [ -n "$appends" ] || fail "Redis has stopped answering"
+if [ "$appends" = yes ] && is_in_snapshot . "$logs"; then leave_to_snapshot; fi
+if [ "$appends" = yes ] || [ -e "$dump" ]; then begin_copy; else begin_copy $(($(information memory used_memory) / 1024)); fi
 mkdir "$copy"
-redis --rdb "$copy/$dump" || fail "redis-cli --rdb has failed"
+# valkey-cli --rdb gets the format of Valkey 8, which can't hold all data of later versions, such as fields that expire.
+case $(information server valkey_version) in
+  '' | [78].*) redis --rdb "$copy/$dump" || fail "redis-cli --rdb has failed" ;;
+  *) save_dump ;;
+esac
 # With an append-only file, Redis ignores the dump. But such a file may start with a dump.
 if [ "$appends" = yes ] && [ -n "$logs" ]; then
   mkdir "$copy/$logs"
@@ -63,7 +86,7 @@ if [ "$appends" = yes ] && [ -n "$logs" ]; then
 elif [ "$appends" = yes ]; then
   cp "$copy/$dump" "$copy/${log:-appendonly.aof}"
 fi
-server=$(redis INFO server | tr -d '\r' | while IFS=: read -r key value; do [ "$key" != process_id ] || echo "$value"; done)
+server=$(information server process_id)
 own_like "/proc/${server:?}"
 for entry in * .[!.]*; do
   case $entry in temp-*.rdb | temp-*.aof) ;; *) keep "$entry" ;; esac
