@@ -65,8 +65,10 @@ Result<Object> chosen_snapshot(const SnapshotCommand& c, const std::string& opti
     if (one.phase != snapshots::Phase::kReady || !find_claim(one.volumes, c.claim)) continue;
     if (object.name() == text) return object;
     if (lost && lost->contains(std::string(object.name()))) continue;
-    // A standby's copy of a snapshot has the same id and time, but not its reason.
-    if (last && snapshots::Snapshot(last).id == one.id && object.annotation(standbys::kFilesOf))
+    // A standby's copy lacks the reason of its original, and outlasts it. So only a name selects
+    // it.
+    if (object.annotation(standbys::kFilesOf) &&
+        object.name().starts_with(snapshots::name_prefix(one.claim) + "copy-"))
       continue;
     if (one.time <= time_ns / std::nano::den) last = object;
   }

@@ -258,7 +258,7 @@ Status StandbyReplica::admit(const SnapshotOffer& offer, const SenderPtr& sender
               offer.id.substr(0, kUniqueDigits);
   if (is_damaged_ || offer.parent != copy_round() || shelf_.has_round(offer.volume, offer.id))
     return Error(Code::kUnavailable, "the standby's copy is changing");
-  if (shelf_.used_percent() >= storage::kTightPercent)
+  if (edges_.snapshots.is_tight())
     return Error(Code::kUnavailable, "the standby's pool has no room for snapshots");
 
   if (!snapshot_ || *snapshot_ != offer.id) snapshot_volumes_.clear();

@@ -29,12 +29,8 @@ ShelfPaths sorted_entries(const std::filesystem::path& directory) {
   return out;
 }
 
-std::string round_history_file(const std::string& state_dir) {
-  return state_dir + "/pool/round-history";
-}
-
 Result<RoundHistory> read_round_history(const std::string& state_dir) {
-  const std::string file = round_history_file(state_dir);
+  const std::string file = agents::PoolLayout(state_dir).round_history();
   if (::access(file.c_str(), F_OK) != 0 && errno == ENOENT) return RoundHistory("");
   const auto text = read_file(file);
   if (!text) return text.error();
@@ -86,8 +82,8 @@ struct RoundFiles {
     auto history = read_round_history(state_dir);
     if (!history) return history.error();
     if (!history->add(round)) return {};
-    const Status s = write_file(round_history_file(state_dir), history->text());
-    return s ? sync_directory(state_dir + "/pool") : s;
+    const Status s = write_file(agents::PoolLayout(state_dir).round_history(), history->text());
+    return s ? sync_directory(agents::PoolLayout(state_dir).root()) : s;
   }
 
   std::shared_ptr<Subvolumes> subvolumes;
@@ -280,8 +276,7 @@ Result<bool> StandbyShelf::has_seen(const std::string& round) const {
   auto has_it = [&](const std::filesystem::path& folder) {
     return std::ranges::count(sorted_entries(folder), folder / round) > 0;
   };
-  return rounds->includes(round) ||
-         std::ranges::any_of(sorted_entries(state_dir_ + "/pool/standby"), has_it);
+  return rounds->includes(round) || std::ranges::any_of(sorted_entries(pool_.rounds()), has_it);
 }
 
 void StandbyShelf::take(const StandbyRecord& record, const Pin& round,
@@ -302,7 +297,7 @@ void StandbyShelf::take(const StandbyRecord& record, const Pin& round,
 void StandbyShelf::copy_snapshot(const std::vector<std::string>& volumes, const Pin& id,
                                  Done done) {
   auto job = [subvolumes = subvolumes_, state_dir = state_dir_, volumes, id]() -> Status {
-    const std::string snapshot = state_dir + "/pool/snapshots/" + *id + "/";
+    const std::string snapshot = agents::PoolLayout(state_dir).snapshot(*id);
     for (const std::string& volume : volumes) {
       const std::string path = folder_of_rounds(state_dir, volume) + *id;
       if (exists(path)) return Error(Code::kUnavailable, "an earlier attempt has left " + path);

@@ -3,6 +3,7 @@
 //   volumes/VOLUME             the files that Pods use
 //   snapshots/ID/VOLUME        a read-only snapshot, beside snapshots/ID/record.json
 //   standby/VOLUME/ROUND       a read-only snapshot that a standby's source has taken or sent
+//   round-history              the names of the rounds that these files have been through
 //   backup/VOLUME              the snapshot of a running backup
 #pragma once
 
@@ -29,6 +30,7 @@ class PoolLayout {
 
   std::string rounds() const { return root_ + "/standby/"; }
   std::string rounds_of(const std::string& volume) const { return rounds() + volume + "/"; }
+  std::string round_history() const { return root_ + "/round-history"; }
 
   std::string backups() const { return root_ + "/backup/"; }
 
