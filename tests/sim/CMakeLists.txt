@@ -1,6 +1,7 @@
 optimize_less()
 add_subdirectory(checkers)
 add_subdirectory(plan)
+add_subdirectory(pools)
 add_subdirectory(releases)
 component(sim_exchange SRCS cluster/exchange.cc cluster/webhook_server.cc DEPS kubus_gateway)
 component(sim_variety SRCS workload/variety.cc DEPS kubus_bus Boost::json)

@@ -292,6 +292,7 @@ std::shared_ptr<void> Cluster::make_kubelet(bus::Ports ports, Machine& machine) 
     options.subvolumes = make_subvolumes(*this, machine);
     options.fake_pool_bytes = int64_t(100) << 30;
   }
+  if (on_kubelet) on_kubelet(machine, ports, &options);
   return std::make_shared<kubelet::Kubelet>(ports, *machine.runtime, *machine.network, options);
 }
 

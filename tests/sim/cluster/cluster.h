@@ -26,7 +26,8 @@
 
 namespace kubus::kubelet {
 class MoveFiles;
-}
+struct KubeletOptions;
+}  // namespace kubus::kubelet
 
 namespace kubus::store {
 class Store;
@@ -134,6 +135,8 @@ class Cluster {
   secrets::KeyRing keys;                  // the content of the store's key file
   int clock_jumps = 0, wrong_clocks = 0;  // so far, corrections included; at present
   std::function<void()> on_containers;    // see make_slow_runtime()
+  // Changes the options of each kubelet before it starts.
+  std::function<void(Machine&, bus::Ports, kubelet::KubeletOptions*)> on_kubelet;
   // Decides whether that fault of a pool or a stream happens now, about once in `one_in` calls.
   std::function<bool(const char* fault, uint64_t one_in)> on_chance;
   bool strikes(const char* fault, uint64_t one_in) const {
