@@ -123,6 +123,7 @@ class Player {
   }
 
   void rest_and_check() {
+    if (has_failed_write_) return;  // its files are half written
     pass(kRest);
     for (Application& one : site_.applications) {
       if (one.is_deleted || !site_.home_of(one).powered) continue;
