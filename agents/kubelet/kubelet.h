@@ -95,6 +95,8 @@ class Kubelet {
   // For HTTPS on the port of the streams; only with `streams`.
   WebAccess& web_access() { return *web_access_; }
   WebPages& web_pages() { return *web_pages_; }
+  // Only with KubeletOptions::subvolumes.
+  PoolListing& pool_listing() { return *pool_listing_; }
 
  private:
   void on_pod(const kit::Informer::Change& change);

@@ -42,6 +42,9 @@ class UnfrozenSubvolumes final : public kubelet::Subvolumes {
   Result<int64_t> referenced_bytes(const std::string& subvolume) override {
     return real_->referenced_bytes(subvolume);
   }
+  Result<int64_t> exclusive_bytes(const std::string& subvolume) override {
+    return real_->exclusive_bytes(subvolume);
+  }
   Result<btrfs::Space> space_of(const std::string& pool) override { return real_->space_of(pool); }
   Result<std::string> digest(const std::string& snapshot) override {
     return real_->digest(snapshot);
@@ -157,9 +160,9 @@ class RealMoveFiles final : public MoveFiles {
     disk_.discard(directory, std::move(done));
   }
 
-  void ask(const Peer& peer, const std::string& standby_uid,
-           std::function<void(const Result<kubelet::Confirmation>&)> done) override {
-    links_->ask(peer, standby_uid, std::move(done));
+  void ask(const Peer& peer, const std::string& subject,
+           std::function<void(const Result<kubelet::PeerAnswer>&)> done) override {
+    links_->ask(peer, subject, std::move(done));
   }
   Work send(const Destination& to, const CopyPass& pass, std::function<void(int64_t)> progress,
             Done done) override {

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "agents/kubelet/kubelet.h"
+#include "agents/kubelet/storage/pool_listing.h"
 #include "agents/kubelet/storage/snapshots/record.h"
 #include "services/common/host/node/pool.h"
 #include "services/common/host/os/files.h"
-#include "services/common/kinds/storage/storage.h"
+#include "tests/sim/pools/must.h"
 
 namespace kubus::sim::pools {
 namespace {
@@ -193,29 +195,41 @@ void Rules::check_offers() {
 
 // ---- 4: holders are seen ----
 
+std::string Rules::fault_of_entry(const kubelet::Catalog& catalog, const Subvolume& subvolume) {
+  using Kind = kubelet::Holder::Kind;
+  constexpr int64_t kMaxMetadataBytes = 1 << 20;
+  const std::map<Kind, const char*> objects{{Kind::kClaim, "pvc"},
+                                            {Kind::kKeptVolume, "pv"},
+                                            {Kind::kSnapshot, "localsnapshots"},
+                                            {Kind::kStandby, "volumestandbys"}};
+  const auto entry = std::ranges::find(catalog, subvolume.path, &kubelet::Subvolume::path);
+  if (entry == catalog.end()) return "isn't in the catalog";
+  if (!exists(subvolume.path)) return "";
+  Extents extents;
+  extents.add_folder(subvolume.path);
+  if (std::abs(entry->bytes - extents.bytes()) > kMaxMetadataBytes || entry->bytes == 0)
+    return fmt::format("has {} bytes, but is listed with {}", extents.bytes(), entry->bytes);
+  const bool is_held = std::ranges::any_of(entry->holders, [&](const kubelet::Holder& holder) {
+    if (!objects.contains(holder.kind)) return holder.kind != Kind::kRunningWork;
+    return static_cast<bool>(site_.person.find(objects.at(holder.kind), holder.name));
+  });
+  return is_held ? "" : "has no lasting holder that exists";
+}
+
 std::string Rules::subvolume_without_holder() {
-  std::set<std::tuple<std::string, Sort, std::string>> held;  // with the node, and a name or an id
-  for (const Object& volume : site_.person.list("pv"))
-    held.emplace(volume.label(storage::kHostname).value_or(""), Sort::kLive, volume.name());
-  for (const Object& object : site_.person.list("localsnapshots")) {
-    const snapshots::Snapshot snapshot(object);
-    held.emplace(snapshot.node, Sort::kSnapshot, snapshot.id);
-  }
-  for (const Object& object : site_.person.list("volumestandbys")) {
-    const standbys::Standby standby(object);
-    for (const moves::Volume& volume : standby.volumes) {
-      held.emplace(standby.source, Sort::kRound, volume.name);
-      held.emplace(standby.target, Sort::kRound, volume.name);
-    }
-  }
   for (const auto& machine : site_.cluster.machines()) {
     if (!machine->powered) continue;
+    std::optional<kubelet::Catalog> catalog;
+    site_.cluster.process("kubelet-" + machine->name)
+        .program<kubelet::Kubelet>()
+        ->pool_listing()
+        .read([&](const Result<kubelet::Catalog>& read) { catalog = must(read); });
+    site_.cluster.world.run_until([&] { return catalog.has_value(); });
     for (const Subvolume& one : list_subvolumes(machine->directory)) {
-      if (held.contains(
-              {machine->name, one.sort, one.sort == Sort::kSnapshot ? one.id : one.volume}))
-        continue;
-      return fmt::format("no object stands for {} on {}",
-                         one.path.substr(machine->directory.size() + 1), machine->name);
+      const std::string fault = fault_of_entry(catalog.value(), one);
+      if (fault.empty()) continue;
+      return fmt::format("{} on {} {}", one.path.substr(machine->directory.size() + 1),
+                         machine->name, fault);
     }
   }
   return "";

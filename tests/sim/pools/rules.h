@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "agents/kubelet/storage/pool/catalog.h"
 #include "tests/sim/pools/disks.h"
 #include "tests/sim/pools/site.h"
 
@@ -54,6 +55,7 @@ class Rules {
   void check_owed();
   void check_offers();
   std::string subvolume_without_holder();
+  std::string fault_of_entry(const kubelet::Catalog& catalog, const Subvolume& subvolume);
 
   Site& site_;
   Report report_;
