@@ -405,8 +405,11 @@ void BackupService::save_files(const TaskPtr& task) {
     if (!exists(root + path)) continue;
     source.databases.sqlite[path] = inode;
     task->substitutes[root + path] = copy;
-    for (const char* suffix : {"-wal", "-shm", "-journal", ".lock"})
+    for (const char* suffix : {"-wal", "-shm", "-journal"})
       words.push_back("--exclude=" + literal_pattern(root + path) + suffix);
+    // SQLite's own lock of this name is a directory.
+    if (std::error_code absent; !std::filesystem::is_regular_file(root + path + ".lock", absent))
+      words.push_back("--exclude=" + literal_pattern(root + path) + ".lock");
   }
   if (!source.sqlite_copies.empty()) {
     source.unreadable = number - source.databases.sqlite.size();

@@ -74,10 +74,16 @@ if is_in_snapshot . pg_wal pg_tblspc/*; then leave_to_snapshot; fi
 [ -z "$(ls pg_tblspc)" ] || fail "it has tablespaces; put all its claims in the StorageClass snapshots"
 
 { read -r _ && read -r _ && read -r _ && read -r PGPORT && read -r sockets; } <postmaster.pid
-user=$(variable POSTGRES_USER PGUSER POSTGRESQL_USERNAME POSTGRESQL_USER)
-PGPASSWORD=$(variable PGPASSWORD POSTGRES_PASSWORD POSTGRESQL_PASSWORD)
+user=$(variable POSTGRES_USER PGUSER)
+PGPASSWORD=$(variable PGPASSWORD POSTGRES_PASSWORD)
 export PGHOST="${sockets:-127.0.0.1}" PGPORT PGUSER="${user:-postgres}" PGPASSWORD
 unset PGHOSTADDR PGSERVICE
+# Other images have these variables. They come second, because their user may have fewer rights than `postgres` on the socket.
+if refuses_replication 2>/dev/null; then
+  [ -n "$user" ] || user=$(variable POSTGRESQL_USERNAME POSTGRESQL_USER)
+  [ -n "$PGPASSWORD" ] || PGPASSWORD=$(variable POSTGRESQL_PASSWORD)
+  PGUSER=${user:-postgres}
+fi
 
 begin_copy
 if refuses_replication; then
