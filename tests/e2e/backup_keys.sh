@@ -46,6 +46,20 @@ value=$(kubus get cm settings -o 'jsonpath={.data.a}' --state "$work/other" || t
 kubus down --state "$work/other" >/dev/null
 equal b echo "$value"
 
+say "The first backup of a schedule has the schedule, whose backups are then due on a new machine"
+kubus backup --to "$work/first" --every 1h --keep 3 >/dev/null
+kubus backup --every off >/dev/null
+kubus backup --save-keys "$work/first-keys" >/dev/null
+successor() { kubus "$@" --state "$work/successor"; }
+trap 'rc=$?; set +e; successor down --force >/dev/null 2>&1; (exit "$rc"); cleanup' EXIT
+successor restore "$work"/first/*.kubus --keys "$work/first-keys" >/dev/null
+successor up --no-node --api-port 0 --bus-port 0 >/dev/null
+equal "3600 3" successor get clustersettings cluster -o 'jsonpath={.spec.backupSchedules[*].everySeconds} {.spec.backupSchedules[*].keep}'
+expect backup-overdue-at successor get configmap scheduled-backups -n kube-system -o yaml
+expect "follows the schedule control-plane" successor backup --to "$work/first" --define lost-machine
+eventually 30 "saved $work/first/" cat "$work/successor/logs/backups.log"
+successor down >/dev/null
+
 say "A destination that has lost its backups is a Problem"
 mv "$to" "$work/unmounted"
 expect "has lost all earlier backups" backup

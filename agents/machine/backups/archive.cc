@@ -23,7 +23,10 @@ Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& op
     if (options.time_ns != 0) header.time_ns = options.time_ns;
     if (options.with_secrets && config && !config->joined() && config->name == header.cluster) {
       boost::json::object settings = settings_as_json(*config, true);
-      add_machine_facts(session.layout(), *config, options.with_volumes, &settings);
+      const MachineFacts backup{.with_volumes = options.with_volumes,
+                                .new_schedule = options.new_schedule,
+                                .saved_at = session.host().ports().clock.wall_seconds()};
+      add_machine_facts(session.layout(), *config, backup, &settings);
       header.settings = boost::json::serialize(settings);
     }
     return archive::FileWriter::create(options.path, header);

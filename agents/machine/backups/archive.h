@@ -1,6 +1,7 @@
 // Saves the history of a running cluster in an archive file.
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <functional>
 #include <string>
 #include <vector>
@@ -19,6 +20,7 @@ struct ExportOptions {
   std::function<void(Revision at, Revision last)> progress = {};
   std::map<uint64_t, Buffer> disclosed = {};  // see archive::FetchOptions
   bool with_volumes = false;                  // a manifest of claims will lie beside it
+  boost::json::object new_schedule = {};      // see MachineFacts
 };
 
 // Writes the objects that existed at `from` and all later changes up to `to`, and verifies their

@@ -52,13 +52,15 @@ Status set_key_aside(const Layout& layout, const SigningKey& key) {
 
 }  // namespace
 
-void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool with_volumes,
-                       boost::json::object* settings) {
+void add_machine_facts(const Layout& layout, const ClusterConfig& config,
+                       const MachineFacts& backup, boost::json::object* settings) {
   boost::json::object& facts = make_object(*settings, "machine");
   facts["address"] = config.address;
   facts["apiPort"] = config.api_port;
   if (auto ids = secrets_key_ids(layout.pki("")); !ids.empty()) facts["secretsKey"] = ids.front();
-  facts["withVolumes"] = with_volumes;
+  facts["withVolumes"] = backup.with_volumes;
+  facts["savedAt"] = backup.saved_at;
+  if (!backup.new_schedule.empty()) facts["newSchedule"] = backup.new_schedule;
   if (auto plane = read_control_plane(layout); plane && *plane)
     facts["apiAddress"] = (*plane)->api_address;
   for (const std::string& hash : read_lines(layout.pki(kDroppedKeysFile)))
@@ -75,7 +77,9 @@ MachineFacts read_machine_facts(const std::string& settings) {
           .address = string_in(facts, "address"),
           .api_port = static_cast<uint16_t>(number_in(facts, "apiPort")),
           .with_volumes = flag_in(facts, "withVolumes"),
-          .secrets_key = string_in(facts, "secretsKey")};
+          .secrets_key = string_in(facts, "secretsKey"),
+          .new_schedule = object_in(facts, "newSchedule"),
+          .saved_at = number_in(facts, "savedAt")};
 }
 
 Status check_secrets_key(const MachineFacts& facts, const std::string& saved,

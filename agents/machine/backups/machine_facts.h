@@ -10,17 +10,21 @@
 
 namespace kubus::machine {
 
-// Adds them to the settings of an archive.
-void add_machine_facts(const Layout& layout, const ClusterConfig& config, bool with_volumes,
-                       boost::json::object* settings);
-
 struct MachineFacts {
-  std::string api_address;  // the control plane's shared one; "": it had none
-  std::string address;      // the machine's own; "": not known
+  std::string api_address = {};  // the control plane's shared one; "": it had none
+  std::string address = {};      // the machine's own; "": not known
   uint16_t api_port = 0;
-  bool with_volumes = false;  // false also for archives of earlier releases
-  std::string secrets_key;    // the id of the newest key of Secrets; "": not known
+  bool with_volumes = false;     // false also for archives of earlier releases
+  std::string secrets_key = {};  // the id of the newest key of Secrets; "": not known
+  // The item of backupSchedules that is set once this backup has succeeded, and so isn't among its
+  // objects. Empty: there is none.
+  boost::json::object new_schedule = {};
+  int64_t saved_at = 0;  // in Unix seconds; 0: not known
 };
+// Adds them to the settings of an archive. Of `backup`, it reads only with_volumes, new_schedule
+// and saved_at.
+void add_machine_facts(const Layout& layout, const ClusterConfig& config,
+                       const MachineFacts& backup, boost::json::object* settings);
 // Both take those settings as text.
 MachineFacts read_machine_facts(const std::string& settings);
 // kBadRequest: neither of these copies of pki/ has the backup's key of Secrets.

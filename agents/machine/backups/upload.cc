@@ -49,11 +49,12 @@ Result<std::string> unique_cluster_name(Session& session, bool volumes) {
 class Upload {
  public:
   Upload(Session& session, const BackupDestination& destination, std::string cluster,
-         const BackupSchedule& what, const ClaimProgress& progress)
+         const BackupSchedule& what, const ClaimProgress& progress, std::string new_schedule)
       : session_(session),
         destination_(destination),
         what_(what),
         progress_(progress),
+        new_schedule_(std::move(new_schedule)),
         cluster_(std::move(cluster)),
         name_(backup_name(cluster_, session.host().ports().clock.wall_seconds())),
         ledger_(read_ledger(session.layout(), what.destination)),
@@ -201,9 +202,10 @@ class Upload {
 
   // Returns the revision of its objects.
   Result<Revision> start_archive() const {
-    auto fetched = fetch_archive(
-        session_,
-        {.path = destination_.scratch(name_), .with_secrets = true, .with_volumes = what_.volumes});
+    ExportOptions options{
+        .path = destination_.scratch(name_), .with_secrets = true, .with_volumes = what_.volumes};
+    if (!new_schedule_.empty()) options.new_schedule = schedule_as_json(what_, new_schedule_);
+    auto fetched = fetch_archive(session_, options);
     if (!fetched) return fetched.error();
     if (Status s = copy(name_, name_ + kIncomplete); !s) return s.error();
     return fetched->last;
@@ -232,7 +234,7 @@ class Upload {
   const BackupDestination& destination_;
   const BackupSchedule& what_;
   const ClaimProgress& progress_;
-  std::string cluster_, name_;
+  std::string new_schedule_, cluster_, name_;
   BackupLedger ledger_;
   int64_t read_until_day_;  // once this backup has read its shares
   Inspection inspection_;
@@ -266,7 +268,7 @@ Status await_turn(Session& session, FileLock& lock) {
 }
 
 Result<Uploaded> upload_backup(Session& session, const BackupSchedule& what,
-                               const ClaimProgress& progress) {
+                               const ClaimProgress& progress, const std::string& new_schedule) {
   auto destination = BackupDestination::open(session, what.destination);
   if (!destination) return destination.error();
   auto cluster = unique_cluster_name(session, what.volumes);
@@ -278,7 +280,7 @@ Result<Uploaded> upload_backup(Session& session, const BackupSchedule& what,
   constexpr int64_t kSecondNs = 1'000'000'000;
   bus::Clock& clock = session.host().ports().clock;
   int64_t began = clock.wall_seconds();
-  auto out = Upload(session, *destination, *std::move(cluster), what, progress).run();
+  auto out = Upload(session, *destination, *std::move(cluster), what, progress, new_schedule).run();
   if (what.volumes && clock.wall_seconds() == began)
     session.run_for(std::chrono::nanoseconds(kSecondNs - clock.wall_ns() % kSecondNs));
   return out;

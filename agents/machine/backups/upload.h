@@ -28,8 +28,9 @@ bool is_backing_up(const Layout& layout);
 
 // Saves a backup, checks it and the earlier ones, and then deletes this cluster's oldest ones there
 // until `keep` remain (0: all); if only that fails, it prints a warning. Its path exists only once
-// all of it is written. Needs room for the objects in the state directory.
+// all of it is written. Needs room for the objects in the state directory. `new_schedule`: the
+// name under which `what` becomes a schedule afterwards; "": it doesn't.
 Result<Uploaded> upload_backup(Session& session, const BackupSchedule& what,
-                               const ClaimProgress& progress);
+                               const ClaimProgress& progress, const std::string& new_schedule = "");
 
 }  // namespace kubus::machine

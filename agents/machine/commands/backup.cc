@@ -13,9 +13,11 @@
 #include "agents/machine/backups/schedule.h"
 #include "agents/machine/backups/upload.h"
 #include "agents/machine/backups/verify.h"
+#include "agents/machine/commands/cluster/after_restore.h"
 #include "agents/machine/commands/cluster/backup_arguments.h"
 #include "agents/machine/interface/commands.h"
 #include "agents/machine/settings/choices.h"
+#include "agents/machine/settings/local_settings.h"
 #include "agents/machine/state/trial.h"
 #include "agents/machine/state/user_backups.h"
 #include "agents/machine/supervisor/supervisor.h"
@@ -113,11 +115,25 @@ Result<BackupSchedule> requested_backup(const OptionValues& options) {
   return out;
 }
 
+// Returns the name of the schedule that `--define name` means. A lost machine without a node hasn't
+// given its host name to its schedule, so that schedule answers to any name that no other has.
+std::string defined_name(const Layout& layout, const Object& cluster, const std::string& name) {
+  const boost::json::object spec = settings::spec_of(cluster);
+  const bool is_orphaned = !settings::schedule_in(spec, kNamelessMachine).empty() &&
+                           std::ranges::count(settings::machines_of(cluster), kNamelessMachine,
+                                              &settings::MachineEntry::backup_destination) == 0;
+  const bool finds_none =
+      settings::schedule_in(spec, name).empty() && !exists(layout.backup_schedule());
+  return is_orphaned && finds_none ? kNamelessMachine : name;
+}
+
 // A name without a schedule is no error, because the schedule may be added later.
-Status follow_schedule(Session& session, const std::string& name, const std::string& destination) {
-  if (Status s = define_backup_destination(session, name, destination); !s) return s;
+Status follow_schedule(Session& session, const std::string& given, const std::string& destination) {
+  if (Status s = add_restored_schedule(session.layout()); !s) return s;
   auto object = session.get(settings::key());
   if (!object) return object.error();
+  const std::string name = defined_name(session.layout(), *object, given);
+  if (Status s = define_backup_destination(session, name, destination); !s) return s;
   if (!settings::schedule_in(settings::spec_of(*object), name).empty() ||
       read_backup_schedule(session.layout())) {
     fmt::print("this machine follows the schedule {}\n", name);
@@ -131,6 +147,15 @@ Status follow_schedule(Session& session, const std::string& name, const std::str
   return {};
 }
 
+// Returns the name of the schedule that these options set; "": they set none.
+std::string name_of_new_schedule(const Layout& layout, const OptionValues& options) {
+  auto config = read_config(layout);
+  if (!options.given("every") || !config) return "";
+  if (options.given("define")) return options.text("define");
+  if (!config->backup_destination_name.empty()) return config->backup_destination_name;
+  return settings_name_of(*config, layout);
+}
+
 // A schedule begins with a backup, which proves that the destination works.
 Status save_at_destination(Session& session, const OptionValues& options) {
   auto requested = requested_backup(options);
@@ -140,7 +165,7 @@ Status save_at_destination(Session& session, const OptionValues& options) {
   const Layout& layout = session.layout();
   bus::Clock& clock = session.host().ports().clock;
   int64_t now = clock.wall_seconds();
-  auto saved = upload_backup(session, schedule, print_claim);
+  auto saved = upload_backup(session, schedule, print_claim, name_of_new_schedule(layout, options));
   if (schedule.volumes && !session.interrupted())
     warn_about_report(
         report_single_backup(layout, saved ? saved->shortcomings() : saved.error().message));

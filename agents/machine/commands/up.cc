@@ -478,8 +478,12 @@ Status run(const Command& call) {
         layout.dir +
             " is a trial, which starts only with `kubus restore BACKUP --trial --replace`");
   bool restored = exists(layout.restored_settings());
-  Status s = start_or_await(call, layout);
-  if (!s || !restored || call.options.number("wait") == 0) return s;
+  Status s = restored ? keep_restored_schedule(layout) : Status();
+  if (s) s = start_or_await(call, layout);
+  if (!s || call.options.number("wait") == 0) return s;
+  if (Status added = add_restored_schedule(layout); !added)
+    note("the backup's schedule isn't restored, so run this again: " + added.error().message);
+  if (!restored) return {};
   if (Status listed = print_restored_state(layout); !listed)
     note("the restored volumes and credentials can't be listed: " + listed.error().message);
   return {};

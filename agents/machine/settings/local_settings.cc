@@ -74,7 +74,7 @@ void LocalSettings::agree(const SettingKeys& keys, const SettingValues& from) {
 
 std::string settings_name_of(const ClusterConfig& config, const Layout& layout) {
   if (auto plane = read_control_plane(layout); plane && *plane) return (*plane)->member;
-  return config.node.empty() ? "control-plane" : config.node;
+  return config.node.empty() ? kNamelessMachine : config.node;
 }
 
 Result<LocalSettings> read_local_settings(const Layout& layout) {

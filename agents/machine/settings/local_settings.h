@@ -30,6 +30,8 @@ struct LocalSettings {
   friend bool operator==(const LocalSettings&, const LocalSettings&) = default;
 };
 
+// Stands for the name of a machine that has no node, and is the control plane's only one.
+inline constexpr const char* kNamelessMachine = "control-plane";
 // Returns this machine's name in the status, which is also the usual name of its destination.
 std::string settings_name_of(const ClusterConfig& config, const Layout& layout);
 Result<LocalSettings> read_local_settings(const Layout& layout);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <boost/json/serialize.hpp>
 #include <cerrno>
 #include <cstdio>
 
@@ -11,16 +12,43 @@
 #include "agents/machine/commands/cluster/other_machines.h"
 #include "agents/machine/members/api_address.h"
 #include "agents/machine/members/changes.h"
+#include "agents/machine/settings/local_settings.h"
 #include "agents/machine/setup/places.h"
 #include "agents/machine/state/control_plane.h"
+#include "bus/kit/requests.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/credentials/ended.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 #include "services/common/kinds/storage/kept.h"
 #include "services/history/inquiry/data_loss.h"
 
 namespace kubus::machine::commands {
+namespace {
+
+std::string restored_schedule_file(const Layout& layout) {
+  return layout.dir + "/restored-schedule.json";
+}
+
+Status put_schedule(const Layout& layout, const boost::json::object& schedule) {
+  auto session = Session::open(layout);
+  auto cluster = session ? (*session)->get(settings::key()) : session.error();
+  if (!cluster) return cluster.error();
+  const boost::json::object spec = settings::spec_of(*cluster);
+  boost::json::object patch;
+  boost::json::array& all = make_array(make_object(patch, "spec"), kScheduleKey);
+  for (const boost::json::value& other : array_in(spec, kScheduleKey)) {
+    if (text_in(other, "destination") != text_in(schedule, "destination")) all.push_back(other);
+  }
+  all.push_back(schedule);
+  auto answer = (*session)->call(
+      kit::merge_patch_request(settings::key(), boost::json::serialize(patch), {}));
+  return answer ? Status() : answer.error();
+}
+
+}  // namespace
 
 Status take_back_api_address(const Layout& layout, ClusterConfig* config, Claims* claims) {
   MachineFacts saved = read_machine_facts(read_or_empty(layout.restored_settings()));
@@ -40,6 +68,29 @@ Status take_back_api_address(const Layout& layout, ClusterConfig* config, Claims
                              address, s.error().message);
   std::printf("  note       %s\n", printable(line).c_str());
   return s || !is_replicated(layout) ? Status() : s;
+}
+
+Status keep_restored_schedule(const Layout& layout) {
+  return write_file(restored_schedule_file(layout), read_or_empty(layout.restored_settings()));
+}
+
+Status add_restored_schedule(const Layout& layout) {
+  const std::string file = restored_schedule_file(layout);
+  if (!exists(file)) return {};
+  auto config = read_config(layout);
+  if (!config) return config.error();
+  const MachineFacts facts = read_machine_facts(read_or_empty(file));
+  // A machine that has that destination keeps its own schedule.
+  if (!facts.new_schedule.empty() &&
+      text_in(facts.new_schedule, "destination") != config->backup_destination_name) {
+    Status s = put_schedule(layout, facts.new_schedule);
+    // Without a report, no Problem would show that no machine follows the schedule.
+    if (s && !exists(layout.backup_schedule()))
+      s = report_schedule(layout, schedule_of("", facts.new_schedule),
+                          {facts.saved_at, facts.saved_at});
+    if (!s) return s;
+  }
+  return std::remove(file.c_str()) == 0 ? Status() : errno_error(file);
 }
 
 Status print_restored_state(const Layout& layout) {
