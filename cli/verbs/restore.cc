@@ -13,9 +13,11 @@ void declare(Options* options) {
       "Restore although the cluster has a state, or a claim has files; they are set aside");
   options->flag("volumes", "In the running cluster: restore the files of all claims");
   options->text("claim", "NAME", "In the running cluster: restore the files of this claim");
+  options->text("from", "[NAMESPACE/]CLAIM",
+                "With --claim: fill it with the files that the backup has of this other claim");
   options->text("lost", "NODE",
-                "Restore the claims of this removed node on others, by default from their last "
-                "verified backups");
+                "Restore the claims of this removed node on others, by default from their newest "
+                "sound backups");
   options->text("namespace,n", "NAME", "With --claim: its namespace", "default");
   options->list("node", "OLD=NEW",
                 "Move the claims of the node OLD to the node NEW; NEW alone: of all other nodes");
@@ -38,7 +40,7 @@ extern const Verb kVerb{
               "restore FILE|DESTINATION --trial [--keys FOLDER] [--allow RANGE]… [--image FILE]…",
               "restore FILE --volumes [--node OLD=NEW]… [--replace]",
               "restore [FILE] --lost NODE [--node NEW]",
-              "restore FILE --claim NAME [-n NAMESPACE] [--node NEW] [--replace]"},
+              "restore FILE --claim NAME [-n NAMESPACE] [--from CLAIM] [--node NEW] [--replace]"},
     .details =
         "FILE can also be REMOTE:PATH of rclone. The files of claims need a backup that was taken "
         "with `--volumes`, at its destination. The state directory of a trial is that of the "

@@ -76,14 +76,6 @@ Status run(const Invocation& call) {
       claim.erase(0, claim.find('/') + 1);
     return command.run(call, claim);
   }
-  if (!call.words.empty() && call.words[0] == "restore") {
-    return Error(Code::kBadRequest,
-                 "there is no `volume restore`; use one of these:\n"
-                 "  for one file:    kubus volume fetch CLAIM PATH\n"
-                 "  from a snapshot: kubus volume revert CLAIM --to SNAPSHOT\n"
-                 "  from a backup, as root on the machine that has taken it:\n"
-                 "                   kubus restore BACKUP --claim CLAIM -n NAMESPACE --replace");
-  }
   return Error(Code::kBadRequest, fmt::format("usage: kubus {}", fmt::join(forms(), "\n  kubus ")));
 }
 
@@ -92,7 +84,7 @@ Status run(const Invocation& call) {
 extern const Verb kVerb{
     .name = "volume",
     .group = VerbGroup::kNodes,
-    .summary = "Snapshot, revert, clone, back up or move the files of a local claim",
+    .summary = "Snapshot, revert, clone, back up, restore or move the files of a local claim",
     .usage = forms(),
     .details = joined().details,
     .examples = joined().examples,

@@ -28,32 +28,57 @@ using backups::UserOrder;
 using Action = UserOrder::Action;
 using OnAnswer = std::function<Status(const wire::BackupAnswerT&)>;
 
+Status print_answer(const wire::BackupAnswerT& answer) {
+  if (!answer.line.empty()) fmt::print("{}\n", printable(answer.line));
+  // A command's output can have secrets, and anything else than a terminal may be a log.
+  for (const std::string& line : split(::isatty(STDOUT_FILENO) ? answer.output : "", '\n'))
+    fmt::print("  | {}\n", printable(line));
+  std::fflush(stdout);
+  return {};
+}
+
 class Command {
  public:
-  Command(const Invocation& call, Session& session, std::string claim)
-      : call_(call), session_(session), claim_(std::move(claim)), dialer_(open_dialer(session)) {}
+  Command(const Invocation& call, Session& session, backups::ClaimName claim)
+      : call_(call),
+        session_(session),
+        ns_(std::move(claim.ns)),
+        claim_(std::move(claim.name)),
+        dialer_(open_dialer(session)) {}
 
-  Status save() {
-    return ask_machines({Action::kSave, claim_}, [](const wire::BackupAnswerT& answer) {
-      if (!answer.line.empty()) fmt::print("{}\n", printable(answer.line));
-      // A command's output can have secrets, and anything else than a terminal may be a log.
-      for (const std::string& line : split(::isatty(STDOUT_FILENO) ? answer.output : "", '\n'))
-        fmt::print("  | {}\n", printable(line));
-      std::fflush(stdout);
-      return Status();
-    });
+  Status save() { return ask_machines({Action::kSave, claim_}, print_answer); }
+
+  Status restore() {
+    const OptionValues& options = call_.options;
+    if (claim_.empty()) return Error(Code::kBadRequest, "name a claim");
+    auto source = options.given("from") ? backups::parse_claim_name(options.text("from"), ns_)
+                                        : backups::ClaimName{ns_, claim_};
+    auto found =
+        source ? Command(call_, session_, *source).choose(/*avoids_torn=*/true) : source.error();
+    if (!found) return found.error();
+    machine_ = found->machine;
+    fmt::print("restoring {}\n", printable(found->backup.name));
+    std::fflush(stdout);
+    Status s = ask({.action = options.flag("replace") ? Action::kReplace : Action::kRestore,
+                    .claim = claim_,
+                    .backup = found->backup.name,
+                    .source = *source},
+                   print_answer);
+    // The machine has just sent its list, but one of 0.4.0 ignores this order.
+    if (!s && !reached_ && s.error().code == Code::kUnavailable)
+      s.error().message += ". It may also need `kubus upgrade`";
+    return s;
   }
 
   Status list() {
     if (Status s = find_backups(); !s) return s;
     if (found_.empty() && !claim_.empty()) {
-      const std::string ns = call_.options.text("namespace");
-      auto claim = session_.get({&schema::builtin_kind("", "persistentvolumeclaims"), ns, claim_});
+      auto claim = session_.get({&schema::builtin_kind("", "persistentvolumeclaims"), ns_, claim_});
       if (!claim && claim.error().code == Code::kNotFound) {
         return Error(Code::kNotFound,
                      fmt::format("pvc/{0} doesn't exist in {1}, and has no backup; `kubus volume "
                                  "backups -n {1}` lists the backups of all claims",
-                                 claim_, ns));
+                                 claim_, ns_));
       }
     }
     std::vector<std::vector<std::string>> rows{{"BACKUP", "CLAIM", "TIME", "BY", "WARNING"}};
@@ -107,8 +132,8 @@ class Command {
     wire::ConnectT options;
     options.container = machine_;
     options.command = order.words();
-    auto request = connect_request({call_.options.text("namespace"), claim_},
-                                   std::string(backups::kUserStream), std::move(options));
+    auto request =
+        connect_request({ns_, claim_}, std::string(backups::kUserStream), std::move(options));
     request.operations[0]->resource = "persistentvolumeclaims";
     auto answer = session_.call(std::move(request));
     if (answer || answer.error().code != Code::kNotFound) return answer;
@@ -172,9 +197,9 @@ class Command {
     });
   }
 
-  // Writes files' names or one file's bytes from the chosen backup to the descriptor.
-  Status read(Action action, int descriptor) {
-    if (Status s = find_backups(); !s) return s;
+  // Returns the backup that --backup names, or else the newest.
+  Result<Found> choose(bool avoids_torn) {
+    if (Status s = find_backups(); !s) return s.error();
     const std::string wanted = call_.options.text("backup");
     std::erase_if(found_, [&](const auto& one) {
       return call_.options.given("backup") && one.second.backup.name != wanted;
@@ -184,8 +209,22 @@ class Command {
                    fmt::format("pvc/{} has no {}backup; see `kubus volume backups`", claim_,
                                wanted.empty() ? "" : "such "));
     }
-    const auto& [backup, machine] = found_.rbegin()->second;
-    machine_ = machine;
+    const Found& newest = found_.rbegin()->second;
+    const auto sound = std::find_if(found_.rbegin(), found_.rend(),
+                                    [](const auto& one) { return !one.second.backup.torn; });
+    if (!avoids_torn || !newest.backup.torn || sound == found_.rend()) return newest;
+    fmt::print(stderr,
+               "Warning: a newer backup may have a corrupt database; --backup {} takes it\n",
+               printable(newest.backup.name));
+    return sound->second;
+  }
+
+  // Writes files' names or one file's bytes from the chosen backup to the descriptor.
+  Status read(Action action, int descriptor) {
+    const auto found = choose(/*avoids_torn=*/false);
+    if (!found) return found.error();
+    const wire::ClaimBackupT& backup = found->backup;
+    machine_ = found->machine;
     fmt::print(stderr, "reading {}\n", printable(backup.name));
     if (!backup.warning.empty()) fmt::print(stderr, "Warning: {}\n", printable(backup.warning));
     StandardStream out(session_.host().loop(), descriptor);
@@ -205,7 +244,7 @@ class Command {
 
   const Invocation& call_;
   Session& session_;
-  std::string claim_, machine_;
+  std::string ns_, claim_, machine_;
   std::unique_ptr<stream::StreamDialer> dialer_;
   bool reached_ = false;  // by the last ask()
   // By time, name and claim, because machines can share a destination.
@@ -221,11 +260,13 @@ Status run(const Invocation& call, const std::string& claim) {
   std::unique_ptr<bus::Timer> timer;
   if (*timeout)
     timer = (*session)->host().ports().clock.after(**timeout, [&] { (*session)->interrupt(); });
-  return (Command(call, **session, claim).*kStep)();
+  return (Command(call, **session, {call.options.text("namespace"), claim}).*kStep)();
 }
 
 void declare(Options* options) {
-  options->text("backup", "NAME", "With files or fetch: the backup (default: the newest)");
+  options->text("backup", "NAME", "With files, fetch or restore: the backup (default: the newest)");
+  options->text("from", "[NAMESPACE/]CLAIM", "With restore: take a backup of this other claim");
+  options->flag("replace", "With restore: the claim may have files; they are set aside");
   options->flag("recursive,R", "With files: also list the subdirectories");
 }
 
@@ -234,13 +275,18 @@ VolumeTopic topic() {
       .commands = {{"backup", "[CLAIM]", "", 0, 1, run<&Command::save>},
                    {"backups", "[CLAIM]", "", 0, 1, run<&Command::list>},
                    {"files", "CLAIM [PATH]", "backup recursive", 1, 2, run<&Command::files>},
-                   {"fetch", "CLAIM PATH [--to FILE|-]", "backup to", 2, 2, run<&Command::fetch>}},
+                   {"fetch", "CLAIM PATH [--to FILE|-]", "backup to", 2, 2, run<&Command::fetch>},
+                   {"restore", "CLAIM [--backup NAME] [--from CLAIM] [--replace]",
+                    "backup from replace", 1, 1, run<&Command::restore>}},
       .details =
           "`backup` saves a claim, or all claims of the namespace, at the destination that root "
           "has defined. `backups` also lists the scheduled ones. `files` lists a directory of a "
-          "backup, and `fetch` copies one of its files to this computer.",
+          "backup, and `fetch` copies one of its files to this computer. `restore` puts all its "
+          "files into a claim that no Pod uses.",
       .examples = {{"kubus volume backup data -n shop"},
-                   {"kubus volume fetch data uploads/logo.png -n shop"}},
+                   {"kubus volume fetch data uploads/logo.png -n shop"},
+                   {"kubus volume restore data --replace -n shop"},
+                   {"kubus volume restore data --from shop/data -n staging"}},
       .declare = declare};
 }
 

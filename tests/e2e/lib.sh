@@ -121,6 +121,11 @@ with open(sys.argv[1], "r+b") as f:
     f.write(bytes([byte ^ 0x41]))
 PY
 }
+# mark_torn MANIFEST CLAIM: records that a database in that claim has changed while the backup copied it.
+mark_torn() {
+  jq --arg claim "$2" '(.claims[] | select(.name == $claim)) += {reading: "changed", database: "postgres"}' "$1" >"$work/manifest"
+  cp "$work/manifest" "$1"
+}
 # offset_of FILE TEXT: prints the offset of the first occurrence of the text; fails if there is none.
 offset_of() { python3 -c 'import sys; print(open(sys.argv[1], "rb").read().index(sys.argv[2].encode()))' "$1" "$2"; }
 # pid_of COMPONENT

@@ -10,8 +10,6 @@
 
 namespace kubus::machine {
 
-using BackupManifests = std::map<std::string, BackupManifest>;  // by the name of the archive
-
 // Records damage in the ledger, and collects a sentence for each that is new. What can't be read is
 // unchecked, and leaves the ledger as it is. An error means that the backup can't go on.
 class Inspection {

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 
+#include "agents/machine/backups/names.h"
 #include "agents/machine/backups/report.h"
 #include "agents/machine/state/backup_keys.h"
 #include "bus/kit/requests.h"
@@ -99,6 +100,12 @@ std::string BackupKey::repository_name(const Object& claim, const std::string& n
   std::string purpose = fmt::format("claim/{}{}{}", claim.uid(), node.empty() ? "" : "/", node);
   return fmt::format("{}_{}_{}", claim.ns(), claim.name().substr(0, kMaxNameBytes),
                      derive(purpose).substr(0, kHashDigits));
+}
+
+bool BackupKey::has_saved(const Object& claim, const SavedClaim& saved) const {
+  const std::string name = split_path(saved.repository).second;
+  return name.starts_with(repository_name(claim)) ||
+         name.starts_with(repository_name(claim, saved.node));
 }
 
 std::string BackupKey::password(const std::string& repository) const {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "agents/machine/backups/manifest.h"
 #include "agents/machine/session/session.h"
 #include "schemas/lib/object.h"
 
@@ -21,6 +22,8 @@ class BackupKey {
   // Returns "NAMESPACE_NAME_HASH". It differs for another claim of that name, for another key,
   // and for another `node`.
   std::string repository_name(const Object& claim, const std::string& node = "") const;
+  // Whether these are files of that claim, and not of an earlier one with its name.
+  bool has_saved(const Object& claim, const SavedClaim& saved) const;
   // Depends only on the last part of the repository's path.
   std::string password(const std::string& repository) const;
 

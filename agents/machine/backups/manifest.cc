@@ -106,6 +106,10 @@ std::vector<std::string> outdated_volume_backups(
   auto newest = by_name.find(saved);
   if (keep <= 0 || newest == by_name.end()) return {};
   std::set<std::string> lacking = lacking_in(newest->second);
+  std::set<std::string> unsound = lacking;
+  for (const SavedClaim& claim : newest->second.claims) {
+    if (claim.consistency.is_torn()) unsound.insert(claim.title());
+  }
   std::vector<std::string> out;
   int64_t complete = 0, incomplete = 0;
   for (auto at = std::make_reverse_iterator(std::next(newest)); at != by_name.rend(); ++at) {
@@ -114,9 +118,9 @@ std::vector<std::string> outdated_volume_backups(
     ++(manifest.complete() ? complete : incomplete);
     const std::set<std::string> partial = lacking_in(manifest);
     for (const SavedClaim& claim : manifest.claims) {
-      if (!claim.snapshot.empty() && !partial.contains(claim.title()) &&
-          lacking.erase(claim.title()) > 0)
-        stays = true;
+      if (claim.snapshot.empty() || partial.contains(claim.title())) continue;
+      if (lacking.erase(claim.title()) > 0) stays = true;
+      if (!claim.consistency.is_torn() && unsound.erase(claim.title()) > 0) stays = true;
     }
     if (!stays) out.push_back(at->first);
   }

@@ -40,13 +40,15 @@ struct BackupManifest {
   std::string failures() const;
 };
 
+using BackupManifests = std::map<std::string, BackupManifest>;  // by the name of the archive
+
 std::string text_of_manifest(const BackupManifest& manifest);
 // kBadRequest: it is malformed, or of a later release.
 Result<BackupManifest> parse_manifest(std::string_view text);
 
 // Returns the backups to delete once `saved` is among them. `keep` complete ones remain, and as
 // many incomplete ones that aren't older than those. So does the last with the files of a claim
-// that has failed in `saved`.
+// that has failed in `saved`, and the last with a sound copy of a claim that is torn or has failed.
 std::vector<std::string> outdated_volume_backups(
     const std::map<std::string, BackupManifest>& by_name, const std::string& saved, int64_t keep);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <ctime>
 #include <functional>
 #include <set>
 
@@ -57,6 +58,13 @@ std::string backup_name(std::string_view cluster, int64_t unix_seconds) {
   std::string time = codec::format_time(unix_seconds);
   std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
   return std::string(cluster) + "-" + time + ".kubus";
+}
+
+std::optional<int64_t> time_of_backup(const std::string& name) {
+  std::tm time{};
+  if (::strptime(name.c_str() + (name.rfind('-') + 1), "%Y%m%dT%H%M%SZ", &time) == nullptr)
+    return std::nullopt;
+  return ::timegm(&time);
 }
 
 bool is_archive_name(std::string_view file) {

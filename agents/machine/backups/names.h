@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,8 @@ std::pair<std::string, std::string> split_path(const std::string& path);
 
 // "CLUSTER-20261130T091500Z.kubus"
 std::string backup_name(std::string_view cluster, int64_t unix_seconds);
+// Returns the Unix seconds in the name or path of a backup, or of a user's folder.
+std::optional<int64_t> time_of_backup(const std::string& name);
 bool is_archive_name(std::string_view file);
 // Whether the file is a complete archive or a manifest of the cluster that has saved `saved`.
 bool is_backup_of_cluster(const std::string& file, const std::string& saved);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/serialize.hpp>
 #include <chrono>
+#include <filesystem>
 
 #include "agents/machine/backups/images.h"
 #include "agents/machine/backups/names.h"
@@ -43,6 +44,7 @@ class ClaimRestorer {
     LocalClaim local{*claim, cluster_.volume_of(*claim)};
     if (std::string why = reason_to_leave_out(local.volume); !why.empty())
       return Error(Code::kInvalid, why);
+    if (Status s = check_for_user(local); !s) return s.error();
     auto known = cluster_.node_of(*claim);
     std::string present = known ? *known : saved.node;
     if (known && !options_.lost.empty() && cluster_.nodes.contains(present))
@@ -70,14 +72,8 @@ class ClaimRestorer {
     }
 
     boost::json::object moved = moved_volume(local.volume, cluster_.nodes.at(node), options_.trial);
-    backups::Job job = job_for(backups::Job::Action::kRestore, local);
+    backups::Job job = restore_job(local, saved);
     if (moves) job.path = moved.at("spec").at("local").at("path").as_string();
-    job.password = key_.password(saved.repository);
-    job.snapshot = saved.snapshot;
-    // An interrupted attempt may have left its files there.
-    job.replace = options_.replace || (job.own && !options_.lost.empty());
-    job.partial = options_.partial;
-    job.own |= options_.trial;
     NodeJob files(session_, dialer_, node);
     if (Status s = files.transfer(job, destination_, saved.repository); !s) {
       if (s.error().code != Code::kAlreadyExists) return s.error();
@@ -98,6 +94,26 @@ class ClaimRestorer {
   }
 
  private:
+  backups::Job restore_job(const LocalClaim& local, const SavedClaim& saved) const {
+    backups::Job job = job_for(backups::Job::Action::kRestore, local);
+    job.password = key_.password(saved.repository);
+    job.snapshot = saved.snapshot;
+    // An interrupted attempt may have left its files there.
+    job.replace = options_.replace || (job.own && !options_.lost.empty());
+    job.partial = options_.partial;
+    job.own |= options_.trial;
+    job.by_user = options_.user.has_value();
+    if (options_.user) job.kept_in = options_.user->kept_in;
+    return job;
+  }
+
+  // The directory of another volume may have, or lie among, the files of others.
+  Status check_for_user(const LocalClaim& local) const {
+    if (!options_.user || job_for(backups::Job::Action::kRestore, local).own) return {};
+    return Error(Code::kForbidden,
+                 "an administrator has made its volume, so only root can restore it");
+  }
+
   Status refresh(std::string_view ns) {
     auto storage = read_storage(session_, std::string(ns));
     if (!storage) return storage.error();
@@ -107,6 +123,7 @@ class ClaimRestorer {
 
   Object find_claim(const SavedClaim& saved) const {
     auto at = std::ranges::find_if(cluster_.claims, [&](const Object& claim) {
+      if (options_.user && claim.uid() != options_.user->claim_uid) return false;
       return claim.ns() == saved.ns && claim.name() == saved.name;
     });
     return at == cluster_.claims.end() ? Object() : *at;
@@ -119,7 +136,11 @@ class ClaimRestorer {
 
   Status check_target(const std::string& present, const std::string& node) const {
     Status s = cluster_.check_node(node);
-    if (!s) s.error().message += fmt::format("; name another with --node {}=NEW", present);
+    if (s) return s;
+    s.error().message +=
+        options_.user ? "; a new claim gets another node from its first Pod, and only root can "
+                        "move a claim that has a volume"
+                      : fmt::format("; name another with --node {}=NEW", present);
     return s;
   }
 
@@ -240,6 +261,27 @@ class ClaimRestorer {
   ClusterStorage cluster_;
 };
 
+// Leaves only the entry whose files `options.claim` gets, under the name of that claim.
+Status select_claim(const RestoreOptions& options, BackupManifest* manifest) {
+  const SavedClaim source = options.from.name.empty()
+                                ? SavedClaim{options.ns, options.claim}
+                                : SavedClaim{options.from.ns, options.from.name};
+  std::erase_if(manifest->claims, [&](const SavedClaim& saved) {
+    return saved.ns != source.ns || saved.name != source.name;
+  });
+  if (manifest->claims.empty()) {
+    return Error(Code::kNotFound,
+                 fmt::format("the backup has no {}{}", source.title(),
+                             options.from.name.empty()
+                                 ? "; --from NAMESPACE/CLAIM takes the files of another claim"
+                                 : ""));
+  }
+  manifest->claims.resize(1);
+  manifest->claims.front().ns = options.ns;
+  manifest->claims.front().name = options.claim;
+  return {};
+}
+
 // Returns what has happened to the claim.
 Result<std::string> restore_entry(ClaimRestorer& restorer, const SavedClaim& saved, bool alone) {
   if (!saved.left_out.empty() && !alone) return "not in the backup: " + saved.left_out;
@@ -272,6 +314,21 @@ Result<BackupManifest> fetch_manifest(const BackupDestination& destination,
   return manifest;
 }
 
+Result<BackupManifests> manifests_at(const BackupDestination& destination) {
+  const std::string suffix = manifest_name(""), copies = destination.scratch("manifests");
+  auto copied = destination.run(
+      {"copy", "--max-depth=1", "--include=*" + suffix, destination.root(), copies});
+  if (!copied && copied.error().code != Code::kNotFound) return copied.error();
+  BackupManifests out;
+  std::error_code missing;
+  for (const auto& file : std::filesystem::directory_iterator(copies, missing)) {
+    const std::string name = file.path().filename();
+    if (auto manifest = parse_manifest(read_or_empty(file.path())))
+      out[name.substr(0, name.size() - suffix.size())] = *std::move(manifest);
+  }
+  return out;
+}
+
 Result<BackupKey> key_of_backup(Session& session, const BackupDestination& destination,
                                 const std::string& archive, const BackupManifest& manifest) {
   auto keys = known_backup_keys(session);
@@ -286,6 +343,14 @@ Result<BackupKey> key_of_backup(Session& session, const BackupDestination& desti
                "Secrets, which have it. Name the saved keys with --keys");
 }
 
+Result<std::string> restore_claim(Session& session, const BackupDestination& destination,
+                                  const BackupKey& key, SavedClaim saved,
+                                  const RestoreOptions& options) {
+  saved.ns = options.ns;
+  saved.name = options.claim;
+  return ClaimRestorer(session, destination, key, options).restore(saved);
+}
+
 Status restore_claims(Session& session, const RestoreOptions& options) {
   auto [root, archive] = split_path(options.backup);
   auto destination = BackupDestination::open(session, root);
@@ -294,13 +359,7 @@ Status restore_claims(Session& session, const RestoreOptions& options) {
   if (!manifest) return manifest.error();
   if (Status s = hold_backup(session, archive); !s) return s;
   bool alone = !options.claim.empty();
-  std::erase_if(manifest->claims, [&](const SavedClaim& saved) {
-    return alone && (saved.ns != options.ns || saved.name != options.claim);
-  });
-  if (alone && manifest->claims.empty()) {
-    return Error(Code::kNotFound,
-                 "the backup has no " + SavedClaim{options.ns, options.claim}.title());
-  }
+  if (Status s = alone ? select_claim(options, &*manifest) : Status(); !s) return s;
   auto key = key_of_backup(session, *destination, archive, *manifest);
   if (!key) return key.error();
   ClaimRestorer restorer(session, *destination, *key, options);

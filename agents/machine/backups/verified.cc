@@ -91,18 +91,14 @@ Status record_verified(const Layout& layout, const std::string& path, const Chec
   for (const Object& claim : claims->items) by_name[{claim.ns(), claim.name()}] = claim;
   for (const SavedClaim& saved : checked.claims) {
     const Object& claim = by_name[{saved.ns, saved.name}];
-    // The name of a repository derives from the uid, so an earlier claim of that name has another.
-    auto is_of_claim = [&](const std::string& node) {
-      return split_path(saved.repository)
-          .second.starts_with(checked.key->repository_name(claim, node));
-    };
-    if (!claim || saved.snapshot.empty() || !(is_of_claim("") || is_of_claim(saved.node))) continue;
+    if (!claim || saved.snapshot.empty() || !checked.key->has_saved(claim, saved)) continue;
     std::string key = std::string(claim.uid()) + suffix;
     boost::json::object entry{{"path", path},
                               {"repository", saved.repository},
                               {"savedAt", ::timegm(&time)},
                               {"verifiedAt", (*session)->host().ports().clock.wall_seconds()}};
     if (path.starts_with('/')) entry["node"] = config->node;
+    if (saved.consistency.is_torn()) entry["torn"] = true;
     if (is_sound(entry) && (changes.contains(key) || text_in((*record)[key], "path") < path))
       changes[key] = boost::json::serialize(entry);
   }

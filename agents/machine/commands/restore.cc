@@ -53,6 +53,11 @@ Result<RestoreOptions> claim_options(const Command& call) {
                      .progress = print_line,
                      .partial = options.flag("partial"),
                      .lost = options.text("lost")};
+  if (options.given("from")) {
+    auto from = backups::parse_claim_name(options.text("from"), out.ns);
+    if (!from) return from.error();
+    out.from = *std::move(from);
+  }
   for (const std::string& pair : options.list("node")) {
     size_t equals = pair.find('=');
     std::string from = equals == std::string::npos ? "" : pair.substr(0, equals);
@@ -125,7 +130,8 @@ Status locate_backup(Session& session, const std::string& word, RestoreOptions* 
     return {};
   const std::string name = backup_of_file(manifest_name(backup_of_file(word)));
   if (backups::is_user_backup(name)) {
-    auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", options->ns});
+    auto ns = session.get({&schema::builtin_kind("", "namespaces"), "",
+                           options->from.ns.empty() ? options->ns : options->from.ns});
     if (!ns) return ns.error();
     folder = path_at(folder, users_folder(ns->name(), ns->uid()));
   }
@@ -147,8 +153,8 @@ Status restore_files(const Command& call) {
     }
     return Error(Code::kUnavailable,
                  "files are restored in the running cluster, and a kubeconfig isn't enough: run "
-                 "this as root on a machine of the control plane, or get one file with `kubus "
-                 "volume fetch CLAIM PATH`. On new machines, first run `kubus "
+                 "this as root on a machine of the control plane, or restore one claim with `kubus "
+                 "volume restore CLAIM`. On new machines, first run `kubus "
                  "restore BACKUP` and `kubus up`, and join the nodes");
   }
   if (Status s = take_keys(call, layout); !s) return s;
@@ -276,8 +282,8 @@ Status restore_objects(const Command& call) {
 Status run(const Command& call, ImportImages import_images) {
   const OptionValues& options = call.options;
   if (options.given("lost")) {
-    for (const char* other :
-         {"volumes", "claim", "namespace", "replace", "partial", "trial", "allow", "image"}) {
+    for (const char* other : {"volumes", "claim", "from", "namespace", "replace", "partial",
+                              "trial", "allow", "image"}) {
       if (options.given(other))
         return Error(Code::kBadRequest, std::string("--lost excludes --") + other);
     }
@@ -291,6 +297,8 @@ Status run(const Command& call, ImportImages import_images) {
     return Error(Code::kBadRequest, "give --volumes for all claims, or --claim for one");
   if (options.given("namespace") && !options.given("claim"))
     return Error(Code::kBadRequest, "--namespace needs --claim");
+  if (options.given("from") && !options.given("claim"))
+    return Error(Code::kBadRequest, "--from needs --claim");
   if (options.flag("partial") && !options.given("claim"))
     return Error(Code::kBadRequest, "--partial needs --claim");
   if (options.flag("trial")) return restore_as_trial(call, import_images);

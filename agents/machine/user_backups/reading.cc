@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/json/parse.hpp>
 
+#include "agents/machine/backups/names.h"
 #include "agents/machine/user_backups/rules.h"
 #include "agents/machine/user_backups/worker.h"
 #include "schemas/lib/base/json_fields.h"
@@ -14,15 +15,8 @@ namespace {
 
 using UserAction = backups::UserOrder::Action;
 
-struct ReadableClaim {
-  std::string backup;
-  const BackupDestination* destination;
-  BackupKey key;
-  SavedClaim saved;
-};
-
-// No order reads anything that isn't in this list.
-Result<std::vector<ReadableClaim>> readable_claims(const UserTask& task) {
+// No order reads anything that isn't in this list. `claim` "": all.
+Result<std::vector<ReadableClaim>> readable_claims(const UserTask& task, const std::string& claim) {
   auto keys = known_backup_keys(task.session);
   if (!keys) return keys.error();
   auto claims = task.session.list_all(schema::builtin_kind("", "persistentvolumeclaims"),
@@ -36,7 +30,7 @@ Result<std::vector<ReadableClaim>> readable_claims(const UserTask& task) {
     for (const auto& [name, manifest] : *manifests) {
       const BackupKey* key = find_backup_key(*keys, manifest.key_id);
       for (const SavedClaim& saved : manifest.claims) {
-        if (key != nullptr && (task.order.claim.empty() || saved.name == task.order.claim) &&
+        if (key != nullptr && (claim.empty() || saved.name == claim) &&
             belongs_to(saved, *key, task.ns, claims->items))
           out.push_back({name, destination, *key, saved});
       }
@@ -116,14 +110,21 @@ Status send_files(const UserTask& task, const ReadableClaim& from) {
 
 }  // namespace
 
-Status read_for_user(const UserTask& task) {
-  auto all = readable_claims(task);
+Result<ReadableClaim> find_readable(const UserTask& task, const std::string& claim) {
+  auto all = readable_claims(task, claim);
   if (!all) return all.error();
+  auto from = std::ranges::find(*all, task.order.backup, &ReadableClaim::backup);
+  if (from != all->end()) return *from;
+  return Error(Code::kNotFound, "pvc/" + claim + " has no such backup");
+}
+
+Status read_for_user(const UserTask& task) {
   if (task.order.action != UserAction::kList) {
-    auto from = std::ranges::find(*all, task.order.backup, &ReadableClaim::backup);
-    if (from != all->end()) return send_files(task, *from);
-    return Error(Code::kNotFound, "pvc/" + task.order.claim + " has no such backup");
+    auto from = find_readable(task, task.order.claim);
+    return from ? send_files(task, *from) : from.error();
   }
+  auto all = readable_claims(task, task.order.claim);
+  if (!all) return all.error();
   for (const ReadableClaim& one : *all) {
     wire::BackupAnswerT answer;
     answer.backup = std::make_unique<wire::ClaimBackupT>();
@@ -133,6 +134,7 @@ Status read_for_user(const UserTask& task) {
     answer.backup->by_user = one.destination == &task.own;
     const std::string warning = backups::warning_of(one.saved.consistency);
     answer.backup->warning = trimmed(replaced(warning, "WARNING: ", ""), "; ");
+    answer.backup->torn = one.saved.consistency.is_torn();
     task.send(answer);
   }
   return {};

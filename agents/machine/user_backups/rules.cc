@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ctime>
 #include <set>
 
 #include "agents/machine/backups/names.h"
@@ -64,8 +63,7 @@ bool belongs_to(const SavedClaim& saved, const BackupKey& key, const Object& ns,
   if (!saved.ns_uid.empty()) return saved.ns_uid == ns.uid();
   // 0.3.0 recorded no uid, but the name of a repository derives from the uid of its claim.
   auto claim = std::ranges::find(claims, saved.name, &Object::name);
-  return claim != claims.end() && (repository.starts_with(key.repository_name(*claim)) ||
-                                   repository.starts_with(key.repository_name(*claim, saved.node)));
+  return claim != claims.end() && key.has_saved(*claim, saved);
 }
 
 std::vector<std::string> surplus_backups(BackupManifests all, const std::string& saved,
@@ -94,13 +92,6 @@ std::vector<std::string> surplus_backups(BackupManifests all, const std::string&
 bool ensures_consistency(backups::Reading reading) {
   using enum backups::Reading;
   return reading == kCommand || reading == kDatabase || reading == kSnapshot;
-}
-
-std::optional<int64_t> time_of_backup(const std::string& name) {
-  std::tm time{};
-  if (::strptime(name.c_str() + (name.rfind('-') + 1), "%Y%m%dT%H%M%SZ", &time) == nullptr)
-    return std::nullopt;
-  return ::timegm(&time);
 }
 
 std::string without_destination(const std::string& text) {

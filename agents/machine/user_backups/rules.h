@@ -2,7 +2,6 @@
 #pragma once
 
 #include <chrono>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,9 +33,6 @@ std::vector<std::string> surplus_backups(BackupManifests all, const std::string&
 // Whether a copy that was read like this shows that later backups are consistent too. Files that
 // merely didn't change don't show that.
 bool ensures_consistency(backups::Reading reading);
-
-// Returns the Unix seconds in the name of a backup, or of its folder.
-std::optional<int64_t> time_of_backup(const std::string& name);
 
 // Cuts off a message of rclone or restic, which can quote the destination's address or credentials.
 std::string without_destination(const std::string& text);

@@ -91,5 +91,18 @@ TEST(UserBackups, OrdersStayWithinTheClaim) {
   EXPECT_FALSE(UserOrder::parse("data", {"fetch"}));
 }
 
+TEST(UserBackups, ARestoreNamesExactlyOneSource) {
+  using backups::UserOrder;
+  const auto order = UserOrder::parse("copy", {"replace", "b", "shop/data"});
+  ASSERT_TRUE(order);
+  EXPECT_EQ(order->source.ns, "shop");
+  EXPECT_EQ(order->source.name, "data");
+  EXPECT_THAT(order->words(), ::testing::ElementsAre("replace", "b", "shop/data"));
+  for (const char* source : {"", "data", "/data", "shop/", "shop/data/x", "../data"})
+    EXPECT_FALSE(UserOrder::parse("copy", {"restore", "b", source})) << source;
+  EXPECT_FALSE(UserOrder::parse("", {"restore", "b", "shop/data"}));
+  EXPECT_FALSE(UserOrder::parse("copy", {"restore", "", "shop/data"}));
+}
+
 }  // namespace
 }  // namespace kubus::machine

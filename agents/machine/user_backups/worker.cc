@@ -3,7 +3,6 @@
 #include <fcntl.h>
 
 #include <cstdio>
-#include <filesystem>
 
 #include "agents/machine/backups/names.h"
 #include "agents/machine/settings/local_settings.h"
@@ -20,23 +19,26 @@ constexpr int kAnswerDescriptor = 3;
 Status execute_user_order(const Layout& layout, const std::string& text) {
   std::string_view rest = text;
   auto next = [&] { return std::string(take_until(&rest, '/')); };
-  const std::string name = next(), uid = next(), claim = next();
+  const std::string name = next(), uids = next(), claim = next();
   auto order = backups::UserOrder::parse(claim, {next(), next(), std::string(rest)});
   if (!order) return order.error();
   auto local = read_local_settings(layout);
   if (!local) return local.error();
   auto session = Session::open(layout);
   if (!session) return session.error();
-  auto ns = same_namespace(**session, name, uid);
+  std::string_view source_uid = uids;
+  auto target = same_namespace(**session, name, take_until(&source_uid, ','));
+  auto ns = target && order->restores() ? same_namespace(**session, order->source.ns, source_uid)
+                                        : target;
   if (!ns) return ns.error();
   auto root = BackupDestination::open(
       **session, local->schedule ? local->schedule->destination : local->config.backup_destination);
   if (!root) return root.error();
-  auto own = BackupDestination::open(**session, root->path(users_folder(name, uid)));
+  auto own = BackupDestination::open(**session, root->path(users_folder(ns->name(), ns->uid())));
   if (!own) return own.error();
   const UserTask task{**session, *order, *ns, *root, *own};
   if (order->action == backups::UserOrder::Action::kSave) return save_for_user(task);
-  return read_for_user(task);
+  return order->restores() ? restore_for_user(task, *target) : read_for_user(task);
 }
 
 }  // namespace
@@ -49,21 +51,6 @@ Result<Object> same_namespace(Session& session, std::string_view name, std::stri
   auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", std::string(name)});
   if (ns && ns->uid() != uid) return Error(Code::kConflict, "the namespace was deleted meanwhile");
   return ns;
-}
-
-Result<BackupManifests> manifests_at(const BackupDestination& destination) {
-  const std::string suffix = manifest_name(""), copies = destination.scratch("manifests");
-  auto copied = destination.run(
-      {"copy", "--max-depth=1", "--include=*" + suffix, destination.root(), copies});
-  if (!copied && copied.error().code != Code::kNotFound) return copied.error();
-  BackupManifests out;
-  std::error_code missing;
-  for (const auto& file : std::filesystem::directory_iterator(copies, missing)) {
-    const std::string name = file.path().filename();
-    if (auto manifest = parse_manifest(read_or_empty(file.path())))
-      out[name.substr(0, name.size() - suffix.size())] = *std::move(manifest);
-  }
-  return out;
 }
 
 Status run_user_worker(const Layout& layout, const std::string& order) {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "agents/machine/backups/inspection.h"
+#include "agents/machine/backups/volumes.h"
 #include "agents/machine/state/user_backups.h"
 #include "services/common/kinds/backups/user_order.h"
 
@@ -12,7 +12,7 @@ namespace kubus::machine {
 struct UserTask {
   Session& session;
   backups::UserOrder order;
-  Object ns;                      // for which the store has authorized the order
+  Object ns;                      // whose backups the store has authorized the order to use
   const BackupDestination& root;  // has root's backups
   const BackupDestination& own;   // the namespace's folder in it
 
@@ -22,12 +22,21 @@ struct UserTask {
 
 // kConflict: another namespace has that name by now.
 Result<Object> same_namespace(Session& session, std::string_view name, std::string_view uid);
-// Returns those that are well-formed, by the backup's name without ".kubus".
-Result<BackupManifests> manifests_at(const BackupDestination& destination);
+
+struct ReadableClaim {
+  std::string backup;
+  const BackupDestination* destination;
+  BackupKey key;
+  SavedClaim saved;
+};
+// Returns the files of that claim of `task.ns` in the order's backup.
+Result<ReadableClaim> find_readable(const UserTask& task, const std::string& claim);
 
 // Executes the order, and sends its result. See serve_user_order().
 Status run_user_worker(const Layout& layout, const std::string& order);
 Status save_for_user(const UserTask& task);
+// `target`: the namespace of the claim that gets the files.
+Status restore_for_user(const UserTask& task, const Object& target);
 // Executes all other orders.
 Status read_for_user(const UserTask& task);
 

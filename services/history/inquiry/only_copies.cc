@@ -101,6 +101,7 @@ Result<std::vector<OnlyCopy>> only_copies_on(Source& source, const std::string& 
                                           : "Its last verified backup is from " +
                                                 time_ago(saved * kNs, source.now_ns());
     if (!rank(entry).first) copy.sentence += ", in a folder of the same machine";
+    if (flag_in(entry, "torn")) copy.sentence += ", and may be corrupt";
     copy.standby = copied[std::string(volume.uid())];
     out.push_back(std::move(copy));
   }

@@ -12,6 +12,7 @@ namespace kubus::inquiry {
 // The ConfigMap in which machines record the last verified backup of each claim at each of their
 // destinations. A key starts with the claim's uid and a period. A value is JSON, with `path`,
 // `repository`, `savedAt`, `verifiedAt`, and for a folder the `node` of the machine that has it.
+// `torn` is true if a database's files changed while they were copied.
 ObjectKey backup_record_key();
 // Returns its keys with their parsed values, except the entries from before a restore of the
 // cluster, whose backups may have been deleted since.

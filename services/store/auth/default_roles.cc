@@ -165,6 +165,7 @@ constexpr Rule kRules[] = {
     {"system:aggregate-to-edit", "impersonate", "", "serviceaccounts"},
     {"system:aggregate-to-edit", "create", "", "pods/eviction serviceaccounts/token"},
     {"system:aggregate-to-edit", "create", "", "persistentvolumeclaims/backups"},
+    {"system:aggregate-to-edit", "create", "", "persistentvolumeclaims/restore"},
     {"system:aggregate-to-edit", kWrite, "",
      "configmaps events persistentvolumeclaims pods pods/attach pods/exec pods/portforward pods/proxy replicationcontrollers"
      " replicationcontrollers/scale secrets serviceaccounts services services/proxy"},

@@ -207,14 +207,38 @@ std::map<std::string, Place> backup_machines(const Scope& s) {
   return out;
 }
 
-// The claim needn't exist any more. The machine gets the uid of the namespace.
-Status connect_to_backups(Scope& s, std::unique_ptr<wire::ConnectT> options) {
-  if (auto order = backups::UserOrder::parse(std::string(s.name), options->command); !order)
-    return order.error();
+// The stream's own permission only reads, and only in its namespace. An actor has the right to all
+// files if it gets here.
+Status authorize_restore(const Scope& s, const backups::ClaimName& source) {
+  if (s.caller.identity == nullptr) return {};
+  auto may_create = [&](std::string_view ns, std::string_view name, std::string_view subresource) {
+    return s.env.authorizer.authorize(
+        {s.caller.actor, s.caller.identity, wire::Verb::Create, s.kind, ns, name, subresource},
+        s.view());
+  };
+  Status may_write = may_create(s.ns, s.name, backups::kUserRestore);
+  return may_write ? may_create(source.ns, source.name, backups::kUserStream) : may_write;
+}
+
+Result<std::string> uid_of_namespace(const Scope& s, std::string_view name) {
   const schema::KindInfo& namespaces = schema::builtin_kind("", "namespaces");
-  Stored ns = s.ns.size() > kMaxNs ? Stored() : s.find(namespaces, "", s.ns);
+  Stored ns = name.size() > kMaxNs ? Stored() : s.find(namespaces, "", name);
   // kNotFound is the answer of earlier releases.
-  if (!ns) return Error(Code::kBadRequest, not_found(namespaces, s.ns).message);
+  if (!ns) return Error(Code::kBadRequest, not_found(namespaces, name).message);
+  return std::string(ns.object(namespaces).uid());
+}
+
+// The claim needn't exist any more. The machine gets the uids of the namespaces.
+Status connect_to_backups(Scope& s, std::unique_ptr<wire::ConnectT> options) {
+  auto order = backups::UserOrder::parse(std::string(s.name), options->command);
+  auto uids = order ? uid_of_namespace(s, s.ns) : order.error();
+  if (!uids) return uids.error();
+  if (order->restores()) {
+    if (Status st = authorize_restore(s, order->source); !st) return st;
+    auto source = uid_of_namespace(s, order->source.ns);
+    if (!source) return source.error();
+    uids->append(",").append(*source);
+  }
   const std::map<std::string, Place> machines = backup_machines(s);
   if (machines.empty()) {
     return Error(Code::kConflict,
@@ -230,7 +254,7 @@ Status connect_to_backups(Scope& s, std::unique_ptr<wire::ConnectT> options) {
   wire::StreamCommandT command;
   command.operation = s.subresource;
   command.name = s.name;
-  command.uid = ns.object(namespaces).uid();
+  command.uid = *std::move(uids);
   command.connect = std::move(options);
   return issue_ticket(s, bus::kBackupMachines, chosen->second, std::move(command));
 }

@@ -33,8 +33,14 @@ unwrapped() { { admin "$@" 2>&1 || true; } | tr -s ' \n' ' '; }
 database db data wal
 data=$(directory b data-db-0)
 head -c 1M /dev/urandom >"$data/rows"
-admin backup --volumes --to "$work/backups" >/dev/null 2>&1
+admin backup --volumes --to "$work/backups" --define own >/dev/null 2>&1
+echo sound >"$data/sound"
+eventually 30 "saved user-" admin volume backup
 echo later >"$data/later"
+torn=$(admin backup --volumes --to "$work/backups" | sed -n 's/^saved //p')
+mark_torn "${torn%.kubus}.volumes.json" data-db-0
+admin delete configmap verified-backups -n kube-system >/dev/null
+admin backup --verify "$torn" >/dev/null
 database new data
 admin apply -f - >/dev/null <<'YAML'
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: reader}, spec: {selector: {matchLabels: {app: reader}},
@@ -49,6 +55,7 @@ for app in reader plain; do eventually 60 1/1 admin get pods -l "app=$app"; done
 say "the claims are named, with a backup only if it has them"
 unwrapped plan lose b >"$work/out"
 expect "data-db-0 -n default has its only copy on b. Its last verified backup is from" cat "$work/out"
+expect "ago, and may be corrupt" cat "$work/out"
 expect "data-new-0 -n default has its only copy on b. It has no verified backup" cat "$work/out"
 admin apply -f - >/dev/null <<'YAML'
 {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: disks},
@@ -80,21 +87,24 @@ admin delete pod db-0 --force --grace-period 0 >/dev/null 2>&1
 eventually 30 "nodes are available" unwrapped why statefulset/db
 expect "kubus restore --lost b" unwrapped why statefulset/db
 
-say "the claims of a Pod go where it can run, also while only its template exists"
+say "the claims of a Pod go where it can run, also while only its template exists, and come from one sound backup"
 refuse "data-db-0 in default: FAILED: no node fits" admin restore --lost b
 admin scale statefulset/db --replicas 0 >/dev/null
 eventually_gone 20 admin get pod db-0
 admin label node a disk=fast >/dev/null
-wal=$(echo "$work"/backups/*.volumes/default_wal-*)
+wal=$(echo "$work"/backups/users/*/*.volumes/default_wal-*)
 mv "$wal" "$work/away"
 refuse "data-db-0 in default: restored on a" admin restore --lost b
 mv "$work/away" "$wal"
 admin scale statefulset/db --replicas 1 >/dev/null
 # Without the first claim on a, the scheduler would prefer c.
 admin label node c disk=fast >/dev/null
-refuse "wal-db-0 in default: restored on a" admin restore --lost b
+unwrapped restore --lost b >"$work/out"
+expect "wal-db-0 in default: restored on a, moved from b; the backup is $work/backups/users/" cat "$work/out"
+expect "kubus restore $torn --claim wal-db-0" cat "$work/out"
 eventually 60 rows admin exec db-0 -- busybox ls /data
 cmp "$data/rows" "$(directory a data-db-0)/rows"
+equal $'rows\nsound\nstarts' ls "$(directory a data-db-0)"
 refuse "data-new-0 in default: FAILED: it has no verified backup" admin restore --lost b
 refuse "1 of 1 claims" admin restore --lost b
 
@@ -116,7 +126,7 @@ equal $'start\nlater' cat "$data".stale-1/{starts,later}
 
 say "a damaged backup no longer counts"
 expect "ago, in a folder of the same machine" unwrapped why node/a
-flip "$(echo "$work"/backups/*.kubus)" 1000
+flip "$torn" 1000
 refuse "can't be restored" admin backup --verify "$work/backups"
 expect "data-db-0 -n default is on a. It has no verified backup" unwrapped why node/a
 say passed

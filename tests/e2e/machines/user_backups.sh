@@ -34,8 +34,7 @@ refuse persistentvolumeclaims/backups as vic fetch data note --to -
 refuse persistentvolumeclaims/backups as bob backups -n shop
 equal "no backups" as bob backups
 refuse "kubus volume backups -n shop" as ann backups dta
-refuse "kubus restore BACKUP --claim" as ann restore data
-refuse "run this as root" on user kubus restore "$scheduled" --claim data
+refuse "kubus volume restore CLAIM" on user kubus restore "$scheduled" --claim data
 refuse "--volumes --to $to" on a kubus backup --volumes
 
 say "their own backups are limited in rate, size and number, and leave root's alone"

@@ -15,6 +15,7 @@
 #include "agents/kubelet/volumes/deletion.h"
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/persistent.h"
+#include "agents/kubelet/volumes/quota.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
@@ -61,6 +62,16 @@ std::string literal_pattern(std::string_view path) {
 bool restores_holes() {
   auto help = output_of_program({find_program("restic"), "restore", "--help"});
   return help && help->find("--sparse") != std::string::npos;
+}
+
+// Nothing else limits what a user's restores leave on the node.
+Status check_former_files(const backups::Job& job, const Staging& staging) {
+  constexpr size_t kMaxFormer = 3;
+  if (!job.by_user || !job.replace || staging.count_former() < kMaxFormer) return {};
+  return Error(Code::kConflict,
+               fmt::format("its node has the former files of {} restores; root must first delete "
+                           "one of {}.old-*",
+                           kMaxFormer, staging.directory()));
 }
 
 }  // namespace
@@ -511,6 +522,7 @@ void BackupService::restore(const TaskPtr& task) {
   const Staging& staging = task->staging.emplace(task->directory, job.own ? job.bytes : 0);
   if (Status s = staging.check(job.replace); !s) return end(task, s);
   if (Status s = check_unused(*task); !s) return end(task, s);
+  if (Status s = check_former_files(job, staging); !s) return end(task, s);
   auto on_fetched = [this, task](const Status& fetched) {
     bool some_returned = task->output.has_failed_files();
     if (!fetched && some_returned && !task->job->partial) {
@@ -541,10 +553,19 @@ void BackupService::restore(const TaskPtr& task) {
 void BackupService::commit(const TaskPtr& task) {
   if (task->gone) return end_restore(task, {});
   if (Status s = check_unused(*task); !s) return end_restore(task, s);
-  auto former = task->staging->commit(task->job->replace);
+  auto former = task->staging->commit(task->job->replace, task->job->kept_in);
   if (!former) return end_restore(task, former.error());
   ports_.log.info(
       fmt::format("restored {} from the snapshot {}", task->directory, task->job->snapshot));
+  // Otherwise they would count towards the claim's size until root deletes them.
+  if (task->job->by_user && !former->empty()) {
+    on_worker(
+        [path = *former] {
+          move_to_own_quota(path);
+          return Status();
+        },
+        [](const Status&) {});
+  }
   std::vector<std::string> notes;
   if (!former->empty()) notes.push_back("its former files are in " + *former);
   if (!task->failure.empty())

@@ -26,6 +26,7 @@ namespace {
 
 // Marks a mount point that has some of the restored files, but not all.
 constexpr const char* kMovingName = "/moving";
+constexpr const char* kFormerInfix = ".old-";
 constexpr const char* kLostAndFound = "lost+found";
 
 // Returns up to `most` names.
@@ -89,6 +90,23 @@ bool Staging::has_files() const {
   });
 }
 
+// A Pod may have come and gone since the snapshot, and no snapshot has a nested subvolume.
+bool Staging::is_kept_in(const std::string& id) const {
+  if (!pooled_ || id.empty()) return false;
+  const std::filesystem::path volume = directory_;
+  const auto snapshot = volume.parent_path().parent_path() / "snapshots" / id / volume.filename();
+  return !btrfs::has_changed(volume, snapshot) && btrfs::check_not_nested(volume);
+}
+
+size_t Staging::count_former() const {
+  const std::filesystem::path volume = directory_;
+  const auto names = entries_in(volume.parent_path(), SIZE_MAX);
+  if (!names) return 0;
+  return std::ranges::count_if(*names, [&](const std::string& name) {
+    return name.starts_with(volume.filename().string() + kFormerInfix);
+  });
+}
+
 Status Staging::check(bool replace) const {
   if (!has_files()) return {};
   if (mount_point_ && (replace || exists(root_ + kMovingName))) {
@@ -143,17 +161,17 @@ Status Staging::unwrap_target() const {
   return move_contents(aside, target());
 }
 
-Result<std::string> Staging::commit(bool replace) const {
+Result<std::string> Staging::commit(bool replace, const std::string& kept_in) const {
   if (Status s = check(replace); !s) return s.error();
   auto folder = pooled_ ? Result<std::string>(target()) : restored_folder();
   if (!folder) return folder.error();
   const std::string& restored = *folder;
-  // No rename replaces a subvolume, even an empty one. clean_up() deletes it.
+  // No rename replaces a subvolume, even an empty one. clean_up() deletes the exchanged one.
   const unsigned flags = pooled_ && exists(directory_) ? RENAME_EXCHANGE : 0;
   Result<std::string> former = std::string();
   if (mount_point_) {
     if (Status s = move_entries(restored); !s) return s.error();
-  } else if (has_files()) {
+  } else if (has_files() && !is_kept_in(kept_in)) {
     former = exchange(restored);
   } else if (!rename_as(restored, directory_, flags)) {
     return errno_error(directory_);
@@ -165,7 +183,7 @@ Result<std::string> Staging::commit(bool replace) const {
 Result<std::string> Staging::exchange(const std::string& restored) const {
   std::string former;
   for (int n = 1;; ++n) {
-    former = directory_ + ".old-" + std::to_string(n);
+    former = directory_ + kFormerInfix + std::to_string(n);
     if (rename_as(restored, former, RENAME_NOREPLACE)) break;
     if (errno != EEXIST) return errno_error(former);
   }

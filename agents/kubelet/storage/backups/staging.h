@@ -4,6 +4,8 @@
 // Invariant: the volume's directory has its former files or all restored ones. A mount point can't
 // be renamed, so there kRestoringName keeps Pods out until all files are in place.
 //
+// Invariant: former files are deleted only if a snapshot has the same files.
+//
 // In the pool, the target is the new subvolume, because no folder can be renamed out of one.
 #pragma once
 
@@ -29,8 +31,11 @@ class Staging {
 
   // kAlreadyExists: the directory has files, and `replace` isn't set.
   Status check(bool replace) const;
-  // Replaces the directory. Returns the new path of its former files; "" if it had none.
-  Result<std::string> commit(bool replace) const;
+  // Returns how many folders with former files lie beside the directory.
+  size_t count_former() const;
+  // Replaces the directory. Returns the new path of its former files; "" if it had none, or if the
+  // snapshot with the id `kept_in` has them all.
+  Result<std::string> commit(bool replace, const std::string& kept_in = "") const;
 
   // ---- these may block for long ----
   // Removes what an earlier attempt has left, and creates the target.
@@ -42,6 +47,7 @@ class Staging {
 
  private:
   bool has_files() const;
+  bool is_kept_in(const std::string& id) const;
   Result<std::string> restored_folder() const;
   Status unwrap_target() const;
   Status move_entries(const std::string& restored) const;

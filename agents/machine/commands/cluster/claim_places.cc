@@ -43,9 +43,11 @@ class ClaimPlacer {
   void choose(const ObjectKey& first, ClaimPlaces* out) {
     std::vector<ObjectKey> group{first};
     std::map<std::string, Object> users;
+    std::map<ObjectKey, std::set<std::string>> companions;
     for (size_t i = 0; i < group.size(); ++i) {
       for (const Object& pod : users_of(group[i])) {
         for (const storage::PodClaim& used : storage::claims_of(pod)) {
+          companions[group[i]].insert(used.name);
           ObjectKey key{first.kind, first.ns, used.name};
           if (lost_.contains(key) && std::ranges::count(group, key) == 0) group.push_back(key);
         }
@@ -54,7 +56,7 @@ class ClaimPlacer {
     }
     if (users.empty()) users[""] = pod_named({}, first.ns, first.name);
     Result<std::string> node = best_node(users, pool_demands(group));
-    for (const ObjectKey& claim : group) out->emplace(claim, node);
+    for (const ObjectKey& claim : group) out->emplace(claim, ClaimPlace{node, companions[claim]});
   }
 
  private:

@@ -10,8 +10,11 @@
 
 namespace kubus::machine::commands {
 
-// For each claim its node, or the reason why none fits.
-using ClaimPlaces = std::map<ObjectKey, Result<std::string>>;
+struct ClaimPlace {
+  Result<std::string> node;          // or the reason why none fits
+  std::set<std::string> companions;  // the names of all claims that its Pods use
+};
+using ClaimPlaces = std::map<ObjectKey, ClaimPlace>;
 
 // Claims that Pods use together get one node, which also has the other local claims of these Pods.
 // For a claim without a Pod, the template of its Deployment, StatefulSet or CronJob counts.

@@ -29,6 +29,9 @@ struct Consistency {
   Reading reading = Reading::kUnknown;
   // kChanged: the database whose files have changed, if any. kDatabase: the one that was copied.
   Database database = Database::kNone;
+
+  // Whether the copy may be a corrupt database.
+  bool is_torn() const { return reading == Reading::kChanged && database != Database::kNone; }
 };
 
 // Of a claim whose last backup is kChanged: the name of the database, or else "files".

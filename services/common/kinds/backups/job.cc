@@ -65,7 +65,9 @@ std::string message_of(const Job& job, Form form) {
                    {"snapshot", job.snapshot},
                    {"replace", job.replace},
                    {"limitSeconds", job.limit_seconds},
-                   {"partial", job.partial}};
+                   {"partial", job.partial},
+                   {"byUser", job.by_user},
+                   {"keptIn", job.kept_in}};
   return framed(kit::Report::kBackupJob, out, form);
 }
 
@@ -111,7 +113,9 @@ Result<Job> parse_job(std::string_view message) {
           .snapshot = string_in(v, "snapshot"),
           .replace = flag_in(v, "replace"),
           .limit_seconds = number_in(v, "limitSeconds"),
-          .partial = flag_in(v, "partial")};
+          .partial = flag_in(v, "partial"),
+          .by_user = flag_in(v, "byUser"),
+          .kept_in = string_in(v, "keptIn")};
   for (const json::value& claim : array_in(v, "claims")) {
     if (claim.is_string()) out.claims.emplace_back(claim.get_string());
   }

@@ -49,6 +49,11 @@ struct Job {
   // kHold: for all commands before the backup, and again for those after it; 0: no limit
   int64_t limit_seconds = 0;
   bool partial = false;  // kRestore: files that restic can't restore don't stop the others
+  // kRestore: a user of the namespace has ordered it, who can't delete former files on the node.
+  bool by_user = false;
+  // kRestore: the id of a LocalSnapshot. If it has the present files, it is their only copy
+  // afterwards.
+  std::string kept_in = {};
 };
 
 struct Reply {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <climits>
+#include <utility>
 
 #include "schemas/lib/base/bytes.h"
 #include "schemas/lib/base/strings.h"
@@ -10,8 +11,8 @@
 namespace kubus::backups {
 namespace {
 
-constexpr std::array<std::string_view, 5> kUserActions = {"save", "list", "files", "all-files",
-                                                          "fetch"};
+constexpr std::array<std::string_view, 7> kUserActions = {"save",  "list",    "files",  "all-files",
+                                                          "fetch", "restore", "replace"};
 
 bool is_file_name(std::string_view name) {
   return !name.empty() && name.size() <= NAME_MAX && name != "." && name != ".." &&
@@ -20,8 +21,17 @@ bool is_file_name(std::string_view name) {
 
 }  // namespace
 
+Result<ClaimName> parse_claim_name(std::string_view text, const std::string& ns) {
+  ClaimName out{ns};
+  if (text.find('/') != std::string_view::npos) out.ns = take_until(&text, '/');
+  out.name = text;
+  if (is_file_name(out.ns) && is_file_name(out.name)) return out;
+  return Error(Code::kBadRequest, "--from takes CLAIM or NAMESPACE/CLAIM");
+}
+
 std::vector<std::string> UserOrder::words() const {
-  return {std::string(kUserActions.at(static_cast<size_t>(action))), backup, path};
+  return {std::string(kUserActions.at(static_cast<size_t>(action))), backup,
+          restores() ? source.ns + "/" + source.name : path};
 }
 
 Result<UserOrder> UserOrder::parse(const std::string& claim,
@@ -34,6 +44,11 @@ Result<UserOrder> UserOrder::parse(const std::string& claim,
   for (const std::string& name : {out.claim, out.backup}) {
     if ((reads_files || !name.empty()) && !is_file_name(name))
       return Error(Code::kBadRequest, "the name of the claim or of the backup is invalid");
+  }
+  if (out.restores()) {
+    auto source = parse_claim_name(std::exchange(out.path, {}), "");
+    if (!source) return source.error();
+    out.source = *std::move(source);
   }
   if (out.path.size() > PATH_MAX ||
       (!out.path.empty() && !std::ranges::all_of(split_text(out.path, '/'), is_file_name)))
