@@ -96,6 +96,10 @@ Status restore_lost_claim(Session& session, const RestoreOptions& all,
   };
   Status restored = restore_claims(session, one);
   if (!restored) restored.error().message += source;
+  if (!restored && all.backup.empty() && one.backup != copy.backup)
+    restored.error().message += fmt::format(
+        ". The last verified backup is another one; use it with `kubus restore {} --lost {}`",
+        printable(copy.backup), all.lost);
   if (!choice.newer_torn.empty()) {
     all.progress(
         fmt::format("{}: a newer backup may have a corrupt database. To try it, remove the "
