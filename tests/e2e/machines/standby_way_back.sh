@@ -15,7 +15,8 @@ restore_image b disk
 boot b
 eventually 90 "b c Ahead" standby
 equal 1 starts b
-eventually 60 "kubus delete volumestandby data -n default" admin get problems -o json
+eventually 60 "its standby has newer files" admin get problems -o json
+expect "kubus delete volumestandby data -n default" said why pvc/data
 expect "kubus node failover b" said why deployment/db
 expect "The older files on b are set aside" admin node failover b --yes
 has_rows "first second" # only the last round before the shutdown had the second row
