@@ -114,7 +114,7 @@ MUTANTS = [
     ("forgets a round whose acknowledgement is lost", "agents/kubelet/storage/standbys/shelf.cc", "standbys", 20,
      "    return s ? files.add_to_history(*round) : s;", "    return s;"),
     ("dates a standby's copy by its arrival", "agents/kubelet/storage/standbys/replica.cc", "standbys", 20,
-     "std::min(offer.time, ", "std::max(offer.time, "),
+     "int64_t time = std::min(offer.time, ", "int64_t time = std::max(offer.time, "),
     ("approves a release while its Job runs", "services/history/verdict/object_rules.cc", "releases", 400,
      'Row{"JobRuns", kWaiting,', 'Row{"JobRuns", kGood,'),
     ("blames a release for a quota that its old Pods held", "services/history/releases/rollout.cc", "releases", 200,
