@@ -101,6 +101,7 @@ StandbyShelf::StandbyShelf(bus::Ports ports, std::shared_ptr<Subvolumes> subvolu
     const auto record = read_standby_record(read_or_empty(path));
     if (!record) unreadable_.push_back(path.stem());
     if (record) records_[record->uid] = *record;
+    if (record) rounds_at_start_.insert(record->rounds.begin(), record->rounds.end());
   }
 }
 
@@ -281,8 +282,11 @@ Result<bool> StandbyShelf::has_seen(const std::string& round) const {
 
 void StandbyShelf::take(const StandbyRecord& record, const Pin& round,
                         std::set<std::string> writers, Done done) {
-  auto job = [files = RoundFiles{subvolumes_, state_dir_, record.volumes}, earlier = record.rounds,
-              round, writers = std::move(writers)]() -> Status {
+  // After a power cut, btrfs replays synced writes without marking their subvolume as changed.
+  std::vector<std::string> earlier = record.rounds;
+  if (!earlier.empty() && rounds_at_start_.contains(earlier.front())) earlier.clear();
+  auto job = [files = RoundFiles{subvolumes_, state_dir_, record.volumes}, earlier, round,
+              writers = std::move(writers)]() -> Status {
     if (Status s = files.sync(); !s) return s;
     if (!earlier.empty() && !files.differs_from(earlier.front())) {
       const Status s = files.add_to_history(earlier.front());

@@ -73,6 +73,7 @@ class StandbyShelf {
   std::vector<std::weak_ptr<const std::string>> pins_;
   std::multiset<std::string> saving_;    // uids
   std::vector<std::string> unreadable_;  // uids
+  std::set<std::string> rounds_at_start_;
   bool sweeps_ = false;
   Lifetime lifetime_;
 };
