@@ -45,7 +45,7 @@ def build_image() -> Path:
 
 def manifests(pooled: bool, release: str = "0", claim: str = CLAIM, crashes: bool = False, with_database: bool = True) -> str:
     """Returns the application's objects. The StatefulSet is the manual's recipe, with the other fields added. A claim in a pool needs no recipe."""
-    recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/database-backups.md").read_text(), re.S | re.M)[0]
+    recipe = re.findall(r"^# postgres-backups.yaml\n(.*?)^```", (ROOT / "docs/reference/backups.md").read_text(), re.S | re.M)[0]
     size, more = "1Gi", ""
     if pooled:
         recipe, size, more = "spec:\n  template:\n    metadata:\n", "96Mi", ", storageClassName: snapshots"

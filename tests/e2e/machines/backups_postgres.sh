@@ -44,7 +44,7 @@ parts = pathlib.Path(sys.argv[1], "compose/examples/vote/vote.yaml").read_text()
 print("\n---\n".join(part for part in parts if "\nmetadata:\n  name: postgres\n" in part))
 PY
 # shellcheck disable=SC2016
-sed -n '/^# postgres-backups.yaml/,/^```/{/^```/!p}' "$root/docs/reference/database-backups.md" >"$work/recipe.yaml"
+sed -n '/^# postgres-backups.yaml/,/^```/{/^```/!p}' "$root/docs/reference/backups.md" >"$work/recipe.yaml"
 on a kubus apply -f "$work/postgres.yaml" >/dev/null
 on a kubectl --kubeconfig "$work/a/kubeconfig" patch statefulset postgres --patch-file "$work/recipe.yaml" >/dev/null
 eventually 180 backup.kubus.io/database on a kubus get pod postgres-0 -o yaml
