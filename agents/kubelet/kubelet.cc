@@ -293,7 +293,9 @@ void Kubelet::start_snapshots() {
           .is_in_use = is_in_use,
           .wake_pods = [this] { retry_volumes(); },
           .copies = [this] { return standbys_->copied_volumes(); },
-          .await_standby = await_standby},
+          .await_standby = await_standby,
+          .spare_rounds = [this] { return standbys_->spare_rounds(); },
+          .drop_rounds = [this](const std::string& uid) { standbys_->drop_rounds(uid); }},
       SnapshotFiles(options_.subvolumes, options_.state_dir), options_.node.name);
   start_standbys();
   pool_listing_ = std::make_unique<PoolListing>(

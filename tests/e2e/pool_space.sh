@@ -10,7 +10,7 @@ write() { dd if=/dev/zero of="$1" bs=1M count="$2" conv=notrunc,fsync status=non
 has_room() { sync -f "$pool" && (($(df -m --output=avail "$pool" | tail -1) >= $1)) && echo yes; }
 unallocated() { btrfs filesystem usage -b "$pool" | awk '/Device unallocated/ { print int($3 / 2^20) }'; }
 metadata() { btrfs filesystem df -b "$pool" | awk -F '[=,]' '/^Metadata/ { print int($3 / 2^20) }'; }
-named() { kubus get localsnapshots -o json | jq -r --arg reason "$1" '[.items[] | select(.spec.reason == $reason) | .metadata.name] | join(" ")'; }
+named() { admin get localsnapshots -o json | jq -r --arg reason "$1" '[.items[] | select(.spec.reason == $reason) | .metadata.name] | join(" ")'; }
 problem() { kubus get node "$node" -o json | jq -r '[.status.conditions[] | select(.type == "PoolProblem") | .message][0] // "no problem"'; }
 # listed HOLDER: the sizes in its row, in whole mebibytes.
 listed() { kubus volume pool "$node" | awk -v holder="$1" 'index($0, holder) == 1 { print "[" int($(NF - 2)), int($(NF - 1)) "]" }'; }
@@ -57,7 +57,9 @@ kubus delete localsnapshot "$aside" >/dev/null
 eventually 30 "no problem" problem
 equal "[120 120]" listed "the deleted localsnapshot/$aside"
 
-say "a younger claim can't take the room of an older one"
+say "a claim can't take the room of another namespace"
+kubus apply -f - >/dev/null <<<"{apiVersion: v1, kind: Namespace, metadata: {name: next-door}}"
+admin() { kubus "$1" -n next-door "${@:2}"; }
 claim neighbour 10Gi
 pod neighbour
 started neighbour 1
@@ -65,13 +67,13 @@ neighbour=$pool/volumes/$(volume_of neighbour)
 is_limited() { btrfs qgroup show -rf --raw "$neighbour" | awk 'NR == 3 && $4 < 2^29 { print "yes" }'; }
 eventually 20 yes is_limited
 refuse "quota exceeded" write "$neighbour/junk" 512
-write "$data/more" 30
+write "$data/more" 15
 rm "$neighbour/junk" "$data"/{more,table}
 
 say "a deleted claim returns from its snapshot"
-kubus volume snapshot neighbour >/dev/null
-kubus volume clone neighbour copy --at "$(named Manual)" >/dev/null
-kubus delete pod/neighbour pvc/neighbour >/dev/null 2>&1
+admin volume snapshot neighbour >/dev/null
+admin volume clone neighbour copy --at "$(named Manual)" >/dev/null
+admin delete pod/neighbour pvc/neighbour >/dev/null 2>&1
 pod copy
 started copy 2
 

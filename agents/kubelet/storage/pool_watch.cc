@@ -149,7 +149,8 @@ void PoolWatch::measure_volumes() {
     Measured& one = (*all)[key.second] = measured_[key.second];
     one.directory = own_directory(state_dir_, volume);
     one.capacity = storage::capacity_of(volume).units();
-    one.created_at = volume.meta().creation_timestamp().value_or(0);
+    const std::string claim = storage::claim_key_of(volume);
+    one.ns = claim.substr(0, claim.find('/'));
     one.is_bound = storage::phase_of(volume) == "Bound";
   }
   measuring_ = true;
@@ -172,28 +173,26 @@ void PoolWatch::measure_volumes() {
 // Blocks. It also repairs the quota after an expansion that came while the pool was full or
 // missing.
 void PoolWatch::set_quotas(const agents::PoolLayout& pool, const MeasuredVolumes& volumes) {
-  std::vector<const Measured*> oldest_first;
-  for (const auto& [name, one] : volumes) {
-    if (one.is_bound) oldest_first.push_back(&one);
-  }
-  std::ranges::stable_sort(oldest_first, {}, &Measured::created_at);
   const bool sizes_are_limits = exists(pool.limits_mark());
   auto find_changes = [&] {
     std::map<std::string, int64_t> out;
     const auto space = btrfs::space_of(pool.root());
     if (!space) return out;
-    std::vector<ClaimUse> uses;
-    uses.reserve(oldest_first.size());
-    for (const Measured* one : oldest_first)
-      uses.push_back({one->capacity, btrfs::or_zero(btrfs::referenced_bytes(one->directory))});
+    std::vector<QuotaUse> uses;
+    std::vector<std::string> directories;
+    for (const auto& [name, one] : volumes) {
+      const auto quota = btrfs::quota_of(one.directory);
+      if (!one.is_bound || !quota) continue;
+      const int64_t used = btrfs::or_zero(btrfs::referenced_bytes(one.directory));
+      uses.push_back({one.ns, one.capacity, used, quota->total});
+      directories.push_back(one.directory);
+    }
     const std::vector<int64_t> planned = plan_quotas(*space, uses);
     for (size_t i = 0; i < uses.size(); ++i) {
       const int64_t entire = storage::quota_of_size(uses[i].size);
       const int64_t wanted = sizes_are_limits ? planned[i] : entire;
       const int64_t tolerance = wanted == entire ? 0 : space->total / 100;
-      const auto present = btrfs::quota_of(oldest_first[i]->directory);
-      if (present && std::abs(present->total - wanted) > tolerance)
-        out[oldest_first[i]->directory] = wanted;
+      if (std::abs(uses[i].quota - wanted) > tolerance) out[directories[i]] = wanted;
     }
     return out;
   };

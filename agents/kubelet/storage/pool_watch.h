@@ -27,8 +27,8 @@ class PoolWatch {
 
  private:
   struct Measured {
-    std::string directory;
-    int64_t capacity = 0, created_at = 0;
+    std::string directory, ns;
+    int64_t capacity = 0;
     bool is_bound = false;
     storage::PooledUse use;
     // When the files were last counted, and the size of the extents then.

@@ -24,7 +24,9 @@ void await_deletions(const std::string& pool);
 
 // Makes all writes to the file system durable.
 Status sync(const std::string& path);
-// Whether files of the subvolume may differ from those of its snapshot. Call sync() first.
+// Whether files of the subvolume may differ from those of its snapshot. Call sync() first. It
+// misses the writes that btrfs has replayed from its log after a power cut, so compare digests
+// before you delete files.
 bool has_changed(const std::string& subvolume, const std::string& snapshot);
 // kInvalid names a subvolume in it, whose files a snapshot would lack.
 Status check_not_nested(const std::string& subvolume);

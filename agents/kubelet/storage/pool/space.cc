@@ -1,6 +1,7 @@
 #include "agents/kubelet/storage/pool/space.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "services/common/kinds/storage/pools.h"
@@ -70,18 +71,23 @@ PoolShortage ShortageJudge::shortage() const {
   return is_crowded_ ? PoolShortage::kSetAside : PoolShortage::kNone;
 }
 
-std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<ClaimUse>& volumes) {
+// A claim that has used its part gets no new one, because that never raises its present quota.
+std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<QuotaUse>& claims) {
   std::vector<int64_t> out;
-  const auto count = static_cast<int64_t>(volumes.size());
-  for (const ClaimUse& volume : volumes) {
-    const auto rank = static_cast<int64_t>(out.size());
-    int64_t quota = storage::quota_of_size(volume.size);
-    if (rank > 0) {
-      const int64_t kept_for_older = space.total / 10 * rank / (count - 1);
-      const int64_t room = std::max<int64_t>(space.available - kept_for_older, 0);
-      quota = std::min(quota, std::max(volume.used + room, space.total / 10 / count));
-    }
-    out.push_back(quota);
+  std::map<std::string, int64_t> counts;  // by namespace
+  int64_t demand = 0;
+  for (const QuotaUse& claim : claims) {
+    out.push_back(storage::quota_of_size(claim.size));
+    demand += std::min(out.back(), space.total);
+    ++counts[claim.ns];
+  }
+  if (counts.size() < 2 || demand <= percent_of(space, storage::kTightPercent)) return out;
+  const int64_t part_of_namespace = space.total / 10 / std::ssize(counts);
+  const int64_t room = space.available - part_of_namespace * (std::ssize(counts) - 1);
+  for (size_t i = 0; i < claims.size(); ++i) {
+    const QuotaUse& claim = claims[i];
+    const int64_t own = std::min(claim.used + part_of_namespace / counts[claim.ns], claim.quota);
+    out[i] = std::min(out[i], std::max(claim.used + room, own));
   }
   return out;
 }

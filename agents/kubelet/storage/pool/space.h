@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "agents/kubelet/storage/pool/btrfs.h"
@@ -51,10 +52,13 @@ class ShortageJudge {
   bool has_judged_ = false, is_full_ = false, is_crowded_ = false;
 };
 
-// Returns the quotas of claims whose sizes reserve nothing. `volumes`: the oldest is first. Who
-// came first keeps room: the younger a claim is, the less it can take of the pool's last tenth.
-// A claim that is smaller than its part of that tenth can still write.
-std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<ClaimUse>& volumes);
+struct QuotaUse {
+  std::string ns;
+  int64_t size = 0, used = 0, quota = 0;  // the last is the present one
+};
+// Returns the quotas of claims whose sizes reserve nothing. If they could fill the pool, its last
+// tenth is divided among the namespaces. No claim can take another namespace's part of it.
+std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<QuotaUse>& claims);
 
 // Metadata can only grow into unallocated space. Without that all writes fail, however much room
 // the chunks of data have.

@@ -79,13 +79,29 @@ TEST_F(PoolShortages, SetAsideFilesAreReportedWhileThereIsRoom) {
   }
 }
 
-TEST(PoolQuotas, YoungerClaimsLeaveRoomForOlderOnes) {
+TEST(PoolQuotas, AreEntireIfNoNeighbourCanBeHarmed) {
   using Quotas = std::vector<int64_t>;
-  EXPECT_EQ(plan_quotas({1000, 600}, {{5000, 400}}), Quotas{10'000});
-  EXPECT_EQ(plan_quotas({1000, 600}, {{5000, 200}, {5000, 100}, {5000, 100}}),
-            (Quotas{10'000, 650, 600}));
-  EXPECT_EQ(plan_quotas({1000, 600}, {{5000, 390}, {50, 10}}), (Quotas{10'000, 100}));
-  EXPECT_EQ(plan_quotas({1000, 50}, {{5000, 950}, {5000, 0}}), (Quotas{10'000, 50}));
+  EXPECT_EQ(plan_quotas({1000, 10}, {{"shop", 5000, 900, 1}, {"shop", 50, 10, 1}}),
+            (Quotas{10'000, 100}));
+  EXPECT_EQ(plan_quotas({1000, 10}, {{"shop", 300, 200, 1}, {"blog", 100, 10, 1}}),
+            (Quotas{600, 200}));
+}
+
+TEST(PoolQuotas, AClaimThatGrowsWithoutEndLeavesItsNeighbourRoom) {
+  for (const size_t first : {0U, 1U}) {
+    std::vector<QuotaUse> claims{{"shop", 5000, 100, 10'000}, {"blog", 5000, 100, 10'000}};
+    auto fill = [&](QuotaUse* grows) {
+      for (int survey = 0; survey < 10; ++survey) {
+        const auto quotas = plan_quotas({1000, 1000 - claims[0].used - claims[1].used}, claims);
+        for (size_t i = 0; i < claims.size(); ++i) claims[i].quota = quotas[i];
+        grows->used = grows->quota;
+      }
+    };
+    fill(&claims[first]);
+    EXPECT_EQ(claims[first].used, 850);
+    fill(&claims[1 - first]);
+    EXPECT_EQ(claims[1 - first].used, 150);
+  }
 }
 
 TEST(PoolChunks, LeaveRoomForMetadata) {

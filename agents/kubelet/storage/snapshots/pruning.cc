@@ -1,4 +1,4 @@
-// Surveys the pool, and deletes the snapshots that retention.h names.
+// Surveys the pool, and deletes the snapshots and rounds that retention.h names.
 #include <algorithm>
 
 #include "agents/kubelet/storage/snapshots/snapshot_keeper.h"
@@ -20,7 +20,7 @@ bool SnapshotKeeper::start_pruning() {
   constexpr std::chrono::seconds kSurveyWithSnapshotsEvery{1};
   if (ports_.clock.now() < survey_at_) return false;
   SnapshotRecords set_aside;
-  bool can_prune = false;
+  bool can_prune = !edges_.spare_rounds().empty();
   for (const auto& [id, record] : records_) {
     can_prune |= is_prunable(record);
     if (record.reason == snapshots::Reason::kSetAside && !is_prunable(record))
@@ -62,6 +62,7 @@ std::set<std::string> SnapshotKeeper::needed_snapshots() const {
 
 void SnapshotKeeper::prune(const PoolSurvey& pool) {
   pool_ = pool;
+  pool_.spare_rounds = edges_.spare_rounds();
   // The snapshots of a volume that has moved stay as long as its old files.
   for (const auto& [key, volume] : edges_.volumes.all()) {
     if (auto name = volume.annotation(moves::kOldFilesOf)) pool_.volumes.emplace(*name);
@@ -73,7 +74,7 @@ void SnapshotKeeper::prune(const PoolSurvey& pool) {
   ShortageJudge::Survey judged{
       .pressure = pool.pressure,
       .space = pool.space,
-      .will_yield = !next_to_prune(records_, if_short, needed, now).empty()};
+      .will_yield = next_to_prune(records_, if_short, needed, now).has_value()};
   for (const auto& [id, bytes] : pool.set_aside_bytes) judged.set_aside_bytes += bytes;
   judge_.update(judged, (ports_.clock.now() - bus::Instant()) / std::chrono::seconds(1));
 
@@ -83,9 +84,15 @@ void SnapshotKeeper::prune(const PoolSurvey& pool) {
     if (!pool.is_tight()) return;
     if (!is_almost_full(pool.space)) certain.pressure = PoolPressure::kTight;
   }
-  const std::string id = next_to_prune(records_, certain, needed, now);
-  if (!id.empty() && KUBUS_HOLDS(ports_.log, is_prunable(records_.at(id)) && !needed.contains(id)))
-    delete_snapshot(id);
+  const auto next = next_to_prune(records_, certain, needed, now);
+  if (!next) return;
+  if (next->area == PoolArea::kRounds) {
+    constexpr std::chrono::seconds kAwaitTheirSpace{2};
+    survey_at_ = ports_.clock.now() + kAwaitTheirSpace;
+    return edges_.drop_rounds(next->id);
+  }
+  if (KUBUS_HOLDS(ports_.log, is_prunable(records_.at(next->id)) && !needed.contains(next->id)))
+    delete_snapshot(next->id);
 }
 
 void SnapshotKeeper::delete_snapshot(const std::string& id) {

@@ -42,9 +42,8 @@ std::set<std::string> held_snapshots(NewestFirst records, int64_t now) {
   return out;
 }
 
-}  // namespace
-
-std::string next_to_prune(const SnapshotRecords& records, const PoolSurvey& pool,
+// Returns "" if all stay.
+std::string next_snapshot(const SnapshotRecords& records, const PoolSurvey& pool,
                           std::set<std::string> needed, int64_t now) {
   NewestFirst sorted;
   for (const auto& [id, record] : records) {
@@ -74,6 +73,41 @@ std::string next_to_prune(const SnapshotRecords& records, const PoolSurvey& pool
   if (!oldest_released.empty()) return oldest_released;
   if (!oldest_automatic.empty()) return oldest_automatic;
   return pool.pressure == PoolPressure::kShort ? oldest_held : "";
+}
+
+bool must_yield(const SpareRounds& rounds, const PoolSurvey& pool, int64_t now) {
+  constexpr int64_t kAwaitNextPairSeconds = 60;
+  switch (rounds.reason) {
+    case SpareRounds::Reason::kEnded:
+      return now - rounds.ended_at >=
+             (pool.is_tight() ? kAwaitNextPairSeconds : snapshots::kKeptSeconds);
+    case SpareRounds::Reason::kSurplus:
+      return pool.is_tight();
+    case SpareRounds::Reason::kStalled:
+      break;
+  }
+  // Their loss costs a full copy, so it must free something.
+  int64_t bytes = 0;
+  for (const std::string& volume : rounds.volumes) {
+    if (pool.round_bytes.contains(volume)) bytes += pool.round_bytes.at(volume);
+  }
+  return pool.pressure == PoolPressure::kShort &&
+         (bytes > pool.space.total / 100 || is_almost_full(pool.space));
+}
+
+}  // namespace
+
+std::optional<Prunable> next_to_prune(const SnapshotRecords& records, const PoolSurvey& pool,
+                                      std::set<std::string> needed, int64_t now) {
+  std::optional<Prunable> stalled;
+  for (const SpareRounds& rounds : pool.spare_rounds) {
+    if (!must_yield(rounds, pool, now)) continue;
+    const Prunable one{PoolArea::kRounds, rounds.standby};
+    if (rounds.reason != SpareRounds::Reason::kStalled) return one;
+    stalled = one;
+  }
+  const std::string id = next_snapshot(records, pool, std::move(needed), now);
+  return id.empty() ? stalled : Prunable{PoolArea::kSnapshots, id};
 }
 
 // Each of the two bounds is enough. The first counts shared extents for each snapshot, and the

@@ -94,13 +94,15 @@ void SnapshotKeeper::set_aside(const Object& revert, const SnapshotRecord& recor
       locked_.clear();
       return edges_.wake_pods();
     }
-    // One revert and its undo always have room.
+    // Setting files aside takes no space, so only the shares of other claims can forbid it. One
+    // revert and its undo always have room.
     const auto earlier = std::ranges::count_if(records_, [&](const auto& entry) {
       const SnapshotRecord& other = entry.second;
       return other.reason == record.reason && other.released_at == 0 &&
              other.has_volume(record.volumes.front().name);
     });
-    take(record, earlier < 2 ? nullptr : room_check(record), [this, revert](const Status& status) {
+    const bool has_room = earlier < 2 || pool_.sizes_are_limits;
+    take(record, has_room ? nullptr : room_check(record), [this, revert](const Status& status) {
       if (!status) fail(revert, "the present files can't be set aside: " + status.error().message);
     });
   };

@@ -54,6 +54,8 @@ Result<PoolSurvey> SnapshotFiles::survey(const Volumes& bound, const Volumes& co
       if (round.volume == copy.name) use.used = std::max(use.used, bytes_of(round.path));
     }
   }
+  for (const Subvolume& round : *rounds)
+    out.round_bytes[round.volume] += btrfs::or_zero(subvolumes_->exclusive_bytes(round.path));
   out.pressure = pressure_of(*space, uses);
   // A volume can return to its standby, where its snapshots are then of use again.
   if (auto names = subdirectories_of(pool_.rounds())) out.volumes.merge(*names);
@@ -156,6 +158,13 @@ Status SnapshotFiles::remove_for_backup(const Volumes& volumes) const {
 bool SnapshotFiles::has_changed(const std::string& volume, const std::string& id) const {
   return !subvolumes_->sync(pool_.root()) ||
          subvolumes_->has_changed(volume_path(volume), folder_of(id) + volume);
+}
+
+bool SnapshotFiles::has_same_files(const std::string& volume, const std::string& id) const {
+  if (has_changed(volume, id)) return false;
+  const auto now = subvolumes_->digest(volume_path(volume));
+  const auto then = subvolumes_->digest(folder_of(id) + volume);
+  return now && then && *now == *then;
 }
 
 Status SnapshotFiles::check_room(const SnapshotRecord& wanted, const Volumes& all,

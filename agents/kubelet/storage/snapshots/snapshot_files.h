@@ -40,8 +40,10 @@ class SnapshotFiles {
   Status take_for_backup(const Volumes& volumes, const Containers& writers) const;
   Status remove_for_backup(const Volumes& volumes) const;
 
-  // Whether the volume differs from its files in that snapshot.
+  // Whether the volume differs from its files in that snapshot. The first is quick, but see
+  // btrfs::has_changed(). The second reads all files before it says that they are the same.
   bool has_changed(const std::string& volume, const std::string& id) const;
+  bool has_same_files(const std::string& volume, const std::string& id) const;
   // See has_room_for_manual(). `all`: the volumes of the pool.
   Status check_room(const SnapshotRecord& wanted, const Volumes& all,
                     const SnapshotRecords& records) const;

@@ -30,6 +30,8 @@ class SnapshotKeeper {
     // Calls back when the volumes' standby, if any, has their present files, or with why it hasn't.
     std::function<void(const std::vector<std::string>& volumes, std::function<void(Status)>)>
         await_standby;
+    std::function<std::vector<SpareRounds>()> spare_rounds;
+    std::function<void(const std::string& standby)> drop_rounds;  // those that are spare
   };
   // It follows the store only once the pool is mounted.
   SnapshotKeeper(bus::Ports ports, Edges edges, SnapshotFiles files, const std::string& node);

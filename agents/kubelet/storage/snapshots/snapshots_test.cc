@@ -23,9 +23,10 @@ class Retention : public testing::Test {
   }
   Ids prune_all(const std::set<std::string>& needed = {}) {
     Ids out;
-    for (std::string id; !(id = next_to_prune(records, pool, needed, kNow)).empty();) {
-      out.push_back(id);
-      records.erase(id);
+    while (const auto next = next_to_prune(records, pool, needed, kNow)) {
+      out.push_back(next->id);
+      if (next->area == PoolArea::kSnapshots) records.erase(next->id);
+      std::erase_if(pool.spare_rounds, [&](const auto& one) { return one.standby == next->id; });
     }
     return out;
   }
@@ -64,6 +65,23 @@ TEST_F(Retention, ATightPoolLosesOnlyWhatNobodyNeeds) {
   EXPECT_EQ(prune_all({"ordered"}), (Ids{"deleted", "older", "newer"}));
   pool.pressure = PoolPressure::kShort;
   EXPECT_EQ(prune_all({"ordered"}), Ids{"held"});
+}
+
+TEST_F(Retention, RoundsAndSnapshotsYieldInOneOrder) {
+  using enum SpareRounds::Reason;
+  add("held", Reason::kRelease, 9).held_until = kNow + 1;
+  add("hourly", Reason::kHourly, 4);
+  pool.space = {.total = 1000, .available = 80};
+  pool.round_bytes = {{"v1", 11}, {"v2", 10}};
+  pool.spare_rounds = {
+      {"stalled", kStalled, 0, {"v1"}},       {"stalled-and-small", kStalled, 0, {"v2"}},
+      {"just-ended", kEnded, kNow - 59},      {"ended", kEnded, kNow - 60},
+      {"expired", kEnded, kNow - 24 * kHour}, {"surplus", kSurplus}};
+  EXPECT_EQ(prune_all(), Ids{"expired"});
+  pool.pressure = PoolPressure::kTight;
+  EXPECT_EQ(prune_all(), (Ids{"ended", "surplus", "hourly"}));
+  pool.pressure = PoolPressure::kShort;
+  EXPECT_EQ(prune_all(), (Ids{"held", "stalled"}));
 }
 
 TEST_F(Retention, DeletedFilesStayForADay) {

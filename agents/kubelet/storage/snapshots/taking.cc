@@ -248,7 +248,7 @@ void SnapshotKeeper::keep_old_files(const SnapshotRecord& record, Done done) {
     if (!records_.contains(record.id)) return take(record, nullptr, done);
     auto check = [record](const SnapshotFiles& files) -> Status {
       for (const snapshots::Volume& one : record.volumes) {
-        if (files.has_changed(one.name, record.id))
+        if (!files.has_same_files(one.name, record.id))
           return Error(Code::kConflict, "localsnapshot/" + record.name + " has other files");
       }
       return {};

@@ -7,12 +7,12 @@
 
 namespace kubus::kubelet {
 
-StandbyReplica::StandbyReplica(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord record)
-    : edges_(edges), shelf_(shelf), record_(std::move(record)) {}
+StandbyReplica::StandbyReplica(const StandbyEdges& edges, StandbyDisk& disk, StandbyRecord record)
+    : edges_(edges), disk_(disk), record_(std::move(record)) {}
 
 bool StandbyReplica::has_copy() const {
   return record_.copy_time != 0 && !record_.rounds.empty() &&
-         shelf_.has_whole_round(record_, record_.rounds.front());
+         disk_.has_whole_round(record_, record_.rounds.front());
 }
 
 standbys::Report StandbyReplica::report() const {
@@ -24,7 +24,7 @@ standbys::Report StandbyReplica::report() const {
 }
 
 Confirmation StandbyReplica::confirmation() const {
-  if (!shelf_.has_pool()) return Confirmation::kUndecided;
+  if (!disk_.has_pool()) return Confirmation::kUndecided;
   Confirmation out = Confirmation::kValid;
   for (const moves::Volume& one : record_.volumes) {
     const std::string directory = directory_name(one.name, true);
@@ -36,10 +36,10 @@ Confirmation StandbyReplica::confirmation() const {
   return out;
 }
 
-void StandbyReplica::change(const StandbyRecord& next, StandbyShelf::Done done) {
+void StandbyReplica::change(const StandbyRecord& next, StandbyDisk::Done done) {
   if (!KUBUS_HOLDS(edges_.ports.log, !saves_)) return;
   saves_ = true;
-  shelf_.save(next, lifetime_.bind([this, next, done = std::move(done)](const Status& status) {
+  disk_.save(next, lifetime_.bind([this, next, done = std::move(done)](const Status& status) {
     saves_ = false;
     if (status) record_ = next;
     if (done) done(status);
@@ -48,6 +48,7 @@ void StandbyReplica::change(const StandbyRecord& next, StandbyShelf::Done done) 
 
 void StandbyReplica::follow(const Object& standby) {
   standby_ = standby;
+  drop_broken_arrivals();
   if (saves_ || fails_over_ || ends_ || !record_.is_active()) return;
   if (is_damaged_ && !record_.is_damaged) {
     StandbyRecord next = record_;
@@ -56,9 +57,8 @@ void StandbyReplica::follow(const Object& standby) {
   }
   if (!standby) return end();
   record_.endpoint = standbys::Standby(standby).source_endpoint;
-  const auto saved = shelf_.records().find(record_.uid);
-  if (saved == shelf_.records().end() || !saved->second.is_active())
-    return change(record_, nullptr);
+  const auto saved = disk_.records().find(record_.uid);
+  if (saved == disk_.records().end() || !saved->second.is_active()) return change(record_, nullptr);
   if (!standbys::Standby(standby).state.failover.empty()) read_failover();
 }
 
@@ -97,7 +97,7 @@ void StandbyReplica::set_copy_aside(const StandbyRecord& next) {
       .has_left = true,
       .is_round = true};
   for (const moves::Volume& one : record_.volumes) {
-    if (shelf_.has_round(one.name, round))
+    if (disk_.has_round(one.name, round))
       snapshot.volumes.push_back({.claim = one.claim, .name = one.name, .bytes = one.pool_bytes});
   }
   if (snapshot.volumes.empty()) return change(next, nullptr);
@@ -114,7 +114,7 @@ void StandbyReplica::set_copy_aside(const StandbyRecord& next) {
 
 Status StandbyReplica::check_open() const {
   if (!standby_ || saves_ || ends_ || is_damaged_ != record_.is_damaged ||
-      !shelf_.records().contains(record_.uid))
+      !disk_.records().contains(record_.uid))
     return Error(Code::kUnavailable, "node " + edges_.node + " isn't ready for a copy");
   if (fails_over_ || !standbys::Standby(standby_).state.failover.empty())
     return Error(Code::kConflict, "a failover is under way");
@@ -145,17 +145,17 @@ Status StandbyReplica::admit(const RoundOffer& offer, const SenderPtr& sender) {
     return Error(Code::kForbidden, "the standby has no such volume");
   if (Status s = check_order(offer); !s) return s;
   const bool has_parent = !is_damaged_ && std::ranges::count(record_.rounds, offer.parent) > 0 &&
-                          shelf_.has_round(offer.volume, offer.parent);
+                          disk_.has_round(offer.volume, offer.parent);
   if (!offer.parent.empty() && !has_parent)
     return Error(Code::kNotFound, "the standby lacks the previous round");
   const bool has_stream = offer.parent != offer.round;
-  if (has_stream && shelf_.has_round(offer.volume, offer.round))
+  if (has_stream && disk_.has_round(offer.volume, offer.round))
     return Error(Code::kConflict, "the standby has a round of that name");
 
   sender_.reset();
   snapshot_.reset();
   if (!round_ || *round_ != offer.round) parents_.clear();
-  round_ = shelf_.pin(offer.round);
+  round_ = disk_.pin(offer.round);
   compare(offer);
   if (!has_stream) {
     on_arrived(offer, sender);
@@ -177,17 +177,22 @@ Status StandbyReplica::admit(const RoundOffer& offer, const SenderPtr& sender) {
 }
 
 void StandbyReplica::on_arrived(const RoundOffer& offer, const SenderPtr& sender) {
+  arrived_at_ = edges_.ports.clock.now();
   parents_[offer.volume] = offer.parent;
   if (offer.volume != record_.volumes.back().name) return sender->answer({});
   const auto parents = std::exchange(parents_, {});
-  const StandbyShelf::Pin complete = std::move(round_);
+  const StandbyDisk::Pin complete = std::move(round_);
   if (parents.size() != record_.volumes.size())
     return sender->answer(Error(Code::kUnavailable, "the standby has missed a part of the round"));
   error_.clear();
   const int64_t time = std::min(offer.time, edges_.ports.clock.wall_seconds());
   if (has_copy() && record_.rounds.front() == offer.round) {
     record_.copy_time = time;
-    return sender->answer({});
+    if (record_.rounds.size() == 1) return sender->answer({});
+    // The source has shown that it knows of this round, so it needs the parent no more.
+    StandbyRecord next = record_;
+    next.rounds = {offer.round};
+    return change(next, [sender](const Status& marked) { sender->answer(marked); });
   }
   // The mark lets the earlier copy be deleted.
   if (!KUBUS_HOLDS(edges_.ports.log, step_for_offer(offer, copy_round()) == OfferStep::kAccept ||
@@ -207,11 +212,19 @@ void StandbyReplica::on_arrived(const RoundOffer& offer, const SenderPtr& sender
   });
 }
 
+// The source may have died between two volumes.
+void StandbyReplica::drop_broken_arrivals() {
+  const bus::Duration silence = edges_.ports.clock.now() - arrived_at_;
+  if (sender_ || silence < std::chrono::seconds(standbys::kCurrentSeconds)) return;
+  round_.reset();
+  snapshot_.reset();
+}
+
 // Later rounds have inherited a difference, so a full copy must replace them.
 void StandbyReplica::compare(const RoundOffer& offer) {
   if (compared_ && *compared_ != offer.compared) compared_.reset();
-  if (!compared_ && !is_damaged_ && shelf_.has_whole_round(record_, offer.compared))
-    compared_ = shelf_.pin(offer.compared);
+  if (!compared_ && !is_damaged_ && disk_.has_whole_round(record_, offer.compared))
+    compared_ = disk_.pin(offer.compared);
   if (!compared_ || offer.digest.empty() || std::exchange(compares_, true)) return;
   auto on_read = [this, expected = offer.digest](const Result<std::string>& digest) {
     compares_ = false;
@@ -228,7 +241,7 @@ void StandbyReplica::compare(const RoundOffer& offer) {
     round_.reset();
     compared_.reset();
   };
-  shelf_.digest(record_, compared_, lifetime_.bind(on_read));
+  disk_.digest(record_, compared_, lifetime_.bind(on_read));
 }
 
 // ---- the source's snapshots ----
@@ -256,13 +269,13 @@ Status StandbyReplica::admit(const SnapshotOffer& offer, const SenderPtr& sender
     return Error(Code::kForbidden, "the standby has no such volume");
   copy.name = snapshots::name_prefix(copy.volumes.front().claim) + "copy-" +
               offer.id.substr(0, kUniqueDigits);
-  if (is_damaged_ || offer.parent != copy_round() || shelf_.has_round(offer.volume, offer.id))
+  if (is_damaged_ || offer.parent != copy_round() || disk_.has_round(offer.volume, offer.id))
     return Error(Code::kUnavailable, "the standby's copy is changing");
   if (edges_.snapshots.is_tight())
     return Error(Code::kUnavailable, "the standby's pool has no room for snapshots");
 
   if (!snapshot_ || *snapshot_ != offer.id) snapshot_volumes_.clear();
-  snapshot_ = shelf_.pin(offer.id);
+  snapshot_ = disk_.pin(offer.id);
   sender_ = sender;
   const CopyPass pass{.directory = offer.volume,
                       .quota_bytes = volume->bytes * storage::kQuotaFactor,
@@ -279,9 +292,10 @@ Status StandbyReplica::admit(const SnapshotOffer& offer, const SenderPtr& sender
 
 void StandbyReplica::on_arrived(const SnapshotOffer& offer, const SnapshotRecord& copy,
                                 const SenderPtr& sender) {
+  arrived_at_ = edges_.ports.clock.now();
   snapshot_volumes_.push_back(offer.volume);
   if (offer.volume != offer.volumes.back()) return sender->answer({});
-  const StandbyShelf::Pin complete = std::move(snapshot_);
+  const StandbyDisk::Pin complete = std::move(snapshot_);
   if (snapshot_volumes_ != offer.volumes)
     return sender->answer(Error(Code::kUnavailable, "the standby has missed a part of it"));
   edges_.snapshots.keep_old_files(
@@ -289,14 +303,20 @@ void StandbyReplica::on_arrived(const SnapshotOffer& offer, const SnapshotRecord
 }
 
 void StandbyReplica::clone(const std::vector<moves::Volume>& volumes, const std::string& round,
-                           StandbyShelf::Done done) {
-  if ((is_damaged_ && !fails_over_) || saves_ || ends_ || !shelf_.has_whole_round(record_, round))
+                           StandbyDisk::Done done) {
+  if ((is_damaged_ && !fails_over_) || saves_ || ends_ || !disk_.has_whole_round(record_, round))
     return done(Error(Code::kUnavailable, "the standby's copy is changing"));
+  // The clone deletes what is in its place.
+  for (const moves::Volume& one : volumes) {
+    const auto mark = edges_.mover.marks().find(directory_name(one.name, true));
+    if (!KUBUS_HOLDS(edges_.ports.log, mark && mark->state == kIncomingMark))
+      return done(Error(Code::kInternal, one.name + " isn't marked as an incoming copy"));
+  }
   StandbyRecord next = record_;
   next.was_cloned = true;
   change(next, [this, volumes, round, done = std::move(done)](const Status& saved) {
     if (!saved) return done(saved);
-    shelf_.clone(volumes, shelf_.pin(round), done);
+    disk_.clone(volumes, disk_.pin(round), done);
   });
 }
 

@@ -9,7 +9,7 @@ class StandbyReplica {
  public:
   using SenderPtr = std::shared_ptr<MoveFiles::Sender>;
 
-  StandbyReplica(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord record);
+  StandbyReplica(const StandbyEdges& edges, StandbyDisk& disk, StandbyRecord record);
 
   const StandbyRecord& record() const { return record_; }
   standbys::Report report() const;
@@ -27,15 +27,16 @@ class StandbyReplica {
   Status admit(const SnapshotOffer& offer, const SenderPtr& sender);
   // See VolumeMover::Standbys.
   void clone(const std::vector<moves::Volume>& volumes, const std::string& round,
-             StandbyShelf::Done done);
+             StandbyDisk::Done done);
 
  private:
   bool has_copy() const;
   Status check_open() const;
   Status check_order(const RoundOffer& offer);
-  void change(const StandbyRecord& next, StandbyShelf::Done done);
+  void change(const StandbyRecord& next, StandbyDisk::Done done);
   void on_arrived(const RoundOffer& offer, const SenderPtr& sender);
   void on_arrived(const SnapshotOffer& offer, const SnapshotRecord& copy, const SenderPtr& sender);
+  void drop_broken_arrivals();
   void compare(const RoundOffer& offer);
   void end();
   void set_copy_aside(const StandbyRecord& next);
@@ -46,7 +47,7 @@ class StandbyReplica {
   void report_failover(const Object& move, const moves::Report& report);
 
   const StandbyEdges& edges_;
-  StandbyShelf& shelf_;
+  StandbyDisk& disk_;
   StandbyRecord record_;  // as on the disk, but rounds without changes advance `copy_time`
   Object standby_;
   bool saves_ = false, fails_over_ = false, compares_ = false, ends_ = false;
@@ -56,11 +57,12 @@ class StandbyReplica {
   int64_t compared_time_ = 0, differed_time_ = 0;
 
   // ---- the round that arrives ----
-  StandbyShelf::Pin round_, compared_;
+  StandbyDisk::Pin round_, compared_;
   std::map<std::string, std::string> parents_;  // of its volumes so far
-  StandbyShelf::Pin snapshot_;
+  StandbyDisk::Pin snapshot_;
   std::vector<std::string> snapshot_volumes_;  // that have arrived
   SenderPtr sender_;
+  bus::Instant arrived_at_;  // the last volume
   Lifetime lifetime_;
 };
 

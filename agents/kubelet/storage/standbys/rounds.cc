@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "schemas/bus/envelope_generated.h"
+#include "schemas/lib/base/check.h"
 #include "services/common/net/bytestream/tickets.h"
 
 namespace kubus::kubelet {
@@ -18,7 +19,7 @@ void RoundSender::set_copy(const PeerAnswer& answer, bool is_seen) {
   follows_ = is_seen ? answer.round : std::nullopt;
 }
 
-void RoundSender::send(StandbyShelf::Done done) {
+void RoundSender::send(StandbyDisk::Done done) {
   done_ = std::move(done);
   take();
 }
@@ -29,21 +30,21 @@ void RoundSender::take() {
     if (edges_.is_restored(record_.ns, one.claim))
       return finish(Error(Code::kUnavailable, "pvc/" + one.claim + " is being restored"));
   }
-  const auto history = shelf_.history();
+  const auto history = disk_.history();
   if (!history) return finish(history.error());
   time_ = edges_.ports.clock.wall_seconds();
-  round_ = shelf_.pin(
+  round_ = disk_.pin(
       round_name(edges_.ports.random.suffix(kRandomLetters), series_, history->next_number()));
   sends_digest_ = !digest_.empty();
   // A round that the standby lacks can't stand for unchanged files.
   StandbyRecord known = record_;
   if (!missing_.empty()) known.rounds.clear();
-  auto on_taken = [this, known](const Status& status) {
-    if (!status && status.error().code != Code::kAlreadyExists) return finish(status);
-    if (!status) round_ = shelf_.pin(known.rounds.front());
+  auto on_taken = [this](const Result<std::string>& round) {
+    if (!round) return finish(round.error());
+    round_ = disk_.pin(*round);
     offer(0);
   };
-  shelf_.take(known, round_, edges_.containers_of(record_), of_round_.bind(on_taken));
+  disk_.take(known, round_, edges_.containers_of(record_), of_round_.bind(on_taken));
 }
 
 // The parent itself may be why streams fail, so some attempts are full copies.
@@ -52,7 +53,7 @@ std::string RoundSender::parent_of(const std::string& volume) const {
   if (!record_.rounds.empty() && record_.rounds.front() == *round_) return *round_;
   if (failed_streams_ % kFullCopyEvery == kFullCopyEvery - 1) return "";
   for (const std::string& round : record_.rounds) {
-    if (!missing_.contains({volume, round}) && shelf_.has_round(volume, round)) return round;
+    if (!missing_.contains({volume, round}) && disk_.has_round(volume, round)) return round;
   }
   return "";
 }
@@ -102,7 +103,7 @@ void RoundSender::on_acknowledged() {
   follows_ = *round_;
   failed_streams_ = 0;
   free_at_ = edges_.ports.clock.now();
-  used_percent_ = shelf_.used_percent();
+  used_percent_ = disk_.used_percent();
   const std::vector<std::string> rounds{*round_};
   const bool is_new = record_.rounds != rounds || record_.copy_time == 0;
   record_.rounds = rounds;
@@ -114,14 +115,14 @@ void RoundSender::on_acknowledged() {
   }
   compare();
   if (!is_new && !sends_digest_) return finish({});
-  shelf_.save(record_, of_round_.bind(std::bind_front(&RoundSender::finish, this)));
+  disk_.save(record_, of_round_.bind(std::bind_front(&RoundSender::finish, this)));
 }
 
 // The rounds go on meanwhile, and tell the standby to keep the one that is compared.
 void RoundSender::compare() {
   if (compared_ || std::abs(time_ - record_.compared_at) < kCompareEverySeconds) return;
   compared_ = round_;
-  shelf_.digest(record_, compared_, lifetime_.bind([this](const Result<std::string>& digest) {
+  disk_.digest(record_, compared_, lifetime_.bind([this](const Result<std::string>& digest) {
     if (digest) {
       digest_ = *digest;
       return;
@@ -132,18 +133,38 @@ void RoundSender::compare() {
   }));
 }
 
-// In a pool whose use doesn't grow, the snapshots are not what fills it.
+bool RoundSender::is_stalled() const {
+  return edges_.ports.clock.now() - free_at_ >= std::chrono::seconds(standbys::kCurrentSeconds);
+}
+
+std::optional<SpareRounds::Reason> RoundSender::why_spare() const {
+  if (round_ || record_.rounds.empty()) return std::nullopt;
+  if (record_.rounds.size() > 1) return SpareRounds::Reason::kSurplus;
+  return is_stalled() ? std::optional(SpareRounds::Reason::kStalled) : std::nullopt;
+}
+
+void RoundSender::drop_spare() {
+  const auto reason = why_spare();
+  if (!KUBUS_HOLDS(edges_.ports.log, reason.has_value())) return;
+  if (reason == SpareRounds::Reason::kStalled) return give_up_rounds();
+  record_.rounds.resize(1);
+  disk_.save(record_, nullptr);
+}
+
+// In a pool whose use doesn't grow, the stream's snapshots are not what fills it.
 void RoundSender::give_way() {
   constexpr int64_t kAlmostFullPercent = 90, kFullPercent = 97;
-  const bus::Instant now = edges_.ports.clock.now();
-  if (!round_ && record_.rounds.empty()) free_at_ = now;
-  if (now - free_at_ < std::chrono::seconds(standbys::kCurrentSeconds)) return;
-  if (shelf_.used_percent() < std::clamp(used_percent_ + 1, kAlmostFullPercent, kFullPercent))
-    return;
+  if (!round_ && record_.rounds.empty()) free_at_ = edges_.ports.clock.now();
+  if (round_ && is_stalled() &&
+      disk_.used_percent() >= std::clamp(used_percent_ + 1, kAlmostFullPercent, kFullPercent))
+    give_up_rounds();
+}
+
+void RoundSender::give_up_rounds() {
   const std::string why = "the pool of node " + edges_.node + " is almost full";
   edges_.ports.log.warn(why + ", so the standby of " + record_.name + " will need a full copy");
   record_.rounds.clear();
-  shelf_.save(record_, nullptr);
+  disk_.save(record_, nullptr);
   lifetime_.end_callbacks();
   compared_.reset();
   digest_.clear();
@@ -156,7 +177,7 @@ void RoundSender::finish(const Status& status) {
   of_round_.end_callbacks();
   work_.reset();
   round_.reset();
-  if (const StandbyShelf::Done done = std::exchange(done_, nullptr)) done(status);
+  if (const StandbyDisk::Done done = std::exchange(done_, nullptr)) done(status);
 }
 
 }  // namespace kubus::kubelet

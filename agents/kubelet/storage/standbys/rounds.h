@@ -8,8 +8,8 @@ namespace kubus::kubelet {
 class RoundSender {
  public:
   // It changes and saves `record`, which outlives it.
-  RoundSender(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord& record)
-      : edges_(edges), shelf_(shelf), record_(record) {}
+  RoundSender(const StandbyEdges& edges, StandbyDisk& disk, StandbyRecord& record)
+      : edges_(edges), disk_(disk), record_(record) {}
 
   // Whether send() may be called. After a start or a failed round, the standby must be asked first.
   bool knows_copy() const { return knows_copy_; }
@@ -17,9 +17,12 @@ class RoundSender {
   void set_copy(const PeerAnswer& answer, bool is_seen);
   // After a success, the record's newest round has all writes from before this call, and the
   // standby has marked it.
-  void send(StandbyShelf::Done done);
-  // Gives up the snapshots that a slow or dead standby holds, if the pool is almost full.
+  void send(StandbyDisk::Done done);
+  // Ends a slow stream and gives up its snapshots, if the pool is almost full.
   void give_way();
+  // Returns nothing while a round is under way, or the next one needs what is there.
+  std::optional<SpareRounds::Reason> why_spare() const;
+  void drop_spare();
 
  private:
   void take();
@@ -28,10 +31,12 @@ class RoundSender {
   void on_sent(size_t index, const std::string& parent, const Status& status);
   void on_acknowledged();
   void compare();
+  bool is_stalled() const;
+  void give_up_rounds();
   void finish(const Status& status);
 
   const StandbyEdges& edges_;
-  StandbyShelf& shelf_;
+  StandbyDisk& disk_;
   StandbyRecord& record_;
 
   static constexpr size_t kRandomLetters = 10;
@@ -41,8 +46,8 @@ class RoundSender {
   std::optional<std::string> follows_;  // see RoundOffer
 
   // ---- the round ----
-  StandbyShelf::Done done_;
-  StandbyShelf::Pin round_;
+  StandbyDisk::Done done_;
+  StandbyDisk::Pin round_;
   int64_t time_ = 0;
   bool sends_digest_ = false;
   MoveFiles::Work work_;
@@ -52,8 +57,8 @@ class RoundSender {
   int failed_streams_ = 0;
   // When the snapshots last held no space, and the pool's use then.
   bus::Instant free_at_ = edges_.ports.clock.now();
-  int64_t used_percent_ = shelf_.used_percent();
-  StandbyShelf::Pin compared_;
+  int64_t used_percent_ = disk_.used_percent();
+  StandbyDisk::Pin compared_;
   std::string digest_;
   Lifetime lifetime_;
 };

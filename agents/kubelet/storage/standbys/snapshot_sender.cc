@@ -7,10 +7,10 @@
 
 namespace kubus::kubelet {
 
-SnapshotSender::SnapshotSender(const StandbyEdges& edges, StandbyShelf& shelf,
+SnapshotSender::SnapshotSender(const StandbyEdges& edges, StandbyDisk& disk,
                                const StandbyRecord& record)
     : edges_(edges),
-      shelf_(shelf),
+      disk_(disk),
       record_(record),
       not_before_((record.copy_time != 0 ? record.copy_time : edges.ports.clock.wall_seconds()) -
                   standbys::kCurrentSeconds) {}
@@ -40,10 +40,10 @@ void SnapshotSender::send(std::function<void()> done) {
 
 void SnapshotSender::send_next() {
   if (chosen_.empty() || record_.rounds.empty()) return std::exchange(done_, nullptr)();
-  parent_ = shelf_.pin(record_.rounds.front());
-  snapshot_ = shelf_.pin(chosen_.back().id);
-  shelf_.copy_snapshot(chosen_.back().volumes, snapshot_,
-                       lifetime_.bind([this](const Status& s) { s ? offer(0) : finish(s); }));
+  parent_ = disk_.pin(record_.rounds.front());
+  snapshot_ = disk_.pin(chosen_.back().id);
+  disk_.copy_snapshot(chosen_.back().volumes, snapshot_,
+                      lifetime_.bind([this](const Status& s) { s ? offer(0) : finish(s); }));
 }
 
 void SnapshotSender::offer(size_t index) {

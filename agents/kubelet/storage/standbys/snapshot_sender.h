@@ -9,7 +9,7 @@ namespace kubus::kubelet {
 class SnapshotSender {
  public:
   // `record` outlives it.
-  SnapshotSender(const StandbyEdges& edges, StandbyShelf& shelf, const StandbyRecord& record);
+  SnapshotSender(const StandbyEdges& edges, StandbyDisk& disk, const StandbyRecord& record);
 
   // Chooses the snapshots for the next send(). Call it before a round, so that none is newer than
   // the standby's copy.
@@ -23,13 +23,13 @@ class SnapshotSender {
   void finish(const Status& status);
 
   const StandbyEdges& edges_;
-  StandbyShelf& shelf_;
+  StandbyDisk& disk_;
   const StandbyRecord& record_;
   int64_t not_before_;                   // earlier snapshots differ so much that rounds would wait
   std::map<std::string, int> attempts_;  // that are left, by id
   std::vector<SnapshotOffer> chosen_;    // the last one is being sent
   std::function<void()> done_;
-  StandbyShelf::Pin snapshot_, parent_;
+  StandbyDisk::Pin snapshot_, parent_;
   MoveFiles::Work work_;
   Lifetime lifetime_;
 };

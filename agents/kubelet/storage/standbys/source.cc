@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "schemas/lib/base/check.h"
 #include "services/common/kinds/backups/restores.h"
 #include "services/common/kinds/storage/storage.h"
 
@@ -20,15 +21,16 @@ bool is_store_answer(const Result<Object>& read) {
 
 }  // namespace
 
-StandbySource::StandbySource(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord record,
+StandbySource::StandbySource(const StandbyEdges& edges, StandbyDisk& disk, StandbyRecord record,
                              bool is_new)
     : edges_(edges),
-      shelf_(shelf),
+      disk_(disk),
       record_(std::move(record)),
-      rounds_(edges, shelf, record_),
-      snapshots_(edges, shelf, record_),
+      rounds_(edges, disk, record_),
+      snapshots_(edges, disk, record_),
       is_confirmed_(!record_.is_paired),
-      is_saved_(!is_new) {
+      is_saved_(!is_new),
+      is_in_store_(is_new) {
   continue_after({});
 }
 
@@ -56,12 +58,12 @@ std::string StandbySource::why_unusable() const {
 
 Status StandbySource::check_valid() const {
   if (is_confirmed_ && !is_outdated()) return {};
-  if (!shelf_.has_pool())
+  if (!disk_.has_pool())
     return Error(Code::kUnavailable, "the pool of node " + edges_.node + " isn't mounted");
   return Error(Code::kUnavailable,
                fmt::format("pvc/{} {}. {}{} anyway, run `touch {}` there as root",
                            record_.volumes.front().claim, why_unusable(), standbys::kHowToOverrule,
-                           edges_.node, shelf_.overrule_file(record_)));
+                           edges_.node, disk_.overrule_file(record_)));
 }
 
 void StandbySource::confirm() {
@@ -84,14 +86,13 @@ void StandbySource::overrule() {
   if (std::exchange(is_superseded_, false)) record_.is_paired = false;
   if (is_outdated()) record_.given_up_round = std::exchange(record_.newer_round, "");
   answer_.reset();
-  shelf_.save(record_, nullptr);
+  disk_.save(record_, nullptr);
   is_confirmed_ = true;
   edges_.wake_pods();
 }
 
 void StandbySource::watch() {
-  if (std::error_code code; std::filesystem::remove(shelf_.overrule_file(record_), code))
-    overrule();
+  if (std::error_code code; std::filesystem::remove(disk_.overrule_file(record_), code)) overrule();
   if (is_superseded_ || is_outdated()) kill_containers();  // one may have been starting
   // Only the kubelet has restarted.
   if (!is_confirmed_ && !edges_.containers_of(record_).empty()) confirm();
@@ -135,14 +136,14 @@ void StandbySource::on_answer(const Result<PeerAnswer>& answer) {
 // round.
 Result<bool> StandbySource::compare_with(const PeerAnswer& answer) {
   const std::string round = answer.round.value_or("");
-  const auto is_seen = shelf_.has_seen(round);
+  const auto is_seen = disk_.has_seen(round);
   if (!is_seen) return is_seen;
   const bool is_newer = !*is_seen && is_numbered_round(round) && round != record_.given_up_round;
   // A standby that is starting may have a copy that it can't read yet.
   const bool is_certain = is_newer || answer.confirmation == Confirmation::kValid;
   if (is_certain && is_newer != is_outdated()) {
     record_.newer_round = is_newer ? round : "";
-    shelf_.save(record_, nullptr);
+    disk_.save(record_, nullptr);
     is_newer ? kill_containers() : edges_.wake_pods();
   }
   return *is_seen || round.empty();
@@ -160,13 +161,15 @@ void StandbySource::retry(const Error& error, bus::Duration delay) {
     edges_.ports.log.warn(
         fmt::format("the standby of {}/{}: {}", record_.ns, record_.name, error_));
   continue_after(delay);
-  for (const auto& done : std::exchange(flushes_, {})) done(Error(Code::kUnavailable, error_));
+  for (const auto& [what, done] : std::exchange(flushes_, {}))
+    done(Error(Code::kUnavailable, error_));
 }
 
-void StandbySource::flush(VolumeMover::RoundDone done, int attempts) {
-  flushes_.emplace_back([this, done = std::move(done), attempts](const Result<std::string>& round) {
-    round || attempts == 1 ? done(round) : flush(done, attempts - 1);
-  });
+void StandbySource::flush(Flush what, VolumeMover::RoundDone done, int attempts) {
+  auto on_round = [this, what, done = std::move(done), attempts](const Result<std::string>& round) {
+    round || attempts == 1 ? done(round) : flush(what, done, attempts - 1);
+  };
+  flushes_.emplace_back(what, on_round);
   if (is_idle_) continue_after({});
 }
 
@@ -209,6 +212,7 @@ void StandbySource::act_on(const Reading& reading) {
       .is_restored = reading.restore != record_.restore,
       .is_confirmed = is_confirmed_,
       .answer = answer_};
+  is_in_store_ = has_standby;
   if (has_standby) {
     const StandbyRecord now = new_standby_record(StandbyRole::kSource, reading.standby);
     if (std::exchange(record_.endpoint, now.endpoint) != now.endpoint) is_saved_ = false;
@@ -225,7 +229,7 @@ void StandbySource::act_on(const Reading& reading) {
   if (answer_ == Confirmation::kValid && !std::exchange(record_.is_paired, true)) is_saved_ = false;
   if (is_saved_ && !found.is_restored) return prepare_round();
   record_.restore = reading.restore;
-  shelf_.save(record_, lifetime_.bind([this](const Status& saved) {
+  disk_.save(record_, lifetime_.bind([this](const Status& saved) {
     is_saved_ = saved.ok();
     if (!saved) return retry(saved.error());
     prepare_round();
@@ -265,17 +269,23 @@ void StandbySource::send_round() {
       bus::Duration rest = error_.empty() ? std::chrono::seconds(1) : kRoundEvery / 2;
       if (code == Code::kInternal || code == Code::kInvalid) rest += took * kRestFactor;
       retry(status.error(), rest);
-      for (const auto& done : flushes) done(status.error());
+      for (const auto& [what, done] : flushes) done(status.error());
       return;
     }
     error_.clear();
     if (!is_superseded_) answer_.reset();
     ask_at_ = began + kRoundEvery + kAskStandbyEvery;
     // The source may give its round up meanwhile.
-    snapshots_.send([this, began, flushes, round = record_.rounds.front()] {
+    auto answer = [flushes, round = record_.rounds.front()](Flush ended) {
+      for (const auto& [what, done] : flushes) {
+        if (what == ended) done(round);
+      }
+    };
+    answer(Flush::kRound);
+    snapshots_.send([this, began, answer] {
       const bus::Duration rest = kRoundEvery - (edges_.ports.clock.now() - began);
       continue_after(flushes_.empty() ? std::max(rest, bus::Duration()) : bus::Duration());
-      for (const auto& done : flushes) done(round);
+      answer(Flush::kRoundAndSnapshots);
     });
   });
 }
@@ -284,7 +294,7 @@ void StandbySource::send_round() {
 void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
   constexpr size_t kUniqueDigits = 8;
   supersede();
-  if (!shelf_.has_pool()) return retry({Code::kUnavailable, "the pool isn't mounted"}, kRoundEvery);
+  if (!disk_.has_pool()) return retry({Code::kUnavailable, "the pool isn't mounted"}, kRoundEvery);
   // They write until the kill takes effect.
   if (!edges_.containers_of(record_).empty())
     return retry({Code::kUnavailable, "pvc/" + left.front().claim + " is still in use"});
@@ -320,6 +330,12 @@ void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
 
 void StandbySource::discard(std::vector<snapshots::Volume> volumes) {
   if (volumes.empty()) return end();
+  const auto kept = edges_.snapshots.records().find(record_.uid);
+  const bool is_kept =
+      kept != edges_.snapshots.records().end() && kept->second.has_volume(volumes.back().name);
+  if (!is_kept) return retry({Code::kUnavailable, "the snapshot of the old files is gone"});
+  if (!KUBUS_HOLDS(edges_.ports.log, edges_.containers_of(record_).empty()))
+    return retry({Code::kUnavailable, "the old files are in use"});
   const std::string directory = directory_name(volumes.back().name, true);
   volumes.pop_back();
   const MoveMark mark{.state = std::string(kOutdatedMark), .target = record_.peer, .to_pool = true};
@@ -333,7 +349,7 @@ void StandbySource::discard(std::vector<snapshots::Volume> volumes) {
 void StandbySource::end() {
   record_.role = StandbyRole::kSpare;
   record_.ended_at = edges_.ports.clock.wall_seconds();
-  shelf_.save(record_, lifetime_.bind([this](const Status& saved) {
+  disk_.save(record_, lifetime_.bind([this](const Status& saved) {
     if (!saved) return retry(saved.error());
     has_ended_ = true;
   }));

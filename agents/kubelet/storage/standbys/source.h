@@ -11,19 +11,22 @@ namespace kubus::kubelet {
 class StandbySource {
  public:
   // `is_new`: the store has just confirmed the files, and the record isn't on the disk yet.
-  StandbySource(const StandbyEdges& edges, StandbyShelf& shelf, StandbyRecord record, bool is_new);
+  StandbySource(const StandbyEdges& edges, StandbyDisk& disk, StandbyRecord record, bool is_new);
 
   const StandbyRecord& record() const { return record_; }
   bool has_ended() const { return has_ended_; }
-  // Whether it has compared its files with the standby's copy, or has found the standby silent.
-  bool has_asked() const { return has_asked_; }
+  // Whether the store has this pair, and the source has compared its files with the standby's copy
+  // or has found the standby silent.
+  bool has_checked_files() const { return is_in_store_ && has_asked_; }
+  RoundSender& rounds() { return rounds_; }
   standbys::Report report() const;
   // Returns why nothing may use the volumes now.
   Status check_valid() const;
   // Must be called each second.
   void watch();
+  enum class Flush : uint8_t { kRound, kRoundAndSnapshots };
   // See VolumeMover::Standbys. The next step may be repeating a failure, so `attempts` can help.
-  void flush(VolumeMover::RoundDone done, int attempts = 1);
+  void flush(Flush what, VolumeMover::RoundDone done, int attempts = 1);
 
  private:
   struct Reading {
@@ -56,17 +59,17 @@ class StandbySource {
   void end();
 
   const StandbyEdges& edges_;
-  StandbyShelf& shelf_;
+  StandbyDisk& disk_;
   StandbyRecord record_;
   RoundSender rounds_;
   SnapshotSender snapshots_;
-  bool is_confirmed_, is_saved_;
+  bool is_confirmed_, is_saved_, is_in_store_;
   bool is_superseded_ = false, is_idle_ = false, has_ended_ = false, asks_ = false;
   bool has_asked_ = false;
   std::optional<Confirmation> answer_;  // since the last acknowledged round
   bus::Instant ask_at_;
   std::string error_;
-  std::vector<VolumeMover::RoundDone> flushes_;  // that wait for the next round
+  std::vector<std::pair<Flush, VolumeMover::RoundDone>> flushes_;  // that wait for the next round
   std::unique_ptr<bus::Timer> timer_;
   Lifetime lifetime_;
 };

@@ -12,20 +12,26 @@
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
+namespace {
+
+constexpr std::chrono::seconds kAwaitStore{10}, kAwaitPresentPair{5};
+
+}  // namespace
 
 StandbyAgent::StandbyAgent(StandbyEdges edges, std::shared_ptr<Subvolumes> subvolumes,
                            std::string state_dir)
     : edges_(std::move(edges)),
-      shelf_(edges_.ports, std::move(subvolumes), std::move(state_dir)),
+      disk_(edges_.ports, std::move(subvolumes), std::move(state_dir)),
       standbys_(edges_.ports, edges_.client,
                 {.kind = &standbys::kind(),
                  .field_selector = "spec.nodeName=" + edges_.node,
-                 .node = edges_.node}) {
-  for (const auto& [uid, record] : shelf_.records()) {
+                 .node = edges_.node}),
+      await_store_until_(edges_.ports.clock.now() + kAwaitStore) {
+  for (const auto& [uid, record] : disk_.records()) {
     if (record.role == StandbyRole::kSource)
-      sources_[uid] = std::make_unique<StandbySource>(edges_, shelf_, record, /*is_new=*/false);
+      sources_[uid] = std::make_unique<StandbySource>(edges_, disk_, record, /*is_new=*/false);
     if (record.role == StandbyRole::kReplica)
-      replicas_[uid] = std::make_unique<StandbyReplica>(edges_, shelf_, record);
+      replicas_[uid] = std::make_unique<StandbyReplica>(edges_, disk_, record);
   }
   edges_.files.on_question = std::bind_front(&StandbyAgent::answer, this);
   edges_.mover.use(this);
@@ -42,12 +48,33 @@ StandbyAgent::~StandbyAgent() {
 
 std::vector<snapshots::Volume> StandbyAgent::copied_volumes() const {
   std::vector<snapshots::Volume> out;
-  for (const auto& [uid, record] : shelf_.records()) {
+  for (const auto& [uid, record] : disk_.records()) {
     if (record.role != StandbyRole::kReplica) continue;
     for (const moves::Volume& one : record.volumes)
       out.push_back({one.claim, one.name, one.pool_bytes});
   }
   return out;
+}
+
+std::vector<SpareRounds> StandbyAgent::spare_rounds() const {
+  std::vector<SpareRounds> out;
+  auto add = [&](const StandbyRecord& record, SpareRounds::Reason reason) {
+    out.push_back({record.uid, reason, record.ended_at});
+    for (const moves::Volume& one : record.volumes) out.back().volumes.push_back(one.name);
+  };
+  for (const StandbyRecord& record : disk_.ended_with_rounds())
+    add(record, SpareRounds::Reason::kEnded);
+  for (const auto& [uid, source] : sources_) {
+    const auto reason = source->rounds().why_spare();
+    if (reason && source->record().is_active()) add(source->record(), *reason);
+  }
+  return out;
+}
+
+void StandbyAgent::drop_rounds(const std::string& uid) {
+  if (sources_.contains(uid) && sources_.at(uid)->record().is_active())
+    return sources_.at(uid)->rounds().drop_spare();
+  disk_.drop_rounds(disk_.records().at(uid));
 }
 
 void StandbyAgent::wake(bus::Duration delay) {
@@ -56,9 +83,12 @@ void StandbyAgent::wake(bus::Duration delay) {
 
 void StandbyAgent::watch() {
   constexpr std::chrono::seconds kWatchEvery{1}, kAwaitPool{5};
-  const bool has_pool = shelf_.has_pool();
-  wake(has_pool || !shelf_.records().empty() ? kWatchEvery : kAwaitPool);
+  const bool has_pool = disk_.has_pool();
+  wake(has_pool || !disk_.records().empty() ? kWatchEvery : kAwaitPool);
+  constexpr std::chrono::milliseconds kWhilePodsWait{100};
+  hold_paired_volumes();
   drop_ended_sources();
+  if (has_pool && (await_store_until_ || !held_.empty())) wake(kWhilePodsWait);
   std::erase_if(replicas_, [](const auto& one) { return !one.second->record().is_active(); });
   for (const auto& [uid, source] : sources_) source->watch();
   export_ages();
@@ -66,20 +96,30 @@ void StandbyAgent::watch() {
   if (!std::exchange(follows_, true)) standbys_.start();
   if (standbys_.synced()) follow_standbys();
   find_sources();
-  shelf_.tidy(edges_.snapshots.is_tight());
+  disk_.tidy(edges_.snapshots.is_tight());
 }
 
-// A disk image can be from before a switch and the switch back. Only the next pair notices that.
+// A disk image can be from before its volumes got their present standby. Then only the store knows
+// of that pair, and only that pair notices that the files are old.
+void StandbyAgent::hold_paired_volumes() {
+  const bus::Instant now = edges_.ports.clock.now();
+  if (!await_store_until_ || (!edges_.volumes.synced() && now < *await_store_until_)) return;
+  await_store_until_.reset();
+  for (const auto& [key, volume] : edges_.volumes.all()) {
+    if (volume.annotation(standbys::kNameOnVolume)) held_[key.second] = now + kAwaitPresentPair;
+  }
+  if (disk_.has_pool()) edges_.wake_pods();
+}
+
 void StandbyAgent::drop_ended_sources() {
-  constexpr std::chrono::seconds kAwaitNextPair{5};
   const bus::Instant now = edges_.ports.clock.now();
   for (const auto& [uid, source] : sources_) {
     for (const moves::Volume& one : source->record().volumes) {
       if (!source->has_ended()) {
-        if (source->has_asked() && held_.contains(one.name)) held_[one.name] = now;
+        if (source->has_checked_files() && held_.contains(one.name)) held_[one.name] = now;
       } else if (!source->check_valid()) {
         const bool is_here = edges_.files.has_directory(directory_name(one.name, true));
-        held_[one.name] = is_here ? now + kAwaitNextPair : now;
+        held_[one.name] = is_here ? now + kAwaitPresentPair : now;
       }
     }
   }
@@ -161,8 +201,8 @@ void StandbyAgent::begin_source(const Object& standby, const std::string& restor
     return;
   }
   record.restore = restore;
-  shelf_.inherit(&record);
-  sources_[record.uid] = std::make_unique<StandbySource>(edges_, shelf_, record, /*is_new=*/true);
+  disk_.inherit(&record);
+  sources_[record.uid] = std::make_unique<StandbySource>(edges_, disk_, record, /*is_new=*/true);
   edges_.wake_pods();  // root may just have put the files back
 }
 
@@ -172,19 +212,24 @@ bool StandbyAgent::is_source_of(const std::string& volume) const {
 }
 
 Status StandbyAgent::check_free(const std::string& volume) const {
-  if (held_.contains(volume))
-    return Error(Code::kUnavailable, volume + " waits for the answer of its new standby");
+  bool is_paired = false;
   for (const auto& [uid, source] : sources_) {
-    if (source->record().has_volume(volume)) return source->check_valid();
+    if (!source->record().has_volume(volume)) continue;
+    if (Status s = source->check_valid(); !s) return s;
+    is_paired = source->record().is_paired;
   }
+  if (held_.contains(volume))
+    return Error(Code::kUnavailable, volume + " waits for the answer of its standby");
+  if (await_store_until_ && !is_paired && edges_.files.has_directory(directory_name(volume, true)))
+    return Error(Code::kUnavailable, volume + " waits until the control plane names its standby");
   if (is_taken(volume)) return {};
-  return shelf_.check_readable(volume);
+  return disk_.check_readable(volume);
 }
 
 void StandbyAgent::flush(const std::string& uid, VolumeMover::RoundDone done) {
   if (!sources_.contains(uid))
     return done(Error(Code::kUnavailable, "the standby is being set up"));
-  sources_.at(uid)->flush(std::move(done));
+  sources_.at(uid)->flush(StandbySource::Flush::kRoundAndSnapshots, std::move(done));
 }
 
 void StandbyAgent::catch_up(const std::vector<std::string>& volumes, bus::Duration limit,
@@ -204,7 +249,8 @@ void StandbyAgent::catch_up(const std::vector<std::string>& volumes, bus::Durati
       if (!round) at->second.status = round.error();
       if (--at->second.missing == 0) end_catch_up(id, at->second.status);
     };
-    source->flush(on_round, kAttempts);
+    using enum StandbySource::Flush;
+    source->flush(volumes.empty() ? kRoundAndSnapshots : kRound, on_round, kAttempts);
   }
   if (missing == 0) return done({});
   auto on_deadline = [this, id] {
@@ -256,7 +302,7 @@ Status StandbyAgent::check_new_replica(const StandbyRecord& record) const {
         return refusal("can't set its old files aside yet: " + source->report().error);
     }
     if (is_taken(one.name)) return refusal("is ending the previous standby");
-    if (Status s = shelf_.check_readable(one.name); !s) return s;
+    if (Status s = disk_.check_readable(one.name); !s) return s;
     const std::string directory = directory_name(one.name, true);
     if (edges_.files.has_directory(directory)) {
       return refusal(
@@ -282,8 +328,8 @@ void StandbyAgent::follow_standbys() {
       refusals_[record.uid] = s.error().message;
       continue;
     }
-    shelf_.inherit(&record);
-    replicas_[record.uid] = std::make_unique<StandbyReplica>(edges_, shelf_, record);
+    disk_.inherit(&record);
+    replicas_[record.uid] = std::make_unique<StandbyReplica>(edges_, disk_, record);
   }
   for (const auto& [uid, replica] : replicas_) {
     const Object object = standbys_.find(replica->record().ns, replica->record().name);
@@ -292,15 +338,15 @@ void StandbyAgent::follow_standbys() {
 }
 
 Confirmation StandbyAgent::confirmation_of(const std::string& uid) const {
-  const auto record = shelf_.records().find(uid);
-  if (record != shelf_.records().end() && record->second.role == StandbyRole::kPromoted)
+  const auto record = disk_.records().find(uid);
+  if (record != disk_.records().end() && record->second.role == StandbyRole::kPromoted)
     return Confirmation::kSuperseded;
   return replicas_.contains(uid) ? replicas_.at(uid)->confirmation() : Confirmation::kUnknown;
 }
 
 PeerAnswer StandbyAgent::answer(const std::string& subject) const {
   if (is_numbered_round(subject)) {
-    const auto is_seen = shelf_.has_seen(subject);
+    const auto is_seen = disk_.has_seen(subject);
     if (!is_seen) return {Confirmation::kUndecided};
     return {*is_seen ? Confirmation::kValid : Confirmation::kSuperseded};
   }

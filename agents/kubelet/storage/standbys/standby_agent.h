@@ -16,12 +16,14 @@ class StandbyAgent final : public VolumeMover::Standbys {
   // Returns why nothing may begin to use, move or delete the volume's directory now.
   Status check_free(const std::string& volume) const;
   std::vector<standbys::Report> reports() const;
-  std::vector<Holder> holders_of(const Subvolume& round) const { return shelf_.holders_of(round); }
+  std::vector<Holder> holders_of(const Subvolume& round) const { return disk_.holders_of(round); }
   // Returns the volumes whose standby this node is.
   std::vector<snapshots::Volume> copied_volumes() const;
+  std::vector<SpareRounds> spare_rounds() const;
+  void drop_rounds(const std::string& uid);  // those that spare_rounds() has just returned
   // Calls back once the standbys of these volumes have all writes from before this call, or with
-  // the reason why one hasn't within `limit`. No volumes: all of the node. It may call back at
-  // once.
+  // the reason why one hasn't within `limit`. No volumes: all of the node, with their new
+  // snapshots. It may call back at once.
   void catch_up(const std::vector<std::string>& volumes, bus::Duration limit, MoveFiles::Done done);
   // The steps of a shutdown, which can be repeated. Once no container runs, send_last_rounds()
   // returns whether they are still under way. They end soon after the Pods' grace period.
@@ -53,6 +55,7 @@ class StandbyAgent final : public VolumeMover::Standbys {
   void wake(bus::Duration delay = {});
   void watch();
   void export_ages();
+  void hold_paired_volumes();
   void drop_ended_sources();
   void end_catch_up(uint64_t id, const Status& status);
   bool is_taken(const std::string& volume) const;
@@ -64,7 +67,7 @@ class StandbyAgent final : public VolumeMover::Standbys {
   PeerAnswer answer(const std::string& subject) const;
 
   StandbyEdges edges_;
-  StandbyShelf shelf_;
+  StandbyDisk disk_;
   kit::Informer standbys_;
   bool follows_ = false;
   // By the uid of the VolumeStandby.
@@ -73,7 +76,9 @@ class StandbyAgent final : public VolumeMover::Standbys {
   std::map<std::string, std::string> refusals_;
   std::set<ObjectKey> reading_;
   std::map<ObjectKey, std::string> without_files_;  // uids of those whose source this node would be
-  // Volumes whose pair has ended unconfirmed, and how long they wait for the next pair's standby.
+  // Until when all volumes wait for the store to name their standbys; nothing: it has.
+  std::optional<bus::Instant> await_store_until_;
+  // Volumes whose present pair hasn't checked them, and how long they wait for its standby.
   std::map<std::string, bus::Instant> held_;
   std::map<uint64_t, CatchUp> catch_ups_;
   uint64_t last_catch_up_ = 0;

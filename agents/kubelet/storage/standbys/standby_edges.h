@@ -3,7 +3,7 @@
 
 #include "agents/kubelet/storage/moves/mover.h"
 #include "agents/kubelet/storage/snapshots/snapshot_keeper.h"
-#include "agents/kubelet/storage/standbys/shelf.h"
+#include "agents/kubelet/storage/standbys/standby_disk.h"
 
 namespace kubus::kubelet {
 

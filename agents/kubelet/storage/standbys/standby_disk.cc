@@ -1,4 +1,4 @@
-#include "agents/kubelet/storage/standbys/shelf.h"
+#include "agents/kubelet/storage/standbys/standby_disk.h"
 
 #include <unistd.h>
 
@@ -7,6 +7,7 @@
 
 #include "agents/kubelet/storage/moves/move_files.h"
 #include "bus/ports/lanes.h"
+#include "schemas/lib/base/check.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/storage/pools.h"
 #include "services/common/kinds/storage/snapshots.h"
@@ -14,13 +15,13 @@
 namespace kubus::kubelet {
 namespace {
 
-using ShelfPaths = std::vector<std::filesystem::path>;
+using DiskPaths = std::vector<std::filesystem::path>;
 
 // Rounds share the second lane with all else that freezes containers or replaces a volume.
-constexpr std::string_view kShelfLane = "standbys", kFreezerLane = "snapshots";
+constexpr std::string_view kDiskLane = "standbys", kFreezerLane = "snapshots";
 
-ShelfPaths sorted_entries(const std::filesystem::path& directory) {
-  ShelfPaths out;
+DiskPaths sorted_entries(const std::filesystem::path& directory) {
+  DiskPaths out;
   std::error_code code;
   for (std::filesystem::directory_iterator at(directory, code), end; !code && at != end;
        at.increment(code))
@@ -93,8 +94,8 @@ struct RoundFiles {
 
 }  // namespace
 
-StandbyShelf::StandbyShelf(bus::Ports ports, std::shared_ptr<Subvolumes> subvolumes,
-                           std::string state_dir)
+StandbyDisk::StandbyDisk(bus::Ports ports, std::shared_ptr<Subvolumes> subvolumes,
+                         std::string state_dir)
     : ports_(ports), subvolumes_(std::move(subvolumes)), state_dir_(std::move(state_dir)) {
   for (const auto& path : sorted_entries(state_dir_ + "/standbys")) {
     if (path.extension() != ".json") continue;
@@ -105,7 +106,7 @@ StandbyShelf::StandbyShelf(bus::Ports ports, std::shared_ptr<Subvolumes> subvolu
   }
 }
 
-void StandbyShelf::run(std::string_view lane, std::function<Status()> job, Done done) {
+void StandbyDisk::run(std::string_view lane, std::function<Status()> job, Done done) {
   auto status = std::make_shared<Status>();
   ports_.workers.run(
       lane, [status, job = std::move(job)] { *status = job(); },
@@ -114,15 +115,15 @@ void StandbyShelf::run(std::string_view lane, std::function<Status()> job, Done 
 
 // ---- records ----
 
-std::string StandbyShelf::record_file(const std::string& uid) const {
+std::string StandbyDisk::record_file(const std::string& uid) const {
   return state_dir_ + "/standbys/" + uid + ".json";
 }
 
-std::string StandbyShelf::overrule_file(const StandbyRecord& record) const {
+std::string StandbyDisk::overrule_file(const StandbyRecord& record) const {
   return state_dir_ + "/standbys/" + record.uid + ".valid";
 }
 
-Status StandbyShelf::check_readable(const std::string& volume) const {
+Status StandbyDisk::check_readable(const std::string& volume) const {
   for (const std::string& uid : unreadable_) {
     if (records_.contains(uid) || !exists(record_file(uid))) continue;
     if (!exists(folder_of_rounds(state_dir_, volume))) break;
@@ -133,7 +134,7 @@ Status StandbyShelf::check_readable(const std::string& volume) const {
   return {};
 }
 
-void StandbyShelf::save(const StandbyRecord& record, Done done) {
+void StandbyDisk::save(const StandbyRecord& record, Done done) {
   std::vector<Pin> pins;
   pins.reserve(record.rounds.size());
   for (const std::string& round : record.rounds) pins.push_back(pin(round));
@@ -144,7 +145,7 @@ void StandbyShelf::save(const StandbyRecord& record, Done done) {
     return s ? sync_directory(folder) : s;
   };
   const auto saving = saving_.insert(record.uid);
-  run(kShelfLane, job, [this, record, pins, saving, done = std::move(done)](const Status& status) {
+  run(kDiskLane, job, [this, record, pins, saving, done = std::move(done)](const Status& status) {
     saving_.erase(saving);
     if (status) records_[record.uid] = record;
     if (!status) ports_.log.warn("recording a standby: " + status.error().message);
@@ -152,45 +153,52 @@ void StandbyShelf::save(const StandbyRecord& record, Done done) {
   });
 }
 
-void StandbyShelf::inherit(StandbyRecord* record) const {
+void StandbyDisk::inherit(StandbyRecord* record) const {
   for (const auto& [uid, other] : records_) {
     if (other.shares_volume(*record) && !other.is_damaged)
       record->rounds.insert(record->rounds.end(), other.rounds.begin(), other.rounds.end());
   }
 }
 
-// A dead source may ask about a switch long after it.
-void StandbyShelf::expire(StandbyRecord record, bool is_pool_tight) {
-  constexpr int64_t kRememberSwitchSeconds = 366 * snapshots::kKeptSeconds, kHeirSeconds = 60;
-  const int64_t age = ports_.clock.wall_seconds() - record.ended_at;
-  if (record.rounds.empty()) {
-    if (record.role == StandbyRole::kPromoted && age < kRememberSwitchSeconds) return;
-    std::error_code code;
-    std::filesystem::remove(record_file(record.uid), code);
-    if (!code) records_.erase(record.uid);
-    return;
+std::vector<StandbyRecord> StandbyDisk::ended_with_rounds() const {
+  std::vector<StandbyRecord> out;
+  for (const auto& [uid, record] : records_) {
+    if (!record.is_active() && !record.rounds.empty() && !saving_.contains(uid))
+      out.push_back(record);
   }
-  const bool has_heir = std::ranges::any_of(records_, [&](const auto& other) {
-    return other.second.is_active() && other.second.shares_volume(record);
-  });
-  const bool needs_room = age >= kHeirSeconds && is_pool_tight;
-  if (!has_heir && !needs_room && age < snapshots::kKeptSeconds) return;
-  record.rounds.clear();
-  save(record, nullptr);
+  return out;
 }
 
-void StandbyShelf::tidy(bool is_pool_tight) {
-  std::vector<StandbyRecord> ended;
-  for (const auto& [uid, record] : records_) {
-    if (!record.is_active() && !saving_.contains(uid)) ended.push_back(record);
+void StandbyDisk::drop_rounds(StandbyRecord ended) {
+  if (!KUBUS_HOLDS(ports_.log, !ended.is_active())) return;
+  ended.rounds.clear();
+  save(ended, nullptr);
+}
+
+void StandbyDisk::tidy(bool is_pool_tight) {
+  // A dead source may ask about a switch long after it.
+  constexpr int64_t kRememberSwitchSeconds = 366 * snapshots::kKeptSeconds;
+  for (const StandbyRecord& ended : ended_with_rounds()) {
+    const bool has_heir = std::ranges::any_of(records_, [&](const auto& other) {
+      return other.second.is_active() && other.second.shares_volume(ended);
+    });
+    if (has_heir) drop_rounds(ended);
   }
-  for (StandbyRecord& record : ended) expire(std::move(record), is_pool_tight);
+  std::erase_if(records_, [this](const auto& entry) {
+    const auto& [uid, record] = entry;
+    if (record.is_active() || !record.rounds.empty() || saving_.contains(uid)) return false;
+    const int64_t age = ports_.clock.wall_seconds() - record.ended_at;
+    if (record.role == StandbyRole::kPromoted && age < kRememberSwitchSeconds) return false;
+    std::error_code code;
+    std::filesystem::remove(record_file(uid), code);
+    return !code;
+  });
   if (!sweeps_ && exists(pool_.rounds())) sweep(is_pool_tight);
 }
 
 // ---- the pool ----
 
-std::vector<Holder> StandbyShelf::holders_of(const Subvolume& round) const {
+std::vector<Holder> StandbyDisk::holders_of(const Subvolume& round) const {
   std::vector<Holder> out;
   bool has_record = false;
   for (const auto& [uid, record] : records_) {
@@ -211,8 +219,8 @@ std::vector<Holder> StandbyShelf::holders_of(const Subvolume& round) const {
 }
 
 // A round is pinned before it is created, so one that has no holder now never will.
-void StandbyShelf::sweep(bool is_pool_tight) {
-  ShelfPaths unneeded;
+void StandbyDisk::sweep(bool is_pool_tight) {
+  DiskPaths unneeded;
   for (const auto& folder : sorted_entries(pool_.rounds())) {
     const std::string volume = folder.filename();
     for (const auto& path : sorted_entries(folder)) {
@@ -239,39 +247,39 @@ void StandbyShelf::sweep(bool is_pool_tight) {
   run(bus::hanging_lane("old rounds"), job, [this](const Status&) { sweeps_ = false; });
 }
 
-bool StandbyShelf::has_pool() const {
+bool StandbyDisk::has_pool() const {
   return exists(pool_.volumes());
 }
 
-int64_t StandbyShelf::used_percent() const {
+int64_t StandbyDisk::used_percent() const {
   const auto space = subvolumes_->space_of(pool_.root());
   if (!space || space->total < 100) return 0;
   return (space->total - space->available) / (space->total / 100);
 }
 
-StandbyShelf::Pin StandbyShelf::pin(std::string round) {
+StandbyDisk::Pin StandbyDisk::pin(std::string round) {
   std::erase_if(pins_, [](const auto& weak) { return weak.expired(); });
   auto out = std::make_shared<const std::string>(std::move(round));
   pins_.push_back(out);
   return out;
 }
 
-bool StandbyShelf::has_round(const std::string& volume, const std::string& round) const {
+bool StandbyDisk::has_round(const std::string& volume, const std::string& round) const {
   return !round.empty() && exists(folder_of_rounds(state_dir_, volume) + round);
 }
 
-bool StandbyShelf::has_whole_round(const StandbyRecord& record, const std::string& round) const {
+bool StandbyDisk::has_whole_round(const StandbyRecord& record, const std::string& round) const {
   return std::ranges::count(record.rounds, round) > 0 &&
          std::ranges::all_of(record.volumes,
                              [&](const auto& v) { return has_round(v.name, round); });
 }
 
-Result<RoundHistory> StandbyShelf::history() const {
+Result<RoundHistory> StandbyDisk::history() const {
   if (!has_pool()) return Error(Code::kUnavailable, "the pool isn't mounted");
   return read_round_history(state_dir_);
 }
 
-Result<bool> StandbyShelf::has_seen(const std::string& round) const {
+Result<bool> StandbyDisk::has_seen(const std::string& round) const {
   const auto rounds = history();
   if (!rounds) return rounds.error();
   auto has_it = [&](const std::filesystem::path& folder) {
@@ -280,26 +288,28 @@ Result<bool> StandbyShelf::has_seen(const std::string& round) const {
   return rounds->includes(round) || std::ranges::any_of(sorted_entries(pool_.rounds()), has_it);
 }
 
-void StandbyShelf::take(const StandbyRecord& record, const Pin& round,
-                        std::set<std::string> writers, Done done) {
-  // After a power cut, btrfs replays synced writes without marking their subvolume as changed.
+void StandbyDisk::take(const StandbyRecord& record, const Pin& round, std::set<std::string> writers,
+                       std::function<void(const Result<std::string>&)> done) {
+  // A round from before this start may be from before a power cut; see btrfs::has_changed().
   std::vector<std::string> earlier = record.rounds;
   if (!earlier.empty() && rounds_at_start_.contains(earlier.front())) earlier.clear();
-  auto job = [files = RoundFiles{subvolumes_, state_dir_, record.volumes}, earlier, round,
+  auto present = std::make_shared<std::string>(*round);
+  auto job = [files = RoundFiles{subvolumes_, state_dir_, record.volumes}, earlier, round, present,
               writers = std::move(writers)]() -> Status {
     if (Status s = files.sync(); !s) return s;
     if (!earlier.empty() && !files.differs_from(earlier.front())) {
-      const Status s = files.add_to_history(earlier.front());
-      return s ? Error(Code::kAlreadyExists, "nothing has changed") : s;
+      *present = earlier.front();
+    } else if (Status s = files.take(*round, writers); !s) {
+      return s;
     }
-    const Status s = files.take(*round, writers);
-    return s ? files.add_to_history(*round) : s;
+    return files.add_to_history(*present);
   };
-  run(kFreezerLane, job, std::move(done));
+  run(kFreezerLane, job, [present, done = std::move(done)](const Status& status) {
+    done(status ? Result<std::string>(*present) : status.error());
+  });
 }
 
-void StandbyShelf::copy_snapshot(const std::vector<std::string>& volumes, const Pin& id,
-                                 Done done) {
+void StandbyDisk::copy_snapshot(const std::vector<std::string>& volumes, const Pin& id, Done done) {
   auto job = [subvolumes = subvolumes_, state_dir = state_dir_, volumes, id]() -> Status {
     const std::string snapshot = agents::PoolLayout(state_dir).snapshot(*id);
     for (const std::string& volume : volumes) {
@@ -312,7 +322,7 @@ void StandbyShelf::copy_snapshot(const std::vector<std::string>& volumes, const 
   run(kFreezerLane, job, std::move(done));
 }
 
-void StandbyShelf::clone(const std::vector<moves::Volume>& volumes, const Pin& round, Done done) {
+void StandbyDisk::clone(const std::vector<moves::Volume>& volumes, const Pin& round, Done done) {
   auto job = [files = RoundFiles{subvolumes_, state_dir_, volumes}, round]() -> Status {
     for (const moves::Volume& one : files.volumes) {
       const int64_t quota = one.pool_bytes * storage::kQuotaFactor;
@@ -322,11 +332,11 @@ void StandbyShelf::clone(const std::vector<moves::Volume>& volumes, const Pin& r
     }
     return {};
   };
-  run(kShelfLane, job, std::move(done));
+  run(kDiskLane, job, std::move(done));
 }
 
-void StandbyShelf::digest(const StandbyRecord& record, const Pin& round,
-                          std::function<void(const Result<std::string>&)> done) {
+void StandbyDisk::digest(const StandbyRecord& record, const Pin& round,
+                         std::function<void(const Result<std::string>&)> done) {
   auto all = std::make_shared<std::string>();
   auto job = [files = RoundFiles{subvolumes_, state_dir_, record.volumes}, round, all]() -> Status {
     for (const moves::Volume& one : files.volumes) {

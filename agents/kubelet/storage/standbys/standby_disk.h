@@ -13,13 +13,13 @@
 
 namespace kubus::kubelet {
 
-class StandbyShelf {
+class StandbyDisk {
  public:
   using Done = std::function<void(const Status&)>;
   using Pin = std::shared_ptr<const std::string>;  // the name of a round
 
   // Reads the records.
-  StandbyShelf(bus::Ports ports, std::shared_ptr<Subvolumes> subvolumes, std::string state_dir);
+  StandbyDisk(bus::Ports ports, std::shared_ptr<Subvolumes> subvolumes, std::string state_dir);
 
   // ---- records ----
   // As they are on the disk, by uid.
@@ -28,7 +28,10 @@ class StandbyShelf {
   void save(const StandbyRecord& record, Done done);
   // Gives a new record the rounds of the ended ones with its volumes.
   void inherit(StandbyRecord* record) const;
-  // Ends what has waited long enough, and deletes the rounds that nothing needs.
+  // Returns the ended records that still have rounds.
+  std::vector<StandbyRecord> ended_with_rounds() const;
+  void drop_rounds(StandbyRecord ended);
+  // Forgets the ended records that nothing needs, and deletes the rounds without a holder.
   void tidy(bool is_pool_tight);
 
   // Fails if a record that can't be read may be the volume's.
@@ -47,10 +50,10 @@ class StandbyShelf {
   // Returns whether the pool's files have gone through the round. Of the rounds without a number,
   // it knows only those that it still has.
   Result<bool> has_seen(const std::string& round) const;
-  // Takes all volumes at one instant. kAlreadyExists: they equal the record's newest round. Either
-  // round is then durably in the history.
+  // Takes all volumes at one instant. Calls back with that round, or with the record's newest one
+  // if nothing has changed since. Either is then durably in the history.
   void take(const StandbyRecord& record, const Pin& round, std::set<std::string> writers,
-            Done done);
+            std::function<void(const Result<std::string>&)> done);
   // Puts the volumes of the LocalSnapshot with that id beside their rounds, to be sent like one.
   void copy_snapshot(const std::vector<std::string>& volumes, const Pin& id, Done done);
   // Replaces the volumes' directories by writable clones of the round, durably.
@@ -61,7 +64,6 @@ class StandbyShelf {
 
  private:
   void run(std::string_view lane, std::function<Status()> job, Done done);
-  void expire(StandbyRecord record, bool is_pool_tight);
   void sweep(bool is_pool_tight);
   std::string record_file(const std::string& uid) const;
 
