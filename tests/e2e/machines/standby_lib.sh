@@ -17,7 +17,7 @@ release() {
   admin compose -f "$work/compose.yaml" up --timeout 90 >/dev/null
 }
 start_pair() {
-  make_lan a b c
+  [[ -d $lab ]] || make_lan a b c
   admin up --address 10.77.0.1 >/dev/null
   read -ra join < <(admin token create)
   on b "${join[@]}" --pool 256Mi >/dev/null
