@@ -356,9 +356,12 @@ void Kubelet::retry_volumes() {
 
 void Kubelet::start_pool_watch() {
   if (!options_.may_mount || options_.state_dir.empty()) return;
-  auto wake_pods = [this] { retry_volumes(); };
+  auto on_usable = [this] {
+    if (standbys_) standbys_->wake();
+    retry_volumes();
+  };
   pool_watch_ = std::make_unique<PoolWatch>(
-      ports_, PoolWatch::Edges{node_, volumes_, snapshots_.get(), wake_pods}, options_.state_dir);
+      ports_, PoolWatch::Edges{node_, volumes_, snapshots_.get(), on_usable}, options_.state_dir);
 }
 
 void Kubelet::start_reclaimer() {

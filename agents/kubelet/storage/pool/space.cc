@@ -82,11 +82,12 @@ std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<Qu
     ++counts[claim.ns];
   }
   if (counts.size() < 2 || demand <= percent_of(space, storage::kTightPercent)) return out;
-  const int64_t part_of_namespace = space.total / 10 / std::ssize(counts);
-  const int64_t room = space.available - part_of_namespace * (std::ssize(counts) - 1);
+  const int64_t tenth = space.total / 10;
   for (size_t i = 0; i < claims.size(); ++i) {
     const QuotaUse& claim = claims[i];
-    const int64_t own = std::min(claim.used + part_of_namespace / counts[claim.ns], claim.quota);
+    const int64_t part = tenth / std::ssize(counts) / counts[claim.ns];
+    const int64_t room = space.available - (tenth - part);
+    const int64_t own = std::min(claim.used + part, claim.quota > 0 ? claim.quota : INT64_MAX);
     out[i] = std::min(out[i], std::max(claim.used + room, own));
   }
   return out;

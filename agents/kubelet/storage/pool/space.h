@@ -54,7 +54,7 @@ class ShortageJudge {
 
 struct QuotaUse {
   std::string ns;
-  int64_t size = 0, used = 0, quota = 0;  // the last is the present one
+  int64_t size = 0, used = 0, quota = 0;  // the last is the present one; 0: it has none
 };
 // Returns the quotas of claims whose sizes reserve nothing. If they could fill the pool, its last
 // tenth is divided among the namespaces. No claim can take another namespace's part of it.

@@ -104,6 +104,12 @@ TEST(PoolQuotas, AClaimThatGrowsWithoutEndLeavesItsNeighbourRoom) {
   }
 }
 
+TEST(PoolQuotas, ClaimsOfOneNamespaceShareItsPart) {
+  const std::vector<QuotaUse> claims{{"shop", 5000, 100}, {"shop", 5000, 100}, {"blog", 5000, 100}};
+  EXPECT_EQ(plan_quotas({1000, 700}, claims), (std::vector<int64_t>{725, 725, 750}));
+  EXPECT_EQ(plan_quotas({1000, 10}, claims), (std::vector<int64_t>{125, 125, 150}));
+}
+
 TEST(PoolChunks, LeaveRoomForMetadata) {
   auto plan = [](int64_t allocated, int64_t free_in_data, int64_t metadata, int64_t used) {
     return plan_chunks({1000 * kMegabyte, allocated * kMegabyte, free_in_data * kMegabyte,

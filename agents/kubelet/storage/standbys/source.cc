@@ -323,6 +323,10 @@ void StandbySource::set_aside(const std::vector<moves::Volume>& left) {
   }
   if (snapshot.volumes.empty()) return end();
   edges_.snapshots.keep_old_files(snapshot, lifetime_.bind([this, snapshot](const Status& kept) {
+    // To find that the files differ, it may have read them all.
+    constexpr std::chrono::minutes kCompareAgainAfter{10};
+    if (!kept && kept.error().code == Code::kConflict)
+      return retry(kept.error(), kCompareAgainAfter);
     if (!kept) return retry(kept.error());
     discard(snapshot.volumes);
   }));

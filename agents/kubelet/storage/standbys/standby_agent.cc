@@ -103,12 +103,14 @@ void StandbyAgent::watch() {
 // of that pair, and only that pair notices that the files are old.
 void StandbyAgent::hold_paired_volumes() {
   const bus::Instant now = edges_.ports.clock.now();
-  if (!await_store_until_ || (!edges_.volumes.synced() && now < *await_store_until_)) return;
+  if (!await_store_until_) return;
+  if (!disk_.has_pool()) await_store_until_ = now + kAwaitStore;
+  if (!disk_.has_pool() || (!edges_.volumes.synced() && now < *await_store_until_)) return;
   await_store_until_.reset();
   for (const auto& [key, volume] : edges_.volumes.all()) {
     if (volume.annotation(standbys::kNameOnVolume)) held_[key.second] = now + kAwaitPresentPair;
   }
-  if (disk_.has_pool()) edges_.wake_pods();
+  edges_.wake_pods();
 }
 
 void StandbyAgent::drop_ended_sources() {

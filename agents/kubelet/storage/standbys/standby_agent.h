@@ -13,6 +13,8 @@ class StandbyAgent final : public VolumeMover::Standbys {
   StandbyAgent(StandbyEdges edges, std::shared_ptr<Subvolumes> subvolumes, std::string state_dir);
   ~StandbyAgent() override;
 
+  // Call it when the pool has become usable.
+  void wake(bus::Duration delay = {});
   // Returns why nothing may begin to use, move or delete the volume's directory now.
   Status check_free(const std::string& volume) const;
   std::vector<standbys::Report> reports() const;
@@ -52,7 +54,6 @@ class StandbyAgent final : public VolumeMover::Standbys {
     Lifetime lifetime;
   };
 
-  void wake(bus::Duration delay = {});
   void watch();
   void export_ages();
   void hold_paired_volumes();

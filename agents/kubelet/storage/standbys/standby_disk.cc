@@ -172,6 +172,7 @@ std::vector<StandbyRecord> StandbyDisk::ended_with_rounds() const {
 void StandbyDisk::drop_rounds(StandbyRecord ended) {
   if (!KUBUS_HOLDS(ports_.log, !ended.is_active())) return;
   ended.rounds.clear();
+  records_[ended.uid] = ended;  // the pool must get its space even if the save fails
   save(ended, nullptr);
 }
 
