@@ -111,11 +111,14 @@ check_room() {
   fi
 }
 
-# keep ENTRY…: adds those entries of the data directory that the copy lacks.
+is_there() { [ -e "$1" ] || [ -L "$1" ]; }
+
+# keep ENTRY…: adds those entries below the data directory that the copy lacks. They may be deleted meanwhile.
 keep() {
   for entry; do
     case $entry in "$work_name" | lost+found) continue ;; esac
-    if [ -e "$entry" ] && [ ! -e "$copy/$entry" ]; then cp -a "./$entry" "$copy/"; fi
+    if ! is_there "./$entry" || is_there "$copy/$entry"; then continue; fi
+    cp -a "./$entry" "$copy/$entry" || ! is_there "./$entry" || fail "$entry in its data directory can't be copied"
   done
 }
 

@@ -29,6 +29,31 @@ copy_mysql() {
   mv "$clone" "$copy"
 }
 
+# keep_folder NAME: both tools take a folder for a database, and copy only its tables. A table that the copy lacks is newer.
+keep_folder() {
+  mkdir -p "$copy/$1"
+  for entry in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+    case $entry in *.ibd | *.isl | *.frm | *.par | *.sdi | *.M[AY][DI] | *.TR[GN] | */'#sql'*) ;; *) keep "$entry" ;; esac
+  done
+  if [ "$(id -u)" = 0 ]; then chown "$(stat -c %u:%g "./$1")" "$copy/$1"; fi
+  chmod "$(stat -c %a "./$1")" "$copy/$1"
+}
+
+# Adds all but the server's logs and state, which would be from a later time than the copy.
+keep_other_files() {
+  binary=$(sql 'SELECT @@log_bin_basename') relay=$(sql 'SELECT @@relay_log_basename')
+  for name in * .[!.]* ..?*; do
+    case $name in
+      "$work_name" | lost+found | "${binary##*/}".* | "${relay##*/}".* | *-relay-bin* | master*.info | relay-log*.info | tc.log) continue ;;
+      ibdata* | ib_logfile* | ibtmp* | undo[_0-9][0-9]* | *.ib[du] | aria_log.* | ddl*.log | '#'* | *.pid) continue ;;
+      galera.cache | grastate.dat | gvwstate.dat) continue ;;
+    esac
+    # mariadb-backup follows a link to a folder.
+    if [ -L "$name" ]; then rmdir "$copy/$name" 2>/dev/null || true; fi
+    if [ -d "$name" ] && [ ! -L "$name" ]; then keep_folder "$name"; elif [ ! -S "$name" ]; then keep "$name"; fi
+  done
+}
+
 data=$(sql 'SELECT @@datadir') || fail "root can't log in with MARIADB_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD"
 enter "$data"
 # The copy has these files in one folder, where the server wouldn't look for them.
@@ -42,6 +67,5 @@ if [ "$fragile" = 0 ] && is_in_snapshot . ./*/; then leave_to_snapshot; fi
 begin_copy
 if [ -e aria_log_control ]; then copy_mariadb; else copy_mysql; fi
 own_like mysql
-# The official images keep the password of their health check and the version of their last upgrade here.
-keep .[!.]* ./*.cnf ./*.pem ./*.sql ./*.sql.* ./*_upgrade_*
+keep_other_files
 end_copy

@@ -20,7 +20,7 @@ copy_entry() {
 
 copy_files() {
   mkdir "$copy" "$copy/base" "$copy/pg_wal" "$copy/pg_wal/archive_status"
-  for entry in * .[!.]* base/*/; do
+  for entry in * .[!.]* ..?* base/*/; do
     case $entry in
       base | pg_wal | *pgsql_tmp* | lost+found | postmaster.pid | postmaster.opts | backup_label | tablespace_map) ;;
       pg_dynshmem | pg_notify | pg_replslot | pg_serial | pg_snapshots | pg_stat_tmp | pg_subtrans) mkdir "$copy/$entry" ;;
@@ -58,6 +58,14 @@ SELECT string_agg(name, ' ') FROM pg_ls_waldir(), pg_replication_slots WHERE slo
   [ "$answer" = 1 ] || fail "it has deleted log that the copy needs; raise max_slot_wal_keep_size"
   exec 4>&-
   wait
+}
+
+# keep_links [FOLDER/]: pg_basebackup skips symbolic links, such as those to a certificate.
+keep_links() {
+  for entry in "$1"* "$1".[!.]* "$1"..?*; do
+    case $entry in base | pg_wal) continue ;; esac
+    if [ -L "$entry" ]; then keep "$entry"; elif [ -d "$entry" ] && [ -d "$copy/$entry" ]; then keep_links "$entry/"; fi
+  done
 }
 
 refuses_replication() {
@@ -98,4 +106,5 @@ else
   rm -f "$copy/backup_manifest"
 fi
 own_like PG_VERSION
+keep_links ''
 end_copy

@@ -88,7 +88,7 @@ elif [ "$appends" = yes ]; then
 fi
 server=$(information server process_id)
 own_like "/proc/${server:?}"
-for entry in * .[!.]*; do
+for entry in * .[!.]* ..?*; do
   case $entry in temp-*.rdb | temp-*.aof) ;; *) keep "$entry" ;; esac
 done
 end_copy
