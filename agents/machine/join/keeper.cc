@@ -65,8 +65,8 @@ void NodeKeeper::restore_address(const std::string& address) {
 
 void NodeKeeper::renew() {
   if (std::exchange(renewing_, true)) return;
-  auto done = [this, confirm = std::exchange(confirm_, nullptr),
-               address = lost_address_](const Result<bool>& renewed) {
+  auto done = [this, confirm = std::exchange(confirm_, nullptr), wanted = lost_address_](
+                  const Result<bool>& renewed, const std::string& address) {
     renewing_ = false;
     if (renewed && address == lost_address_) lost_address_.clear();
     if (!renewed) ports_.log.error("certificate not renewed: " + renewed.error().message);
@@ -75,12 +75,23 @@ void NodeKeeper::renew() {
     bool follows = renewed || renewed.error().code == Code::kExpired;
     if (confirm && follows) confirm();
     if (!follows && !confirm_) confirm_ = confirm;
-    const bool is_due = confirm_ || (renewed && !lost_address_.empty());
-    auto wait = is_due ? kRepeatAfter : renewed ? kCheckEvery : kRenewAgainAfter;
+    const bool is_due = confirm_ || (!lost_address_.empty() && lost_address_ != wanted);
+    const bool is_done = renewed && lost_address_.empty();
+    auto wait = is_due ? kRepeatAfter : is_done ? kCheckEvery : kRenewAgainAfter;
     next_ = ports_.clock.after(wait, [this] { renew(); });
   };
+  renew_for(lost_address_, [this, done, address = lost_address_](const Result<bool>& renewed) {
+    if (renewed || address.empty() || renewed.error().code != Code::kForbidden)
+      return done(renewed, address);
+    // The certificate must not expire while the store refuses the address.
+    ports_.log.error("address not restored: " + renewed.error().message);
+    renew_for("", [done](const Result<bool>& plain) { done(plain, ""); });
+  });
+}
+
+void NodeKeeper::renew_for(const std::string& address, const kit::Client::Done<bool>& done) {
   renew_membership(client_, edges_.disk, options_.layout, options_.node,
-                   ports_.clock.wall_seconds(), done, lost_address_);
+                   ports_.clock.wall_seconds(), done, address);
 }
 
 void NodeKeeper::check_order() {

@@ -38,6 +38,7 @@ class NodeKeeper {
  private:
   void announce();
   void renew();
+  void renew_for(const std::string& address, const kit::Client::Done<bool>& done);
   void check_order();
 
   bus::Ports ports_;

@@ -181,25 +181,50 @@ TEST(KeptNode, RepairsCredentialsAfterAListThatWasWrittenInPart) {
   EXPECT_THAT(publish(all), HasSubstr(all.machines.back().address));
 }
 
-TEST(KeptNode, ReportsItsReleaseAndRenewsItsCertificateAfterFailures) {
-  Cluster files(1, {.nodes = 0});
+// A joined node whose certificate expires soon.
+struct ExpiringNode : ::testing::Test {
+  void SetUp() override {
+    boost::json::object spec{{"address", "198.51.100.1"},
+                             {"passwordHash", any_hash()},
+                             {"request", pki::make_request("b")->certificate_pem}};
+    ASSERT_TRUE(w.create("nodecredentials", "",
+                         R"({"metadata":{"name":"b"},"spec":)" + serialize(spec) + "}"));
+    ASSERT_TRUE(make_directories(layout.pki("")));
+    ASSERT_TRUE(write_file(layout.pki("node.crt"), old->certificate_pem));
+  }
+  store::StoreOptions store_options() const {
+    store::StoreOptions out;
+    out.cluster_ca = ca.certificate_pem;
+    out.ca_key = ca.key_pem;
+    return out;
+  }
+
+  Cluster files{1, {.nodes = 0}};
   int64_t now = files.outside("clock").ports().clock.wall_seconds();
   pki::KeyPair ca = *pki::make_authority("ca", now);
-  store::StoreOptions options;
-  options.cluster_ca = ca.certificate_pem;
-  options.ca_key = ca.key_pem;
-  store::testing::StoreWorld w(1, options);
-  boost::json::object spec{{"address", "198.51.100.1"},
-                           {"passwordHash", any_hash()},
-                           {"request", pki::make_request("b")->certificate_pem}};
-  ASSERT_TRUE(w.create("nodecredentials", "",
-                       R"({"metadata":{"name":"b"},"spec":)" + serialize(spec) + "}"));
+  store::testing::StoreWorld w{1, store_options()};
   machine::Layout layout{files.directory()};
-  auto old = pki::issue(ca, {.common_name = "b", .now_unix_seconds = now, .days = 30});
-  ASSERT_TRUE(make_directories(layout.pki("")));
-  ASSERT_TRUE(write_file(layout.pki("node.crt"), old->certificate_pem));
-
+  Result<pki::KeyPair> old =
+      pki::issue(ca, {.common_name = "b", .now_unix_seconds = now, .days = 30});
   FallibleDisk disk;
+};
+
+TEST_F(ExpiringNode, RenewsItsCertificateAlthoughItsAddressIsRefused) {
+  disk.writes_left = 0;  // so that the first renewal doesn't come before the address
+  machine::NodeKeeper keeper(w.host("b").ports(), {disk},
+                             {w.client_options("kubelet:b"), layout, "b", true, "digest"});
+  keeper.restore_address("203.0.113.1");
+  w.world.run_for(seconds(30));
+  ASSERT_EQ(*read_file(layout.pki("node.crt")), old->certificate_pem);
+  disk.writes_left = -1;
+  w.world.run_for(seconds(61));
+  const std::string renewed = *read_file(layout.pki("node.crt"));
+  EXPECT_EQ(renewed, w.get("nodecredentials", "", "b").text("status.certificate"));
+  w.world.run_for(seconds(61));
+  EXPECT_EQ(*read_file(layout.pki("node.crt")), renewed);
+}
+
+TEST_F(ExpiringNode, ReportsItsReleaseAndRenewsItsCertificateAfterFailures) {
   disk.writes_left = 2;  // ends between the new key and its certificate
   w.crash();
   machine::NodeKeeper keeper(w.host("b").ports(), {disk},
