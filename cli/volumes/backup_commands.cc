@@ -19,6 +19,7 @@
 #include "services/common/kinds/backups/user_names.h"
 #include "services/common/kinds/backups/user_order.h"
 #include "services/common/net/bytestream/tickets.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::cli {
 namespace backup_commands {
@@ -213,9 +214,13 @@ class Command {
     const auto sound = std::find_if(found_.rbegin(), found_.rend(),
                                     [](const auto& one) { return !one.second.backup.torn; });
     if (!avoids_torn || !newest.backup.torn || sound == found_.rend()) return newest;
+    auto age = [&](const Found& one) {
+      return inquiry::time_ago(one.backup.time * std::nano::den, session_.now_ns());
+    };
     fmt::print(stderr,
-               "Warning: a newer backup may have a corrupt database; --backup {} takes it\n",
-               printable(newest.backup.name));
+               "Warning: the newest backup, from {}, may have a corrupt database; --backup {} "
+               "takes it. This one is from {}, and lacks all later writes\n",
+               age(newest), printable(newest.backup.name), age(sound->second));
     return sound->second;
   }
 

@@ -102,6 +102,7 @@ admin label node c disk=fast >/dev/null
 unwrapped restore --lost b >"$work/out"
 expect "wal-db-0 in default: restored on a, moved from b; the backup is $work/backups/users/" cat "$work/out"
 expect "kubus restore $torn --claim wal-db-0" cat "$work/out"
+grep -qE "wal-db-0 in default: its newest backup, from [^,]+, .* It gets the one from [^,]+, and lacks all later writes.* restored on a" "$work/out"
 eventually 60 rows admin exec db-0 -- busybox ls /data
 cmp "$data/rows" "$(directory a data-db-0)/rows"
 equal $'rows\nsound\nstarts' ls "$(directory a data-db-0)"

@@ -41,6 +41,7 @@ torn=$(echo "$to"/users/shop_*/*.volumes.json)
 mark_torn "$torn" data
 as ann restore data --replace >"$work/out" 2>&1
 expect "--backup $(basename "$torn" .volumes.json) takes it" cat "$work/out"
+grep -qE "the newest backup, from [^,]+, may have .* This one is from " "$work/out"
 expect "its former files are in $volume.old-1" cat "$work/out"
 equal $'monday\ntuesday' cat "$volume"{,.old-1}/note
 mkdir "$volume".old-{2,3}

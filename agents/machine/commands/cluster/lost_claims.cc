@@ -11,6 +11,7 @@
 #include "schemas/lib/base/printable.h"
 #include "services/history/inquiry/claim_standbys.h"
 #include "services/history/inquiry/only_copies.h"
+#include "services/history/inquiry/people.h"
 
 namespace kubus::machine::commands {
 namespace {
@@ -72,6 +73,19 @@ FoundBackups find_backups(Session& session, const ClusterStorage& cluster,
   return out;
 }
 
+std::string warning_of_older_backup(const RestoreOptions& one, const std::string& newest,
+                                    int64_t now_ns) {
+  auto age = [&](const std::string& backup) {
+    return inquiry::time_ago(time_of_backup(backup).value_or(0) * std::nano::den, now_ns);
+  };
+  return fmt::format(
+      "{}: its newest backup, from {}, may have a corrupt database. It gets the one from {}, and "
+      "lacks all later writes. To try the newest, remove the Pods and run `kubus restore {} "
+      "--claim {} -n {} --replace`",
+      SavedClaim{one.ns, one.claim}.title(), age(newest), age(one.backup), printable(newest),
+      one.claim, one.ns);
+}
+
 Status restore_lost_claim(Session& session, const RestoreOptions& all,
                           const inquiry::OnlyCopy& copy, const ClaimPlace& place,
                           const FoundBackups& found) {
@@ -94,20 +108,14 @@ Status restore_lost_claim(Session& session, const RestoreOptions& all,
   one.progress = [&](const std::string& line, const std::string& output) {
     all.progress(line + source, output);
   };
+  if (!choice.newer_torn.empty())
+    all.progress(warning_of_older_backup(one, choice.newer_torn, session.now_ns()), "");
   Status restored = restore_claims(session, one);
   if (!restored) restored.error().message += source;
   if (!restored && all.backup.empty() && one.backup != copy.backup)
     restored.error().message += fmt::format(
         ". The last verified backup is another one; use it with `kubus restore {} --lost {}`",
         printable(copy.backup), all.lost);
-  if (!choice.newer_torn.empty()) {
-    all.progress(
-        fmt::format("{}: a newer backup may have a corrupt database. To try it, remove the "
-                    "Pods and run `kubus restore {} --claim {} -n {} --replace`",
-                    SavedClaim{one.ns, one.claim}.title(), printable(choice.newer_torn), one.claim,
-                    one.ns),
-        "");
-  }
   return restored;
 }
 
