@@ -53,7 +53,9 @@ kubus backup --save-keys "$work/first-keys" >/dev/null
 successor() { kubus "$@" --state "$work/successor"; }
 trap 'rc=$?; set +e; successor down --force >/dev/null 2>&1; (exit "$rc"); cleanup' EXIT
 successor restore "$work"/first/*.kubus --keys "$work/first-keys" >/dev/null
-successor up --no-node --api-port 0 --bus-port 0 >/dev/null
+successor up --no-node --api-port 0 --bus-port 0 >"$work/out" 2>&1
+lacks "is deleted" cat "$work/out"
+expect "--define control-plane" cat "$work/out"
 equal "3600 3" successor get clustersettings cluster -o 'jsonpath={.spec.backupSchedules[*].everySeconds} {.spec.backupSchedules[*].keep}'
 expect backup-overdue-at successor get configmap scheduled-backups -n kube-system -o yaml
 expect "follows the schedule control-plane" successor backup --to "$work/first" --define lost-machine

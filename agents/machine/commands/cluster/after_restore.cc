@@ -43,8 +43,11 @@ Status put_schedule(const Layout& layout, const boost::json::object& schedule) {
     if (text_in(other, "destination") != text_in(schedule, "destination")) all.push_back(other);
   }
   all.push_back(schedule);
-  auto answer = (*session)->call(
-      kit::merge_patch_request(settings::key(), boost::json::serialize(patch), {}));
+  // Session::call() would print that `keep` deletes backups, although the schedule had it before.
+  auto answer = (*session)->await<Object>([&](auto done) {
+    (*session)->client().merge_patch(settings::key(), boost::json::serialize(patch), {},
+                                     std::move(done));
+  });
   return answer ? Status() : answer.error();
 }
 
@@ -89,6 +92,10 @@ Status add_restored_schedule(const Layout& layout) {
       s = report_schedule(layout, schedule_of("", facts.new_schedule),
                           {facts.saved_at, facts.saved_at});
     if (!s) return s;
+    fmt::print(
+        "  note       the backup's schedule is restored; a machine follows it after `kubus backup "
+        "--to DESTINATION --define {}`\n",
+        printable(text_in(facts.new_schedule, "destination")));
   }
   return std::remove(file.c_str()) == 0 ? Status() : errno_error(file);
 }
