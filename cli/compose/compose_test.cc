@@ -638,15 +638,15 @@ services:
   b: {image: i, profiles: [debug], volumes: ['both:/b', 'of_b:/d']}
 volumes: {own: {name: mine}, both: , of_b: , unused: , outside: {external: true}})");
   const DownScope whole = scope_of_down(project_, {.volumes = true});
-  EXPECT_THAT(whole.claims, ElementsAre("both", "mine", "unused", "volumes-of-a.p"));
-  EXPECT_THAT(whole.idle_claims, ElementsAre("of-b"));
+  EXPECT_THAT(whole.claims,
+              ElementsAre("both", "mine", "of-b", "unused", "volumes-of-a.p", "volumes-of-b.p"));
   EXPECT_THAT(scope_of_down(project_, {}).claims, ElementsAre());
   EXPECT_THAT(scope_of_down(project_, {{"b"}, true}).claims, ElementsAre("of-b", "volumes-of-b.p"));
   const DownScope wide = scope_of_down(project_, {.volumes = true, .remove_orphans = true});
   EXPECT_EQ(wide.claims, whole.claims);
   for (const std::string label : {"a", "a.run", "b", "b.run", "other", "other.run", ""}) {
-    EXPECT_EQ(whole.covers(label), label.starts_with('a')) << label;
-    EXPECT_EQ(wide.covers(label), label.starts_with('a') || label.starts_with("other")) << label;
+    EXPECT_EQ(whole.covers(label), label.starts_with('a') || label.starts_with('b')) << label;
+    EXPECT_EQ(wide.covers(label), !label.empty()) << label;
   }
 }
 

@@ -31,14 +31,16 @@ ProjectOrigin own_origin(const Project& project) {
   return out;
 }
 
+// The origin is empty if an earlier release has created the project.
 std::optional<ProjectOrigin> recorded_origin(Session& session, const Place& place) {
   auto record = session.get(record_of_origin(place));
-  if (!record) return std::nullopt;
+  if (!record && record.error().code != Code::kNotFound) return std::nullopt;
   auto workloads = workloads_of(session, place);
   auto claims = objects_of(session, schema::builtin_kind("", "persistentvolumeclaims"), place);
-  if (workloads && claims && workloads->empty() &&
-      std::ranges::all_of(*claims, &Object::terminating))
-    return std::nullopt;
+  const bool is_empty = (!workloads || workloads->empty()) &&
+                        (!claims || std::ranges::all_of(*claims, &Object::terminating));
+  if (is_empty && (!record || (workloads && claims))) return std::nullopt;
+  if (!record) return ProjectOrigin();
   const boost::json::value fields = fields_in(*record);
   return ProjectOrigin{line_at(fields, "/data/repository"), line_at(fields, "/data/folder")};
 }
@@ -78,11 +80,22 @@ Status check_origin(Session& session, const Place& place, const Project& project
   const std::optional<ProjectOrigin> recorded = recorded_origin(session, place);
   if (!recorded) return {};
   const ProjectOrigin own = own_origin(project);
+  if (recorded->name().empty()) {
+    if (project.is_named_after_folder) {
+      fmt::print(stderr,
+                 "Warning: the project {} in the namespace {} exists already, and may have come "
+                 "from elsewhere than {}. For a separate project, choose another name with -p\n",
+                 place.project, place.ns, own.name());
+    }
+    return {};
+  }
   if (own.is_same(*recorded)) return {};
   const std::string conflict =
       fmt::format("the project {} in the namespace {} came from {}, and these files come from {}",
                   place.project, place.ns, recorded->name(), own.name());
-  if (deletes_volumes && project.is_named_after_folder)
+  // Another folder may be a copy of the project, as on a server or a runner of CI.
+  const bool has_two_repositories = !own.repository.empty() && !recorded->repository.empty();
+  if (deletes_volumes && project.is_named_after_folder && has_two_repositories)
     return Error(Code::kConflict,
                  fmt::format("{}. To delete its volumes anyway, add `-p {}`. Nothing was changed",
                              conflict, place.project));
@@ -96,7 +109,8 @@ Status check_origin(Session& session, const Place& place, const Project& project
 
 void record_origin(Session& session, const Place& place, const Project& project, bool takes_over) {
   const ProjectOrigin own = own_origin(project);
-  if (const std::optional<ProjectOrigin> recorded = recorded_origin(session, place)) {
+  const std::optional<ProjectOrigin> recorded = recorded_origin(session, place);
+  if (recorded && !recorded->name().empty()) {
     const bool gains_repository = recorded->repository.empty() && !own.repository.empty();
     if (own.is_same(*recorded) ? !gains_repository : !takes_over) return;
   }

@@ -23,8 +23,8 @@ std::string repository_name(std::string_view url);
 // A ConfigMap with the project's origin. It counts while the project has services or claims.
 ObjectKey record_of_origin(const Place& place);
 
-// Warns if the project in the cluster has another origin. kConflict: the command deletes volumes,
-// and only the folder's name has led to that project.
+// Warns if the project in the cluster has another origin, or may have one. kConflict: the command
+// deletes volumes, and only the folder's name has led to the project of another repository.
 Status check_origin(Session& session, const Place& place, const Project& project,
                     bool deletes_volumes);
 

@@ -36,13 +36,10 @@ bool DownScope::spares(std::string_view label) const {
 
 DownScope scope_of_down(const Project& project, const DownOptions& options) {
   DownScope out{.options = options, .services = options.services};
-  if (out.is_whole()) {
-    for (const auto& [given, node] : project.services().members)
-      out.services.push_back(service_name(given));
-  }
   std::set<std::string> of_deleted, of_spared;  // keys of `volumes`
   for (const Node* services : {&project.services(), &project.inactive}) {
     for (const auto& [given, node] : services->members) {
+      if (out.is_whole()) out.services.push_back(service_name(given));
       const bool is_deleted = is_among(out.services, service_name(given));
       if (!is_deleted) out.spared.push_back(service_name(given));
       (is_deleted ? of_deleted : of_spared).merge(mounted_volumes(node));
@@ -55,14 +52,8 @@ DownScope scope_of_down(const Project& project, const DownOptions& options) {
   if (volumes == nullptr) return out;
   for (const auto& [key, definition] : volumes->members) {
     if (is_external(definition)) continue;
-    const std::string claim = claim_name(project, definition, key);
-    const bool is_mounted_by_deleted = of_deleted.contains(key);
-    const bool is_mounted_by_spared = of_spared.contains(key);
-    if (out.is_whole()) {
-      (is_mounted_by_spared && !is_mounted_by_deleted ? out.idle_claims : out.claims).insert(claim);
-    } else if (is_mounted_by_deleted && !is_mounted_by_spared) {
-      out.claims.insert(claim);
-    }
+    if (out.is_whole() || (of_deleted.contains(key) && !of_spared.contains(key)))
+      out.claims.insert(claim_name(project, definition, key));
   }
   return out;
 }

@@ -10,7 +10,7 @@
 namespace kubus::cli::compose {
 
 struct DownOptions {
-  std::vector<std::string> services;  // results of service_name(); none: all active ones
+  std::vector<std::string> services;  // results of service_name(); none: those of all profiles
   bool volumes = false;
   bool remove_orphans = false;  // services that the files don't have
 };
@@ -18,10 +18,8 @@ struct DownOptions {
 struct DownScope {
   DownOptions options;
   std::vector<std::string> services;  // to delete
-  std::vector<std::string> spared;    // the other services of the files, also of inactive profiles
+  std::vector<std::string> spared;    // the other services of the files
   std::set<std::string> claims;       // to delete, unless a remaining service mounts them
-  // Only spared services mount these. `up` creates them anyway, so they are deleted if never bound.
-  std::set<std::string> idle_claims;
 
   bool is_whole() const { return options.services.empty(); }
   // These two take the kServiceLabel of an object, also of a Pod of `run`.

@@ -22,8 +22,6 @@
 #include "services/common/host/node/pod_options.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/images/pushed.h"
-#include "services/common/kinds/pods/pods.h"
-#include "services/common/kinds/storage/storage.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -172,10 +170,7 @@ class Stopper {
     has_remaining_services_ = true;
     for (const ObjectName& source : sources_of(workload))
       users_.emplace(source, display_name(object.kind(), object.name()));
-    if (!scope_.is_whole()) return;
-    say_stays(object, scope_.spares(service_label(object))
-                          ? "its profile isn't active; --profile '*' includes all profiles"
-                          : "it isn't in the file; --remove-orphans deletes it");
+    if (scope_.is_whole()) say_stays(object, "it isn't in the file; --remove-orphans deletes it");
   }
 
   Status remove_workloads() {
@@ -197,8 +192,7 @@ class Stopper {
     if (!all) return all.error();
     for (const Object& pod : *all) {
       if (!pod.annotation(agents::kAttended) || has_owner(pod) || !was_applied(pod)) continue;
-      const bool is_left_over = pod.annotation(agents::kDescribeImages) ||
-                                (scope_.spares(service_label(pod)) && pods::is_finished(pod));
+      const bool is_left_over = pod.annotation(agents::kDescribeImages).has_value();
       if (!scope_.covers(service_label(pod)) && !(scope_.is_whole() && is_left_over)) {
         keep(pod, as_workload(fields_in(pod)));
         continue;
@@ -230,20 +224,16 @@ class Stopper {
     if (!claims) return claims.error();
     for (const Object& claim : *claims) {
       const std::string name(claim.name());
-      const bool is_idle = scope_.idle_claims.contains(name);
-      const bool is_in_scope =
-          claim.key() == key_in(place_, machine_claim(place_))
-              ? forgets_machines()
-              : scope_.claims.contains(name) || (is_idle && storage::volume_of(claim).empty());
+      const bool is_in_scope = claim.key() == key_in(place_, machine_claim(place_))
+                                   ? forgets_machines()
+                                   : scope_.claims.contains(name);
       if (auto user = users_.find({claim.kind().kind, name}); user != users_.end()) {
         if (is_in_scope || scope_.is_whole()) say_stays(claim, user->second + " uses it");
       } else if (is_in_scope) {
         if (Status s = remove(session_, claim); !s) return s;
       } else if (scope_.is_whole() && !claim.terminating()) {
-        say_stays(claim,
-                  fmt::format("{}; `kubus delete pvc {} -n {}` deletes it",
-                              is_idle ? "only inactive profiles use it" : "it isn't in the file",
-                              name, place_.ns));
+        say_stays(claim, fmt::format("it isn't in the file; `kubus delete pvc {} -n {}` deletes it",
+                                     name, place_.ns));
       }
     }
     return {};

@@ -132,7 +132,7 @@ refuse "not found in \$PATH" up typo
 failure() { ! kubus compose up --timeout 2 "$1"; }
 eventually 30 "not found in \$PATH" failure loops
 eventually 30 "its healthcheck failed: no answer" failure sick
-expect "namespace/some deleted" kubus compose --profile bad down --volumes
+expect "namespace/some deleted" kubus compose down --volumes
 cd "$work/shop"
 
 say "a guard keeps a release that serves, and reverts one that can't start"

@@ -67,7 +67,7 @@ ann undo last --yes >/dev/null
 up >/dev/null
 equal kept inside reader 'cat /declared/a'
 
-say "down deletes only the services and volumes of its file and its profiles"
+say "down deletes only the services and volumes of its file"
 project shop <<'YAML'
 services:
   db: {<<: *idle, image: "$REGISTRY/site:1", env_file: .env, secrets: [key], volumes: ["orders:/data"]}
@@ -100,7 +100,7 @@ equal "" objects deployments,secrets
 up --profile debug >/dev/null
 equal "rows rows" inside db 'echo $(cat /data/a /declared/a)'
 
-say "another folder of the same name is warned, and deletes no volume"
+say "another folder of the same name is warned, and another repository deletes no volume"
 said() { "$@" 2>&1; }
 mkdir "$work/bob" "$work/ci"
 cp -r "$work/shop" "$work/bob/"
@@ -112,12 +112,23 @@ git -C "$work/ci/shop" remote set-url origin https://ci:token@example.test/ann/s
 lacks "came from" said up -f "$work/ci/shop/compose.yaml"
 cd "$work/bob/shop"
 expect "came from example.test/ann/shop, and these files come from $PWD" up
+git init -q
+git remote add origin git@example.test:bob/shop.git
 refuse 'add `-p shop`. Nothing was changed' ann compose down --volumes
 equal rows inside db 'cat /data/a'
 expect "came from" up -p shop
-expect "deployment.apps/debug stays: its profile isn't active" ann compose down --volumes
-equal "traces volumes-of-debug.shop" objects pvc
-ann compose --profile '*' down --volumes >/dev/null
+
+say "a project of 0.4.0 has no origin, so the first up warns"
+ann delete configmap origin-of-shop >/dev/null
+expect "Warning: the project shop in the namespace team exists already" up
+lacks Warning said up
+
+say "a copy of the folder takes the project down, with its inactive profiles"
+mkdir "$work/copy"
+cp -r "$work/shop" "$work/copy/"
+cd "$work/copy/shop"
+rm -rf .git
+expect "came from example.test/bob/shop" ann compose down --volumes
 equal "" objects deployments,pvc,secrets,configmaps,services
 
 say "a silent node may have files, so its Pod isn't replaced"
