@@ -147,8 +147,8 @@ std::optional<int64_t> Kubelet::pause(int64_t seconds) {
   std::optional<int64_t> running = workers_.pause(seconds);
   if (standbys_ && running) standbys_->begin_shutdown(std::chrono::seconds(seconds));
   if (running != 0) return running;
-  const bool sends = standbys_ && standbys_->send_last_rounds();
-  return departure_.awaits_deletions() || sends ? 1 : 0;
+  if (standbys_ && standbys_->send_last_rounds()) return kAwaitsStandbys;
+  return departure_.awaits_deletions() ? 1 : 0;
 }
 
 void Kubelet::resume() {

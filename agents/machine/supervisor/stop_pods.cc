@@ -59,16 +59,19 @@ Status stop_pods(const Layout& layout, int64_t seconds, StopRequest* request) {
     if (Status s = start_supervisor(layout); !s) return s;
   }
   auto deadline = std::chrono::steady_clock::now() + kMargin;
-  bool answered = false;
+  bool answered = false, awaits_standbys = false;
   while (std::chrono::steady_clock::now() < deadline && lock_owner(layout.lock()) != 0) {
     std::optional<int64_t> running = request->answer();
     if (running == 0) return {};
     if (running && !std::exchange(answered, true)) {
       deadline = std::chrono::steady_clock::now() + std::chrono::seconds(seconds) + kMargin;
-      std::printf("waiting up to %ld s for %ld Pod%s to end; --force kills them\n", seconds,
-                  *running, *running == 1 ? "" : "s");
-      std::fflush(stdout);
+      if (*running > 0)
+        std::printf("waiting up to %ld s for %ld Pod%s to end; --force kills them\n", seconds,
+                    *running, *running == 1 ? "" : "s");
     }
+    if (running == kAwaitsStandbys && !std::exchange(awaits_standbys, true))
+      std::printf("waiting for the standbys to get the last writes\n");
+    std::fflush(stdout);
     std::this_thread::sleep_for(kPoll);
   }
   return Error(Code::kTimeout,

@@ -17,6 +17,9 @@ enum class MoveProgress : uint8_t {
   kEnded,   // the Pods may stop, whether they have moved or not
 };
 
+// In place of a number of Pods: all have ended, and standbys get their last rounds.
+inline constexpr int64_t kAwaitsStandbys = -1;
+
 class StopRequest {
  public:
   explicit StopRequest(std::string kubelet_dir) : dir_(std::move(kubelet_dir)) {}
