@@ -228,12 +228,16 @@ void Kubelet::start_backups() {
   auto spare_bytes = [this](const std::string& directory) {
     return reclaimer_ ? reclaimer_->spare_bytes(directory) : INT64_MAX;
   };
+  auto await_standby = [this](const std::string& volume, const MoveFiles::Done& done) {
+    constexpr std::chrono::minutes kMaxWait{2};  // the round has all files, but no Pod waits for it
+    standbys_ ? standbys_->catch_up({volume}, kMaxWait, done) : done({});
+  };
   backups_ = std::make_unique<BackupService>(
       ports_,
       BackupService::Edges{runtime_, std::move(pods), options_.start_program,
                            [this](const std::string& uid) { workers_.retry_volumes(uid); },
                            mover_ ? &mover_->marks() : nullptr, take_snapshot, read_detection,
-                           volume_of, spare_bytes},
+                           volume_of, spare_bytes, await_standby},
       options_.state_dir);
   streams_->serve_backups(
       [this](std::unique_ptr<stream::Stream> opened) { backups_->serve(std::move(opened)); });

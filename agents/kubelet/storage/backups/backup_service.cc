@@ -16,6 +16,7 @@
 #include "agents/kubelet/volumes/known_disks.h"
 #include "agents/kubelet/volumes/persistent.h"
 #include "agents/kubelet/volumes/quota.h"
+#include "services/common/host/node/pool_layout.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/mounts.h"
 #include "services/common/host/os/programs.h"
@@ -104,6 +105,7 @@ struct BackupService::Task {
   std::unique_ptr<bus::Timer> timer;
   bool gone = false;                          // the client
   bool holds = false;                         // the commands before the backup have run
+  bool is_restored = false;                   // only the standby lacks the files
   bool released = false;                      // the client has closed kIn, or is gone
   backups::Form form = backups::Form::kJson;  // until the greeting
 
@@ -157,7 +159,7 @@ bool BackupService::uses(std::string_view ns, const std::string& claim) const {
 
 bool BackupService::restores(std::string_view ns, const std::string& claim) const {
   return std::ranges::any_of(tasks_, [&](const TaskPtr& task) {
-    return task->job && task->job->action == backups::Job::Action::kRestore &&
+    return task->job && task->job->action == backups::Job::Action::kRestore && !task->is_restored &&
            task->job->ns == ns && std::ranges::count(task->job->claims, claim) > 0;
   });
 }
@@ -553,7 +555,9 @@ void BackupService::restore(const TaskPtr& task) {
 void BackupService::commit(const TaskPtr& task) {
   if (task->gone) return end_restore(task, {});
   if (Status s = check_unused(*task); !s) return end_restore(task, s);
-  auto former = task->staging->commit(task->job->replace, task->job->kept_in);
+  const std::string& id = task->job->kept_in;
+  auto former = task->staging->commit(
+      task->job->replace, id.empty() ? "" : agents::PoolLayout(state_dir_).snapshot(id));
   if (!former) return end_restore(task, former.error());
   ports_.log.info(
       fmt::format("restored {} from the snapshot {}", task->directory, task->job->snapshot));
@@ -582,8 +586,22 @@ void BackupService::end_restore(const TaskPtr& task, Status status, backups::Rep
       [this, task, status = std::move(status), reply = std::move(reply)](const Status&) {
         for (const Object& pod : edges_.pods.users_of(task->job->ns, task->job->claims))
           edges_.on_restored(std::string(pod.uid()));
-        end(task, status, reply);
+        status && !task->gone ? update_standby(task, reply) : end(task, status, reply);
       });
+}
+
+void BackupService::update_standby(const TaskPtr& task, backups::Reply reply) {
+  task->is_restored = true;
+  auto on_round = [this, task, reply = std::move(reply)](const Status& sent) mutable {
+    if (!sent) {
+      reply.summary = fmt::format(
+          "its standby lacks these files, so a failover would now bring the former ones back; see "
+          "`kubus get volumestandbys`{}{}",
+          reply.summary.empty() ? "" : "; ", reply.summary);
+    }
+    end(task, {}, reply);
+  };
+  edges_.await_standby(task->job->volume, lifetime_.bind(on_round));
 }
 
 void BackupService::on_worker(std::function<Status()> job,

@@ -40,6 +40,9 @@ class BackupService {
     std::function<Object(const std::string& ns, const std::string& claim)> volume_of =
         [](const std::string&, const std::string&) { return Object(); };
     SpareBytes spare_bytes = [](const std::string&) { return INT64_MAX; };
+    // Calls back once the volume's standby has its present files, or at once if it has no standby.
+    std::function<void(const std::string& volume, std::function<void(const Status&)>)>
+        await_standby = [](const std::string&, const auto& done) { done(Status()); };
   };
 
   BackupService(bus::Ports ports, Edges edges, std::string state_dir);
@@ -50,6 +53,7 @@ class BackupService {
   void serve(std::unique_ptr<stream::Stream> client);
   // Returns whether a job for the claim is in progress.
   bool uses(std::string_view ns, const std::string& claim) const;
+  // Returns whether a restore may still replace the claim's files.
   bool restores(std::string_view ns, const std::string& claim) const;
 
  private:
@@ -75,6 +79,7 @@ class BackupService {
   void restore(const TaskPtr& task);
   void commit(const TaskPtr& task);
   void end_restore(const TaskPtr& task, Status status, backups::Reply reply = {});
+  void update_standby(const TaskPtr& task, backups::Reply reply);
   Result<std::string> directory_of(const backups::Job& job) const;
   // Returns the uids of the Pods on this node's disk that have the directory as a volume.
   std::vector<std::string> viewers_of(const std::string& directory) const;

@@ -2,16 +2,23 @@
 // files.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sched.h>
 #include <stdlib.h>
+#include <sys/mount.h>
 
 #include <filesystem>
 
 #include "agents/kubelet/fake/fake_runtime.h"
 #include "agents/kubelet/reclaim/reclaimer.h"
 #include "agents/kubelet/storage/backups/backup_service.h"
+#include "agents/kubelet/storage/backups/staging.h"
+#include "agents/kubelet/storage/pool/btrfs.h"
 #include "bus/sim/world.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/host/node/pool.h"
+#include "services/common/host/node/pool_layout.h"
 #include "services/common/host/os/files.h"
+#include "services/common/host/os/mounts.h"
 #include "services/common/net/bytestream/pair.h"
 
 namespace kubus::kubelet {
@@ -499,6 +506,63 @@ TEST_F(NodeBackups, AMissingDirectoryAppearsOnlyWithAllItsFiles) {
   end_restore(0);
   EXPECT_EQ(restore->error(), "");
   EXPECT_EQ(read_or_empty(volume_ + "/file"), "restored");
+}
+
+// A volume on a real btrfs, and a snapshot of it.
+class PooledRestore : public NodeBackups {
+ protected:
+  static constexpr int64_t kVolumeBytes = 8 << 20, kPoolBytes = 256 << 20;
+
+  void SetUp() override {
+    if (read_or_empty("/proc/filesystems").find("btrfs") == std::string::npos ||
+        !exists("/dev/loop-control") || ::unshare(CLONE_NEWNS) != 0)
+      GTEST_SKIP() << "it needs root, btrfs and loop devices";
+    ASSERT_EQ(::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr), 0);
+    ASSERT_EQ(::mount("disk", dir_.c_str(), "tmpfs", 0, "size=260m"), 0);
+    ASSERT_TRUE(agents::set_up_pool_file(dir_, kPoolBytes, 0));
+    const agents::PoolLayout pool(dir_);
+    volume_ = pool.volume("pv");
+    snapshot_ = pool.snapshot("id") + "pv";
+    ASSERT_TRUE(btrfs::enforce_quotas(pool.root()));
+    ASSERT_TRUE(btrfs::create_subvolume(volume_, kVolumeBytes));
+    ASSERT_TRUE(write_file(volume_ + "/file", "first"));
+    ASSERT_TRUE(make_directories(pool.snapshot("id")));
+    ASSERT_TRUE(btrfs::create_snapshot(volume_, snapshot_));
+  }
+  void TearDown() override {
+    if (!IsSkipped()) {
+      EXPECT_TRUE(unmount_below(dir_));
+    }
+  }
+
+  // Returns the file that has been set aside; "" if there is none.
+  std::string restore(const std::function<void()>& before_swap) {
+    const Staging staging(volume_, kVolumeBytes);
+    EXPECT_TRUE(staging.prepare());
+    EXPECT_TRUE(make_directories(staging.target() + "/saved"));
+    EXPECT_TRUE(write_file(staging.target() + "/saved/file", "restored"));
+    EXPECT_TRUE(staging.sync());
+    before_swap();
+    EXPECT_TRUE(staging.commit(true, agents::PoolLayout(dir_).snapshot("id")));
+    staging.clean_up();
+    EXPECT_EQ(read_or_empty(volume_ + "/file"), "restored");
+    return read_or_empty(volume_ + ".old-1/file");
+  }
+
+  std::string snapshot_;
+};
+
+TEST_F(PooledRestore, DeletesFormerFilesThatTheSnapshotHas) {
+  EXPECT_EQ(restore([] {}), "");
+}
+
+TEST_F(PooledRestore, KeepsAWriteSinceTheSnapshot) {
+  auto write = [this] { EXPECT_TRUE(write_in_place(volume_ + "/file", "later")); };
+  EXPECT_EQ(restore(write), "later");
+}
+
+TEST_F(PooledRestore, KeepsFormerFilesWhoseSnapshotIsGone) {
+  EXPECT_EQ(restore([this] { EXPECT_TRUE(btrfs::delete_subvolume(snapshot_)); }), "first");
 }
 
 }  // namespace

@@ -91,10 +91,10 @@ bool Staging::has_files() const {
 }
 
 // A Pod may have come and gone since the snapshot, and no snapshot has a nested subvolume.
-bool Staging::is_kept_in(const std::string& id) const {
-  if (!pooled_ || id.empty()) return false;
+bool Staging::is_kept_in(const std::string& folder) const {
+  if (!pooled_ || folder.empty()) return false;
   const std::filesystem::path volume = directory_;
-  const auto snapshot = volume.parent_path().parent_path() / "snapshots" / id / volume.filename();
+  const std::filesystem::path snapshot = folder / volume.filename();
   return !btrfs::has_changed(volume, snapshot) && btrfs::check_not_nested(volume);
 }
 

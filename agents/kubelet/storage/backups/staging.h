@@ -34,7 +34,7 @@ class Staging {
   // Returns how many folders with former files lie beside the directory.
   size_t count_former() const;
   // Replaces the directory. Returns the new path of its former files; "" if it had none, or if the
-  // snapshot with the id `kept_in` has them all.
+  // pool's snapshot in the folder `kept_in` has them all.
   Result<std::string> commit(bool replace, const std::string& kept_in = "") const;
 
   // ---- these may block for long ----
@@ -47,7 +47,7 @@ class Staging {
 
  private:
   bool has_files() const;
-  bool is_kept_in(const std::string& id) const;
+  bool is_kept_in(const std::string& folder) const;
   Result<std::string> restored_folder() const;
   Status unwrap_target() const;
   Status move_entries(const std::string& restored) const;
