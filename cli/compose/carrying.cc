@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/compose/containers.h"
+#include "cli/compose/describing.h"
 #include "cli/compose/mounts.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/values.h"
@@ -35,10 +36,15 @@ struct Predecessor {
     return step->workload->disposable.contains({name, path}) ||
            (is_temporary_folder(path) && volumes_by_path(manifest(), name)[path].claim().empty());
   }
-  // Returns the volumes on the Pod's disk that end with it, as far as its spec shows them.
-  std::vector<std::string> paths_at_risk() const {
+  // Returns the volumes on the Pod's disk that end with it, by its spec and its image's `config`.
+  std::vector<std::string> paths_at_risk(const json::value& config) const {
+    const auto mounts = volumes_by_path(as_workload(fields_in(pod)), name);
     std::vector<std::string> out;
-    for (const auto& [path, mounted] : volumes_by_path(as_workload(fields_in(pod)), name)) {
+    for (const auto& volume : kubus::object_in(config, "Volumes")) {
+      const std::string path = normal_path("/" + std::string(volume.key()));
+      if (!mounts.contains(path) && !gives_up(path)) out.push_back(printable(path));
+    }
+    for (const auto& [path, mounted] : mounts) {
       const json::value& folder = value_in(mounted.volume, "emptyDir");
       if (folder.is_object() && text_in(folder, "medium").empty() && !gives_up(path))
         out.push_back(printable(path));
@@ -56,8 +62,9 @@ bool is_on_lost_node(const Object& pod) {
 
 class CarryPlanner {
  public:
-  CarryPlanner(Session& session, const Place& place, const std::vector<ReleaseStep>& steps)
-      : session_(session), place_(place), steps_(steps) {}
+  CarryPlanner(Session& session, const Place& place, const std::vector<ReleaseStep>& steps,
+               bool may_pull)
+      : session_(session), place_(place), steps_(steps), may_pull_(may_pull) {}
 
   Result<Carrying> run(const std::vector<Predecessor>& all) {
     std::vector<kept::PodContainer> containers;
@@ -86,19 +93,36 @@ class CarryPlanner {
            !one.pod.annotation(agents::kReplica);
   }
 
+  // Returns the configuration of the container's image from another node; null if none has it.
+  json::value image_config(const Predecessor& one) {
+    const json::value status = container_status(fields_in(one.pod), one.name);
+    const std::string id = string_in(status, "imageID");
+    const std::string image = id.find('@') == std::string::npos ? string_in(status, "image") : id;
+    if (!configs_.contains(image)) {
+      const auto answers =
+          describe_images(session_, place_, {{one.step->workload, one.name, image, "IfNotPresent"}},
+                          Deadline(session_, std::chrono::minutes(2)));
+      configs_[image] = answers[0] ? value_in(*answers[0], "config") : json::value();
+    }
+    return configs_.at(image);
+  }
+
   // A silent node may return with the files. But a node that can never answer must not block every
-  // update, and a dead one blocks only services that are known to have such volumes.
+  // update, and a dead one must not block a service without such volumes.
   void on_no_answer(const Predecessor& one, const Error& error) {
-    const std::vector<std::string> paths = one.paths_at_risk();
-    const bool has_unknown_volumes =
-        format_in(one.manifest()) < Format::kLikeDocker || begins_to_keep(one);
-    if (!one.step->renews_pods || (paths.empty() && !has_unknown_volumes)) return;
+    if (!one.step->renews_pods) return;
+    const bool can_answer = error.code != Code::kMethodNotAllowed && error.code != Code::kForbidden;
+    const bool is_earlier = format_in(one.manifest()) < Format::kLikeDocker;
+    const bool needs_image = is_earlier && can_answer && is_on_lost_node(one.pod);
+    const json::value config = needs_image && may_pull_ ? image_config(one) : json::value();
+    const std::vector<std::string> paths = one.paths_at_risk(config);
+    const bool has_unknown_volumes = (is_earlier && config.is_null()) || begins_to_keep(one);
+    if (paths.empty() && !has_unknown_volumes) return;
     const std::string listed = fmt::format("{}", fmt::join(paths, ", "));
     const std::string why = fmt::format("can't tell whether {} has files in {} on the node {}: {}",
                                         one.name, paths.empty() ? "a volume of its image" : listed,
                                         one.pod.field("spec.nodeName").value_or(""), error.message);
-    const bool can_answer = error.code != Code::kMethodNotAllowed && error.code != Code::kForbidden;
-    const bool waits = can_answer && (!paths.empty() || !is_on_lost_node(one.pod));
+    const bool waits = can_answer && (!paths.empty() || !needs_image || may_pull_);
     if (!waits && !begins_to_keep(one)) return fmt::print(stderr, "Warning: {}\n", why);
     const std::string give_up =
         has_unknown_volumes ? fmt::format("`kubus compose down {}`", one.step->workload->service)
@@ -176,6 +200,8 @@ class CarryPlanner {
   Session& session_;
   const Place& place_;
   const std::vector<ReleaseStep>& steps_;
+  bool may_pull_;
+  std::map<std::string, json::value> configs_;  // by image
   Carrying out_;
   std::set<std::string> refusals_;
 };
@@ -233,7 +259,7 @@ Status carry_layers(Session& session, const Place& place, const Object& before,
 }
 
 Result<Carrying> plan_carrying(Session& session, const Place& place,
-                               const std::vector<ReleaseStep>& steps) {
+                               const std::vector<ReleaseStep>& steps, bool may_pull) {
   auto pods = pods_of(session, place, {});
   if (!pods) return pods.error();
   std::vector<Predecessor> all;
@@ -253,7 +279,7 @@ Result<Carrying> plan_carrying(Session& session, const Place& place,
       }
     }
   }
-  return CarryPlanner(session, place, steps).run(all);
+  return CarryPlanner(session, place, steps, may_pull).run(all);
 }
 
 }  // namespace kubus::cli::compose

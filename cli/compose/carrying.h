@@ -15,10 +15,11 @@ struct Carrying {
   std::map<std::string, std::string> nodes;       // of the claims that get the files
 };
 
-// Writes nothing. Warns about the files of Pods that stay. kConflict names the files that would be
-// lost, or the silent node that may have some, and the lines that keep them or give them up.
+// Warns about the files of Pods that stay. kConflict names the files that would be lost, or the
+// silent node that may have some, and the lines that keep them or give them up. Writes nothing,
+// except that `may_pull` lets a Pod read the image of a container on a lost node.
 Result<Carrying> plan_carrying(Session& session, const Place& place,
-                               const std::vector<ReleaseStep>& steps);
+                               const std::vector<ReleaseStep>& steps, bool may_pull);
 
 // For `down` of these services. kConflict: one has a line to keep a volume that no `up` has carried
 // over yet.

@@ -208,7 +208,8 @@ Result<std::vector<ApplyStep>> planned_steps(const Invocation& call, Session& se
       release_steps(session, place, *translation, {.remove_orphans = o.flag("remove-orphans")},
                     Deadline(session, kMaxPlanWait));
   if (!steps) return steps.error();
-  if (auto carrying = plan_carrying(session, place, *steps); !carrying) return carrying.error();
+  if (auto carrying = plan_carrying(session, place, *steps, /*may_pull=*/false); !carrying)
+    return carrying.error();
   return trial_steps(*steps);
 }
 

@@ -136,7 +136,7 @@ class Starter {
   }
 
   Status prepare_carrying(const ReleaseSteps& steps) {
-    auto carrying = plan_carrying(session_, place_, steps);
+    auto carrying = plan_carrying(session_, place_, steps, /*may_pull=*/true);
     if (!carrying) return carrying.error();
     if (options_.atomic && !carrying->pods.empty())
       return Error(
