@@ -4,11 +4,11 @@
 source "$(dirname "$0")/../lib.sh"
 source "$(dirname "$0")/lab.sh"
 
-make_lan a b
+make_lan a b c
 admin() { on a kubus "$@"; }
 admin up --address 10.77.0.1 --node-grace-seconds 15 >/dev/null
 read -ra join < <(admin token create)
-on b "${join[@]}" >/dev/null
+for host in b c; do on $host "${join[@]}" >/dev/null; done
 for folder in data tmp; do
   "$bin/kubus-image" --name "kubus.local/$folder:1" --add "$(command -v busybox)=/bin/busybox" --add @busybox=/bin/sleep --add "=/$folder" \
     --volume "/$folder" -o "$work/image.tar" >/dev/null
@@ -31,6 +31,7 @@ cut_cable b eth0 lan
 eventually 90 "NodeNotReady NodeNotReady" reasons
 
 say "a volume of the image holds the update up, until a line gives its files up"
+# shellcheck disable=SC2016 # the message has backticks
 refuse 'give them up with `x-kubus-disposable: [/data]`' up db
 expect "web configured" up web
 sed -i 's|db: {|&x-kubus-disposable: [/data], |' "$work/compose.yaml"

@@ -25,6 +25,7 @@ on b kubus down --move-timeout 0 --grace-period 1 >"$work/out" 2>&1 || true
 kill -CONT "$(pid_on c kubelet)"
 expect "waiting for the standbys" cat "$work/out"
 lacks "1 Pod" cat "$work/out"
+power_cut b
 boot b
 eventually 90 "b c Current" standby
 eventually 60 harm copies c
