@@ -46,9 +46,10 @@ keep_other_files() {
     case $name in
       "$work_name" | lost+found | "${binary##*/}".* | "${relay##*/}".* | *-relay-bin* | master*.info | relay-log*.info | tc.log) continue ;;
       ibdata* | ib_logfile* | ibtmp* | undo[_0-9][0-9]* | *.ib[du] | aria_log.* | ddl*.log | '#'* | *.pid) continue ;;
-      galera.cache | grastate.dat | gvwstate.dat) continue ;;
+      multi-master.info | *.sock.lock | galera.cache | grastate.dat | gvwstate.dat) continue ;;
     esac
-    # mariadb-backup follows a link to a folder.
+    # mariadb-backup creates this file in a folder without tables, and follows a link to a folder.
+    if [ -d "$name" ] && [ ! -e "$name/db.opt" ]; then rm -f "$copy/$name/db.opt"; fi
     if [ -L "$name" ]; then rmdir "$copy/$name" 2>/dev/null || true; fi
     if [ -d "$name" ] && [ ! -L "$name" ]; then keep_folder "$name"; elif [ ! -S "$name" ]; then keep "$name"; fi
   done
