@@ -95,7 +95,9 @@ bool Staging::is_kept_in(const std::string& folder) const {
   if (!pooled_ || folder.empty()) return false;
   const std::filesystem::path volume = directory_;
   const std::filesystem::path snapshot = folder / volume.filename();
-  return !btrfs::has_changed(volume, snapshot) && btrfs::check_not_nested(volume);
+  if (btrfs::has_changed(volume, snapshot) || !btrfs::check_not_nested(volume)) return false;
+  const auto now = btrfs::digest(volume), then = btrfs::digest(snapshot);
+  return now && then && *now == *then;
 }
 
 size_t Staging::count_former() const {
