@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # PostgreSQL lives through a shortened week in pools of 2Gi: 168 hourly snapshots, 20 releases that rewrite its largest table, and three
-# failovers. No write may fail, and no Problem may stay open. Each hour is 100 transactions and a checkpoint. Each day ends with a restart
-# of the kubelets, whose snapshots are then a day older.
+# failovers. No write may fail, and no Problem may stay open once the set-aside files that it names are deleted.
+# Each hour is 100 transactions and a checkpoint. Each day ends with a restart of the kubelets, whose snapshots are then a day older.
 [[ $EUID == 0 ]] || exit 77
 here=$(cd "$(dirname "$0")" && pwd)
 source "$here/../lib.sh"
@@ -10,10 +10,16 @@ source "$here/lab.sh"
 source "$here/standby_lib.sh"
 root=$(realpath "$here/../../..")
 
-# client PROGRAM ARGUMENT…: runs a client of PostgreSQL in its Pod.
+# client PROGRAM ARGUMENT…: runs a client of PostgreSQL in its Pod. An exec can't begin while the node takes its own hourly snapshot.
 client() {
   # shellcheck disable=SC2016
-  admin exec deployment/db -- sh -c 'PATH=$(echo /usr/lib/postgresql/*/bin) PGHOST=/tmp PGUSER=vote PGPASSWORD=$PASSWORD PGDATABASE=postgres exec "$@"' - "$@"
+  local run='PATH=$(echo /usr/lib/postgresql/*/bin) PGHOST=/tmp PGUSER=vote PGPASSWORD=$PASSWORD PGDATABASE=postgres exec "$@"'
+  for _ in {1..20}; do
+    admin exec deployment/db -- sh -c "$run" - "$@" 2>"$work/error" && return
+    grep -q "cannot exec in a paused container" "$work/error" || break
+  done
+  cat "$work/error" >&2
+  return 1
 }
 sql() { client psql -Atq -v ON_ERROR_STOP=1 -c "$1"; }
 release() {
@@ -29,17 +35,11 @@ pass_hour() {
   sql checkpoint
   equal $((transactions += 100)) sql "select count(*) from pgbench_history"
   admin apply -f - >/dev/null <<<"{apiVersion: kubus.io/v1, kind: LocalSnapshot, metadata: {name: hour-$1}, spec: {claim: data, reason: Hourly}}"
-  eventually 60 Ready admin get localsnapshot "hour-$1"
-}
-# has_hourly_since TIME: whether a node has taken a snapshot by itself.
-has_hourly_since() {
-  admin get localsnapshots -o json | jq --arg since "$1" 'any(.items[]; (.metadata.name | startswith("data-")) and
-    .spec.reason == "Hourly" and .status.phase == "Ready" and .metadata.creationTimestamp >= $since)'
+  # A tight pool may delete it at once.
+  eventually 60 Ready admin events "localsnapshot/hour-$1" -o json
 }
 pass_night() {
-  local host kubelet began
-  began=$(date -u +%FT%TZ)
-  sql checkpoint
+  local host kubelet
   for host in b c; do
     kubelet=$(pid_on $host kubelet)
     kill -STOP "$kubelet"
@@ -49,8 +49,6 @@ pass_night() {
     KUBUS_STATE=$work/$host kill_component kubelet
     say "$host: $(on $host df -h --output=used "$work/$host/kubelet/pool" | tail -1) used"
   done
-  # The node now takes a snapshot by itself, during which an exec would fail.
-  eventually 60 true has_hourly_since "$began"
   eventually 120 1 sql "select 1"
 }
 fail_over() {
@@ -77,7 +75,7 @@ read -ra join < <(admin token create)
 for host in b c; do on $host "${join[@]}" --pool 2Gi >/dev/null; done
 admin image import "$work/postgres.tar" >/dev/null
 release 0
-client pgbench --initialize --scale 5 --quiet 2>/dev/null
+client pgbench --initialize --scale 5 --quiet
 
 for hour in {1..168}; do
   pass_hour "$hour"
@@ -93,6 +91,13 @@ done
 say "the sums agree, and no Problem stays open"
 equal t sql "select (select sum(abalance) from pgbench_accounts) = (select sum(delta) from pgbench_history)"
 eventually 120 Current standby
-admin volume pool "$(source_node)"
+for host in b c; do admin volume pool $host; done
+# Only a person deletes set-aside files, and here only those that a Problem names.
+named_by_problems() { admin get nodes -o json | jq -r '.items[].status.conditions[] | select(.type == "PoolProblem") | .message' | { grep -o 'localsnapshot/[^ ,]*' || true; }; }
+for snapshot in $(named_by_problems); do
+  equal SetAside admin get "$snapshot" -o 'jsonpath={.spec.reason}'
+  say "a Problem asks about $snapshot"
+  admin delete "$snapshot" >/dev/null 2>&1
+done
 eventually 180 "[]" problems
 say passed
