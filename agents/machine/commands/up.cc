@@ -272,6 +272,10 @@ Status create(const Command& call, const Layout& layout) {
     if (!has_history && !call.options.given("test-requests")) config->test_requests = true;
     if (!has_history && !call.options.given("measure-calls")) config->measure_calls = true;
     if (!has_history && !call.options.given("detect-databases")) config->detect_databases = true;
+    if (!has_history && !call.options.given("exclusive-ports")) config->exclusive_ports = true;
+    if (!has_history && !call.options.given("exclusive-hosts")) config->exclusive_hosts = true;
+    if (!has_history && !call.options.given("confine-namespaces"))
+      config->confine_namespaces = true;
     if (!has_history && !call.options.given("ingress-extended-annotations"))
       config->ingress_extended_annotations = true;
     if (!call.options.given("ingress-address")) leave_visitors_to_original(layout, &*config);

@@ -96,6 +96,7 @@ struct ClusterConfig {
   bool test_requests = false;          // likewise
   bool measure_calls = false;          // the kubelets read it from there
   bool detect_databases = false;       // likewise
+  bool exclusive_ports = false, exclusive_hosts = false, confine_namespaces = false;  // likewise
   std::string ingress_address;         // that the machines share for visitors; "": none
   // For which a provider's groups count after a person's last login, "12h"; "": the store's
   // default.

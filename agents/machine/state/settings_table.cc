@@ -538,6 +538,15 @@ std::vector<Setting> names_and_ports() { return {
   {"detect-databases", "detectDatabases", field<&C::detect_databases>(), kCluster, kWithRestart,
    "on|off", "Whether backups copy the databases in claims consistently although their Pods name "
    "none (default: on for a new cluster)", 0, 0, {"on", "off"}},
+  {"exclusive-ports", "exclusivePorts", field<&C::exclusive_ports>(), kCluster, kWithRestart,
+   "on|off", "Whether a port of a machine stays with its first owner (default: on for a new "
+   "cluster)", 0, 0, {"on", "off"}},
+  {"exclusive-hosts", "exclusiveHosts", field<&C::exclusive_hosts>(), kCluster, kWithRestart,
+   "on|off", "Whether a host name stays with the first namespace that serves it (default: on for a "
+   "new cluster)", 0, 0, {"on", "off"}},
+  {"confine-namespaces", "confineNamespaces", field<&C::confine_namespaces>(), kCluster,
+   kWithRestart, "on|off", "Whether the namespaces that `kubus user` creates are confined (default: "
+   "on for a new cluster)", 0, 0, {"on", "off"}},
   {"ingress-extended-annotations", "ingressExtendedAnnotations",
    field<&C::ingress_extended_annotations>(), kCluster, kWithRestart, "on|off",
    "Whether Ingresses get ingress-nginx's redirects, rate limits, CORS and headers from snippets "

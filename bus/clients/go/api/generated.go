@@ -4732,6 +4732,9 @@ type ClusterSettingsSpec struct {
 	IngressDefaultCertificate  string            `json:"ingressDefaultCertificate,omitempty" fb:"55"`
 	Guests                     bool              `json:"guests,omitempty" fb:"56"`
 	DetectDatabases            bool              `json:"detectDatabases,omitempty" fb:"57"`
+	ExclusivePorts             bool              `json:"exclusivePorts,omitempty" fb:"58"`
+	ExclusiveHosts             bool              `json:"exclusiveHosts,omitempty" fb:"59"`
+	ConfineNamespaces          bool              `json:"confineNamespaces,omitempty" fb:"60"`
 }
 
 type ClusterSettingsStatus struct {

@@ -1,0 +1,1 @@
+component(confinement DEPS fmt::fmt kubus_base kubus_object)
