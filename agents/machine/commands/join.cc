@@ -17,6 +17,7 @@
 #include "agents/machine/setup/prepare.h"
 #include "agents/machine/setup/private_network.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/defaults.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/supervisor/environment.h"
 #include "agents/machine/supervisor/supervisor.h"
@@ -109,7 +110,7 @@ Result<ClusterConfig> config_of(const Command& call, const ClusterAddress& serve
   ClusterConfig out;
   out.node = host_name();
   out.fixed_address = call.options.given("address");
-  set_defaults_of_new_node(!out.fixed_address, &out);
+  set_defaults_of_new_node(&out);
   out.address = address_towards(server.host);
   if (auto applied = apply_options(call.options, &out); !applied) return applied.error();
   if (Status s = check_kubelet_args(out, layout_of(call.options.text("state"))); !s)

@@ -30,6 +30,7 @@
 #include "agents/machine/setup/signing_keys.h"
 #include "agents/machine/state/authentication.h"
 #include "agents/machine/state/control_plane.h"
+#include "agents/machine/state/defaults.h"
 #include "agents/machine/state/passwords.h"
 #include "agents/machine/state/settings.h"
 #include "agents/machine/state/trial.h"
@@ -122,7 +123,8 @@ Result<ClusterConfig> new_config(const Command& call, const Layout& layout, Clai
   } else {
     c.node = host_name();
   }
-  set_defaults_of_new_node(!call.options.given("address"), &c);
+  c.fixed_address = call.options.given("address");
+  set_defaults_of_new_node(&c);
   if (Status s = take_backup_settings(layout, &c); !s) return s.error();
   if (auto taken = take_options(call, &c); !taken) return taken.error();
   c.nodes_port = 0;  // until accept_machines()
@@ -251,7 +253,6 @@ std::string unique_source(const std::string& name) {
 
 // A program that isn't ours may take a port before the new cluster does: then with other ports.
 Status create(const Command& call, const Layout& layout) {
-  constexpr int64_t kNewKeepChangesDays = 90;
   auto restored = read_file(layout.restored_settings());  // each attempt uses it up
   // With a history, receivers may know its source already.
   bool has_history = exists(layout.store() + "/tables");
@@ -262,22 +263,9 @@ Status create(const Command& call, const Layout& layout) {
     if (!has_history && config->subscription_source.empty())
       config->subscription_source = unique_source(config->name);
     // A restored cluster isn't new, and old changes would lock out the release that saved it.
-    if (!has_history && !config->keep_changes_days) config->keep_changes_days = kNewKeepChangesDays;
-    if (!has_history && !call.options.given("load-balancer-on-nodes"))
-      config->load_balancer_on_nodes = config->cloud_provider.empty();
-    if (!has_history && !call.options.given("replace-pods-early"))
-      config->replace_pods_early = true;
-    if (!has_history && !call.options.given("move-pods-at-shutdown"))
-      config->move_pods_at_shutdown = true;
-    if (!has_history && !call.options.given("test-requests")) config->test_requests = true;
-    if (!has_history && !call.options.given("measure-calls")) config->measure_calls = true;
-    if (!has_history && !call.options.given("detect-databases")) config->detect_databases = true;
-    if (!has_history && !call.options.given("exclusive-ports")) config->exclusive_ports = true;
-    if (!has_history && !call.options.given("exclusive-hosts")) config->exclusive_hosts = true;
-    if (!has_history && !call.options.given("confine-namespaces"))
-      config->confine_namespaces = true;
-    if (!has_history && !call.options.given("ingress-extended-annotations"))
-      config->ingress_extended_annotations = true;
+    if (!has_history)
+      set_defaults_of_new_cluster([&](const auto& name) { return call.options.given(name); },
+                                  &*config);
     if (!call.options.given("ingress-address")) leave_visitors_to_original(layout, &*config);
     Status s = take_back_api_address(layout, &*config, &claims);
     if (s) s = take_pool_option(call, *config, layout);

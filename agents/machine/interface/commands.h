@@ -24,6 +24,7 @@ using ImportImages = Status (*)(Session& session, const std::string& file);
 // process, or hold a lock until it ends.
 Status run_backup(const Command& call, SaveArchive save);
 Status run_restore(const Command& call, ImportImages import_images);
+Status run_defaults(const Command& call);
 Status run_down(const Command& call);
 Status run_invite(const Command& call, Session& session);  // `node invite`
 Status run_join(const Command& call);

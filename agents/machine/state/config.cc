@@ -63,14 +63,6 @@ Status write_config_files(const Layout& layout, const ClusterConfig& config) {
 
 }  // namespace
 
-void set_defaults_of_new_node(bool any_address, ClusterConfig* config) {
-  constexpr int64_t kNewKeepLogHours = 24;
-  config->keep_log_hours = kNewKeepLogHours;
-  config->firewalld_policies = config->low_ports = config->disk_limits_by_size = true;
-  config->free_dns_port = config->prefer_crun = true;
-  config->ingress_on_all_addresses = any_address;
-}
-
 bool connects_machines(const ClusterConfig& config) {
   bool others = config.joined() || config.nodes_port != 0 || config.wireguard_port != 0;
   return !config.node.empty() && config.network != "none" && others;

@@ -75,7 +75,7 @@ struct ClusterConfig {
   std::string server;
   std::string load_balancer_range;  // addresses for Services of type LoadBalancer; "": none
   std::string cloud_provider;       // name of the program on the bus that is the provider; "": none
-  bool fixed_address = false;  // the user has named a joined node's `address`, so it doesn't move
+  bool fixed_address = false;  // the user has named `address`, so a joined node doesn't move
   bool firewalld_policies = false;
   bool free_dns_port = false;           // whether the DNS agent leaves port 53 to other programs
   bool load_balancer_on_nodes = false;  // without a range, these Services get the nodes' addresses
@@ -97,7 +97,7 @@ struct ClusterConfig {
   bool measure_calls = false;          // the kubelets read it from there
   bool detect_databases = false;       // likewise
   bool exclusive_ports = false, exclusive_hosts = false, confine_namespaces = false;  // likewise
-  std::string ingress_address;         // that the machines share for visitors; "": none
+  std::string ingress_address;  // that the machines share for visitors; "": none
   // For which a provider's groups count after a person's last login, "12h"; "": the store's
   // default.
   std::string login_groups_time;
@@ -138,9 +138,6 @@ struct ClusterConfig {
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
 };
 
-// Sets the defaults that differ from the initial values, which are those of existing nodes.
-// `any_address`: the user hasn't tied the node to one address.
-void set_defaults_of_new_node(bool any_address, ClusterConfig* config);
 // Whether this machine's Pods must reach those of other machines.
 bool connects_machines(const ClusterConfig& config);
 // kNotFound if there is no cluster in the directory; kBadRequest names a malformed field.

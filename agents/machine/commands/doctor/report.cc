@@ -20,6 +20,7 @@
 #include "agents/machine/rotation/procedure.h"
 #include "agents/machine/settings/choices.h"
 #include "agents/machine/setup/private_network.h"
+#include "agents/machine/state/defaults.h"
 #include "agents/machine/state/trial.h"
 #include "agents/machine/supervisor/supervisor.h"
 #include "schemas/lib/base/json_fields.h"
@@ -181,6 +182,16 @@ void report_changed_files(Session& session, DoctorReport* report) {
   if (!out.warnings.empty()) add_to_report(out, report);
 }
 
+// No warning, because an administrator may have chosen them.
+void report_defaults(const ClusterConfig& config, DoctorReport* report) {
+  std::vector<std::string_view> names;
+  for (const NewDefault* one : lacking_defaults(config)) names.push_back(one->option);
+  if (names.empty()) return;
+  const std::string summary =
+      fmt::format("lacks {} of a new cluster; see `kubus defaults`", fmt::join(names, ", "));
+  add_to_report({"defaults", {}, summary}, report);
+}
+
 }  // namespace
 
 DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
@@ -190,6 +201,7 @@ DoctorReport examine(const Layout& layout, const ClusterConfig& config) {
     add_to_report(check, &out);
     silent |= check.store_is_silent || (check.subject == "connection" && !check.problems.empty());
   }
+  if (!is_trial(layout)) report_defaults(config, &out);
   Check stale{.subject = "volumes", .warnings = stale_copy_warnings(layout, config)};
   if (!stale.warnings.empty()) add_to_report(stale, &out);
   bool runs = lock_owner(layout.lock()) != 0;
