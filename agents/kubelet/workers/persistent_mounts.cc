@@ -136,6 +136,11 @@ Status PersistentMounts::look_up_volumes(Request* request) const {
     if (!found)
       return about_volume(volume,
                           Error(Code::kNotFound, "persistentvolume \"" + name + "\" not found"));
+    // Whoever writes a claim can call it bound to any volume, so only the volume is believed.
+    if (const std::string owner = storage::claim_key_of(found);
+        !owner.empty() && !owner.starts_with(std::string(request->pod.ns()) + "/"))
+      return about_volume(volume, Error(Code::kForbidden, "persistentvolume \"" + name +
+                                                              "\" belongs to another namespace"));
     if (Status s = check_volume_mode(request->pod, volume, is_block(found)); !s)
       return about_volume(volume, s.error());
     // Only the volume shows which of its directories is meant.
