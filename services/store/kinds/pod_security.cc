@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/admission/confined.h"
 #include "services/common/kinds/admission/values.h"
 
 namespace kubus::store::kinds {
@@ -36,20 +37,6 @@ bool changes_containers(const json::object& before, const json::object& after) {
   const json::object &was = object_in(before, "spec"), &is = object_in(after, "spec");
   return !same(was, is, "containers") || !same(was, is, "initContainers") ||
          !same(was, is, "ephemeralContainers");
-}
-
-// Returns the Pod or template in an object; null: it has none.
-const json::object* template_in(const KindInfo& kind, const json::object& object) {
-  if (kind.group.empty() && kind.builtin_resource() == "pods") return &object;
-  if (kind.group.empty() && kind.builtin_resource() == "podtemplates")
-    return &object_in(object, "template");
-  const json::object& spec = object_in(object, "spec");
-  const json::object& job = object_in(object_in(spec, "jobTemplate"), "spec");
-  bool cron = kind.group == "batch" && kind.builtin_resource() == "cronjobs";
-  const json::value* found = find(cron ? job : spec, "template");
-  bool workload = cron || kind.group == "apps" || kind.group == "batch" ||
-                  kind.builtin_resource() == "replicationcontrollers";
-  return workload && found != nullptr ? found->if_object() : nullptr;
 }
 
 }  // namespace
@@ -92,11 +79,12 @@ Status enforce_pod_security(const Context& ctx, const json::object* before,
 
 SecurityNotes security_notes(const Context& ctx, const json::object* before,
                              const json::object& object) {
-  const json::object* pod = template_in(ctx.kind, object);
+  const json::object* pod = confinement::template_in(ctx.kind, object);
   if (pod == nullptr) return {};
   std::optional<Object> ns = guarded_namespace(ctx);
   if (!ns) return {};
-  const json::object* was = before == nullptr ? nullptr : template_in(ctx.kind, *before);
+  const json::object* was =
+      before == nullptr ? nullptr : confinement::template_in(ctx.kind, *before);
   if (was != nullptr &&
       (pod == &object ? !changes_containers(*was, *pod) : same(*was, *pod, "spec")))
     return {};

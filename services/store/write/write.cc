@@ -11,6 +11,7 @@
 #include "services/store/operation/access.h"
 #include "services/store/operation/audit.h"
 #include "services/store/write/cloud_nodes.h"
+#include "services/store/write/confined.h"
 #include "services/store/write/guest_identity.h"
 #include "services/store/write/guest_pods.h"
 #include "services/store/write/image_use.h"
@@ -107,6 +108,7 @@ constexpr WriteStage kWriteStages[] = {
     {check_upgrade_order, kIfProposed},
     {check_image_folder, kIfProposed},
     {check_settings_range, kIfUpdated},
+    {keep_confinement, kIfUpdated},
     {record_owners, kIfProposed},
     {check_pod_ranges, kIfUpdated},
     {check_subscription, kIfProposed},
@@ -126,6 +128,8 @@ constexpr WriteStage kWriteStages[] = {
     {check_members_know, kIfChanged},
     {check_grants, kIfChanged},
     {check_backup_hooks, kIfChanged},
+    {check_lifting, kIfChanged},
+    {check_confined, kIfChanged},
     {check_node_restriction, kIfChanged},
     {check_guest_pods, kIfChanged},
     {ask_subscribers, kIfChanged},   // admission: subscribers without a phase

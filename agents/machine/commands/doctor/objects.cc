@@ -1,6 +1,8 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 
 #include "agents/machine/commands/doctor/checks.h"
 #include "bus/kit/requests.h"
@@ -8,12 +10,14 @@
 #include "schemas/core/v1/componentstatus_generated.h"
 #include "schemas/core/v1/node_generated.h"
 #include "schemas/lib/base/hex.h"
+#include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/repair.h"
 #include "schemas/lib/schema/registry.h"
+#include "services/common/kinds/confinement/confinement.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/kept/calls.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -105,6 +109,42 @@ Check check_calls(const std::vector<Object>& nodes) {
   }
   return {
       "calls", {}, fmt::format("measured on {} of {} nodes{}", measuring, nodes.size(), example)};
+}
+
+// Whether the binding gives a person or group more than the role `view`.
+bool lets_people_write(const Object& binding) {
+  const boost::json::value fields = codec::to_value(binding.kind(), binding.bytes());
+  return text_in(object_in(fields, "roleRef"), "name") != "view" &&
+         std::ranges::any_of(array_in(fields, "subjects"), [](const boost::json::value& subject) {
+           return text_in(subject, "kind") != "ServiceAccount" &&
+                  !text_in(subject, "name").starts_with("system:");
+         });
+}
+
+// An administrator may trust these people, so this is only a warning.
+Check check_confinement(Session& session) {
+  Check out{"confinement", {}, "no person can write in an unconfined namespace by a RoleBinding"};
+  auto bindings = session.list_all(
+      schema::builtin_kind("rbac.authorization.k8s.io", "rolebindings"), "", "", "");
+  auto namespaces = session.list_all(schema::builtin_kind("", "namespaces"), "", "", "");
+  if (!bindings || !namespaces) return {out.subject, {}, "not checked"};
+  std::set<std::string_view> with_people;
+  for (const Object& binding : bindings->items) {
+    if (lets_people_write(binding)) with_people.insert(binding.ns());
+  }
+  std::vector<std::string_view> names;
+  for (const Object& ns : namespaces->items) {
+    if (with_people.contains(ns.name()) && !confinement::is_confined(ns))
+      names.push_back(ns.name());
+  }
+  if (names.empty()) return out;
+  out.warnings.push_back(
+      {fmt::format("people have roles in unconfined namespaces, from which they can harm the "
+                   "others: {}",
+                   fmt::join(names, ", ")),
+       fmt::format("`kubus confine {}` shows what would break, and asks before it confines",
+                   names.front())});
+  return out;
 }
 
 // The API's path of an object whose name can't be typed.
@@ -227,8 +267,12 @@ std::vector<Check> check_objects(Session& session) {
   for (const explanation::Explanation& problem : all->problems)
     (problem.subject.kind->builtin_resource() == "nodes" ? nodes : applications)
         .problems.push_back(finding_of(problem));
-  std::vector<Check> out{check_components(components->items), nodes, applications,
-                         check_deletions(all->deletions), check_stored_objects(session)};
+  std::vector<Check> out{check_components(components->items),
+                         nodes,
+                         applications,
+                         check_deletions(all->deletions),
+                         check_stored_objects(session),
+                         check_confinement(session)};
   if (auto listed = session.list_all(schema::builtin_kind("", "nodes"), "", "", ""))
     out.push_back(check_calls(listed->items));
   // The store of an earlier release doesn't have the kind.

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/admission/confined.h"
 #include "services/common/kinds/admission/limits.h"
 #include "services/common/kinds/admission/quota.h"
 #include "services/common/kinds/admission/security.h"
@@ -191,6 +192,7 @@ std::optional<bool> all_admitted(const Scene& scene, const Case& problem,
                               object_in(value, "spec"))
            .empty())
     return false;
+  if (!confinement::violations_of(home, pod.kind(), value).empty()) return false;
   std::vector<Object> pods = scene.pods_among(present);
   for (const Object& quota : scene.list(core_kind("resourcequotas"), ns)) {
     if (!within_quota(scene, problem, quota, pod, pods)) return false;
