@@ -173,6 +173,7 @@ e2e_test(e2e_provider ${CMAKE_CURRENT_SOURCE_DIR}/e2e/provider.sh SKIP DOWNLOADS
 e2e_test(e2e_compose ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose.sh SKIP)
 e2e_test(e2e_compose_commands ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose_commands.sh SKIP)
 e2e_test(e2e_compose_volumes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose_volumes.sh SKIP)
+e2e_test(e2e_confinement ${CMAKE_CURRENT_SOURCE_DIR}/e2e/confinement.sh SKIP)
 e2e_test(e2e_releases ${CMAKE_CURRENT_SOURCE_DIR}/e2e/releases.sh SKIP)
 e2e_test(e2e_releases_compose ${CMAKE_CURRENT_SOURCE_DIR}/e2e/releases_compose.sh SKIP)
 e2e_test(e2e_undo_with_data_short "${CMAKE_CURRENT_SOURCE_DIR}/e2e/undo_with_data.sh;short" SKIP)

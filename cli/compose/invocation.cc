@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "cli/compose/admission.h"
 #include "cli/compose/building.h"
 #include "cli/compose/carrying.h"
 #include "cli/compose/machines.h"
@@ -155,6 +156,7 @@ Result<Translation> prepare_release(const Invocation& call, Session& session,
     if (Status s = check_origin(session, place, *project, false); !s) return s.error();
     if (Status s = check_paths(session, place, draft); !s) return s.error();
     if (Status s = check_classes(session, place, draft); !s) return s.error();
+    if (Status s = check_admission(session, place, draft, project->standing); !s) return s.error();
     PortSurroundings around{{}, {}, place.ns, place.project, o.flag("remove-orphans")};
     if (Status s = check_ports(session, draft, std::move(around)); !s) return s.error();
   }

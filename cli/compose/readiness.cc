@@ -96,6 +96,16 @@ std::string last_warning(Session& session, const Object& pod) {
   return "";
 }
 
+// Returns why the store refuses the Pods of a Deployment, as a quota may; "": it doesn't.
+std::string refusal_of_pods(Session& session, const Place& place, const std::string& service) {
+  auto found = session.get({&schema::builtin_kind("apps", "deployments"), place.ns, service});
+  const json::object fields = fields_in(found ? *found : Object());
+  for (const json::value& condition : array_in(value_in(fields, "status"), "conditions")) {
+    if (text_in(condition, "type") == "ReplicaFailure") return line_at(condition, "/message");
+  }
+  return "";
+}
+
 // Returns the end of the sentence "the service isn't ready". `failure`: what its workload says.
 std::string reason_of(Session& session, const Place& place, const std::string& service,
                       const std::string& failure) {
@@ -107,6 +117,8 @@ std::string reason_of(Session& session, const Place& place, const std::string& s
       if (!trouble.empty()) return fmt::format(": {}", trouble);
     }
   }
+  if (std::string refusal = refusal_of_pods(session, place, service); !refusal.empty())
+    return fmt::format(": {}", refusal);
   return failure.empty() ? see_logs : fmt::format(": {}{}", failure, see_logs);
 }
 

@@ -6,6 +6,7 @@
 #include <boost/json/serialize.hpp>
 #include <cstdio>
 
+#include "cli/compose/admission.h"
 #include "cli/compose/carrying.h"
 #include "cli/compose/containers.h"
 #include "cli/compose/pulling.h"
@@ -35,6 +36,11 @@ using ReleaseSteps = std::vector<ReleaseStep>;
 
 bool runs_once(const ReleaseStep& step) {
   return step.workload != nullptr && (step.replaces || step.workload->object.at("kind") == "Job");
+}
+
+bool needs_new_pods(const ReleaseStep& step) {
+  return step.renews_pods || (step.workload->object.at("kind") == "Deployment" &&
+                              value_at(fields_in(step.apply.before), "/status/replicas").is_null());
 }
 
 std::string service_of(const ReleaseStep& step) {
@@ -123,6 +129,10 @@ class Starter {
   }
 
   Status try_out(const ReleaseSteps& steps) {
+    for (const ReleaseStep& step : steps) {
+      if (step.workload == nullptr || !needs_new_pods(step)) continue;
+      if (Status s = check_admission(session_, place_, *step.workload); !s) return s;
+    }
     std::vector<ApplyStep> trials = trial_steps(steps);
     auto outcomes = dry_run_steps(session_, trials, true);
     for (size_t i = 0; i < steps.size(); ++i) {

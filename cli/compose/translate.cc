@@ -348,6 +348,13 @@ void check_workload(Service& s, const json::object& workload) {
   if (!errors.empty()) s.report.error(s.node, errors.error(kind.kind, s.name).message);
 }
 
+std::map<std::string, std::string> places_of(const Service& s) {
+  std::map<std::string, std::string> out{{"", s.node.place()}};
+  for (const auto& [name, value] : s.node.members) out.emplace(name, value.place());
+  for (const Service& guest : s.guests) out.merge(places_of(guest));
+  return out;
+}
+
 // ---- names ----
 
 // Adds the names that links of other services give to this one.
@@ -477,7 +484,8 @@ Translation translate(const Project& project, Report* report) {
                          s.published,
                          s.paths,
                          {},
-                         s.disposable});
+                         s.disposable,
+                         places_of(s)});
     for (const Service& guest : s.guests) {
       workloads.back().guests.push_back(guest.name);
       if (guest.build) out.builds.push_back(*guest.build);

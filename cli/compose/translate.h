@@ -61,6 +61,7 @@ struct Workload {
   std::vector<MachinePath> paths = {};
   std::vector<std::string> guests = {};  // other services in its Pods, which share its network
   std::set<ContainerPath> disposable = {};
+  std::map<std::string, std::string> places = {};  // of its fields in the files; "": of the service
 };
 
 struct Build {

@@ -1,13 +1,11 @@
 #include "cli/drain/failing_over.h"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <functional>
-#include <iostream>
 
+#include "cli/command/prompt.h"
 #include "cli/drain/moving.h"
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/lookup.h"
@@ -175,23 +173,6 @@ class NodeFailover {
     return time;
   }
 
-  Status confirm() {
-    if (options_.flag("yes")) return {};
-    if (::isatty(STDIN_FILENO) != 1)
-      return Error(Code::kConflict, "nothing was changed; without a terminal, confirm with --yes");
-    std::cerr << "Fail over? [y/N] ";
-    // The loop must run, or the connection ends while the person thinks.
-    pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
-    while (::poll(&input, 1, 0) <= 0) {
-      if (!session_.run_for(kPoll)) return Error(Code::kTimeout, "nothing was changed");
-    }
-    std::string answer;
-    std::getline(std::cin, answer);
-    answer = to_lower(trimmed(answer));
-    if (answer == "y" || answer == "yes") return {};
-    return Error(Code::kConflict, "not confirmed; nothing was changed");
-  }
-
   Status start_moves() {
     if (copies_.empty()) return {};
     std::vector<boost::json::object> bodies;
@@ -209,7 +190,7 @@ class NodeFailover {
           node_);
     }
     std::fflush(stdout);
-    if (Status s = confirm(); !s) return s;
+    if (Status s = ask_to_proceed(session_, options_, "Fail over?"); !s) return s;
     for (size_t i = 0; i < copies_.size(); ++i) {
       const auto move = create_move(session_, copies_[i].key.ns, bodies[i]);
       if (move) moves_.push_back(*move);

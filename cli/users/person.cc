@@ -22,7 +22,9 @@
 #include "schemas/lib/token/person.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/secrets/sha256.h"
+#include "services/common/kinds/confinement/confinement.h"
 #include "services/common/kinds/credentials/revocations.h"
+#include "services/common/kinds/settings/cluster_settings.h"
 
 namespace kubus::cli {
 namespace {
@@ -165,7 +167,18 @@ Result<wire::RequestT> person_request(Session& session, const std::string& name,
   return request;
 }
 
-// Puts the creation of the missing namespaces before the other operations, and returns their names.
+bool confines_new_namespaces(Session& session) {
+  auto found = session.get(settings::key());
+  if (!found && found.error().code != Code::kNotFound)
+    fmt::print(stderr,
+               "Warning: the new namespace isn't confined, because the setting "
+               "confineNamespaces can't be read: {}\n",
+               found.error().message);
+  return found && flag_in(settings::spec_of(*found), "confineNamespaces");
+}
+
+// Puts the creation of the missing namespaces before the other operations, and returns the lines
+// that report it.
 Result<std::vector<std::string>> add_missing_namespaces(Session& session,
                                                         const std::vector<std::string>& names,
                                                         wire::RequestT* request) {
@@ -175,11 +188,16 @@ Result<std::vector<std::string>> add_missing_namespaces(Session& session,
     auto found = session.get({&kind, "", name});
     if (found) continue;
     if (found.error().code != Code::kNotFound) return found.error();
-    json::value object{{"metadata", json::object{{"name", name}}}};
+    const bool confines = confines_new_namespaces(session);
+    json::object metadata{{"name", name}};
+    if (confines) make_object(metadata, "labels")[confinement::kLabel] = "true";
+    const json::value object{{"metadata", std::move(metadata)}};
     auto create = kit::create_request(kind, "", object, {});
     if (!create) return create.error();
     request->operations.insert(request->operations.begin(), std::move(create->operations[0]));
-    out.push_back(name);
+    out.push_back(fmt::format("namespace/{} created", name));
+    if (confines)
+      out.back() += fmt::format(" and confined; `kubus confine {}` shows its rules", name);
   }
   return out;
 }
@@ -246,8 +264,7 @@ Status create_person(const Invocation& call, const std::string& name) {
     return s;
   }
   if (file.empty()) std::fputs(text.c_str(), stdout);
-  for (const std::string& ns : *created)
-    fmt::print(file.empty() ? stderr : stdout, "namespace/{} created\n", ns);
+  for (const std::string& line : *created) fmt::print(file.empty() ? stderr : stdout, "{}\n", line);
   // Includes what was bound to the name before.
   auto bindings = all_bindings(**session);
   fmt::print(file.empty() ? stderr : stdout, "user {} created{}\n", name,
@@ -287,7 +304,7 @@ Status grant_roles(const Invocation& call, const std::string& name) {
   if (!request.operations.empty()) {
     if (Status s = send_atomically(**session, std::move(request)); !s) return s;
   }
-  for (const std::string& ns : *created) fmt::print("namespace/{} created\n", ns);
+  for (const std::string& line : *created) fmt::print("{}\n", line);
   bindings = all_bindings(**session);
   if (!bindings) return bindings.error();
   fmt::print("user {} has the roles {}\n", name, roles_text(bindings_of(*bindings, name)));

@@ -30,7 +30,9 @@ namespace json = boost::json;
 void declare(Options* options) {
   options->list("role", "ROLE", "A person's role: view, edit, admin, cluster-admin or any other");
   options->list("namespace,n", "NAME", "Namespaces in which the roles apply, as in shop,blog");
-  options->flag("create-namespace", "Also create the namespaces of -n that don't exist");
+  options->flag("create-namespace",
+                "Also create the namespaces of -n that don't exist; with the setting "
+                "confineNamespaces, they are confined");
   options->flag("all-namespaces,A",
                 "The roles apply in the whole cluster, as for create without -n");
   options->list("group", "NAME",
