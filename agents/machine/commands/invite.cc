@@ -111,7 +111,7 @@ Status run(const Command& call, Session& session) {
   const auto invitation = invitation_for(call, session, *config);
   if (!invitation) return invitation.error();
   if (Status s = record(session, *invitation, /*dry_run=*/true); !s) return s;
-  // The store doesn't know this machine's host name.
+  // This machine may not have reported its host name yet.
   const std::string gateway = read_or_empty(session.layout().pki("gateway.crt"));
   if (pki::covers(gateway, {.dns_names = {invitation->name}}))
     return Error(Code::kForbidden, invitation->name + " belongs to the API's certificate");

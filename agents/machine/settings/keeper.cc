@@ -13,10 +13,13 @@
 #include "agents/machine/state/control_plane.h"
 #include "agents/machine/state/settings.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/base/utf8.h"
+#include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
+#include "services/common/kinds/guests/member_names.h"
 
 namespace kubus::machine {
 namespace {
@@ -103,7 +106,10 @@ Status SettingsKeeper::reconcile() {
   local->config.follows_store = true;
   if (Status s = save(*local); !s) return s;
   if (!difference.chosen.empty()) return publish(difference.chosen);
-  return difference.outdated.empty() ? store_secret() : follow(difference);
+  if (!difference.outdated.empty()) return follow(difference);
+  Status stored = store_secret();
+  if (!waits_ && local_.config.guests) report_host_name();
+  return stored;
 }
 
 Status SettingsKeeper::save(const LocalSettings& next) {
@@ -138,6 +144,16 @@ Status SettingsKeeper::store_secret() {
     client->create(*key.kind, key.ns, secret, options, done);
   });
   return {};
+}
+
+void SettingsKeeper::report_host_name() {
+  const std::string own = host_name();
+  const std::string_view all = object_.annotation(guests::kMemberHostNames).value_or("");
+  if (own.empty() || is_among(split_text(all, ','), own)) return;
+  json::object metadata;
+  make_object(metadata, "annotations")[guests::kMemberHostNames] =
+      fmt::format("{}{}{}", all, all.empty() ? "" : ",", own);
+  patch(client_, "metadata", std::move(metadata));
 }
 
 Status SettingsKeeper::publish(const SettingKeys& keys) {

@@ -32,6 +32,7 @@ class SettingsKeeper {
   Status save(const LocalSettings& next);
   void create();
   Status store_secret();
+  void report_host_name();
   Status publish(const SettingKeys& keys);
   void patch(kit::Client& client, const char* part, boost::json::object fields,
              std::function<void()> then = {});

@@ -64,6 +64,9 @@ std::string wrong_with_request(const Scope& s, const Object& guest, const json::
     if (host != guest.name() && host != guest.field("spec.address"))
       return "a guest's certificate can have only its own name and address";
   }
+  // The member may have joined or got its host name after the invitation.
+  if (signer == &pki::kKubeletServingSigner && is_host_name_of_member(s, guest.name()))
+    return "a member of the control plane has the guest's name as its host name; rename one";
   if (s.env.cluster_ca_key.empty())
     return "the control plane needs pki/ca.key to sign certificates";
   return kinds::signing_problem(*signer, spec);

@@ -9,6 +9,7 @@
 #include "schemas/lib/token/machine.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/guests/guests.h"
+#include "services/common/kinds/guests/member_names.h"
 #include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -58,6 +59,7 @@ std::string user_of_host(const Scope& s, const kinds::Context& ctx, const std::s
       if (has_host(machine, host)) return fmt::format("node/{}", machine.name());
     }
   }
+  if (is_host_name_of_member(s, host)) return "the API's certificate";
   const auto api =
       ctx.lookup.get({&schema::builtin_kind("", "endpoints"), "default", "kubernetes"});
   for (const char* list : {token::kApiNamesAnnotation, token::kFirstMachineAnnotation}) {
@@ -202,6 +204,13 @@ std::string wrong_with_write(const Scope& s, Draft* draft) {
 
 }  // namespace
 }  // namespace guest_identity
+
+bool is_host_name_of_member(const Scope& s, std::string_view name) {
+  const auto cluster = s.env.lookups.get(s.view(), settings::key());
+  const std::string_view all =
+      cluster ? cluster->annotation(guests::kMemberHostNames).value_or("") : "";
+  return is_among(split_text(all, ','), name);
+}
 
 Step check_chosen_range(Scope& s, Draft* draft) {
   if (draft->kind->builtin_resource() != "nodes" || s.writes_status()) return {};

@@ -7,6 +7,8 @@ namespace kubus::store {
 
 // ---- guest_identity.cc ----
 
+// Whether a member has reported this name of its certificate for the API.
+bool is_host_name_of_member(const Scope& s, std::string_view name);
 // kForbidden: a guest chooses the Pod range of its Node. Runs before a range is allocated.
 Step check_chosen_range(Scope& s, Draft* draft);
 // Gives a guest's new Node its label and taint. kForbidden: the write would let a guest share a

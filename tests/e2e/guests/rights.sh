@@ -191,5 +191,7 @@ refuse revoked with_key lost get --raw /api/v1/nodes/g3
 say "a guest waits for no cloud provider, and can't have the API's host name"
 lacks uninitialized k get node g3 -o 'jsonpath={.spec.taints}'
 refuse "belongs to the API's certificate" invite first-host 10.77.0.7
+eventually 30 first-host k get clustersettings cluster -o 'jsonpath={.metadata.annotations.kubus\.io/member-host-names}'
+refuse "belongs to the API's certificate" create_as kubus.io/v1 GuestNode first-host "address: 10.77.0.7" k
 n1 node remove g3 >/dev/null
 expect patched k patch clustersettings cluster --type merge -p '{"spec": {"guests": false}}' --dry-run=server
