@@ -8,6 +8,7 @@
 #include "cli/import/control_plane.h"
 #include "cli/import/failures.h"
 #include "cli/import/holds.h"
+#include "cli/import/nginx_settings.h"
 #include "cli/import/traefik.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/undo/step.h"
@@ -362,6 +363,7 @@ class Planner {
       translate_for_traefik(old_, step);
     else
       warn_of_absent_traefik(old_, step);
+    add_global_protections(old_, step);
     if (control_plane_.is_for_traefik(item))
       step->notes.emplace_back("is only stored: Traefik doesn't come, so write an Ingress for it");
     if (item.resource() == "services" && !among(text_in(item.spec(), "clusterIP"), {"", "None"}))

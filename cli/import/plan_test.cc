@@ -455,6 +455,37 @@ TEST_F(Import, TranslatesWhatWasWrittenForTraefikOrNamesIt) {
               HasSubstr("kubus-ingress"));
 }
 
+TEST_F(Import, GivesIngressesTheGlobalProtectionsOfIngressNginx) {
+  auto ingress = [](const std::string& name, const std::string& more, const char* of = "nginx") {
+    return "\n{apiVersion: networking.k8s.io/v1, kind: Ingress, spec: {ingressClassName: " +
+           std::string(of) + "}, metadata: {name: " + name + ", annotations: {" + more + "}}}";
+  };
+  const std::string prefix = "nginx.ingress.kubernetes.io/";
+  plan(R"(
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: proxy, namespace: edge}, spec: {template:
+  {spec: {containers: [{name: c, image: c, args: ["--configmap=$(POD_NAMESPACE)/settings"]}]}}}}
+{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: edge}, data: {
+  global-auth-url: "https://sso.example/check", global-auth-signin: "https://sso.example/start",
+  whitelist-source-range: 10.0.0.0/8, block-cidrs: 10.6.0.0/16}}
+{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: nginx}, spec: {controller: k8s.io/ingress-nginx}}
+{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: other}, spec: {controller: example.com/other}})" +
+       ingress("plain", "") + ingress("foreign", "", "other") +
+       ingress("own", prefix + "enable-global-auth: 'false', " + prefix +
+                          "allowlist-source-range: 0.0.0.0/0, " + prefix +
+                          "denylist-source-range: 10.7.0.0/16"));
+  auto annotations = [&](const std::string& name) {
+    return field("ingresses.networking.k8s.io/default/" + name, "/metadata/annotations");
+  };
+  for (const char* part :
+       {R"(/auth-url":"https://sso.example/check")", R"(/auth-signin":"https://sso.example/start")",
+        R"(/whitelist-source-range":"10.0.0.0/8")", R"(/denylist-source-range":"10.6.0.0/16")"})
+    EXPECT_THAT(annotations("plain"), HasSubstr(part));
+  EXPECT_THAT(annotations("own"), HasSubstr(R"(denylist-source-range":"10.7.0.0/16,10.6.0.0/16")"));
+  EXPECT_THAT(annotations("own"), testing::Not(HasSubstr("sso.example")));
+  EXPECT_THAT(annotations("own"), testing::Not(HasSubstr("10.0.0.0/8")));
+  EXPECT_THAT(step("ingresses.networking.k8s.io/default/foreign").notes, testing::IsEmpty());
+}
+
 TEST_F(Import, NamesAPolicyThatAdmitsATraefikThatIsAbsent) {
   plan(
       R"({apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: proxy}, spec: {ingress: [{from: [
