@@ -1,3 +1,4 @@
+#include <sched.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -40,6 +41,10 @@ Result<ingress::Settings> settings_from(const OptionValues& given) {
       return Error(Code::kBadRequest, std::string("--") + name + " takes addresses and networks");
     *to = *networks;
   }
+  constexpr int kMaxThreads = 63;  // haproxy takes 64
+  cpu_set_t usable;
+  if (::sched_getaffinity(0, sizeof usable, &usable) == 0)
+    out.threads = std::min(CPU_COUNT(&usable), kMaxThreads);
   // haproxy ignores these variables. The release archive's launcher sets the second one.
   for (const char* name : {"SSL_CERT_DIR", "SSL_CERT_FILE"}) {
     const char* paths = std::getenv(name);

@@ -8,12 +8,16 @@ import socket
 import statistics
 import subprocess
 import time
+from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
 UPDATES = 10
 ROUNDS_PER_SECOND = 8  # of --seconds; a round takes one for each proxy
 CONNECTIONS = 32
+OPTIONS = ("--address", "127.0.0.1", "--ingress", "on", "--ingress-http-port", "0", "--ingress-https-port", "0")
+WRONG_LOGINS = 40
+COSTLY_HASH = "$2y$12$abcdefghijklmnopqrstuuabcdefghijklmnopqrstuvwxyzabcde"  # of no password
 HOST = "bench.example"
 DEFAULTS = """global
   maxconn 20000
@@ -147,6 +151,66 @@ def seconds_to_problem(bench: ModuleType, cluster: Any, port: int, name: str) ->
     return time.monotonic() - failing
 
 
+def status_of(port: int, host: str) -> int:
+    """Sends one request on a new connection."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=120)
+    connection.request("GET", "/", headers={"Host": host})
+    status = connection.getresponse().status
+    connection.close()
+    return status
+
+
+def p99_while(port: int, goes_on: Callable[[], bool]) -> float:
+    """Requests the site every 5 ms. A slow answer also counts for the requests that it has held back."""
+    times: list[float] = []
+    while not times or goes_on():
+        start = time.monotonic()
+        if status_of(port, HOST) != 200:
+            raise SystemExit("a request of the neighbour has failed")
+        took = time.monotonic() - start
+        times += [took - held * 0.005 for held in range(int(took / 0.005) + 1)]
+        time.sleep(max(0, 0.005 - took))
+    return sorted(times)[len(times) * 99 // 100]
+
+
+def neighbour_p99_ratio(bench: ModuleType, cluster: Any, port: int, name: str) -> float:
+    """Divides a site's latency while wrong passwords hit a new one by its latency alone."""
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": {"auth": f"ann:{COSTLY_HASH}"}}
+    closed = ingress(name, f"{name}.example", "fixed")
+    closed["metadata"]["annotations"] = {f"nginx.ingress.kubernetes.io/{k}": v for k, v in (("auth-type", "basic"), ("auth-secret", name))}
+    apply(bench, cluster, secret, closed)
+    while status_of(port, f"{name}.example") != 401:
+        time.sleep(0.1)
+    time.sleep(2)  # until the worker from before the reload has ended
+    end = time.monotonic() + 2
+    alone = p99_while(port, lambda: time.monotonic() < end)
+    # The client is another process, so that its threads don't delay the measurement.
+    requests = [["--next", "-H", f"Host: {name}.example", "-u", f"ann:{n}", f"http://127.0.0.1:{port}/"] for n in range(WRONG_LOGINS)]
+    curl = ["curl", "-Z", "--parallel-immediate", *list(itertools.chain(*requests))[1:]]
+    with subprocess.Popen(curl, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as wrong:
+        ratio = p99_while(port, lambda: wrong.poll() is None) / alone
+    if wrong.returncode:
+        raise SystemExit("the requests with wrong passwords got no answer")
+    return ratio
+
+
+def measure_neighbour(bench: ModuleType, directory: str, out: dict[str, Any]) -> None:
+    """Starts a cluster with two sites, of which one has a costly password."""
+    first, second = free_ports(2)
+    cluster = bench.Cluster(f"{directory}/neighbour", node=True, args=OPTIONS)
+    server = start_haproxy(directory, "neighbour", ANSWERS.format(first=first, second=second, text="x" * 100))
+    try:
+        port = json.loads((pathlib.Path(cluster.state) / "config.json").read_text())["ingressHTTPPort"]
+        apply(bench, cluster, *fixed_service([first, second]), ingress("fixed", HOST, "fixed"))
+        while not requests_per_s(port):
+            time.sleep(0.1)
+        out["ingress.neighbour_p99_ratio"] = round(statistics.median(neighbour_p99_ratio(bench, cluster, port, name) for name in "abcde"), 1)
+    finally:
+        server.terminate()
+        server.wait()
+        cluster.down()
+
+
 def measure_speed(bench: ModuleType, directory: str, cluster: Any, seconds: int, out: dict[str, Any]) -> None:
     """All proxies send the same requests to the same servers, in turn."""
     few, same, uncounted, first, second = free_ports(5)
@@ -181,8 +245,7 @@ def measure_speed(bench: ModuleType, directory: str, cluster: Any, seconds: int,
 def measure(bench: ModuleType, directory: str, seconds: int, out: dict[str, Any]) -> None:
     """Starts a cluster whose node serves Ingresses on loopback addresses."""
     out.update(json.loads(bench.output(bench.BIN / "alarm-load")))
-    options = ("--address", "127.0.0.1", "--ingress", "on", "--ingress-http-port", "0", "--ingress-https-port", "0")
-    cluster = bench.Cluster(f"{directory}/ingress", node=True, args=options)
+    cluster = bench.Cluster(f"{directory}/ingress", node=True, args=OPTIONS)
     try:
         measure_speed(bench, directory, cluster, seconds, out)
         bench.output(bench.BIN / "kubus", "image", "import", bench.BIN.parent / "images/web.tar", "--state", cluster.state)

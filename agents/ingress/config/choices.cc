@@ -32,8 +32,8 @@ std::string acl_of(const Condition& c) {
   std::string out = sample_of(c);
   if (c.kind == Condition::Kind::kShare) return out + " lt " + std::to_string(c.part);
   if (!c.is_pattern && c.value.empty()) return out + " -m len 0";
-  return out +
-         (c.is_pattern ? " -m reg -- " + word(whole(c.value)) : " -m str -- " + word(c.value));
+  return out + (c.is_pattern ? " -m reg -- " + word(bounded(whole(c.value)))
+                             : " -m str -- " + word(c.value));
 }
 
 }  // namespace
@@ -49,13 +49,19 @@ std::string render_choices(const std::map<std::string, std::vector<Option>>& cho
   };
   const std::string set = "  http-request set-var(txn.backend) str(";
   for (const auto& [choice, options] : choices) {
-    std::string chosen = ") if { var(txn.backend) -m str " + proxy_name(choice) + " }";
+    std::string chosen = " if { var(txn.backend) -m str " + proxy_name(choice) + " }";
     for (const Option& option : options) {
-      rules += set + target_of(option) + chosen;
-      for (const Condition& c : option.conditions) rules += " " + name_of(acl_of(c));
-      rules += "\n";
+      std::string met = chosen;
+      for (const Condition& c : option.conditions) {
+        if (c.is_pattern)
+          rules += "  http-request deny deny_status 400" + met + " " +
+                   name_of(sample_of(c) + " -m found") + " !" +
+                   name_of(sample_of(c) + " -m reg -- " + word(decidable(whole(c.value)))) + "\n";
+        met += " " + name_of(acl_of(c));
+      }
+      rules += set + target_of(option) + ")" + met + "\n";
     }
-    if (!options.back().conditions.empty()) rules += set + kNoBackend + chosen + "\n";
+    if (!options.back().conditions.empty()) rules += set + kNoBackend + ")" + chosen + "\n";
   }
   return acls + rules;
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "agents/ingress/config/frontends.h"
+#include "agents/ingress/routing/pattern.h"
 
 namespace kubus::ingress {
 namespace {
@@ -40,7 +41,8 @@ std::string render_client_guard(const ClientGuard& guard) {
   if (guard.mode == nginx::ClientMode::kOptional)
     out += refuse + " if client_presented !client_valid\n";
   if (!guard.subject_pattern.empty()) {
-    out += "  acl client_subject ssl_c_s_dn(,0,rfc2253) -m reg -- " + word(guard.subject_pattern) +
+    out += "  acl client_subject ssl_c_s_dn(,0,rfc2253) -m reg -- " +
+           word(bounded(anywhere(guard.subject_pattern))) +
            "\n  http-request deny unless client_valid client_subject\n";
   }
   if (guard.passes_certificate) out += kCertificateHeader;

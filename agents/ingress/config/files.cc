@@ -9,6 +9,7 @@
 #include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handling.h"
 #include "agents/ingress/config/handshakes.h"
+#include "agents/ingress/config/logins.h"
 #include "agents/ingress/config/test_socket.h"
 #include "agents/ingress/requests/report.h"
 #include "schemas/lib/base/bytes.h"
@@ -77,7 +78,7 @@ class Renderer {
     text += kLastBackends;
     text += kAnsweredConnections;
     text += redirect();
-    text += render_guard_sections(model_);
+    text += render_guard_sections(model_, settings_);
     Slots blank;
     for (const auto& [backend, servers] : slots) blank[backend].resize(servers.size());
     out_.id = digest_of(text + backends(blank));
@@ -96,7 +97,8 @@ class Renderer {
     if (needs_script(model_))
       out += "  lua-load-per-thread " + out_.add(kGuardScript, ".lua") + "\n";
     out += std::string("  stats socket unix@") + kAdminSocket +
-           " mode 600 level admin expose-fd listeners\n";
+           " mode 600 level admin expose-fd listeners" + serving_threads(model_, settings_) + "\n";
+    if (has_logins(model_)) out += fmt::format("  nbthread {}\n", settings_.threads + 1);
     if (settings_.user.empty()) return out;
     bool number = std::isdigit(static_cast<unsigned char>(settings_.user[0])) != 0;
     return out + (number ? "  uid " : "  user ") + settings_.user +
@@ -132,7 +134,7 @@ class Renderer {
     std::map<std::string, std::optional<std::chrono::milliseconds>> timeouts;
     for (const auto& [backend, how] : model_.handling) {
       if (how.tls) handling[proxy_name(backend)] = verified_servers(*how.tls, how.protocol);
-      handling[proxy_name(backend)] += render_handling(proxy_name(backend), how, settings_);
+      handling[proxy_name(backend)] += render_handling(how, settings_);
       timeouts[proxy_name(backend)] = how.timeout;
     }
     std::string out;

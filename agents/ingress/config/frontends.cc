@@ -5,6 +5,7 @@
 #include "agents/ingress/config/clients.h"
 #include "agents/ingress/config/handshakes.h"
 #include "agents/ingress/config/health.h"
+#include "agents/ingress/config/logins.h"
 #include "agents/ingress/config/lookups.h"
 #include "agents/ingress/config/test_socket.h"
 #include "agents/ingress/requests/report.h"
@@ -37,10 +38,11 @@ std::vector<Frontend> frontends_of(const Model& model, const Settings& settings)
 
 // "transparent" lets haproxy listen on an address that this machine doesn't hold.
 std::string render_binds(const Frontend& frontend, const Settings& settings,
-                         const std::string& tls_options) {
+                         const std::string& tls_options, const std::string& threads) {
   std::string out;
   auto add = [&](const std::string& address, const std::string& options) {
-    out += "  bind " + ip::with_port(address, frontend.port) + options + tls_options + "\n";
+    out +=
+        "  bind " + ip::with_port(address, frontend.port) + options + tls_options + threads + "\n";
   };
   if (frontend.own_address.empty()) {
     add(settings.listen_address(), "");
@@ -49,8 +51,9 @@ std::string render_binds(const Frontend& frontend, const Settings& settings,
   } else {
     add(frontend.own_address, fmt::format(" {} transparent", kOptionalBind));
   }
-  return out + fmt::format("  bind unix@{} {}\n", test_socket(frontend.port, frontend.own_address),
-                           kTestBindOptions);
+  return out + fmt::format("  bind unix@{} {}{}\n",
+                           test_socket(frontend.port, frontend.own_address), kTestBindOptions,
+                           threads);
 }
 
 // Comes before all redirects and protections. A token that a route names is another client's,
@@ -89,7 +92,8 @@ std::string render_frontends(const Model& model, const Settings& settings, Files
   std::string out;
   for (const Frontend& frontend : frontends_of(model, settings)) {
     const FrontendTls tls = render_handshakes(model, frontend, files);
-    out += "frontend " + frontend.name + "\n" + render_binds(frontend, settings, tls.bind_options);
+    out += "frontend " + frontend.name + "\n" +
+           render_binds(frontend, settings, tls.bind_options, serving_threads(model, settings));
     out += fmt::format(kReporting, kMaxReportBytes, report);
     out += render_connection_rules(settings) + tls.rules + kTestRulesBefore + kHealthRules;
     out += render_trust(settings) + answer_challenges(model.challenges, frontend, files);

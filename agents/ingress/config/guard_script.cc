@@ -100,6 +100,22 @@ core.register_action("authorize", {"http-req"}, function(txn, path, backend, met
   txn:set_var("txn.auth_status", status)
 end, 5)
 
+-- Asks the thread that checks passwords. `users` is the name of its backend.
+core.register_action("log_in", {"http-req"}, function(txn, path, users)
+  local client = txn.sc:hex(txn.sc:sha2(txn:get_var("txn.login_client")))
+  local socket = core.tcp()
+  socket:settimeout(30)
+  if not socket:connect("unix@" .. path) then return end
+  socket:send(table.concat({"GET / HTTP/1.1", "host: login", "connection: close",
+                            "x-kubus-users: " .. users, "x-kubus-client: " .. client,
+                            "x-kubus-login: " .. txn:get_var("txn.login"),
+                            "authorization: " .. txn.sf:req_fhdr("authorization", 1), "", ""},
+                           "\r\n"))
+  local status = read_response(socket)
+  socket:close()
+  if status then txn:set_var("txn.login_status", status) end
+end, 2)
+
 -- The external server may renew the client's session.
 core.register_action("add_cookies", {"http-res"}, function(txn)
   for _, cookie in ipairs(txn:get_priv() or {}) do txn.http:res_add_header("set-cookie", cookie) end

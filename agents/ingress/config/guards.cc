@@ -7,6 +7,7 @@
 
 #include "agents/ingress/config/client_certificates.h"
 #include "agents/ingress/config/clients.h"
+#include "agents/ingress/config/logins.h"
 #include "agents/ingress/config/scripts.h"
 #include "agents/ingress/config/text.h"
 
@@ -15,12 +16,6 @@ namespace {
 
 // The script's requests go through a frontend on this socket, which finds their servers.
 constexpr const char* kAuthSocket = "auth.sock";
-constexpr std::string_view kApr1 = "$apr1$", kSha1 = "{SHA}", kPlainPassword = "{PLAIN}";
-
-// Whether crypt(3), and so a userlist, knows the hash.
-bool is_for_userlist(const User& user) {
-  return !user.hash.starts_with(kApr1) && !user.hash.starts_with('{');
-}
 
 // One of the three limits. A request has three sets of counters, and closed_connections uses set 2.
 struct Quota {
@@ -45,34 +40,6 @@ std::string render_table(const Quota& q) {
   return fmt::format(
       "backend {}\n  stick-table type ipv6 size 50k expire {}s store conn_cur,gpc0_rate({}s)\n",
       q.table, 2 * q.seconds + 1, q.seconds);
-}
-
-// Returns an ACL for the password of a user that isn't in the userlist.
-std::string password_acl(const std::string& hash) {
-  if (hash.starts_with(kSha1))
-    return "http_auth_pass,sha1,base64 -m str -- " + word(hash.substr(kSha1.size()));
-  if (hash.starts_with(kPlainPassword))
-    return "http_auth_pass -m str -- " + word(hash.substr(kPlainPassword.size()));
-  size_t last = hash.rfind('$');
-  return "lua.apr1(" + word(hash.substr(kApr1.size(), last - kApr1.size())) + ") -m str -- " +
-         word(hash.substr(last + 1));
-}
-
-std::string render_passwords(const std::string& backend, const Guards& guards) {
-  const std::string admit = "  http-request set-var(txn.user) bool(true) if ";
-  std::string out;
-  if (std::ranges::any_of(guards.users, is_for_userlist))
-    out += admit + "{ http_auth(" + backend + ") }\n";
-  for (size_t i = 0; i < guards.users.size(); ++i) {
-    const User& user = guards.users[i];
-    if (is_for_userlist(user)) continue;
-    std::string name = "user" + std::to_string(i), password = "password" + std::to_string(i);
-    out += "  acl " + name + " http_auth_user -m str -- " + word(user.name) + "\n";
-    out += "  acl " + password + " " + password_acl(user.hash) + "\n";
-    out += admit + name + " " + password + "\n";
-  }
-  return out + "  http-request auth realm " + word(guards.realm) +
-         " unless { var(txn.user) -m found }\n";
 }
 
 // The script sets txn.auth_status. If it fails, the request is refused.
@@ -146,13 +113,12 @@ std::string render_limits(const Guards& guards) {
   return out + counting;
 }
 
-std::string render_request_checks(const std::string& backend, const Guards& guards,
-                                  const Settings& settings) {
+std::string render_request_checks(const Guards& guards, const Settings& settings) {
   std::string out;
   if (guards.max_body_bytes > 0)
     out += "  http-request deny deny_status 413 if { req.hdr(content-length) -m int gt " +
            std::to_string(guards.max_body_bytes) + " }\n";
-  if (!guards.users.empty()) out += render_passwords(backend, guards);
+  if (!guards.users.empty()) out += render_login(guards, settings);
   if (guards.external) out += render_external(guards, settings);
   return out;
 }
@@ -180,8 +146,8 @@ std::string render_remote(const Remote& remote, const Settings& settings) {
          (remote.tls && remote.is_name ? " sni str(" + word(remote.host) + ")\n" : "\n");
 }
 
-std::string render_guard_sections(const Model& model) {
-  std::string out;
+std::string render_guard_sections(const Model& model, const Settings& settings) {
+  std::string out = render_login_sections(model, settings);
   bool asks = false, resolves = false;
   std::set<std::string> tables;
   for (const auto& [backend, handling] : model.handling) {
@@ -190,23 +156,17 @@ std::string render_guard_sections(const Model& model) {
     for (const Quota& quota : quotas_of(handling.guards)) {
       if (tables.insert(quota.table).second) out += render_table(quota);
     }
-    std::string users;
-    for (const User& user : handling.guards.users) {
-      if (is_for_userlist(user))
-        users += "  user " + word(user.name) + " password " + word(user.hash) + "\n";
-    }
-    if (!users.empty()) out += "userlist " + proxy_name(backend) + "\n" + users;
   }
   if (resolves) out += "resolvers node\n  parse-resolv-conf\n";
   if (!asks) return out;
-  return out + "frontend auth\n  bind unix@" + kEmptyDirectory + "/" + kAuthSocket +
-         " mode 666\n  use_backend %[req.fhdr(x-kubus-auth,1)]\n";
+  return out + "frontend auth\n  bind unix@" + kEmptyDirectory + "/" + kAuthSocket + " mode 666" +
+         serving_threads(model, settings) + "\n  use_backend %[req.fhdr(x-kubus-auth,1)]\n";
 }
 
 bool needs_script(const Model& model) {
   return std::ranges::any_of(model.handling, [](const auto& entry) {
     const Guards& guards = entry.second.guards;
-    return guards.external || !std::ranges::all_of(guards.users, is_for_userlist);
+    return guards.external || !guards.users.empty();
   });
 }
 

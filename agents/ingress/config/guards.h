@@ -17,13 +17,12 @@ std::string render_networks(const std::string& name, const std::vector<std::stri
 std::string render_client_checks(const Guards& guards);
 // The lines for rates. They follow CORS, so that a page can read the refusal.
 std::string render_limits(const Guards& guards);
-// The lines for sizes and authentication, of the backend with this name in haproxy.
-std::string render_request_checks(const std::string& backend, const Guards& guards,
-                                  const Settings& settings);
+// The lines for sizes and authentication.
+std::string render_request_checks(const Guards& guards, const Settings& settings);
 // The lines of a backend for an external server that isn't a Service.
 std::string render_remote(const Remote& remote, const Settings& settings);
 // The sections that these lines need.
-std::string render_guard_sections(const Model& model);
+std::string render_guard_sections(const Model& model, const Settings& settings);
 
 // Whether they need the Lua script, too.
 bool needs_script(const Model& model);

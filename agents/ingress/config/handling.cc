@@ -54,7 +54,7 @@ std::string render_redirect(const Redirect& r) {
 std::string render_rewrite(const Rewrite& rewrite) {
   std::string target = rewrite.target.starts_with('/') ? "" : "/";
   for (char c : rewrite.target) target += c == '$' ? '\\' : c;
-  const std::string pattern = word(whole(rewrite.pattern));
+  const std::string pattern = word(bounded(whole(rewrite.pattern)));
   // The route was chosen by the decoded path.
   std::string out = "  acl rewritable path -m reg -- " + pattern +
                     "\n  http-request deny deny_status 400 unless rewritable\n";
@@ -117,8 +117,7 @@ const char* render_protocol(nginx::Protocol protocol) {
 
 }  // namespace
 
-std::string render_handling(const std::string& backend, const Handling& h,
-                            const Settings& settings) {
+std::string render_handling(const Handling& h, const Settings& settings) {
   std::string out = render_timeouts(h), last_changes;
   if (!h.tls) out += render_protocol(h.protocol);
   if (h.cookie) out += render_cookie(*h.cookie);
@@ -131,7 +130,7 @@ std::string render_handling(const std::string& backend, const Handling& h,
     out += rules.early();
     last_changes += rules.late();
   }
-  out += render_request_checks(backend, h.guards, settings);
+  out += render_request_checks(h.guards, settings);
   if (!h.app_root.empty())
     out += "  http-request redirect location " + format(h.app_root) + " if { path / }\n";
   out += render_headers("http-request", h.request);

@@ -8,9 +8,8 @@
 
 namespace kubus::ingress {
 
-// The lines of the backend with this name in haproxy, before its servers.
-std::string render_handling(const std::string& backend, const Handling& handling,
-                            const Settings& settings);
+// The lines of a backend, before its servers.
+std::string render_handling(const Handling& handling, const Settings& settings);
 // Whether its scripts protect its path, or test the decoded path in txn.plain.
 bool has_path_conditions(const Handling& handling);
 

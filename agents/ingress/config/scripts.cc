@@ -4,6 +4,7 @@
 
 #include "agents/ingress/config/clients.h"
 #include "agents/ingress/config/text.h"
+#include "agents/ingress/routing/pattern.h"
 
 namespace kubus::ingress {
 namespace {
@@ -73,6 +74,11 @@ std::string ScriptRules::variable_of(const Piece& piece) {
 
 std::string ScriptRules::condition_of(const Step& step) {
   using Kind = nginx::Test::Kind;
+  auto name_of = [&](const std::string& acl) {
+    auto [known, is_new] = acls_.try_emplace(acl, fmt::format("{}_{}", name_, acls_.size()));
+    if (is_new) reads_ += fmt::format("  acl {} {}\n", known->second, acl);
+    return known->second;
+  };
   std::string out = " if TRUE";
   for (const nginx::Test& test : step.tests) {
     const bool is_path = test.subject.kind == Piece::Kind::kPath;
@@ -81,15 +87,15 @@ std::string ScriptRules::condition_of(const Step& step) {
     if (test.kind == Kind::kNetwork) {
       acl = "src " + word(network_pattern(test.value));
     } else if (test.kind == Kind::kPattern) {
-      acl += " -m reg -- " + word("(?:)" + test.value);
+      early_ += fmt::format("  http-request deny deny_status 400{} !{}\n", out,
+                            name_of(acl + " -m reg -- " + word(decidable(anywhere(test.value)))));
+      acl += " -m reg -- " + word(bounded(anywhere(test.value)));
     } else if (test.value.empty()) {
       acl += " -m len 0";
     } else {
       acl += (test.kind == Kind::kPrefix ? " -m beg -- " : " -m str -- ") + word(test.value);
     }
-    auto [known, is_new] = acls_.try_emplace(acl, fmt::format("{}_{}", name_, acls_.size()));
-    if (is_new) reads_ += fmt::format("  acl {} {}\n", known->second, acl);
-    out += (test.negated ? " !" : " ") + known->second;
+    out += (test.negated ? " !" : " ") + name_of(acl);
   }
   return out;
 }
@@ -144,7 +150,7 @@ void ScriptRules::add_capture(const nginx::Test& test, const std::string& condit
         "  http-request replace-header x-kubus-group {2} \\{3}{0}\n"
         "  http-request set-var({4}) req.fhdr(x-kubus-group){0}\n"
         "  http-request del-header x-kubus-group\n",
-        condition, text({test.subject}), word("(?:)" + test.value), group.text, variable);
+        condition, text({test.subject}), word(bounded(anywhere(test.value))), group.text, variable);
   }
 }
 

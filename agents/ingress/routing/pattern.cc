@@ -46,6 +46,19 @@ std::string whole(const std::string& pattern) {
   return "^(?:" + pattern + ")$";
 }
 
+// PCRE2 counts the steps again for each start, so this has only one.
+std::string anywhere(const std::string& pattern) {
+  return "^(?s:.*?)(?:" + pattern + ")";
+}
+
+std::string bounded(const std::string& pattern) {
+  return "(*LIMIT_MATCH=200000)" + pattern;
+}
+
+std::string decidable(const std::string& pattern) {
+  return "(*LIMIT_MATCH=100000)" + pattern + "|^";
+}
+
 std::string check_pattern(const std::string& pattern) {
   // A pattern with unbalanced parentheses could be valid only between those of whole(). haproxy
   // captures groups for rewrites, and not for conditions.
