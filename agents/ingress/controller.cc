@@ -136,18 +136,18 @@ void Controller::on_objects() {
   for (const auto& [key, object] : classes_.all()) classes.push_back(object);
   std::set<std::string> secrets = gateways_.secrets();
   served_.clear();
-  requesters_ = gateways_.objects().gateways;
+  claimants_ = gateways_.objects().gateways;
   for (const auto& [key, ingress] : ingresses_.all()) {
-    if (!is_served(ingress, classes)) continue;
+    if (!hosts::is_own_ingress(ingress, classes)) continue;
     if (needs_grants(ingress)) gateways_.follow_grants();
     for (std::string& name : secrets_of(ingress, gateways_.objects().grants))
       secrets.insert(std::move(name));
     served_.emplace(namespaced_name(ingress), ingress);
-    requesters_.push_back(ingress);
+    claimants_.push_back(ingress);
   }
-  std::erase_if(requesters_, std::not_fn(acme::requests_certificates));
+  std::ranges::copy(gateways_.objects().routes, std::back_inserter(claimants_));
   // Even the first configuration must respect the reserved hosts.
-  if (!requesters_.empty()) nodes_.follow();
+  if (std::ranges::any_of(claimants_, acme::requests_certificates)) nodes_.follow();
   if (!default_certificate_.empty()) secrets.insert(default_certificate_);
   secrets_.request(secrets);
   if (!served_.empty() || !gateways_.objects().gateways.empty()) follow_services();
@@ -227,7 +227,8 @@ Quarantine::SharedInputs Controller::present_inputs() const {
   out->authorities = gateways_.authorities();
   out->extends_annotations = extends_annotations_;
   out->default_certificate = default_certificate_;
-  out->owners = acme::reserved_hosts(nodes_.leases(), requesters_);
+  out->hosts =
+      HostRights::of(cluster_settings_.find("", settings::key().name), nodes_.leases(), claimants_);
   return out;
 }
 

@@ -93,7 +93,7 @@ class Controller {
   std::string certificate_trouble_;  // why it can't be used; reported once
 
   std::map<std::string, Object> served_;  // by NAMESPACE/NAME
-  std::vector<Object> requesters_;        // the Ingresses and Gateways that use ACME
+  std::vector<Object> claimants_;         // these, the Gateways and their routes
   std::set<std::string> used_services_;
   std::set<Problem> problems_, reported_;
   NodePorts node_ports_;

@@ -4,11 +4,13 @@
 #include <fmt/ranges.h>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/validation/validation.h"
 #include "services/common/kinds/acme/names.h"
 #include "services/common/kinds/acme/tls_entries.h"
+#include "services/common/kinds/hosts/claims.h"
 
 namespace kubus::acme {
 
@@ -78,7 +80,11 @@ void Demands::add_server(const Object& object) {
     server.parents.push_back({&schema::builtin_kind(object.kind().group, "gateways"),
                               ns.empty() ? server.ns : ns, string_in(parent, "name")});
   }
-  auto serves = [&](std::string_view host) { servers_.emplace(to_lower(host), server); };
+  const std::map<std::string, std::string> lenders = hosts::lenders_of(object);
+  auto serves = [&](std::string_view host) {
+    server.lender = value_or_empty(lenders, to_lower(host));
+    servers_.emplace(to_lower(host), server);
+  };
   for (const auto& rule : array_in(spec, "rules")) serves(text_in(rule, "host"));
   for (const auto& listener : array_in(spec, "listeners")) serves(text_in(listener, "hostname"));
   for (const auto& host : array_in(spec, "hostnames")) serves(host.as_string());
@@ -99,6 +105,7 @@ std::set<std::string> Demands::namespaces_serving(const std::string& host,
     auto [at, end] = servers_.equal_range((replaced == 0 ? "" : "*.") + std::string(rest));
     for (; at != end; ++at) {
       const Server& server = at->second;
+      if (!gateways.empty() && server.lender == gateways.begin()->ns) continue;
       if ((replaced <= 1 || !server.is_ingress) && std::ranges::none_of(server.parents, is_given))
         out.insert(server.ns);
     }

@@ -25,7 +25,7 @@ class Demands {
   // An entry without a valid Secret is refused under the key of its Ingress or Gateway.
   const std::map<ObjectKey, Demand>& by_secret() const { return demands_; }
   // Returns the namespaces whose objects name the host, also by a wildcard. Leaves out routes
-  // that are attached to one of `gateways`.
+  // that are attached to one of `gateways`, and the objects with which their namespace shares it.
   std::set<std::string> namespaces_serving(const std::string& host,
                                            const std::set<ObjectKey>& gateways = {}) const;
 
@@ -34,6 +34,7 @@ class Demands {
     std::string ns;
     bool is_ingress = false;  // its wildcards stand for only one part of a name
     std::vector<ObjectKey> parents = {};
+    std::string lender = {};  // the namespace from which it has borrowed the host
   };
   void add_server(const Object& object);
   Failure check_host(const std::string& host, const std::string& field) const;

@@ -202,6 +202,17 @@ TEST_F(IssuerTest, OnlyANamespaceThatIsAloneReservesAHost) {
   EXPECT_EQ(reserved("old"), "example.test");
 }
 
+TEST_F(IssuerTest, ANamespaceThatSharesItsHostGetsItsCertificate) {
+  c_.store.put(kind_, "guest", kit::testing::parse(R"({"metadata":{"name":"web","annotations":
+      {"kubus.io/borrowed-hosts":"example.test=owner"}},"spec":{"rules":[{"host":"example.test"}]}})"));
+  request("other", "example.test");
+  EXPECT_THAT(failure("other"), StartsWith(fault::kHostTaken));
+  request("other", "other.example.test");
+  request("owner", "example.test");
+  EXPECT_EQ(failure("owner"), "");
+  EXPECT_EQ(reserved("owner"), "example.test");
+}
+
 TEST_F(IssuerTest, AWildcardIsRefusedButServesItsHosts) {
   request("a", "*.example.test");
   request("b", "b.example.test");

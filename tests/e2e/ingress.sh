@@ -70,6 +70,27 @@ expect "for neighbour" subject unknown.example
 expect "for shop" subject shop.example
 lacks neighbour eval 'subject shop.example -sigalgs rsa_pss_rsae_sha256 || true'
 
+say "a host stays with its namespace until that shares it, or an administrator reassigns it"
+copy() { ingress shop blog | sed -e /tls:/d -e 's|path: /,|path: /index.html,|' | kubus apply -n odd -f -; }
+refuse "shop.example belongs to the namespace default" copy
+kubus annotate ingress shop kubus.io/share-hosts-with=odd >/dev/null
+copy >/dev/null
+eventually 20 503 ask https shop.example
+kubus annotate ingress shop kubus.io/share-hosts-with- >/dev/null
+eventually 20 "hello from shop-" ask https shop.example
+eventually 20 "belongs to the namespace default" eval 'kubus why -n odd ingress/shop || true'
+kubus annotate clustersettings cluster hosts.kubus.io/odd=shop.example >/dev/null
+eventually 20 503 ask http shop.example
+kubus annotate clustersettings cluster hosts.kubus.io/odd- >/dev/null
+eventually 20 "hello from shop-" ask https shop.example
+
+say "without exclusive hosts, a conflict only opens a Problem"
+kubus patch clustersettings cluster -p '{"spec":{"exclusiveHosts":false}}' >/dev/null
+eventually 20 503 ask https shop.example
+eventually 30 HostConflict kubus get problem -n odd ingress.shop -o 'jsonpath={.spec.reason}'
+eventually 20 "belongs to the namespace default" eval 'kubus why -n odd ingress/shop || true'
+kubus delete -n odd ingress shop >/dev/null
+
 say "random objects neither stop a site nor keep it from changing"
 for seed in ${ODD_SEEDS:-1 2}; do
   "$here/odd_routes.py" "$bin/kubus" "$http" "$https" "$seed"

@@ -145,6 +145,7 @@ expect created bob apply -f - < <(guard "")
 
 say "They meet a visitor's protections, and stay in their namespace"
 nginx=nginx.ingress.kubernetes.io
+kubus patch clustersettings cluster -p '{"spec":{"exclusiveHosts":false}}' >/dev/null # so that two namespaces can have one host
 kubus apply -n other -f - >/dev/null <<YAML
 $(site taken web; site web web "" /cgi-bin)
 --- {apiVersion: gateway.networking.k8s.io/v1beta1, kind: ReferenceGrant, metadata: {name: shop},

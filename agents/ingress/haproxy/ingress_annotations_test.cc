@@ -66,6 +66,51 @@ TEST_F(AnnotationsTest, PasswordsOfHtpasswdAreChecked) {
     EXPECT_EQ(status_as(credentials), 401) << credentials;
 }
 
+TEST_F(AnnotationsTest, WrongPasswordsAreLimitedAndLockNobodyOutWhoHasLoggedIn) {
+  const std::string hash = ":$2y$05$abcdefghijklmnopqrstuuh39n9Kvq6hvAbkKX6MsuNURBOW51q2i\n";
+  const std::string right = ":a long example password";
+  add("/admin", {{"auth-type", "basic"}, {"auth-secret", "users"}});
+  passwords("ann" + hash + "bob" + hash);
+  serve();
+  EXPECT_EQ(status_as("ann" + right), 200);
+  for (int i = 0; i < 10; ++i) EXPECT_EQ(status_as("ann:outdated"), 401);
+  int refusal = 401;
+  for (int i = 0; i < 100 && refusal == 401; ++i) refusal = status_as("ann:" + std::to_string(i));
+  EXPECT_EQ(refusal, 429);
+  EXPECT_EQ(status_as("ann" + right), 200);
+  EXPECT_EQ(status_as("bob" + right), 200);
+  passwords("ann:{PLAIN}new\n");
+  serve();
+  EXPECT_EQ(status_as("ann" + right), 401);
+  EXPECT_EQ(status_as("ann:new"), 200);
+}
+
+TEST_F(AnnotationsTest, ARequestForWhichAnExpressionNeedsTooManyStepsIsRefused) {
+  extended = true;
+  add("/files/([a-z]+)+[0-9]$", {{"use-regex", "true"}, {"denylist-source-range", "127.0.0.1"}});
+  add("/script", {{"configuration-snippet", "if ($args ~ \"([a-z]+)+[0-9]\") { return 403; }"}});
+  EXPECT_EQ(serve(), "");
+  const std::string costly = std::string(40, 'a') + "-", plain(20'000, '-');
+  for (const std::string start : {"/files/", "/script?"}) {
+    EXPECT_EQ(status(start + "abc1"), 403) << start;
+    EXPECT_EQ(status(start + "abc"), 200) << start;
+    EXPECT_EQ(status(start + plain), 200) << start;
+    EXPECT_EQ(status(start + costly), 400) << start;
+  }
+}
+
+TEST_F(AnnotationsTest, TheRulesForExpressionsAreLimited) {
+  for (int i = 0; i < 60; ++i) {
+    add("/" + std::to_string(i), {});
+    add("/long/" + std::to_string(i) + "/.*", {{"use-regex", "true"}});
+  }
+  const Routing routing = route_ingresses(ingresses, world.sources());
+  EXPECT_EQ(routing.problems.size(), 1u);
+  EXPECT_EQ(routing.model.choices.size(), 2000u / 60);
+  EXPECT_EQ(std::ranges::count(routing.model.routes, kClosedBackend, &Route::backend),
+            61 - 2000 / 60);
+}
+
 TEST_F(AnnotationsTest, AnExternalServerDecides) {
   add_server("yes", "204 No Content\r\nX-User: ann\r\nX-Other: 1\r\nSet-Cookie: s=2");
   add_server("who", "401 Unauthorized\r\nWWW-Authenticate: Bearer");

@@ -11,6 +11,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/requests/refusals.h"
 
 namespace kubus::ingress {
 namespace {
@@ -63,8 +64,8 @@ constexpr const char* kUnsupportedFeatures =
     "HTTPRouteRetryConnectionError, ListenerSet, TCPRoute, TLSRoute, UDPRoute";
 
 // Conditions of other types belong to other controllers.
-constexpr std::array<std::string_view, 6> kOwnConditions = {
-    "Accepted",         "Conflicted", "InsecureFrontendValidationMode",
+constexpr std::array<std::string_view, 7> kOwnConditions = {
+    "Accepted",         "Conflicted", requests::kHostConflict, "InsecureFrontendValidationMode",
     "PartiallyInvalid", "Programmed", "ResolvedRefs"};
 constexpr size_t kMaxAncestors = 16;  // of the API
 

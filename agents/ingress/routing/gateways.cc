@@ -98,6 +98,12 @@ class GatewayRouter {
   // Gateways share ports, so a route can have several listeners for a host. The strictest counts.
   using RouteHosts = std::map<Host, const Listener*>;
 
+  // The messages about a route's hosts that belong to another namespace.
+  struct ForeignHosts {
+    std::string refusal;
+    std::string conflict;  // the route serves this host nevertheless
+  };
+
   struct BackendCertificate {
     std::string pem;  // "": it is invalid
     Finding resolved;
@@ -134,8 +140,12 @@ class GatewayRouter {
       if (!rules) rules = read_rules(route, sources_, objects_.grants, policies_);
       ParentFindings found{i, rules->conditions};
       bool valid = found.conditions[0].holds || !rules->matches.empty();  // closed rules count
-      std::string taken;
-      Finding attached = attach(gateway, parent, route, valid ? &hosts : nullptr, &taken);
+      ForeignHosts foreign;
+      Finding attached = attach(gateway, parent, route, valid ? &hosts : nullptr, &foreign);
+      if (!foreign.conflict.empty())
+        found.conditions.push_back(
+            {requests::kHostConflict, true, requests::kHostConflict, foreign.conflict});
+      const std::string& taken = foreign.refusal;
       if (attached.holds && found.conditions[0].holds && !taken.empty() &&
           std::ranges::count(found.conditions, "PartiallyInvalid", &Finding::type) == 0)
         found.conditions.push_back({"PartiallyInvalid", true, acme::fault::kHostTaken, taken});
@@ -195,10 +205,20 @@ class GatewayRouter {
     return known ? name : "";
   }
 
+  bool may_serve(const std::string& host, const Listener& listener, const Object& route,
+                 ForeignHosts* foreign) const {
+    // Ingresses without a host own such requests only on their own ports.
+    if (host.empty() && listener.port != ports_.http && listener.port != ports_.https) return true;
+    const std::string refusal = sources_.hosts.refusal(host, route, listener.object.ns());
+    const std::string conflict = sources_.hosts.conflict(host, route, listener.object.ns());
+    if (!refusal.empty()) foreign->refusal = refusal;
+    if (refusal.empty() && !conflict.empty()) foreign->conflict = conflict;
+    return refusal.empty();
+  }
+
   // Adds the hosts for which requests reach the route through the parent; not if `hosts` is null.
-  // `taken` gets the refusal of a host that belongs to the namespace of neither.
   Finding attach(const std::string& gateway, const ParentReference& parent, const Object& route,
-                 RouteHosts* hosts, std::string* taken) {
+                 RouteHosts* hosts, ForeignHosts* foreign) {
     bool exists = false, admitted = false, matches = false;
     for (Listener& listener : listeners_) {
       if (listener.gateway != gateway ||
@@ -210,10 +230,7 @@ class GatewayRouter {
       admitted = true;
       std::vector<std::string> names = common_hosts(listener, route);
       std::erase_if(names, [&](const std::string& name) {
-        std::string refusal = sources_.check_owner(name, route.ns());
-        if (refusal.empty() || gateway.starts_with(sources_.owners.at(name) + "/")) return false;
-        *taken = std::move(refusal);
-        return true;
+        return !may_serve(name, listener, route, foreign);
       });
       if (names.empty()) continue;
       matches = true;
@@ -230,7 +247,8 @@ class GatewayRouter {
     if (!admitted)
       return refused("NotAllowedByListeners",
                      "no listener allows routes of this kind and namespace");
-    if (!matches && !taken->empty()) return refused(acme::fault::kHostTaken, *taken);
+    if (!matches && !foreign->refusal.empty())
+      return refused(acme::fault::kHostTaken, foreign->refusal);
     if (!matches)
       return refused("NoMatchingListenerHostname", "no listener has one of the route's hostnames");
     return {"Accepted", true, "Accepted"};
@@ -393,11 +411,11 @@ Findings route_gateways(const GatewayObjects& objects, const Sources& sources,
     const NodePorts own_ports{
         .address = address, .http = 0, .https = 0, .busy = ports.busy_everywhere};
     GatewayRouter(part, sources, own_ports, policies, {*to, out, entrance, certificates}).run();
-    add_listener_certificates(certificates, sources.owners, &entrance);
+    add_listener_certificates(certificates, sources.hosts.reserved, &entrance);
     if (!address.empty()) to->model.own_addresses[address] = std::move(entrance);
     report_own_address(gateway, address, !objects.unplaced.contains(address), &out.gateways[name]);
   }
-  add_listener_certificates(to->certificates, sources.owners, &to->model);
+  add_listener_certificates(to->certificates, sources.hosts.reserved, &to->model);
   return out;
 }
 

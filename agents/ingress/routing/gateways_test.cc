@@ -66,9 +66,9 @@ struct GatewaysTest : ::testing::Test, GatewayTexts {
     return route == routing.model.routes.end() ? Handling()
                                                : routing.model.handling[route->backend];
   }
-  void run(const acme::HostOwners& owners = {}) {
+  void run(const HostRights& rights = {}) {
     Sources sources = world.sources();
-    sources.owners = owners;
+    sources.hosts = rights;
     routing = route_ingresses(ingresses, sources);
     findings = route_gateways(objects, sources, {"192.0.2.1", 80, 443, {9000}}, &routing);
   }
@@ -119,7 +119,7 @@ TEST_F(GatewaysTest, OnlyItsOwnersGatewayLeadsToAReservedHost) {
   route("both", R"("parentRefs":[{"name":"g"}],"hostnames":["a.b","c.d"],)" + rules(kWeb));
   route("guest",
         R"("parentRefs":[{"name":"g","namespace":"owner"}],"hostnames":["a.b"],)" + rules(kWeb));
-  run({{"a.b", "owner"}});
+  run({.reserved = {{"a.b", "owner"}}});
   EXPECT_EQ(routes(), "0 / shop/web/80\n80 c.d/ shop/web/80\n82 a.b/ shop/web/80\n");
   EXPECT_EQ(routing.certificates.choose(0, {{"a.b", "owner"}}).at(0).pem, "");
   EXPECT_EQ(std::ranges::count(routing.problems, "HostTaken", &Problem::reason), 1);
@@ -127,6 +127,28 @@ TEST_F(GatewaysTest, OnlyItsOwnersGatewayLeadsToAReservedHost) {
   EXPECT_TRUE(parent("own").starts_with("Accepted=False HostTaken"));
   EXPECT_TRUE(parent("both").ends_with("PartiallyInvalid=True HostTaken"));
   EXPECT_EQ(parent("guest"), kAccepted);
+}
+
+TEST_F(GatewaysTest, AStoredRouteForAnotherNamespacesHostIsRefusedOrReported) {
+  objects.gateways.push_back(gateway_object("gateways", "g", R"("gatewayClassName":"kubus",
+      "listeners":[{"name":"open","port":80,"protocol":"HTTP","hostname":"*.b",
+      "allowedRoutes":{"namespaces":{"from":"All"}}}])",
+                                            "infra"));
+  const std::string parents = R"("parentRefs":[{"name":"g","namespace":"infra"}],)";
+  route("first", parents + R"("hostnames":["a.b"],)" + rules(kWeb), "ann");
+  route("later", parents + R"("hostnames":["a.b"],)" + rules(kWeb));
+  route("own", parents + R"("hostnames":["c.b"],)" + rules(kWeb));
+  std::vector<Object> all = objects.routes;
+  all.push_back(objects.gateways[0]);
+  HostRights rights = HostRights::of({}, {}, all);
+  run(rights);
+  EXPECT_EQ(parent("later"), std::string(kAccepted) + ", HostConflict=True HostConflict");
+  rights.is_exclusive = true;
+  run(rights);
+  EXPECT_TRUE(parent("later").starts_with("Accepted=False HostTaken"));
+  EXPECT_EQ(parent("own"), kAccepted);
+  // The routes' hosts get the Gateway's certificate.
+  EXPECT_EQ(rights.owners.certificate_owners(), (acme::HostOwners{{"*.b", "infra"}}));
 }
 
 TEST_F(GatewaysTest, ListenersReportWhatTheyLack) {
@@ -313,7 +335,7 @@ TEST_F(GatewaysTest, GrpcCallsMatchByServiceBeforeMethod) {
   EXPECT_TRUE(Pattern(of_cart.at(1).conditions.back().value).matches("/a.Cart/Get"));
   EXPECT_EQ(routing.model.handling[of_cart[0].backend].protocol, nginx::Protocol::kHttp2);
   EXPECT_EQ(routing.model.rules.begin()->second.route.resource, "grpcroutes");
-  run({{"a.b", "owner"}});
+  run({.reserved = {{"a.b", "owner"}}});
   EXPECT_EQ(routes(), "");
   EXPECT_EQ(findings.grpc_routes["shop/r"].at(0).conditions[0].reason, "HostTaken");
 }

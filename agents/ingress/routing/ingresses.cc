@@ -24,9 +24,6 @@ using networking::v1::IngressBackend;
 using networking::v1::IngressSpec;
 using networking::v1::IngressTLS;
 
-constexpr std::string_view kClassAnnotation = "kubernetes.io/ingress.class";
-constexpr std::string_view kDefaultClass = "ingressclass.kubernetes.io/is-default-class";
-
 const IngressSpec* spec_of(const Object& ingress) {
   return ingress.as<networking::v1::Ingress>()->spec();
 }
@@ -77,6 +74,7 @@ class Router {
   struct PatternRoute {
     size_t length;  // of the path as the Ingress has it
     Option option;
+    std::string ingress;
   };
 
   // Returns whether the Ingress has any routes.
@@ -110,8 +108,12 @@ class Router {
 
   // Returns whether the Ingress may use the host, and reports it if not.
   bool admit(const std::string& host) {
-    std::string refusal = sources_.check_owner(host, ingress_.ns());
-    if (!refusal.empty()) report(acme::fault::kHostTaken, refusal);
+    std::string refusal = sources_.hosts.refusal(host, ingress_);
+    if (!refusal.empty()) {
+      report(acme::fault::kHostTaken, refusal);
+    } else if (std::string conflict = sources_.hosts.conflict(host, ingress_); !conflict.empty()) {
+      report(requests::kHostConflict, conflict, false);
+    }
     return refusal.empty();
   }
 
@@ -124,7 +126,7 @@ class Router {
   }
 
   bool owns(const std::string& host) const {
-    return sources_.check_owner(host, ingress_.ns()).empty();
+    return sources_.hosts.refusal(host, ingress_).empty();
   }
 
   void note_host(const networking::v1::IngressRule& rule, Exclusion exclusion) {
@@ -218,7 +220,7 @@ class Router {
                         .value = rough_pattern(route.path, is_pattern),
                         .is_pattern = true};
     patterns_[route.host].push_back(
-        {route.path.size(), {{std::move(condition)}, kClosedBackend, false, rule_of(route)}});
+        {route.path.size(), {{std::move(condition)}, kClosedBackend, false, rule_of(route)}, key_});
   }
 
   void add_pattern(const Route& route, std::string pattern) {
@@ -230,7 +232,19 @@ class Router {
         .kind = Condition::Kind::kPlainPath, .value = std::move(pattern), .is_pattern = true};
     patterns_[route.host].push_back(
         {route.path.size(),
-         {{std::move(condition)}, route.backend, route.https_only, rule_of(route)}});
+         {{std::move(condition)}, route.backend, route.https_only, rule_of(route)},
+         key_});
+  }
+
+  // Each option is a rule that the requests of all sites pass.
+  bool spend_options(const std::string& ingress, ptrdiff_t count) {
+    constexpr ptrdiff_t kMaxOptions = 2000;
+    if ((options_[ingress] += count) <= kMaxOptions) return true;
+    out_.problems.insert({ingress, "Unsupported",
+                          "its hosts have too many regular expressions for their paths, so Kubus "
+                          "refuses the requests of some",
+                          true});
+    return false;
   }
 
   // As with ingress-nginx, longer paths come first, whether they are regular expressions or not.
@@ -243,11 +257,16 @@ class Router {
       Route& route = claim.route;
       auto patterns = patterns_.find(route.host);
       if (route.match == PathMatch::kExact || patterns == patterns_.end()) continue;
-      std::vector<Option> options;
-      for (const PatternRoute& p : patterns->second) {
-        if (p.length >= route.path.size()) options.push_back(p.option);
+      const auto first = patterns->second.begin();
+      const auto end = std::ranges::partition_point(
+          patterns->second, [&](const PatternRoute& p) { return p.length >= route.path.size(); });
+      if (first == end) continue;
+      if (!spend_options(first->ingress, end - first)) {
+        route.backend = kClosedBackend;
+        continue;
       }
-      if (options.empty()) continue;
+      std::vector<Option> options;
+      std::transform(first, end, std::back_inserter(options), std::mem_fn(&PatternRoute::option));
       options.push_back({{},
                          route.backend,
                          std::exchange(route.https_only, false),
@@ -266,7 +285,9 @@ class Router {
     bool alone = !spec_->rules() || spec_->rules()->size() == 0;
     for (size_t i = 0; !alone && i < spec_->rules()->size(); ++i)
       hosts.insert(to_lower(text_of(spec_->rules()->Get(static_cast<unsigned>(i))->host())));
-    std::erase_if(hosts, [&](const std::string& host) { return !admit(host); });
+    std::erase_if(hosts, [&](const std::string& host) {
+      return host.empty() && !alone ? !owns(host) : !admit(host);
+    });
     for (const std::string& host : hosts)
       add({host, PathMatch::kPrefix, "/", own_->backend_for(*backend, shared(host), "/", ".*"),
            is_https_only(host)},
@@ -327,7 +348,7 @@ class Router {
       }
       CertificateOffer offer{0, std::string(ingress_.ns()), key_, {}, std::move(secret)};
       for (const std::string& host : strings_of(tls->hosts())) {
-        if (admit(to_lower(host))) offer.hosts.push_back(to_lower(host));
+        if (host.starts_with('*') || admit(to_lower(host))) offer.hosts.push_back(to_lower(host));
       }
       if (Elements(tls->hosts()).empty() || !offer.hosts.empty())
         out_.certificates.add(std::move(offer));
@@ -381,6 +402,7 @@ class Router {
   std::set<std::string> pattern_hosts_;  // whose paths can be regular expressions
   std::map<std::string, std::vector<PatternRoute>> patterns_;                  // by host
   std::map<std::pair<std::string, std::string>, std::string> pattern_owners_;  // by host and path
+  std::map<std::string, ptrdiff_t> options_;                                   // by Ingress
   Routing out_;
 };
 
@@ -388,24 +410,6 @@ class Router {
 
 Exclusion Sources::exclusion_of(const Suspect& suspect) const {
   return value_or_empty(exclusions, suspect);
-}
-
-std::string Sources::check_owner(const std::string& host, std::string_view ns) const {
-  auto owner = owners.find(host);
-  if (owner == owners.end() || owner->second == ns) return "";
-  return "another namespace serves " + host + ", and has reserved it with " + acme::kMark +
-         "; choose another host";
-}
-
-bool is_served(const Object& ingress, const std::vector<Object>& classes) {
-  if (!spec_of(ingress)) return false;
-  std::string name = string_of(spec_of(ingress)->ingress_class_name());
-  if (name.empty()) name = ingress.annotation(kClassAnnotation).value_or("");
-  return std::any_of(classes.begin(), classes.end(), [&](const Object& c) {
-    const auto* spec = c.as<networking::v1::IngressClass>()->spec();
-    if (!spec || text_of(spec->controller()) != kController) return false;
-    return name.empty() ? c.annotation(kDefaultClass) == "true" : c.name() == name;
-  });
 }
 
 bool needs_grants(const Object& ingress) {
@@ -431,7 +435,8 @@ std::vector<std::string> secrets_of(const Object& ingress, const std::vector<Obj
 Routing route_ingresses(std::vector<Object> ingresses, const Sources& sources) {
   std::sort(ingresses.begin(), ingresses.end(), [](const Object& a, const Object& b) {
     auto order = [](const Object& o) {
-      return std::make_tuple(o.meta().creation_timestamp().value_or(0), o.ns(), o.name());
+      return std::make_tuple(o.annotation(hosts::kBorrowed).has_value(),
+                             o.meta().creation_timestamp().value_or(0), o.ns(), o.name());
     };
     return order(a) < order(b);
   });

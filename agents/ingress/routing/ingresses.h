@@ -9,18 +9,16 @@
 
 #include "agents/ingress/routing/certificates.h"
 #include "agents/ingress/routing/exclusions.h"
+#include "agents/ingress/routing/host_rights.h"
 #include "agents/ingress/routing/model.h"
 #include "schemas/lib/object.h"
-#include "services/common/kinds/acme/reserved_hosts.h"
 #include "services/common/kinds/requests/refusals.h"
 
 namespace kubus::ingress {
 
 constexpr std::string_view kController = "kubus.io/ingress";
 
-// Whether the class of the Ingress belongs to this controller. The functions below are for such
-// Ingresses only.
-bool is_served(const Object& ingress, const std::vector<Object>& classes);
+// The functions below are only for the Ingresses that pass hosts::is_own_ingress().
 
 // The Secrets with its certificates and passwords, as NAMESPACE/NAME.
 std::vector<std::string> secrets_of(const Object& ingress, const std::vector<Object>& grants);
@@ -38,7 +36,7 @@ struct Sources {
   std::function<std::vector<Object>(const std::string&)> slices;
   std::function<TlsSecret(const std::string&)> secret;
   std::function<Object(const std::string&)> passwords;  // a Secret; empty if it doesn't exist
-  acme::HostOwners owners = {};
+  HostRights hosts = {};
   Exclusions exclusions = {};
   std::vector<Object> grants = {};
   bool extends_annotations = false;  // the setting ingressExtendedAnnotations
@@ -46,8 +44,6 @@ struct Sources {
   std::function<Object(const std::string&)> config_map = {};
 
   Exclusion exclusion_of(const Suspect& suspect) const;
-  // Returns why the namespace can't use the host; "": it can.
-  std::string check_owner(const std::string& host, std::string_view ns) const;
 };
 
 // Why a part of an Ingress isn't served; for an Event.
@@ -66,7 +62,8 @@ struct Routing {
   std::set<std::string> services;  // named by an Ingress, whether they exist or not
 };
 
-// If several Ingresses claim the same host and path, the oldest one has it.
+// If several Ingresses claim the same host and path, the oldest one has it. Those that borrow a
+// host come last.
 Routing route_ingresses(std::vector<Object> ingresses, const Sources& sources);
 
 }  // namespace kubus::ingress

@@ -151,7 +151,7 @@ TEST(IngressClasses, OnlyOwnOnesAreServed) {
                               made("nginx", "k8s.io/ingress-nginx", "true")};
   auto served = [&](const std::string& spec, const std::string& metadata = "") {
     const std::string rules = R"("rules":[{"host":"a.b"}])";
-    return is_served(ingress("a", rules + spec, metadata), classes);
+    return hosts::is_own_ingress(ingress("a", rules + spec, metadata), classes);
   };
   EXPECT_TRUE(served(R"(,"ingressClassName":"kubus")"));
   EXPECT_FALSE(served(R"(,"ingressClassName":"nginx")"));

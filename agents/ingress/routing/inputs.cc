@@ -24,7 +24,7 @@ Routing route_all(const Inputs& inputs, const Exclusions& exclusions, Findings* 
       .slices = slices,
       .secret = certificate,
       .passwords = [&](const std::string& name) { return inputs.secrets.at(name).object; },
-      .owners = inputs.owners,
+      .hosts = inputs.hosts,
       .exclusions = exclusions,
       .grants = inputs.gateways.grants,
       .extends_annotations = inputs.extends_annotations,
@@ -36,7 +36,7 @@ Routing route_all(const Inputs& inputs, const Exclusions& exclusions, Findings* 
   std::string fallback;
   if (!inputs.default_certificate.empty()) fallback = certificate(inputs.default_certificate).pem;
   if (!fallback.empty()) out.model.default_certificates.emplace(inputs.ports.https, fallback);
-  for (Certificate& chosen : out.certificates.choose(0, inputs.owners)) {
+  for (Certificate& chosen : out.certificates.choose(0, inputs.hosts.reserved)) {
     if (chosen.pem.empty()) chosen.pem = fallback;
     out.model.certificates.push_back(std::move(chosen));
   }

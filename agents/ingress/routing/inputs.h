@@ -17,7 +17,7 @@ struct Inputs {
   std::function<Object(const std::string&)> service;  // as in Sources
   std::function<std::vector<Object>(const std::string&)> slices;
   std::map<std::string, NamedSecret> secrets;  // all that these objects name, by NAMESPACE/NAME
-  acme::HostOwners owners;
+  HostRights hosts;
   std::map<std::string, Object> authorities;  // ConfigMaps, by NAMESPACE/NAME
   bool extends_annotations = false;
   std::string default_certificate;  // a key of `secrets`; "": none

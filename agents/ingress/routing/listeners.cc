@@ -62,7 +62,8 @@ class ListenerReader {
                   "no node that serves Gateways has one of the requested addresses"};
     Refusal conflict = accepted.holds ? check_conflicts(listener) : std::nullopt;
     if (conflict) conflicted = *conflict;
-    if (std::string taken = sources_.check_owner(listener.host, gateway.ns()); !taken.empty())
+    const std::string taken = sources_.hosts.refusal(listener.host, gateway);
+    if (!listener.host.empty() && !taken.empty())
       conflicted = {"Conflicted", true, "HostnameConflict", taken};
     Finding resolved = resolve(gateway, spec, &listener);
     read_namespaces(gateway, spec, place, &listener);

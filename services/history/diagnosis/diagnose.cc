@@ -102,8 +102,8 @@ std::string_view name_of(Reason reason) {
       "BackupInconsistent", "RequestsFailing", "PagesMissing",      "RequestsSlow",
       "NotServed",          "SettingRefused",  "CertificateFailed", "NotDelivering",
       "CallsFailing",       "VolumeAtRisk",    "StandbyAtRisk",     "Reverted",
-      "GuardFailed",        "NodeCloned"};
-  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kNodeCloned) + 1);
+      "GuardFailed",        "NodeCloned",      "HostConflict"};
+  static_assert(std::size(kNames) == static_cast<size_t>(Reason::kHostConflict) + 1);
   return kNames[static_cast<size_t>(reason)];
 }
 

@@ -55,6 +55,7 @@ enum class Reason : uint8_t {
   kReverted,           // this and the next: of a Guard, only for the controller of Problems
   kGuardFailed,
   kNodeCloned,
+  kHostConflict,  // of an Ingress or route that serves a host of another namespace
 };
 // In the order of requests::kSignals.
 inline constexpr std::array kRequestReasons = {Reason::kRequestsFailing, Reason::kPagesMissing,

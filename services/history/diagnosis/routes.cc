@@ -31,6 +31,7 @@ Verdict check_ingress_status(View& view, const Object& ingress, const value& who
       std::string_view reason = text_in(port, "error");
       if (!reason.starts_with(requests::kRefusalPrefix)) continue;
       reason.remove_prefix(requests::kRefusalPrefix.size());
+      if (reason == requests::kHostConflict) continue;
       // Annotations that are only ignored have Events with the same reason.
       auto warning = latest_warning(view, ingress, reason, "refuses");
       if (!warning) warning = latest_warning(view, ingress, reason);
@@ -184,6 +185,29 @@ Verdict check_ancestors(View& view, const Object& policy) {
   return {};
 }
 
+Verdict check_host_conflict(View& view, const Object& route) {
+  const value status = codec::part_to_value(route.kind(), route.bytes(), "status");
+  std::optional<std::string> message;
+  for (const value& address : array_in(object_in(status, "loadBalancer"), "ingress")) {
+    for (const value& port : array_in(address, "ports")) {
+      if (text_in(port, "error") != std::string(requests::kRefusalPrefix) + requests::kHostConflict)
+        continue;
+      message = latest_warning(view, route, requests::kHostConflict).value_or(Warning()).message;
+    }
+  }
+  for (const value& parent : array_in(status, "parents")) {
+    for (const value& condition : array_in(parent, "conditions")) {
+      if (text_in(condition, "type") == requests::kHostConflict)
+        message = string_in(condition, "message");
+    }
+  }
+  if (!message) return {};
+  Finding out = finding_of(route, Reason::kHostConflict, "It serves a host of another namespace",
+                           last_write_of(route));
+  out.message = *std::move(message);
+  return out;
+}
+
 // No state has figures of requests. For all but the controller, its Problem is their record.
 std::optional<BadRequests> bad_requests_of(View& view, const Object& route) {
   if (auto* indexes = dynamic_cast<Indexes*>(&view)) return indexes->bad_requests(route);
@@ -228,6 +252,7 @@ Verdict check_route(View& view, const Object& route, bool consequences) {
     if (Verdict failure = check_acme(view, route)) found = failure;
   }
   if (!found && !is_ingress && consequences) found = check_certificates_of_parents(view, route);
+  if (!found) found = check_host_conflict(view, route);
   // One path that has long been refused must not hide an outage of the others.
   auto bad = bad_requests_of(view, route);
   if (!bad || (refuses && (found->consequence ||

@@ -61,8 +61,9 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Standby at risk",
                                                 "Reverted",
                                                 "Failed",
-                                                "Cloned"};
-  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kNodeCloned) + 1);
+                                                "Cloned",
+                                                "Host conflict"};
+  static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kHostConflict) + 1);
   return kWords[static_cast<size_t>(reason)];
 }
 

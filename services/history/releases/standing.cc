@@ -148,6 +148,8 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
   if (out.finding && out.finding->reason == Reason::kBackupInconsistent) out.finding.reset();
   // DNS and the CA take their own time, and no revert brings a certificate.
   if (out.finding && out.finding->reason == Reason::kCertificateFailed) out.finding.reset();
+  // Such a route is served.
+  if (out.finding && out.finding->reason == Reason::kHostConflict) out.finding.reset();
   out.finished = has_finished(object);
   if (object.kind().builtin_resource() == "clustersettings")
     out.finished = machines_have_followed(view, object);

@@ -134,10 +134,13 @@ class RouteState {
             [&](const std::string& place) { return find(key_at("", "configmaps", place)); }};
     std::vector<Object> ingresses = all("networking.k8s.io", "ingresses"),
                         classes = all("networking.k8s.io", "ingressclasses");
-    std::erase_if(ingresses, [&](const Object& one) { return !ingress::is_served(one, classes); });
-    std::vector<Object> requesters = all(kGatewayGroup, "gateways");
-    requesters.insert(requesters.end(), ingresses.begin(), ingresses.end());
-    sources.owners = acme::reserved_hosts(all("coordination.k8s.io", "leases"), requesters);
+    std::erase_if(ingresses,
+                  [&](const Object& one) { return !hosts::is_own_ingress(one, classes); });
+    std::vector<Object> claimants = own_gateways();
+    std::ranges::copy(ingresses, std::back_inserter(claimants));
+    std::ranges::move(gateway_routes(), std::back_inserter(claimants));
+    sources.hosts = ingress::HostRights::of(find(settings::key()),
+                                            all("coordination.k8s.io", "leases"), claimants);
     ingress::Routing routing = ingress::route_ingresses(std::move(ingresses), sources);
     Refusals out;
     for (const ingress::Problem& problem : routing.problems) {
@@ -243,16 +246,20 @@ class RouteState {
                  string_in(spec_in(gateway), "gatewayClassName")});
   }
 
+  std::vector<Object> own_gateways() {
+    std::vector<Object> out = all(kGatewayGroup, "gateways");
+    std::erase_if(out, [&](const Object& gateway) {
+      return text_in(spec_in(class_of(gateway)), "controllerName") != ingress::kController;
+    });
+    return out;
+  }
+
   void add_gateway_refusals(const ingress::Sources& sources, ingress::Routing* routing,
                             Refusals* out) {
     ingress::GatewayObjects objects{
-        all(kGatewayGroup, "gateways"), gateway_routes(), sources.grants,
-        [&](std::string_view name) {
+        own_gateways(), gateway_routes(), sources.grants, [&](std::string_view name) {
           return find({&schema::builtin_kind("", "namespaces"), "", std::string(name)});
         }};
-    std::erase_if(objects.gateways, [&](const Object& gateway) {
-      return text_in(spec_in(class_of(gateway)), "controllerName") != ingress::kController;
-    });
     objects.policies = all(kGatewayGroup, "backendtlspolicies");
     assume_own_addresses(&objects);
     ingress::Findings findings = ingress::route_gateways(objects, sources, {}, routing);

@@ -14,6 +14,7 @@
 #include "services/store/write/confined.h"
 #include "services/store/write/guest_identity.h"
 #include "services/store/write/guest_pods.h"
+#include "services/store/write/host_names.h"
 #include "services/store/write/image_use.h"
 #include "services/store/write/kind_table.h"
 #include "services/store/write/lost_fields.h"
@@ -105,6 +106,7 @@ constexpr WriteStage kWriteStages[] = {
     {prepare_cloud_node, kIfProposed},
     {check_private_network, kIfProposed},
     {check_image_use, kIfProposed},
+    {check_host_names, kIfProposed},
     {check_upgrade_order, kIfProposed},
     {check_image_folder, kIfProposed},
     {check_settings_range, kIfUpdated},

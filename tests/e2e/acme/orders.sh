@@ -54,6 +54,8 @@ eventually 10 "$first" certificate
 
 step "another namespace doesn't get the host"
 expect created kubus apply -f - <<<'{apiVersion: v1, kind: Namespace, metadata: {name: other}}'
+refuse "belongs to the namespace default" kubus apply -n other -f - < <(site shop)
+expect patched kubus patch clustersettings cluster --type merge -p '{"spec": {"exclusiveHosts": false}}'
 expect created kubus apply -n other -f - < <(site shop)
 eventually 10 "another namespace serves shop.example.test" why_of kubus why ingress/shop -n other
 lacks shop-tls kubus get secrets -n other

@@ -7,6 +7,8 @@ namespace kubus::requests {
 inline constexpr const char* kRefusedByProxy = "RefusedByProxy";
 // The object asks for a protection that Kubus can't enforce.
 inline constexpr const char* kUnsupportedProtection = "UnsupportedProtection";
+// The object is served, but one of its hosts belongs to another namespace.
+inline constexpr const char* kHostConflict = "HostConflict";
 // Begins the message about a Secret that can't be used. Never change it: statuses have these words.
 inline constexpr const char* kAboutSecret = "the Secret ";
 

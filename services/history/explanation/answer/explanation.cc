@@ -244,6 +244,10 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (finding.reason == kDrainBlocked) return find_budget_cause(reader, finding, out);
   if (finding.reason == kSettingRefused) return find_setting_cause(reader, out);
   if (finding.reason == kCertificateFailed) return describe_acme_failure(finding, out);
+  if (finding.reason == kHostConflict) {
+    out->message = finding.message;
+    return {.by_hand = "choose another host, or ask its namespace to share it"};
+  }
   if (finding.reason == kStoreFull) return describe_full_store(reader, finding.subject, out);
   if (finding.reason == kBackupInconsistent) return {};  // no change has caused it
   if (finding.reason == kBackupFailed || finding.reason == kBackupOverdue) {

@@ -287,6 +287,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
   bool uncut = e.fault != Fault::kNone || e.reason == name_of(diagnosis::Reason::kStandbyAtRisk) ||
                e.reason == name_of(diagnosis::Reason::kCertificateFailed) ||
+               e.reason == name_of(diagnosis::Reason::kHostConflict) ||
                e.reason == name_of(diagnosis::Reason::kNotDelivering);
   if (diagnosis::is_custom(*e.root.value_or(e.subject).kind) ||
       e.state == Explanation::State::kGone ||
