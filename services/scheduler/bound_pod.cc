@@ -13,6 +13,7 @@ std::function<Object(const Object&)> pod_trimmer() {
       "metadata.deletionTimestamp", "metadata.labels", "metadata.ownerReferences.kind",
       "metadata.ownerReferences.uid", "metadata.ownerReferences.controller",
       "spec.nodeName", "spec.priority", "spec.hostNetwork", "spec.overhead",
+      "spec.terminationGracePeriodSeconds",
       "spec.resources.requests", "spec.affinity.podAffinity", "spec.affinity.podAntiAffinity",
       "spec.containers.name", "spec.containers.resources.requests", "spec.containers.ports",
       "spec.initContainers.name", "spec.initContainers.resources.requests",

@@ -30,6 +30,12 @@ bool is_free(const Object& pod) {
          is_ours(pod);
 }
 
+std::vector<const PartCompiler*> compilers_of(const Profile& profile, const FairShares& shares) {
+  std::vector<const PartCompiler*> out = profile.part_compilers();
+  out.push_back(&shares);
+  return out;
+}
+
 }  // namespace
 
 std::string key_of(const Object& pod) {
@@ -49,7 +55,7 @@ bool gated(const Object& pod) {
 
 Engine::Engine(bus::Random& random, Profile profile, size_t names)
     : profile_(std::move(profile)),
-      demands_(profile_.part_compilers()),
+      demands_(compilers_of(profile_, shares_)),
       planner_(snapshot_, profile_, random),
       reservations_(profile_),
       min_names_(names),
@@ -77,8 +83,9 @@ void Engine::on_node(const Object& before, const Object& now, Revision revision,
 
 void Engine::on_namespace(const Object& before, const Object& now, bus::Instant at) {
   PodGroups& pod_groups = snapshot_.pod_groups();
-  if (now ? pod_groups.set_namespace(now) : pod_groups.remove_namespace(before.name()))
-    recompile_all(at);
+  bool changed = now ? pod_groups.set_namespace(now) : pod_groups.remove_namespace(before.name());
+  changed |= shares_.set_namespace((now ? now : before).name(), now);
+  if (changed) recompile_all(at);
 }
 
 void Engine::on_object(const Object& before, const Object& now, Revision revision,
@@ -133,6 +140,9 @@ void Engine::on_pod(const Object& before, const Object& now, Revision revision, 
     count(key, now, revision, at);
   } else if (snapshot_.has_pod(key)) {
     if (auto victim = evicting_.find(key); victim != evicting_.end()) end_eviction(victim);
+    // The room of a victim belongs to the Pod that is nominated for it.
+    if (before && shares_.is_any_confined() && !nominations_.any_on(node_of(before)))
+      shares_.keep_room(before, load_of(before, snapshot_.names()).amounts, at);
     on_change(snapshot_.remove_pod(key), revision, at);
   }
   if (snapshot_.names().size() > max_names_) drop_unused_names(at);
@@ -221,7 +231,7 @@ std::vector<Decision> Engine::decide(size_t max, bus::Instant at) {
                .pod = candidate->pod,
                .causes = std::move(candidate->causes),
                .attempts = candidate->attempts};
-    nominations_.count_from(candidate->demand->priority);
+    count_nominations(*candidate->demand);
     if (auto row = find_node(*candidate)) {
       if (!assume(*candidate, *row, &d, at)) queue_.failed(d.key, at);
       out.push_back(std::move(d));
@@ -230,6 +240,11 @@ std::vector<Decision> Engine::decide(size_t max, bus::Instant at) {
     }
   }
   return out;
+}
+
+// The priority of a confined Pod gives it no room that was freed for another Pod.
+void Engine::count_nominations(const Demand& demand) {
+  nominations_.count_from(shares_.is_confined(demand) ? INT32_MIN : demand.priority);
 }
 
 // Since the Pod was queued, others may have arrived whose terms select it.
@@ -252,14 +267,20 @@ std::optional<Row> Engine::find_node(const Candidate& c) {
   return planner_.place(c.demand, siblings);
 }
 
-// false: a plugin couldn't reserve what the Pod claims there.
+// false: the room is kept for another Pod, or a plugin couldn't reserve what the Pod claims there.
 bool Engine::assume(const Candidate& c, Row row, Decision* d, bus::Instant at) {
+  if (nominations_.node_of(c.key).empty() && shares_.needs_kept_room(snapshot_, row, c, at)) {
+    d->message =
+        "the room is kept for a few seconds, for the replacement of another namespace's Pod";
+    return false;
+  }
   Status reserved = reservations_.reserve(c.key, {c.pod, c.demand, snapshot_.name(row)});
   if (!reserved) {
     d->message = reserved.error().message;
     return false;
   }
   d->node = snapshot_.name(row);
+  shares_.release_room(d->node, c.pod.ns());
   preempting_.erase(d->key);
   Change left = nominations_.drop(d->key);
   PlacedPod pod{.load = c.demand->load,
@@ -310,8 +331,34 @@ bool Engine::victims_are_terminating(const Candidate& c) const {
   const auto& pods_on = snapshot_.pods_on(*row);
   return std::any_of(pods_on.begin(), pods_on.end(), [&](const Snapshot::Entry* p) {
     const PlacedPod& pod = p->second.pod;
-    return pod.terminating && !pod.nominated && pod.priority < c.demand->priority;
+    return pod.terminating && !pod.nominated &&
+           (pod.priority < c.demand->priority || shares_.may_yield(pod, c));
   });
+}
+
+// The surplus of confined namespaces yields first, so their priorities can't turn a preemption
+// against a neighbour. A confined Pod's priority counts only within its namespace.
+std::optional<Preemption> Engine::find_victims(const Candidate& c, Refusal* refusal, Decision* d) {
+  if (!c.demand->preempts) return std::nullopt;
+  if (shares_.is_any_confined()) {
+    auto found = planner_.preempt(c.demand, budgets_,
+                                  [&](Row row) { return shares_.surplus_on(snapshot_, row, c); });
+    d->for_fair_share = found.has_value();
+    if (found) return found;
+  }
+  if (snapshot_.lowest_priority() >= c.demand->priority) return std::nullopt;
+  const bool is_confined = shares_.is_confined(*c.demand);
+  auto found = planner_.preempt(c.demand, budgets_, [&](Row row) {
+    std::vector<const Snapshot::Entry*> lower;
+    for (const Snapshot::Entry* p : snapshot_.pods_on(row)) {
+      const PlacedPod& pod = p->second.pod;
+      if (pod.nominated || pod.priority >= c.demand->priority) continue;
+      if (!is_confined || (pod.pod_group && pod.pod_group->ns == c.pod.ns())) lower.push_back(p);
+    }
+    return lower;
+  });
+  if (!found) refusal->message += phrase::kPreemption + planner_.why_no_preemption(c.demand);
+  return found;
 }
 
 void Engine::preempt(const Candidate& c, Refusal* refusal, Decision* d) {
@@ -319,13 +366,9 @@ void Engine::preempt(const Candidate& c, Refusal* refusal, Decision* d) {
     d->nominated = nominations_.node_of(c.key);
     return;
   }
-  int32_t priority = c.demand->priority;
-  bool any_lower = snapshot_.lowest_priority() < priority;
-  auto found =
-      c.demand->preempts && any_lower ? planner_.preempt(c.demand, budgets_) : std::nullopt;
+  int32_t priority = shares_.is_confined(*c.demand) ? INT32_MIN : c.demand->priority;
+  auto found = find_victims(c, refusal, d);
   if (!found) {
-    if (any_lower && c.demand->preempts)
-      refusal->message += phrase::kPreemption + planner_.why_no_preemption(c.demand);
     preempting_.erase(c.key);
     nominations_.drop(c.key);
     return;
@@ -366,7 +409,7 @@ void Engine::on_change(const Change& change, Revision revision, bus::Instant at)
   queue_.wake(change.kinds, revision, at, [&](const DemandPtr& demand) {
     bool nominated =
         change.row < snapshot_.rows() && nominations_.any_on(snapshot_.name(change.row));
-    if (nominated || demand->depends_on_pods()) nominations_.count_from(demand->priority);
+    if (nominated || demand->depends_on_pods()) count_nominations(*demand);
     if (!demand->depends_on_pods()) return planner_.blocked_on(demand, change.row);
     // Other nodes of the topology domain may fit now too.
     bool by_pods = !(change.kinds & ~(kResourcesFreed | kPortsFreed | kPodAdded | kPodRemoved));
@@ -385,7 +428,7 @@ void Engine::on_change(const Change& change, Revision revision, bus::Instant at)
 
 void Engine::on_claims_change(Revision revision, bus::Instant at) {
   queue_.wake(kClaims, revision, at, [&](const DemandPtr& demand) {
-    nominations_.count_from(demand->priority);
+    count_nominations(*demand);
     ChangeSet needs = planner_.blocked_everywhere(demand);
     // A Pod that waits for something else now is tried again, to report that.
     bool same =
@@ -406,7 +449,7 @@ void Engine::requeue_nominated(std::string_view node, Revision revision) {
     const Candidate* c = queue_.waiting(pod);
     if (!c) continue;
     if (victims_are_terminating(*c)) {
-      nominations_.count_from(c->demand->priority);
+      count_nominations(*c->demand);
       Nominations::Exclusion exclusion(nominations_, pod);
       if (!row || planner_.blocked_on(c->demand, *row) != kNoChange) continue;
     }

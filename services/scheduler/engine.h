@@ -14,6 +14,7 @@
 #include "services/common/kinds/placement/model/demand.h"
 #include "services/common/kinds/placement/model/nominations.h"
 #include "services/common/kinds/placement/model/snapshot.h"
+#include "services/scheduler/fair_shares.h"
 #include "services/scheduler/planner.h"
 #include "services/scheduler/queue/queue.h"
 #include "services/scheduler/reservations.h"
@@ -23,6 +24,7 @@ namespace kubus::scheduler {
 // A Pod to evict.
 struct Victim {
   std::string key, uid;
+  std::optional<int64_t> grace_seconds = {};  // not set: its own
   friend bool operator==(const Victim&, const Victim&) = default;
 };
 
@@ -36,6 +38,7 @@ struct Decision {
   bool tried = true;             // false: the result of another Pod with equal needs
   std::string nominated;         // the node that its victims leave, while it has none
   bool preempts = false;         // `victims` must be evicted now
+  bool for_fair_share = false;   // they are the surplus of confined namespaces
   std::vector<Victim> victims;
 };
 
@@ -91,11 +94,13 @@ class Engine {
   void follow_nomination(const std::string& key, const Object& pod);
   void drop_nomination(const std::string& key, Revision revision, bus::Instant at);
   void count(const std::string& key, const Object& pod, Revision revision, bus::Instant at);
+  void count_nominations(const Demand& demand);
   void refresh_demand(Candidate* candidate);
   std::optional<Row> find_node(const Candidate& candidate);
   bool assume(const Candidate& candidate, Row row, Decision* d, bus::Instant at);
   void refuse(const Candidate& candidate, Decision* d, std::vector<Decision>* out, bus::Instant at);
   bool victims_are_terminating(const Candidate& candidate) const;
+  std::optional<Preemption> find_victims(const Candidate& candidate, Refusal* refusal, Decision* d);
   void preempt(const Candidate& candidate, Refusal* refusal, Decision* d);
   void begin_eviction(const Snapshot::Entry& pod);
   void end_eviction(std::map<std::string, Victim>::iterator victim);
@@ -111,6 +116,7 @@ class Engine {
   Snapshot snapshot_;
   Nominations nominations_{snapshot_};
   Budgets budgets_;
+  FairShares shares_;
   Demands demands_;
   Planner planner_;
   Queue queue_;

@@ -25,13 +25,16 @@ std::string nomination(const Decision& d) {
   return json::serialize(json::object{{"status", {{"nominatedNodeName", d.nominated}}}});
 }
 
-std::string condition(int64_t now_unix_seconds) {
-  json::object condition{
-      {"type", "DisruptionTarget"},
-      {"status", "True"},
-      {"reason", "PreemptionByScheduler"},
-      {"message", "default-scheduler: preempting to accommodate a higher priority pod"},
-      {"lastTransitionTime", codec::format_time(now_unix_seconds)}};
+std::string condition(const Decision& d, int64_t now_unix_seconds) {
+  const char* message =
+      d.for_fair_share
+          ? "default-scheduler: preempting because the confined namespace exceeds its fair share"
+          : "default-scheduler: preempting to accommodate a higher priority pod";
+  json::object condition{{"type", "DisruptionTarget"},
+                         {"status", "True"},
+                         {"reason", "PreemptionByScheduler"},
+                         {"message", message},
+                         {"lastTransitionTime", codec::format_time(now_unix_seconds)}};
   return json::serialize(
       json::object{{"status", {{"conditions", json::array{std::move(condition)}}}}});
 }
@@ -56,14 +59,14 @@ wire::RequestT request_for(const Decision& d, int64_t now_unix_seconds) {
   for (const Victim& v : d.victims) {
     ObjectKey key = key_of(d, v);
     if (mark_victims) {
-      auto patch = kit::merge_patch_request(key, condition(now_unix_seconds), status_of(v.uid));
+      auto patch = kit::merge_patch_request(key, condition(d, now_unix_seconds), status_of(v.uid));
       patch.operations[0]->patch_type = wire::PatchType::Strategic;
       add(std::move(patch), &request);
     }
     kit::WriteOptions options;
     options.uid = v.uid;
     options.return_object = false;
-    add(kit::delete_request(key, std::nullopt, options), &request);
+    add(kit::delete_request(key, v.grace_seconds, options), &request);
   }
   return request;
 }

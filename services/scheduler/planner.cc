@@ -111,7 +111,8 @@ ChangeSet Planner::blocked_everywhere(const DemandPtr& demand) {
   return view.fits_somewhere() ? kNoChange : view.retry_on();
 }
 
-std::optional<Preemption> Planner::preempt(const DemandPtr& demand, const Budgets& budgets) {
+std::optional<Preemption> Planner::preempt(const DemandPtr& demand, const Budgets& budgets,
+                                           const Evictable& evictable) {
   View& view = updated_view(demand);
   Row rows = snapshot_.rows();
   if (rows == 0) return std::nullopt;
@@ -123,8 +124,8 @@ std::optional<Preemption> Planner::preempt(const DemandPtr& demand, const Budget
   // Beyond enough nodes, only one without a violation is still searched for.
   for (Row i = 0; i < rows && (enough > 0 || least.violations > 0); ++i) {
     Row row = (first + i) % rows;
-    if (!snapshot_.facts(row).present) continue;
-    auto victims = view.victims_on(row, budgets);
+    if (!snapshot_.facts(row).present || !view.eviction_may_help(row)) continue;
+    auto victims = view.victims_on(row, budgets, evictable(row));
     if (!victims) continue;
     if (enough > 0) --enough;
     Cost cost = cost_of(*victims);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
@@ -41,8 +42,11 @@ class Planner {
   ChangeSet blocked_by_node(const Demand& demand, Row row) const;
   // The same for all nodes together.
   ChangeSet blocked_everywhere(const DemandPtr& demand);
-  // Returns the node where evicting Pods of lower priority costs least; nullopt: it helps nowhere.
-  std::optional<Preemption> preempt(const DemandPtr& demand, const Budgets& budgets);
+  // Returns the node where evicting some of its evictable Pods costs least; nullopt: it helps
+  // nowhere.
+  using Evictable = std::function<std::vector<const Snapshot::Entry*>(Row)>;
+  std::optional<Preemption> preempt(const DemandPtr& demand, const Budgets& budgets,
+                                    const Evictable& evictable);
   // Returns why preempt() found nothing: "0/5 nodes are available: …."
   std::string why_no_preemption(const DemandPtr& demand);
   // The score of a node; nullopt: a filter rejects it. For tests.

@@ -126,6 +126,28 @@ TEST(PreemptionSim, VictimsGetAConditionAndTheirGracePeriod) {
   EXPECT_TRUE(told);
 }
 
+TEST(PreemptionSim, AConfinedVictimGetsHalfAMinuteToEnd) {
+  Sim sim;
+  sim.c.put("nodes", "", text(NodeText{.name = "c", .pods = "2"}));
+  sim.c.put("namespaces", "",
+            R"({"metadata":{"name":"blog","labels":{"kubus.io/confined":"true"}}})");
+  for (const char* name : {"x", "y"}) {
+    sim.c.put("pods", "blog",
+              text(PodText{.name = name,
+                           .spec = R"("terminationGracePeriodSeconds":3600)",
+                           .node = "c",
+                           .ns = "blog"}));
+  }
+  sim.low = {"y"};
+  sim.start();
+  sim.pod({.name = "site"});
+  ASSERT_TRUE(sim.run_until([&] { return sim.pods()["y"].terminating; }, seconds(10)));
+  auto victim = sim.c.get("pods", "blog", "y");
+  EXPECT_EQ(victim.at("metadata").at("deletionGracePeriodSeconds"), 30);
+  EXPECT_TRUE(
+      victim.at("status").at("conditions").at(0).at("message").as_string().ends_with("fair share"));
+}
+
 TEST(PreemptionSim, SurvivesACrashAfterEachWrite) {
   size_t writes = 0;  // of a run without a crash
   size_t crashed = 0;

@@ -4,6 +4,7 @@
 
 #include "bus/kit/requests.h"
 #include "bus/metrics/metrics.h"
+#include "schemas/core/v1/pod_generated.h"
 #include "services/scheduler/bound_pod.h"
 #include "services/scheduler/ignored_fields.h"
 
@@ -46,6 +47,18 @@ void measure_queue(const Queue::Sizes& sizes) {
   active.Set(static_cast<double>(sizes.active));
   backoff.Set(static_cast<double>(sizes.backing_off));
   unschedulable.Set(static_cast<double>(sizes.waiting));
+}
+
+// Otherwise a confined namespace could keep the room for as long as it likes.
+void limit_grace(const kit::Informer& pods, std::vector<Victim>* victims) {
+  constexpr int64_t kMaxGraceSeconds = 30;
+  for (Victim& v : *victims) {
+    size_t slash = v.key.find('/');
+    Object pod = pods.find(v.key.substr(0, slash), v.key.substr(slash + 1));
+    const auto* spec = pod ? pod.as<core::v1::Pod>()->spec() : nullptr;
+    if (spec && spec->termination_grace_period_seconds().value_or(0) > kMaxGraceSeconds)
+      v.grace_seconds = kMaxGraceSeconds;
+  }
 }
 
 }  // namespace
@@ -256,6 +269,7 @@ void Scheduler::act(std::vector<Decision> decisions) {
         placed.push_back(std::move(d));
       }
     } else if (d.preempts) {
+      if (d.for_fair_share) limit_grace(pods_, &d.victims);
       evictor_.preempt(std::move(d), *fence_);
     } else {
       reporter_.want(d.pod, {std::string(kUnschedulable), d.message, d.nominated}, cause_of(d),

@@ -364,7 +364,8 @@ bool View::would_fit(Row row, const Capacity& capacity, const ExtraUsage& extra_
   return !inter_pod_ || inter_pod_->verdict(row) == InterPodRules::Verdict::kFits;
 }
 
-std::optional<Victims> View::victims_on(Row row, const Budgets& budgets) {
+std::optional<Victims> View::victims_on(Row row, const Budgets& budgets,
+                                        const std::vector<const Snapshot::Entry*>& evictable) {
   if (!eviction_may_help(row)) return std::nullopt;
   Capacity capacity = snapshot_.capacity(row);
   ExtraUsage extra_usage = snapshot_.extra_usage(row);
@@ -373,9 +374,8 @@ std::optional<Victims> View::victims_on(Row row, const Budgets& budgets) {
     if (inter_pod_ && pod.pod_group) inter_pod_->simulate(row, *pod.pod_group, sign);
   };
   std::vector<const Snapshot::Entry*> terminating, candidates;
-  for (const Snapshot::Entry* p : snapshot_.pods_on(row)) {
+  for (const Snapshot::Entry* p : evictable) {
     const PlacedPod& pod = p->second.pod;
-    if (pod.nominated || pod.priority >= demand_->priority) continue;
     (pod.terminating ? terminating : candidates).push_back(p);
     count(pod, -1);
   }

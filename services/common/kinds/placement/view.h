@@ -51,10 +51,11 @@ class View {
   // Changes after which it may fit on nodes that are rejected now.
   ChangeSet retry_on() const;
 
-  // Whether the Pod could fit there if Pods of lower priority were evicted, and the victims: as few
-  // as possible that violate a budget, then of the higher priorities. nullopt: no eviction helps.
+  // Whether the Pod could fit there if others were evicted, and the victims among `evictable`: as
+  // few as possible that violate a budget, then of the higher priorities. nullopt: none helps.
   bool eviction_may_help(Row row) const;
-  std::optional<Victims> victims_on(Row row, const Budgets& budgets);
+  std::optional<Victims> victims_on(Row row, const Budgets& budgets,
+                                    const std::vector<const Snapshot::Entry*>& evictable);
 
  private:
   struct Group {
