@@ -120,7 +120,7 @@ const std::vector<ActorInfo>& actors() {
       {.name = "stream", .place = kOnDemand, .role = Role::kReader, .lanes = {LaneId()}, .single = true},
       {.name = "kubelet", .place = kNode, .role = Role::kKubelet,
        .lanes = {{.node = ActorInfo::kOwnNode}, kServices, kSlices, {kKubus, "clustersettings"},
-                 {"certificates.k8s.io", "clustertrustbundles"}},
+                 {"certificates.k8s.io", "clustertrustbundles"}, {"", "namespaces"}},
        .permits = {kEvents, {{"read"}, {"services/*"}}, {{"get"}, {"images/*"}, "", kKubus},
                    {{"get"}, {"namespaces/*", "runtimeclasses"}}, {{"list"}, {"networkpolicies"}, "", kNetworking},
                    {{"apply"}, {"lastoutputs"}, "", kKubus}, {{"list"}, {"pushedimages"}, "", kKubus},

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json/monotonic_resource.hpp>
+#include <boost/json/serialize.hpp>
 
 #include "agents/kubelet/calls/call_meter.h"
 #include "agents/kubelet/csi/csi_volumes.h"
@@ -9,6 +10,7 @@
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
+#include "agents/kubelet/reclaim/pool_yield.h"
 #include "agents/kubelet/storage/backups/backup_service.h"
 #include "agents/kubelet/storage/moves/mover.h"
 #include "agents/kubelet/storage/pool_listing.h"
@@ -26,6 +28,7 @@
 #include "schemas/lib/object_meta.h"
 #include "services/common/host/image/image.h"
 #include "services/common/kinds/settings/cluster_settings.h"
+#include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -93,7 +96,10 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
           {runtime, network, client_, known_, devices_.get(),
            [this](const Object& pod) { return rejection_of(pod); },
            [this](Revision seen) { return node_.view(seen); }, csi_.get(), &keeper_, gate_.get(),
-           calls_.get()},
+           calls_.get(), is_confined(),
+           [this](const Object& pod) {
+             return reclaimer_ ? reclaimer_->check_start(pod) : Status();
+           }},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir, &pods_),
@@ -110,6 +116,7 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   protect_state();
   start_mover();
   start_snapshots();
+  if (options_.gauges) confined_.start();
   recall();
   pods_.start();
   volumes_.start();
@@ -299,7 +306,8 @@ void Kubelet::start_snapshots() {
           .copies = [this] { return standbys_->copied_volumes(); },
           .await_standby = await_standby,
           .spare_rounds = [this] { return standbys_->spare_rounds(); },
-          .drop_rounds = [this](const std::string& uid) { standbys_->drop_rounds(uid); }},
+          .drop_rounds = [this](const std::string& uid) { standbys_->drop_rounds(uid); },
+          .is_confined = is_confined()},
       SnapshotFiles(options_.subvolumes, options_.state_dir), options_.node.name);
   start_standbys();
   pool_listing_ = std::make_unique<PoolListing>(
@@ -379,9 +387,30 @@ void Kubelet::start_reclaimer() {
   VolumeWatch::Volumes volumes{find_volume, std::bind_front(&VolumeKeeper::drop_kept, &volumes_)};
   reclaimer_ = std::make_unique<Reclaimer>(
       ports_,
-      Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods, drop_logs, volumes},
+      Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods, drop_logs, volumes,
+                       is_confined(), [this] { yield_pool(); }},
       identity_of(options_), options_.reclaim);
   reclaimer_->start();
+}
+
+IsConfined Kubelet::is_confined() const {
+  return [this](std::string_view ns) { return confined_.contains(ns); };
+}
+
+void Kubelet::yield_pool() {
+  if (!snapshots_ || !volumes_.informer().synced()) return;
+  // A shortage lasts for a while after the space has returned.
+  const bool is_full = snapshots_->shortage() == PoolShortage::kFull && snapshots_->is_tight();
+  const PoolYield plan =
+      plan_pool_yield(node_.view({}).first, volumes_.informer().all(), is_confined(), is_full);
+  for (const auto& [name, yields] : plan.marks) {
+    boost::json::object patch;
+    patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kYieldsShare] =
+        yields ? boost::json::value("true") : boost::json::value();
+    client_.merge_patch({volumes_.informer().options().kind, "", name},
+                        boost::json::serialize(patch), {}, [](const Result<Object>&) {});
+  }
+  if (!plan.droppable.empty()) volumes_.drop_kept(plan.droppable);
 }
 
 // The files of volumes have the modes that containers expect, so the directories above them keep

@@ -9,6 +9,7 @@
 #include "agents/kubelet/kept/keeper.h"
 #include "agents/kubelet/logs/log_keeper.h"
 #include "agents/kubelet/logs/output_reporter.h"
+#include "agents/kubelet/node/confined_namespaces.h"
 #include "agents/kubelet/node/departure.h"
 #include "agents/kubelet/node/node_agent.h"
 #include "agents/kubelet/node/usage.h"
@@ -117,8 +118,10 @@ class Kubelet {
   std::unique_ptr<PolicyGate> make_gate();
   std::unique_ptr<CallMeter> make_call_meter();
   std::vector<Object> all_pods() const;
+  IsConfined is_confined() const;
   void start_pool_watch();
   void start_reclaimer();
+  void yield_pool();
   void start_backups();
   void start_mover();
   void start_snapshots();
@@ -144,6 +147,7 @@ class Kubelet {
   Keeper keeper_;
   kit::Reconciler reconciler_;
   LastKnown known_;
+  ConfinedNamespaces confined_{ports_, client_, known_};
   std::unique_ptr<DeviceManager> devices_;
   std::unique_ptr<CsiVolumes> csi_;  // null without plugins
   StoreLink store_link_{ports_, client_, pods_};

@@ -251,6 +251,104 @@ TEST_F(ReclaimTest, AClaimThatFillsTheDiskIsNamedAndEvictsNoPod) {
   EXPECT_TRUE(becomes("web", "Failed")) << "this eviction helps";
 }
 
+// The namespace "default" is confined. It has the claim "data", and its neighbour "d" has "shop".
+class ConfinedClaimTest : public ReclaimTest {
+ protected:
+  ConfinedClaimTest() {
+    confine("true");
+    add_volume("shop", "Bound");
+    json::value volume = json::parse(R"({"metadata":{"name":"v","labels":{
+      "kubernetes.io/hostname":"n1"}},"spec":{"claimRef":{"namespace":"default","name":"data",
+      "uid":"u"},"capacity":{"storage":"1Ti"}},"status":{"phase":"Bound"}})");
+    volume.at("spec").as_object()["hostPath"] = json::object{{"path", dir_}};
+    store_.put(kind("persistentvolumes"), "", volume);
+    store_.put(kind("persistentvolumeclaims"), "default", json::parse(R"({"metadata":{"name":"data",
+      "uid":"u","annotations":{"pv.kubernetes.io/bind-completed":"yes"}},
+      "spec":{"volumeName":"v"},"status":{"phase":"Bound"}})"));
+    fake_->add_disk("/", {"shop", "v"});
+    fake_->bytes_of_each_pod = 1;
+    writer("first");
+    EXPECT_TRUE(becomes("first", "Running"));
+  }
+  void confine(const char* value) {
+    store_.put(kind("namespaces"), "", json::parse(std::string(R"({"metadata":{"name":"default",
+      "labels":{"kubus.io/confined":")") + value + "\"}}}"));
+  }
+  void writer(const std::string& name, bool has_controller = true) {
+    json::value pod = json::parse(R"({"metadata":{"ownerReferences":[{"apiVersion":"apps/v1",
+      "kind":"ReplicaSet","name":"r","uid":"r","controller":true}]},"spec":{"nodeName":"n1",
+      "volumes":[{"name":"v","persistentVolumeClaim":{"claimName":"data"}}],"containers":[{
+      "name":"web","image":"web:1","volumeMounts":[{"name":"v","mountPath":"/v"}]}]}})");
+    pod.at("metadata").as_object()["name"] = name;
+    if (!has_controller) pod.at("metadata").as_object().erase("ownerReferences");
+    store_.put(kind("pods"), "default", pod);
+  }
+  // The disk has 1000 MiB, and Pods are evicted below 150.
+  void use(int64_t shop_mib, int64_t confined_mib) {
+    fake_->volume_use["shop"].bytes = shop_mib * kMi;
+    fake_->volume_use["v"].bytes = confined_mib * kMi;
+    fake_->disks[0].bytes.available = (1000 - shop_mib - confined_mib) * kMi;
+    fake_->set(Signal::kNodeDisk, 1000 - shop_mib - confined_mib);
+    world_.run_for(seconds(30));
+  }
+};
+
+TEST_F(ConfinedClaimTest, ItsWriterStopsBeforeTheDiskIsFull) {
+  use(500, 300);
+  use(500, 315);
+  EXPECT_TRUE(phase_is("first", "Running"));
+  use(500, 330);
+  EXPECT_TRUE(phase_is("first", "Failed"));
+  writer("replacement");
+  writer("cleaner", false);
+  EXPECT_TRUE(waits_for("replacement", "--except resources"));
+  use(500, 325);
+  use(500, 345);
+  EXPECT_TRUE(phase_is("cleaner", "Failed")) << "it has written more";
+  writer("second-cleaner", false);
+  use(500, 330);
+  EXPECT_TRUE(phase_is("second-cleaner", "Running"));
+  EXPECT_TRUE(phase_is("replacement", "Pending"));
+  use(500, 100);
+  EXPECT_TRUE(world_.run_until([&] { return phase_is("replacement", "Running"); }, seconds(310)));
+}
+
+TEST_F(ConfinedClaimTest, ALargeOneKeepsRunningIfANeighbourFillsTheDisk) {
+  use(10, 700);
+  use(290, 705);
+  EXPECT_TRUE(phase_is("first", "Running"));
+  kubelet_.reset();
+  start();
+  use(290, 705);
+  EXPECT_TRUE(phase_is("first", "Running"));
+}
+
+TEST_F(ConfinedClaimTest, TheOnlyApplicationMayFillTheDisk) {
+  std::erase_if(fake_->disks[0].volumes, [](const auto& one) { return one.name == "shop"; });
+  use(0, 100);
+  use(0, 990);
+  EXPECT_TRUE(phase_is("first", "Running"));
+}
+
+TEST_F(ConfinedClaimTest, ANamespaceThatIsNoLongerConfinedMayFillTheDisk) {
+  use(100, 100);
+  confine("false");
+  use(100, 890);
+  EXPECT_TRUE(phase_is("first", "Running"));
+}
+
+TEST_F(ConfinedClaimTest, NoNeighbourIsEvictedForIt) {
+  store_.put(kind("pods"), "d", json::parse(R"({"metadata":{"name":"site"},"spec":{"nodeName":"n1",
+    "containers":[{"name":"web","image":"web:1"}]}})"));
+  use(100, 100);
+  const ObjectKey site{&kind("pods"), "d", "site"};
+  fake_->volume_use[dir_ + "/pods/" + std::string(store_.find(site).uid())].bytes = 200 * kMi;
+  use(200, 750);
+  world_.run_for(seconds(120));
+  EXPECT_TRUE(phase_is("first", "Failed"));
+  EXPECT_EQ(store_.find(site).field("status.phase"), "Running");
+}
+
 TEST_F(ReclaimTest, AFullDiskOfVolumesDropsItsKeptFilesAndIsReported) {
   add_volume("on-root", "Released");
   add_volume("older", "Released", "1Gi", "2");

@@ -25,6 +25,7 @@ struct Candidate {
   int32_t priority = 0;
   int64_t used = 0, requested = 0;
   std::vector<ContainerUse> containers;
+  int64_t yielded = 0;  // the use of its namespace, if that goes before a neighbour
 
   // Higher values are evicted first.
   auto rank() const {
@@ -112,6 +113,8 @@ std::string message_of(const Candidate& c, const Threshold& crossed, const Gauge
   std::string out = "The node was low on resource: " + resource +
                     ". Threshold quantity: " + amount_text(signal, crossed.of(gauge.total)) +
                     ", available: " + amount_text(signal, gauge.available) + ". ";
+  if (c.yielded > 0)
+    out += "Its namespace is confined, and was using " + amount_text(signal, c.yielded) + ". ";
   for (const ContainerUse& use : c.containers) {
     if (use.used > use.requested)
       out += "Container " + use.name + " was using " + amount_text(signal, use.used) +
@@ -129,6 +132,26 @@ bool tolerates_memory_pressure(const core::v1::PodSpec& spec) {
     return (effect.empty() || effect == "NoSchedule") &&
            (key.empty() ? exists : key == kMemoryTaint && (exists || text_of(t->value()).empty()));
   });
+}
+
+// Moves the Pods of the confined namespace that uses most, the largest first, before those of all
+// namespaces that use less.
+void put_confined_first(const PodsUse& use, std::vector<Candidate>* ranked) {
+  std::map<std::string_view, int64_t> sums;
+  for (const Candidate& c : *ranked) sums[c.pod.ns()] += c.used;
+  std::string largest;
+  int64_t most = 0;
+  for (const auto& [ns, sum] : sums) {
+    if (sum <= most || !use.confined.contains(ns)) continue;
+    largest = ns;
+    most = sum;
+  }
+  auto smaller =
+      std::ranges::find_if(*ranked, [&](const Candidate& c) { return sums[c.pod.ns()] < most; });
+  if (smaller == ranked->end()) return;
+  for (Candidate& c : *ranked) c.yielded = c.pod.ns() == largest ? most : 0;
+  std::ranges::stable_sort(smaller, ranked->end(), std::greater(),
+                           [](const Candidate& c) { return c.yielded > 0 ? c.used : 0; });
 }
 
 // Returns the first of the fewest Pods that free `wanted` together; null if all don't. It takes
@@ -153,14 +176,15 @@ const Candidate* first_needed(const std::vector<Candidate>& ranked, int64_t want
 
 // A claim or a file of the machine may have filled the disk, and no eviction deletes those.
 const Candidate* choose_for_disk(std::vector<Candidate>& ranked, const Threshold& crossed,
-                                 const Gauge& gauge, const PodsUse* earlier) {
+                                 const Gauge& gauge, const PodsUse& use, const PodsUse* earlier) {
   // Without a margin, any Pod would end a shortage that has just begun, for a moment.
   const int64_t level = crossed.of(gauge.total), margin = level / 10;
   const int64_t wanted = level - gauge.available + margin;
   // Many Pods with a few logs each would make up that margin, too.
-  std::erase_if(ranked, [&](const Candidate& c) { return c.used < margin; });
+  std::erase_if(ranked, [&](const Candidate& c) { return std::max(c.used, c.yielded) < margin; });
   // `wanted` is less than the margin while only the minimum reclaim is missing.
-  if (const Candidate* needed = first_needed(ranked, std::max(wanted, margin))) return needed;
+  const Candidate* needed = first_needed(ranked, std::max(wanted, margin));
+  if (needed && !use.confined_claims_fill_disk) return needed;
   if (!earlier) return nullptr;
   // A Pod that has since taken more than is left can't end the shortage, but would take the rest.
   for (const Candidate& c : ranked) {
@@ -182,9 +206,10 @@ std::optional<ChosenPod> choose_eviction(const std::vector<Object>& pods, const 
   }
   if (ranked.empty()) return std::nullopt;
   std::ranges::stable_sort(ranked, std::greater(), &Candidate::rank);
+  put_confined_first(use, &ranked);
   const Candidate* chosen = &ranked.front();
   if (crossed.signal != Signal::kMemory && crossed.signal != Signal::kPids)
-    chosen = choose_for_disk(ranked, crossed, gauge, earlier);
+    chosen = choose_for_disk(ranked, crossed, gauge, use, earlier);
   if (!chosen) return std::nullopt;
   return ChosenPod{chosen->pod, message_of(*chosen, crossed, gauge)};
 }

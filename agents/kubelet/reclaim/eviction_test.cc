@@ -15,16 +15,17 @@ struct PodCase {
   std::string name;
   int64_t used = 0, requested = 0;  // MiB
   int32_t priority = 0;
+  std::string ns = "d";  // those that begin with "c" are confined
 };
 
 Object pod_of(const PodCase& p, const std::string& more = "") {
   std::string memory = std::to_string(p.requested) + "Mi";
-  return object_of("pods",
-                   R"({"metadata":{"name":")" + p.name + R"(","namespace":"d","uid":")" + p.name +
-                       R"("},"spec":{)" + more + R"("priority":)" + std::to_string(p.priority) +
-                       R"(,"containers":[{"name":"c","image":"i","resources":{"requests":)" +
-                       R"({"memory":")" + memory + R"("}}}]},"status":{"qosClass":")" +
-                       (p.requested > 0 ? "Burstable" : "BestEffort") + R"("}})");
+  return object_of(
+      "pods", R"({"metadata":{"name":")" + p.name + R"(","namespace":")" + p.ns + R"(","uid":")" +
+                  p.name + R"("},"spec":{)" + more + R"("priority":)" + std::to_string(p.priority) +
+                  R"(,"containers":[{"name":"c","image":"i","resources":{"requests":)" +
+                  R"({"memory":")" + memory + R"("}}}]},"status":{"qosClass":")" +
+                  (p.requested > 0 ? "Burstable" : "BestEffort") + R"("}})");
 }
 
 Usage usage_of(const PodCase& p) {
@@ -42,6 +43,7 @@ std::string order_of(std::vector<PodCase> pods) {
     for (const PodCase& p : pods) {
       objects.push_back(pod_of(p));
       use.containers.push_back(usage_of(p));
+      if (p.ns.starts_with('c')) use.confined.insert(p.ns);
     }
     auto chosen =
         choose_eviction(objects, use, (*parse_thresholds({"memory.available<100Mi"}))[0], kLow);
@@ -61,6 +63,38 @@ TEST(Eviction, CountsPodLevelRequests) {
       choose_eviction(objects, use, (*parse_thresholds({"memory.available<100Mi"}))[0], kLow);
   ASSERT_TRUE(chosen);
   EXPECT_EQ(chosen->pod.name(), "above");
+}
+
+TEST(Eviction, AConfinedNamespaceGoesBeforeThoseThatUseLess) {
+  const PodCase site{"site", 300};
+  EXPECT_EQ(order_of({site, {"hog", 900, 1000, 5, "other"}}), "site hog");
+  EXPECT_EQ(order_of({site, {"hog", 900, 1000, 5, "c1"}}), "hog site");
+  EXPECT_EQ(order_of({{"site", 300, 0, 0, "c1"}, {"hog", 900, 1000, 5, "c2"}}), "hog site");
+  EXPECT_EQ(order_of({site, {"a", 150, 200, 0, "c1"}, {"b", 200, 900, 0, "c1"}}), "b site a");
+  EXPECT_EQ(order_of({{"hog", 900}, {"site", 300, 400, 0, "c1"}}), "hog site");
+  EXPECT_EQ(order_of({{"low", 10, 0, 1, "c1"}, {"high", 900, 0, 5, "c1"}}), "low high");
+}
+
+TEST(Eviction, ManySmallPodsOfAConfinedNamespaceCountTogether) {
+  std::vector<Object> pods;
+  PodsUse use{.confined = {"c1"}};
+  auto add = [&](const PodCase& p, int64_t amount) {
+    pods.push_back(pod_of(p));
+    use.containers.push_back(usage_of(p));
+    use.files[p.name] = {amount * kMib, amount};
+    use.tasks[p.name + "-c"] = amount;
+  };
+  add({"site"}, 100);
+  for (int i = 0; i < 40; ++i) add({"small" + std::to_string(i), 0, 0, 5, "c1"}, 5);
+  auto evicted = [&](const char* threshold, Gauge gauge) {
+    auto chosen = choose_eviction(pods, use, (*parse_thresholds({threshold}))[0], gauge);
+    return chosen ? std::string(chosen->pod.ns()) : "";
+  };
+  EXPECT_EQ(evicted("pid.available<10%", {99, 1000}), "c1");
+  EXPECT_EQ(evicted("nodefs.available<10%", {90 * kMib, 1000 * kMib}), "c1");
+  use.confined.clear();
+  EXPECT_EQ(evicted("pid.available<10%", {99, 1000}), "d");
+  EXPECT_EQ(evicted("nodefs.available<10%", {90 * kMib, 1000 * kMib}), "d");
 }
 
 TEST(Eviction, Order) {

@@ -46,8 +46,12 @@ Reclaimer::Reclaimer(bus::Ports ports, Edges edges, Identity identity, ReclaimOp
       conditions_(options_.thresholds, options_.hold_pressure, options_.warns_early,
                   options_.first_hold),
       images_(ports, edges_.runtime, [this] { return edges_.workers.images_in_use(); }),
-      volumes_(ports, {edges_.gauges, edges_.volumes, [this] { report_pressure(); },
-                       [this] { retry_volumes(); }}) {}
+      volumes_(ports, {edges_.gauges, edges_.volumes, [this] { on_volumes(); },
+                       [this] { retry_volumes(); }}),
+      claims_(ports,
+              {edges_.gauges, edges_.volumes.find, edges_.is_confined,
+               [this] { return candidates(); }, std::bind_front(&Reclaimer::stop_writer, this)},
+              options_.thresholds) {}
 
 void Reclaimer::start() {
   on_timeout();
@@ -65,6 +69,7 @@ void Reclaimer::on_timeout() {
   std::erase_if(first_use_,
                 [this](const auto& e) { return !pressure().short_now.contains(e.first); });
   volumes_.check(pressure().node_disk_is_short);
+  edges_.yield_pool();
   report_pressure();
   if (can_use_kept_space(crossed, now) &&
       (edges_.drop_kept_logs() || volumes_.drop_kept_on_node_disk())) {
@@ -85,6 +90,18 @@ int64_t Reclaimer::spare_bytes(const std::string& directory) const {
   if (is_on_same_disk(directory, identity_.state_dir))
     return spare_on_node_disk(options_, edges_.gauges->read(image_dir_), kept != nullptr);
   return kept ? spare_on_volume_disk(kept->mount_point) : INT64_MAX;
+}
+
+void Reclaimer::on_volumes() {
+  claims_.check(volumes_.disks());
+  report_pressure();
+}
+
+// A Pod without processes stays, because its replacement would only wait too.
+void Reclaimer::stop_writer(const Object& pod, const std::string& why) {
+  const std::string uid(pod.uid());
+  if (edges_.workers.has_processes(uid))
+    edges_.workers.evict(uid, {.message = why, .grace = kMinGrace, .for_node = true});
 }
 
 void Reclaimer::report_pressure() {
@@ -213,10 +230,18 @@ std::vector<Object> Reclaimer::candidates() const {
   return out;
 }
 
-void Reclaimer::evict(const Threshold& crossed, const Readings& now, const PodsUse& use) {
+void Reclaimer::evict(const Threshold& crossed, const Readings& now, PodsUse use) {
   busy_ = false;
-  const PodsUse& earlier = first_use_.try_emplace(crossed.signal, use).first->second;
-  auto chosen = choose_eviction(candidates(), use, crossed, now.of(crossed.signal), &earlier);
+  const std::vector<Object> pods = candidates();
+  for (const Object& pod : pods) {
+    if (edges_.is_confined(pod.ns())) use.confined.emplace(pod.ns());
+  }
+  const bool of_node_disk = now.is_of_node_disk(crossed.signal);
+  use.confined_claims_fill_disk = of_node_disk && claims_.holds_node_disk();
+  const auto [earlier, is_first] = first_use_.try_emplace(crossed.signal, use);
+  // That measurement may show that a confined namespace's claim is the cause.
+  if (is_first && of_node_disk && claims_.is_measuring()) return relieve_next(now);
+  auto chosen = choose_eviction(pods, use, crossed, now.of(crossed.signal), &earlier->second);
   // A shortage that no eviction ends must not hide another one.
   if (!chosen) return relieve_next(now);
   evicted_ = chosen->pod.uid();

@@ -12,6 +12,7 @@
 #include "agents/kubelet/node/gauges.h"
 #include "agents/kubelet/node/node_agent.h"
 #include "agents/kubelet/node/thresholds.h"
+#include "agents/kubelet/reclaim/claim_watch.h"
 #include "agents/kubelet/reclaim/eviction.h"
 #include "agents/kubelet/reclaim/image_collector.h"
 #include "agents/kubelet/reclaim/volume_watch.h"
@@ -49,6 +50,8 @@ class Reclaimer {
     std::function<std::vector<Object>()> pods;  // of this node
     std::function<bool()> drop_kept_logs;       // see Keeper
     VolumeWatch::Volumes volumes;
+    IsConfined is_confined;
+    std::function<void()> yield_pool;  // is called at each check
   };
   Reclaimer(bus::Ports ports, Edges edges, Identity identity, ReclaimOptions options);
   void start();
@@ -57,9 +60,12 @@ class Reclaimer {
   // Returns how many bytes can be written to a directory without harm to Pods or kept volumes. The
   // directory must answer at once.
   int64_t spare_bytes(const std::string& directory) const;
+  Status check_start(const Object& pod) const { return claims_.check_start(pod); }
 
  private:
   void on_timeout();
+  void on_volumes();
+  void stop_writer(const Object& pod, const std::string& why);
   void report_pressure();
   void retry_volumes();
   bool can_use_kept_space(const std::vector<Threshold>& crossed, const Readings& now) const;
@@ -68,7 +74,7 @@ class Reclaimer {
   void relieve_next(const Readings& now);
   void measure(const Threshold& crossed, const Readings& now);
   void measure_on_disk(const Threshold& crossed, const Readings& now, PodsUse use);
-  void evict(const Threshold& crossed, const Readings& now, const PodsUse& use);
+  void evict(const Threshold& crossed, const Readings& now, PodsUse use);
   bool waits_for_eviction() const;
   int64_t grace_for(const Threshold& crossed, const Object& pod) const;
   std::vector<Object> candidates() const;
@@ -80,6 +86,7 @@ class Reclaimer {
   PressureConditions conditions_;
   ImageCollector images_;
   VolumeWatch volumes_;
+  ClaimWatch claims_;
   std::vector<Threshold> untried_;       // the crossed ones after the one that is being relieved
   std::map<Signal, PodsUse> first_use_;  // since the signal has been short
   std::string image_dir_;

@@ -42,6 +42,7 @@ class VolumeWatch {
   bool drop_kept_on_node_disk() const;
   // Returns the disk of a directory if it has kept volumes that would give way; otherwise null.
   const VolumeDisk* disk_with_kept_files(const std::string& directory) const;
+  const std::vector<VolumeDisk>& disks() const { return disks_.mounted; }
   // Sets `full_volume_disks` and `largest_volumes`.
   Pressure with_findings(Pressure pressure) const;
 

@@ -332,6 +332,8 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
   m.image_id.clear();
   Supplies supplies = std::move(worker.supplies[action.container]);
   worker.supplies.erase(action.container);
+  if (Status s = check_start_ ? check_start_(*worker.pod) : Status(); !s)
+    return settle(uid, action.container, s, "CreateContainerConfigError");
   auto observed = runtime_view_.of(uid);
   std::string target = target_of(*worker.pod, action.container);
   const ContainerStatus* shared = target.empty() ? nullptr : observed->latest(target);
@@ -348,6 +350,10 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
        devices == worker.devices.end() ? nullptr : &devices->second, shared ? shared->id : ""},
       identity_);
   if (!config) return settle(uid, action.container, config.error(), "CreateContainerConfigError");
+  // Its requests must not turn the kernel's OOM killer against a neighbour.
+  constexpr int64_t kFirstToKill = 1000;
+  if (is_confined_ && is_confined_(worker.pod->ns()))
+    config->resources.oom_score_adj = kFirstToKill;
   if (int round = round_of(worker.desired, *observed); round > 0)
     config->annotations[kRound] = std::to_string(round);
   Status s = write_files(uid, action);

@@ -96,6 +96,8 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       gate_(edges.gate),
       refusal_(edges.refusal),
       node_view_(edges.node_view),
+      is_confined_(edges.is_confined),
+      check_start_(edges.check_start),
       identity_(std::move(identity)),
       on_dirty_(std::move(on_dirty)),
       record_(std::move(record)),

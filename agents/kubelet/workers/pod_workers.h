@@ -60,6 +60,9 @@ class PodWorkers {
     Keeper* keeper = nullptr;    // null: logs end with their containers
     PolicyGate* gate = nullptr;  // null: the node has no proxy
     CallMeter* calls = nullptr;  // null: the node measures no calls
+    std::function<bool(std::string_view ns)> is_confined = {};
+    // Returns why the Pod's containers must wait.
+    std::function<Status(const Object&)> check_start = {};
   };
 
   PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty, Record record);
@@ -291,6 +294,8 @@ class PodWorkers {
   PolicyGate* gate_;
   std::function<std::optional<Eviction>(const Object&)> refusal_;
   std::function<std::pair<Object, bool>(Revision)> node_view_;
+  std::function<bool(std::string_view)> is_confined_;
+  std::function<Status(const Object&)> check_start_;
   Identity identity_;
   OnDirty on_dirty_;
   Record record_;

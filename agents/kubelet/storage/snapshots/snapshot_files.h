@@ -47,6 +47,11 @@ class SnapshotFiles {
   // See has_room_for_manual(). `all`: the volumes of the pool.
   Status check_room(const SnapshotRecord& wanted, const Volumes& all,
                     const SnapshotRecords& records) const;
+  // Accepts a manual snapshot if its namespace stays within an equal share of the pool, or if the
+  // other namespaces can still grow to theirs. `by_namespace`: the bound volumes, also of its own.
+  Status check_share(const SnapshotRecord& wanted,
+                     const std::map<std::string, Volumes>& by_namespace,
+                     const SnapshotRecords& records) const;
 
  private:
   std::string folder_of(const std::string& id) const { return pool_.snapshot(id); }

@@ -32,6 +32,7 @@ class SnapshotKeeper {
         await_standby;
     std::function<std::vector<SpareRounds>()> spare_rounds;
     std::function<void(const std::string& standby)> drop_rounds;  // those that are spare
+    std::function<bool(std::string_view ns)> is_confined;
   };
   // It follows the store only once the pool is mounted.
   SnapshotKeeper(bus::Ports ports, Edges edges, SnapshotFiles files, const std::string& node);
@@ -94,6 +95,9 @@ class SnapshotKeeper {
   bool start_requested();
   void start_hourly();
   BackupSnapshot hold_for_backup(const Volumes& volumes);
+
+  // ---- fair_share.cc ----
+  Job with_share_check(const SnapshotRecord& record, Job first) const;
 
   // ---- reverts.cc ----
   bool is_reverted(const std::string& volume) const;

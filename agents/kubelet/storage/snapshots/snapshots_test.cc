@@ -11,6 +11,36 @@ using snapshots::Reason;
 using Ids = std::vector<std::string>;
 constexpr int64_t kHour = 3600, kNow = 1000 * 24 * kHour - 1;
 
+// In a pool of 1000 bytes, each subvolume refers to 100.
+TEST(FairShareOfPool, LimitsManualSnapshotsOnlyIfNeighboursNeedTheRoom) {
+  struct Pool : FakeSubvolumes {
+    Result<int64_t> referenced_bytes(const std::string& /*subvolume*/) override { return 100; }
+    Result<btrfs::Space> space_of(const std::string& /*pool*/) override {
+      return btrfs::Space{.total = 1000, .available = available};
+    }
+    int64_t available = 400;
+  };
+  const auto pool = std::make_shared<Pool>();
+  const SnapshotRecord wanted{.id = "new", .ns = "blog", .name = "new", .volumes = {{"data", "b"}}};
+  SnapshotRecords records;
+  auto accepts = [&](int64_t size_of_neighbour) {
+    return SnapshotFiles(pool, "/none")
+        .check_share(wanted,
+                     {{"blog", wanted.volumes}, {"shop", {{"data", "s", size_of_neighbour}}}},
+                     records)
+        .ok();
+  };
+  for (const char* id : {"1", "2", "3"}) records[id] = wanted;
+  EXPECT_TRUE(accepts(INT64_MAX)) << "it stays within half of the pool";
+  records["4"] = wanted;
+  EXPECT_FALSE(accepts(INT64_MAX));
+  EXPECT_TRUE(accepts(100)) << "the neighbour can reach its quota";
+  pool->available = 290;
+  EXPECT_FALSE(accepts(100));
+  records["4"].reason = Reason::kHourly;
+  EXPECT_TRUE(accepts(INT64_MAX)) << "the node prunes that one";
+}
+
 class Retention : public testing::Test {
  protected:
   SnapshotRecord& add(const std::string& id, Reason reason, int64_t hours_ago) {

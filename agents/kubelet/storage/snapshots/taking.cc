@@ -183,7 +183,8 @@ bool SnapshotKeeper::start_requested() {
       continue;
     }
     Job condition;
-    if (wanted.reason == snapshots::Reason::kManual) condition = room_check(record);
+    if (wanted.reason == snapshots::Reason::kManual)
+      condition = with_share_check(record, room_check(record));
     take(record, condition, [this, object = object](const Status& status) {
       if (!status) fail(object, status.error().message);
     });
