@@ -80,8 +80,10 @@ std::string patch_of(const json::object& metadata) {
   return json::serialize(json::object{{"metadata", metadata}});
 }
 
-// Returns a Namespace with these labels and annotations.
-Result<Object> namespace_with(const schema::KindInfo& kind, json::object metadata) {
+// Returns the Namespace with only these labels and annotations.
+Result<Object> namespace_with(const Object& ns, json::object metadata) {
+  const schema::KindInfo& kind = ns.kind();
+  metadata["name"] = ns.name();
   if (!metadata.at("annotations").at(confinement::kExcept).is_string())
     metadata.erase("annotations");
   std::vector<codec::Problem> problems;
@@ -148,7 +150,7 @@ Status lift_all(Session& session, const Object& ns, bool dry_run) {
 
 Status confine(const Invocation& call, Session& session, const Object& ns, const Order& order) {
   const std::string name(ns.name());
-  const auto planned = namespace_with(ns.kind(), order.metadata_for(ns));
+  const auto planned = namespace_with(ns, order.metadata_for(ns));
   if (!planned) return planned.error();
   if (Status s = show_effects(session, name, *planned); !s) return s;
   if (call.options.flag("dry-run")) {

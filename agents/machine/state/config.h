@@ -75,7 +75,7 @@ struct ClusterConfig {
   std::string server;
   std::string load_balancer_range;  // addresses for Services of type LoadBalancer; "": none
   std::string cloud_provider;       // name of the program on the bus that is the provider; "": none
-  bool fixed_address = false;  // the user has named `address`, so a joined node doesn't move
+  bool fixed_address = false;       // the user has named `address`, so a joined node doesn't move
   bool firewalld_policies = false;
   bool free_dns_port = false;           // whether the DNS agent leaves port 53 to other programs
   bool load_balancer_on_nodes = false;  // without a range, these Services get the nodes' addresses

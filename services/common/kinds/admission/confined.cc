@@ -95,6 +95,19 @@ void check_pod(const json::object& pod, Violations* out) {
     out->push_back({Rule::kPriorities, "priorityClassName", name});
 }
 
+// A Pod's anti-affinity also keeps the Pods that it selects off its node.
+void check_anti_affinity(const json::object& spec, std::string_view ns, Violations* out) {
+  const json::object& anti = object_in(object_in(spec, "affinity"), "podAntiAffinity");
+  for (const json::value& term : array_in(anti, "requiredDuringSchedulingIgnoredDuringExecution")) {
+    if (value_in(term, "namespaceSelector").is_object())
+      out->push_back({Rule::kResources, "required podAntiAffinity", "namespaceSelector"});
+    for (const json::value& other : array_in(term, "namespaces")) {
+      if (const std::string_view name = store::kinds::text_of(other); name != ns)
+        out->push_back({Rule::kResources, "required podAntiAffinity", std::string(name)});
+    }
+  }
+}
+
 void check_address(std::string field, std::string_view address, Violations* out) {
   if (!address.empty()) out->push_back({Rule::kAddresses, std::move(field), std::string(address)});
 }
@@ -144,6 +157,8 @@ std::string_view explanation_of(Rule rule) {
   if (rule == Rule::kAddresses)
     return "It can't choose addresses; to reach an outside server, connect to it directly";
   if (rule == Rule::kPriorities) return "It can't use the system's priorities";
+  if (rule == Rule::kResources)
+    return "Its Pods can't keep others off a node; to choose a node, use a nodeSelector";
   return "Its Pods can't reach into the machine";
 }
 
@@ -165,7 +180,13 @@ Violations violations_of(const Object& ns, const schema::KindInfo& kind, const j
                          const json::object& settings) {
   Violations out;
   if (!is_confined(ns)) return out;
-  if (const json::object* pod = template_in(kind, object)) check_pod(*pod, &out);
+  if (const json::object* pod = template_in(kind, object)) {
+    check_pod(*pod, &out);
+    check_anti_affinity(object_in(*pod, "spec"), ns.name(), &out);
+    // Its Pods would bypass the scheduler, and take their room back after each preemption.
+    const std::string node = string_in(object_in(*pod, "spec"), "nodeName");
+    if (pod != &object && !node.empty()) out.push_back({Rule::kResources, "nodeName", node});
+  }
   if (kind.builtin_resource() == "services") check_service(object, settings, &out);
   if (kind.builtin_resource() == "gateways") check_gateway(object, &out);
   std::erase_if(out, [&](const Violation& one) { return !binds(ns, one.rule); });

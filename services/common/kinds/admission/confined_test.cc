@@ -63,6 +63,21 @@ TEST(Confined, PodsStayOutOfTheMachine) {
   }
 }
 
+TEST(Confined, PodsKeepNoNeighbourOffTheirNode) {
+  auto with_term = [](const std::string& term) {
+    return in_pod(
+        R"("affinity":{"podAntiAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":[{)" +
+        term + "}]}}");
+  };
+  EXPECT_THAT(with_term(R"("labelSelector":{})"), IsEmpty());
+  EXPECT_THAT(with_term(R"("namespaces":["shop"])"), ElementsAre(StartsWith("resources: ")));
+  EXPECT_THAT(with_term(R"("namespaceSelector":{})"), ElementsAre(StartsWith("resources: ")));
+  EXPECT_THAT(in_pod(R"("nodeName":"n1")"), IsEmpty());
+  EXPECT_THAT(broken(schema::builtin_kind("apps", "deployments"),
+                     R"({"spec":{"template":{"spec":{"nodeName":"n1"}}}})"),
+              ElementsAre("resources: nodeName (n1)"));
+}
+
 TEST(Confined, TheTimeZoneCanOnlyBeRead) {
   const std::string zone = R"("volumes":[{"name":"v","hostPath":{"path":"/etc/localtime"}}],)"
                            R"("containers":[{"volumeMounts":[{"name":"v","readOnly":true}]}])";
