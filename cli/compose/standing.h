@@ -28,7 +28,7 @@ struct ServiceImage {
 // Services are named by service_name().
 struct Standing {
   Format format = Format::kHiddenVariables;  // of services that don't run; this one: no cluster
-  bool is_elsewhere = false;                 // no Pod can run on this computer
+  bool is_elsewhere = false;                 // no Pod can mount this computer's files
   std::map<std::string, boost::json::object> workloads;
   std::map<std::string, ServiceImage> images;
   bool has_unpulled_image = false;            // it is unknown until a Pod has got it

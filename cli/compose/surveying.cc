@@ -7,6 +7,7 @@
 #include "cli/compose/machines.h"
 #include "cli/compose/selecting.h"
 #include "cli/compose/service.h"
+#include "services/common/kinds/confinement/confinement.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -74,7 +75,9 @@ Status read_standing(Session& session, const Place& place, Project* project) {
   const std::vector<Object> claims = page ? page->items : std::vector<Object>();
   std::ranges::remove_copy_if(claims, std::back_inserter(*objects), &Object::terminating);
   standing.format = format_for_new_services(place, *std::move(objects));
-  standing.is_elsewhere = is_elsewhere(session);
+  const auto ns = session.get({&schema::builtin_kind("", "namespaces"), "", place.ns});
+  standing.is_elsewhere =
+      is_elsewhere(session) || (ns && confinement::binds(*ns, confinement::Rule::kMachine));
   standing.former_folders = former_folders(session, place);
   const Node* volumes = project->root.find("volumes");
   if (volumes == nullptr) return {};

@@ -132,8 +132,7 @@ class Kubus(Side):
     def prepare(self, project: Project) -> None:
         project.create()
         name = project.folder.name
-        self.as_admin("apply", "-f", "-", stdin=json.dumps({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}))
-        self.as_admin("user", "create", name, "--role", "edit", "-n", name, "--kubeconfig", f"{project.folder}.kubeconfig")
+        self.as_admin("user", "create", name, "--role", "edit", "-n", name, "--create-namespace", "--kubeconfig", f"{project.folder}.kubeconfig")
 
     def command(self, file: str, words: list[str]) -> list[str]:
         return [*ON_LAPTOP, self.program, "compose", "-f", file, *words, *(["-d", "--timeout", "90s"] if words[0] == "up" else [])]
