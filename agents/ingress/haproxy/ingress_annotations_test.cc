@@ -99,12 +99,27 @@ TEST_F(AnnotationsTest, ARequestForWhichAnExpressionNeedsTooManyStepsIsRefused) 
   }
 }
 
+TEST_F(AnnotationsTest, AnExpressionThatBeginsWithAnythingTakesLongRequests) {
+  extended = true;
+  add("/a", {{"configuration-snippet", "if ($args ~ \"(.*)source=(.*)\") { return 403; }"}});
+  add("/b", {{"configuration-snippet", R"(if ($args ~* ".*\.(php|asp)$") { return 403; })"}});
+  EXPECT_EQ(serve(), "");
+  const std::string filler(8000, 's');
+  for (const std::string start : {"/a?", "/b?"}) {
+    EXPECT_EQ(status(start + filler), 200) << start;
+    EXPECT_EQ(status(start + filler + "source=x.php"), 403) << start;
+  }
+}
+
 TEST_F(AnnotationsTest, TheRulesForExpressionsAreLimited) {
   for (int i = 0; i < 60; ++i) {
     add("/" + std::to_string(i), {});
     add("/long/" + std::to_string(i) + "/.*", {{"use-regex", "true"}});
   }
-  const Routing routing = route_ingresses(ingresses, world.sources());
+  auto sources = world.sources();
+  EXPECT_TRUE(route_ingresses(ingresses, sources).problems.empty());
+  sources.hosts.is_exclusive = true;
+  const Routing routing = route_ingresses(ingresses, sources);
   EXPECT_EQ(routing.problems.size(), 1u);
   EXPECT_EQ(routing.model.choices.size(), 2000u / 60);
   EXPECT_EQ(std::ranges::count(routing.model.routes, kClosedBackend, &Route::backend),

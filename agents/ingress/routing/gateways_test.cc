@@ -138,6 +138,8 @@ TEST_F(GatewaysTest, AStoredRouteForAnotherNamespacesHostIsRefusedOrReported) {
   route("first", parents + R"("hostnames":["a.b"],)" + rules(kWeb), "ann");
   route("later", parents + R"("hostnames":["a.b"],)" + rules(kWeb));
   route("own", parents + R"("hostnames":["c.b"],)" + rules(kWeb));
+  route("of-infra", parents + R"("hostnames":["d.b"],)" + rules(kWeb), "infra");
+  route("on-infra", parents + R"("hostnames":["d.b"],)" + rules(kWeb));
   std::vector<Object> all = objects.routes;
   all.push_back(objects.gateways[0]);
   HostRights rights = HostRights::of({}, {}, all);
@@ -146,6 +148,7 @@ TEST_F(GatewaysTest, AStoredRouteForAnotherNamespacesHostIsRefusedOrReported) {
   rights.is_exclusive = true;
   run(rights);
   EXPECT_TRUE(parent("later").starts_with("Accepted=False HostTaken"));
+  EXPECT_TRUE(parent("on-infra").starts_with("Accepted=False HostTaken"));
   EXPECT_EQ(parent("own"), kAccepted);
   // The routes' hosts get the Gateway's certificate.
   EXPECT_EQ(rights.owners.certificate_owners(), (acme::HostOwners{{"*.b", "infra"}}));

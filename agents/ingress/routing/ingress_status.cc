@@ -50,8 +50,9 @@ std::string ingress_status_patch(const Object& ingress, const Addresses& address
   if (*addresses.serving.begin() == addresses.own) {
     error.clear();
     for (auto p = problems.lower_bound({name}); p != problems.end() && p->ingress == name; ++p) {
-      if (p->refuses || (error.empty() && p->reason == requests::kHostConflict))
-        error = std::string(requests::kRefusalPrefix) + p->reason;
+      if (p->refuses) error = std::string(requests::kRefusalPrefix) + p->reason;
+      if (error.empty() && p->reason == requests::kHostConflict)
+        error = requests::kHostConflictError;
     }
   }
   std::set<std::string> wanted = addresses.updated(listed, true);

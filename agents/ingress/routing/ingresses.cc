@@ -236,10 +236,10 @@ class Router {
          key_});
   }
 
-  // Each option is a rule that the requests of all sites pass.
+  // Each option is a rule that the requests of all sites pass. A cluster of 0.4.0 may have more.
   bool spend_options(const std::string& ingress, ptrdiff_t count) {
     constexpr ptrdiff_t kMaxOptions = 2000;
-    if ((options_[ingress] += count) <= kMaxOptions) return true;
+    if (!sources_.hosts.is_exclusive || (options_[ingress] += count) <= kMaxOptions) return true;
     out_.problems.insert({ingress, "Unsupported",
                           "its hosts have too many regular expressions for their paths, so Kubus "
                           "refuses the requests of some",

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <memory>
 
 namespace kubus::ingress {
@@ -32,7 +33,12 @@ std::unique_ptr<pcre2_code, FreeCode> compile(const std::string& text, uint32_t 
 bool may_have_branches(const std::string& pattern) {
   if (pattern.find('|') == pattern.npos) return false;
   int depth = 0;
-  for (char c : pattern) {
+  for (size_t at = 0; at < pattern.size(); ++at) {
+    const char c = pattern[at];
+    if (c == '\\' && std::ispunct(static_cast<unsigned char>(pattern[at + 1])) != 0) {
+      ++at;
+      continue;
+    }
     if (c == '\\' || c == '[' || (c == '|' && depth <= 0)) return true;
     if (c == '(') ++depth;
     if (c == ')') --depth;
@@ -46,9 +52,14 @@ std::string whole(const std::string& pattern) {
   return "^(?:" + pattern + ")$";
 }
 
-// PCRE2 counts the steps again for each start, so this has only one.
+// PCRE2 counts the steps again for each start, so this has only one. An expression that begins with
+// ".*" skips the rest of a line by itself, and would take quadratic time after another ".*".
 std::string anywhere(const std::string& pattern) {
-  return "^(?s:.*?)(?:" + pattern + ")";
+  std::string_view start = pattern;
+  if (start.starts_with("(?i)")) start.remove_prefix(std::string_view("(?i)").size());
+  const bool skips_itself = (start.starts_with(".*") || start.starts_with("(.*)")) &&
+                            !may_have_branches(pattern) && pattern.find("\\1") == pattern.npos;
+  return (skips_itself ? R"(^(?:(?s:.*?)\n)??(?:)" : "^(?s:.*?)(?:") + pattern + ")";
 }
 
 std::string bounded(const std::string& pattern) {

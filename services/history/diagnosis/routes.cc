@@ -31,7 +31,6 @@ Verdict check_ingress_status(View& view, const Object& ingress, const value& who
       std::string_view reason = text_in(port, "error");
       if (!reason.starts_with(requests::kRefusalPrefix)) continue;
       reason.remove_prefix(requests::kRefusalPrefix.size());
-      if (reason == requests::kHostConflict) continue;
       // Annotations that are only ignored have Events with the same reason.
       auto warning = latest_warning(view, ingress, reason, "refuses");
       if (!warning) warning = latest_warning(view, ingress, reason);
@@ -190,8 +189,7 @@ Verdict check_host_conflict(View& view, const Object& route) {
   std::optional<std::string> message;
   for (const value& address : array_in(object_in(status, "loadBalancer"), "ingress")) {
     for (const value& port : array_in(address, "ports")) {
-      if (text_in(port, "error") != std::string(requests::kRefusalPrefix) + requests::kHostConflict)
-        continue;
+      if (text_in(port, "error") != requests::kHostConflictError) continue;
       message = latest_warning(view, route, requests::kHostConflict).value_or(Warning()).message;
     }
   }

@@ -264,9 +264,12 @@ std::vector<Check> check_objects(Session& session) {
   if (!all) return {check_components(components->items), failure(all.error())};
   Check nodes{"nodes", {}, "all work"};
   Check applications{"applications", {}, "workloads, Services, claims and certificates work"};
-  for (const explanation::Explanation& problem : all->problems)
-    (problem.subject.kind->builtin_resource() == "nodes" ? nodes : applications)
-        .problems.push_back(finding_of(problem));
+  for (const explanation::Explanation& problem : all->problems) {
+    Check& check = problem.subject.kind->builtin_resource() == "nodes" ? nodes : applications;
+    // Its sites are served, and scripts may rely on the exit code after an upgrade.
+    const bool is_mild = problem.reason == name_of(diagnosis::Reason::kHostConflict);
+    (is_mild ? check.warnings : check.problems).push_back(finding_of(problem));
+  }
   std::vector<Check> out{check_components(components->items),
                          nodes,
                          applications,

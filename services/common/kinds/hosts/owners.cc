@@ -84,7 +84,8 @@ bool Owners::admits(const std::string& host, const Object& object,
   const auto found = entries_.find(host);
   if (found == entries_.end()) return true;
   const Entry& entry = found->second;
-  return entry.is_open_to(object.ns()) || gateway_ns == entry.ns ||
+  return entry.is_open_to(object.ns()) ||
+         (gateway_ns == entry.ns && entry.kinds.contains(kOpenListener)) ||
          (object.kind().builtin_name() == "Gateway" && entry.gateways.contains(object.ns())) ||
          solvers_.contains({host, object.key()});
 }
@@ -112,8 +113,9 @@ Owners::Verdict Owners::judge(const Claim& claim, const Object& object) const {
   if (first == object.ns()) return {};
   // A name that a wildcard's owner has granted belongs to its new namespace.
   if (name != claim.host) return {first, entry.is_open_to(object.ns())};
-  const bool is_admitted = claim.kind == kFallback || admits(name, object) ||
-                           gateway_namespaces_of(object).contains(entry.ns);
+  const bool uses_its_gateway = gateway_namespaces_of(object).contains(entry.ns);
+  const bool is_admitted =
+      claim.kind == kFallback || admits(name, object, uses_its_gateway ? entry.ns : "");
   return {first, is_admitted, claim.kind != kChallenge};
 }
 
