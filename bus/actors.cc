@@ -133,7 +133,7 @@ const std::vector<ActorInfo>& actors() {
       // Also enforces NetworkPolicies.
       {.name = "proxy", .place = kNode, .role = Role::kReader,
        .lanes = {kServices, kSlices, {kNetworking, "networkpolicies"}, {kKubus, "addresssets"},
-                 {.node = ActorInfo::kOwnNode}, {kKubus, "loadbalanceraddresses"}},
+                 {"", "namespaces"}, {.node = ActorInfo::kOwnNode}, {kKubus, "loadbalanceraddresses"}},
        .announces = true},
       {.name = "network", .place = kNode, .role = Role::kReader,
        .lanes = {{"", "nodes"}, {.node = kNetworkSelection}}},

@@ -100,12 +100,11 @@ agents::MachineWatchOptions watch_options(proxy::Proxy& services, proxy::Connect
               }};
 }
 
-std::vector<ip::Range> internal_ranges(const ip::ClusterRanges& pods,
-                                       const ip::ClusterRanges& services) {
+std::vector<ip::Range> all_ranges(std::initializer_list<ip::ClusterRanges> of) {
   std::vector<ip::Range> out;
   for (ip::Family family : ip::kFamilies) {
-    std::ranges::copy(pods.of(family), std::back_inserter(out));
-    std::ranges::copy(services.of(family), std::back_inserter(out));
+    for (const ip::ClusterRanges& ranges : of)
+      std::ranges::copy(ranges.of(family), std::back_inserter(out));
   }
   return out;
 }
@@ -135,7 +134,7 @@ proxy::ProxyOptions proxy_options(const bus::HostProgram& program, const bus::Po
               [=](std::vector<proxy::Frontend> changed) { end_flows(ports, std::move(changed)); },
           .machine = machine_ports(given, mode),
           .dns_port = static_cast<int>(given.number("dns-port")),
-          .internal = internal_ranges(pods, services),
+          .internal = all_ranges({pods, services}),
           .keep_frontends =
               [=](proxy::FrontendsByService all) {
                 keep([=, all = std::move(all)] { return proxy::keep_frontends(state, all); });
@@ -186,6 +185,7 @@ int serve(const bus::HostProgram& program, proxy::Mode mode, const ip::ClusterRa
        .services = v4.service_cidr,
        .ingress =
            given.flag("foreign-network") ? std::nullopt : std::optional(ingress_controller(pods)),
+       .internal = {all_ranges({pods}), all_ranges({services})},
        .state = state,
        .kubelet_state = given.text("kubelet-state"),
        .enforced_file = agents::enforced_pods_file(given.text("id"))});

@@ -6,7 +6,7 @@
 #include "services/common/host/node/kept_file.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/pods/pods.h"
-#include "services/common/kinds/policy/policy.h"
+#include "services/common/kinds/policy/confined.h"
 
 namespace kubus::kubelet {
 namespace {
@@ -23,17 +23,18 @@ bool shares_address(const agents::AddressedPod& other, const StartingPod& pod) {
   return std::ranges::find_first_of(other.addresses, pod.addresses) != other.addresses.end();
 }
 
-bool is_selected_in(const agents::AddressedPods& pods, const std::string& uid) {
+agents::AddressedPod entry_in(const agents::AddressedPods& pods, const std::string& uid) {
   auto found = pods.find(uid);
-  return found != pods.end() && found->second.selected;
+  return found == pods.end() ? agents::AddressedPod() : found->second;
 }
 
 }  // namespace
 
 bool rules_cover(const StartingPod& pod, const EnforcedRules& rules) {
-  if (!rules.pods) return pod.selected ? !*pod.selected : !rules.kept;
+  if (!rules.pods) return !pod.confined && (pod.selected ? !*pod.selected : !rules.kept);
   auto own = rules.pods->find(pod.uid);
   bool known = own != rules.pods->end() && own->second.addresses == pod.addresses;
+  if (pod.confined && !(known && own->second.confined)) return false;
   if (!pod.selected) return known || rules.pods->empty();
   if (*pod.selected) return known && own->second.selected;
   // The rules would give it the permissions of the Pod that had its address.
@@ -58,12 +59,21 @@ void PolicyGate::prepare(const Object& pod) {
   if (!pods::has_own_network(pod) || !store_found_ || !ports_.bus.connected()) return;
   Start& start = starts_[std::string(pod.uid())];
   if (ports_.clock.now() < start.ask_at || std::exchange(start.pending, true)) return;
-  client_.list_all(
-      schema::builtin_kind("networking.k8s.io", "networkpolicies"), std::string(pod.ns()), "", "",
-      lifetime_.bind([this, pod](const Result<kit::Page>& page) { on_policies(pod, page); }));
+  client_.get({&schema::builtin_kind("", "namespaces"), "", std::string(pod.ns())},
+              lifetime_.bind([this, pod](const Result<Object>& ns) { on_namespace(pod, ns); }));
 }
 
-void PolicyGate::on_policies(const Object& pod, const Result<kit::Page>& page) {
+void PolicyGate::on_namespace(const Object& pod, const Result<Object>& ns) {
+  if (!ns && ns.error().code != Code::kNotFound) return on_policies(pod, false, ns.error());
+  const bool confined = ns && policy::confines_network(*ns);
+  client_.list_all(schema::builtin_kind("networking.k8s.io", "networkpolicies"),
+                   std::string(pod.ns()), "", "",
+                   lifetime_.bind([this, pod, confined](const Result<kit::Page>& page) {
+                     on_policies(pod, confined, page);
+                   }));
+}
+
+void PolicyGate::on_policies(const Object& pod, bool confined, const Result<kit::Page>& page) {
   auto found = starts_.find(std::string(pod.uid()));
   if (found == starts_.end()) return;
   Start& start = found->second;
@@ -72,6 +82,7 @@ void PolicyGate::on_policies(const Object& pod, const Result<kit::Page>& page) {
   start.ask_at = ports_.clock.now() + (start.failed ? kPoliciesRetry : kPoliciesFresh);
   start.answered |= !start.failed;
   if (page) {
+    start.confined = confined;
     // A policy that can't be read selects all Pods, as in the proxy.
     start.selected = std::ranges::any_of(page->items, [&](const Object& object) {
       auto read = policy::read_policy(object);
@@ -98,11 +109,12 @@ std::optional<bus::Duration> PolicyGate::hold(const Object& pod, const ObservedP
 
 bool PolicyGate::passes(const std::string& uid, const Start& start, const SandboxStatus& sandbox) {
   if (start.pending && !start.failed) return false;
-  StartingPod starting{uid, sorted_addresses(sandbox.ips), start.selected};
+  StartingPod starting{uid, sorted_addresses(sandbox.ips), start.selected,
+                       start.answered ? start.confined : entry_in(recorded(), uid).confined};
   // The proxy may have missed the policy of a new Pod, or lost its copy of the rules.
-  if (!start.answered && (!recorded().contains(uid) || is_selected_in(recorded(), uid)))
+  if (!start.answered && (!recorded().contains(uid) || entry_in(recorded(), uid).selected))
     starting.selected = true;
-  addresses_.set(uid, {starting.addresses, starting.selected.value_or(false)});
+  addresses_.set(uid, {starting.addresses, starting.selected.value_or(false), starting.confined});
   read_rules();
   return rules_cover(starting, rules_);
 }
@@ -112,8 +124,8 @@ void PolicyGate::observe(const std::string& uid, const ObservedPod& observed) {
   if (!sandbox || !sandbox->ready || sandbox->ips.empty() || !has_containers_in(*sandbox, observed))
     return;
   starts_.erase(uid);
-  const bool selected = is_selected_in(rules_.pods ? *rules_.pods : recorded(), uid);
-  addresses_.set(uid, {sorted_addresses(sandbox->ips), selected});
+  const agents::AddressedPod ruled = entry_in(rules_.pods ? *rules_.pods : recorded(), uid);
+  addresses_.set(uid, {sorted_addresses(sandbox->ips), ruled.selected, ruled.confined});
 }
 
 void PolicyGate::release(const std::string& uid) {
@@ -130,7 +142,8 @@ void PolicyGate::on_poll() {
   read_rules();
   if (!rules_.pods) return;
   for (const auto& [uid, pod] : recorded()) {
-    if (pod.selected != is_selected_in(*rules_.pods, uid)) options_.retry(uid);
+    const agents::AddressedPod ruled = entry_in(*rules_.pods, uid);
+    if (pod.selected != ruled.selected || pod.confined != ruled.confined) options_.retry(uid);
   }
 }
 

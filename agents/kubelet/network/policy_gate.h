@@ -25,6 +25,7 @@ struct StartingPod {
   std::string uid;
   std::vector<ip::Address> addresses;
   std::optional<bool> selected = {};  // not set: only the proxy can know
+  bool confined = false;
 };
 
 // Returns whether the Pod would get no more traffic than its policies allow. Pure.
@@ -44,8 +45,9 @@ class PolicyGate {
 
   // No request is sent before this call.
   void on_store_found() { store_found_ = true; }
-  // Asks the store whether a policy selects the Pod, unless that answer is recent. The proxy can't
-  // answer that, because it may be down. Call it as the sandbox starts, so that nothing waits.
+  // Asks the store whether a policy selects the Pod and whether its namespace is confined, unless
+  // that answer is recent. The proxy can't answer that, because it may be down. Call it as the
+  // sandbox starts, so that nothing waits.
   void prepare(const Object& pod);
   // Returns how long the Pod has been held; nullopt: its containers may start.
   std::optional<bus::Duration> hold(const Object& pod, const ObservedPod& observed);
@@ -63,11 +65,13 @@ class PolicyGate {
     bool answered = false;
     // Not set after an answer: the store is of an earlier release, and refuses kubelets.
     std::optional<bool> selected;
+    bool confined = false;
     std::optional<bus::Instant> held_since;
     std::unique_ptr<bus::Timer> timer;
   };
 
-  void on_policies(const Object& pod, const Result<kit::Page>& page);
+  void on_namespace(const Object& pod, const Result<Object>& ns);
+  void on_policies(const Object& pod, bool confined, const Result<kit::Page>& page);
   bool passes(const std::string& uid, const Start& start, const SandboxStatus& sandbox);
   void read_rules();
   void on_poll();

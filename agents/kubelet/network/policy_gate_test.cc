@@ -90,6 +90,28 @@ TEST_F(KubeletPolicies, ASelectedPodWaitsForRulesWithItsAddressAndItsPolicy) {
   EXPECT_TRUE(starts_within(2));
 }
 
+TEST_F(KubeletPolicies, AConfinedPodWaitsForItsRulesAlsoAfterABoot) {
+  store_.put(
+      schema::builtin_kind("", "namespaces"), "",
+      json::parse(R"({"metadata":{"name":"default","labels":{"kubus.io/confined":"true"}}})"));
+  create_web();
+  ASSERT_FALSE(starts_within(3));
+  agents::AddressedPods rules = reported(true);
+  enforce(rules);
+  EXPECT_FALSE(starts_within(15)) << "the proxy has missed the label";
+  rules[uid()] = {rules[uid()].addresses, false, true};
+  enforce(rules);
+  EXPECT_TRUE(starts_within(2));
+  world_.run_for(seconds(3));
+  boot_alone();
+  EXPECT_FALSE(starts_within(30));
+  enforce({});
+  EXPECT_FALSE(starts_within(30));
+  EXPECT_TRUE(recorded()[uid()].confined);
+  enforce(recorded());
+  EXPECT_TRUE(starts_within(2));
+}
+
 TEST_F(KubeletPolicies, AWaitingPodStartsOnceItsPolicyIsDeleted) {
   select_all();
   create_web();

@@ -5,6 +5,7 @@
 #include "schemas/lib/object_meta.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/confined.h"
 
 namespace kubus::proxy {
 namespace {
@@ -28,17 +29,6 @@ policy::Policy policy_to_enforce(const Object& object, bool accepted) {
 
 bool needs_rules(const Object& pod) {
   return pods::has_own_network(pod) && !pods::is_finished(pod);
-}
-
-StoredPod stored_pod(const Object& pod, const PoliciesByNamespace& policies) {
-  StoredPod out{.uid = std::string(pod.uid()), .terminating = pod.terminating()};
-  for (ip::Family family : ip::kFamilies) {
-    if (auto address = ip::parse_address(pods::address_of(pod, family)))
-      out.addresses.push_back(*address);
-  }
-  if (auto own = policies.find(std::string(pod.ns())); own != policies.end())
-    out.isolation = isolation_of(pod, own->second);
-  return out;
 }
 
 }  // namespace
@@ -77,6 +67,7 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
       client_(ports, options_.client),
       policies_(ports, client_,
                 {.kind = &schema::builtin_kind("networking.k8s.io", "networkpolicies")}),
+      namespaces_(ports, client_, {.kind = &schema::builtin_kind("", "namespaces")}),
       writer_(ports, dataplane,
               {.what = "the rules of NetworkPolicies",
                .commands = [this](bool whole) { return next_commands(whole); },
@@ -87,9 +78,35 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
   policies_.on_change([this](const kit::Informer::Change& c) { on_policy(c); });
   policies_.on_synced([this] { arm_changed(); });
   policies_.start();
+  namespaces_.on_change([this](const kit::Informer::Change& c) { on_namespace(c); });
+  namespaces_.on_synced([this] { arm_changed(); });
+  follow_namespaces();
+}
+
+// A store of 0.4.0 refuses this agent. It confines nothing, and policies must not wait for it.
+void Enforcer::follow_namespaces() {
+  auto on_answer = [this](const Result<Object>& answer) {
+    if (answer || answer.error().code == Code::kNotFound) return namespaces_.start();
+    const bool is_forbidden = answer.error().code == Code::kForbidden;
+    namespaces_timer_ = ports_.clock.after(std::chrono::seconds(is_forbidden ? 5 : 1),
+                                           [this] { follow_namespaces(); });
+    if (is_forbidden && !std::exchange(are_namespaces_forbidden_, true)) arm_changed();
+  };
+  client_.get({namespaces_.options().kind, "", "default"}, lifetime_.bind(on_answer));
 }
 
 // ---- events ----
+
+void Enforcer::on_namespace(const kit::Informer::Change& change) {
+  const std::string ns((change.now ? change.now : change.before).name());
+  if (policy::confines_network(change.now)) {
+    confined_.insert(ns);
+  } else if (confined_.erase(ns) == 0) {
+    return;
+  }
+  mark_pods(ns);
+  arm_changed();
+}
 
 void Enforcer::on_policy(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
@@ -103,11 +120,16 @@ void Enforcer::update_policy(const std::string& ns, const std::string& name) {
   if (Object object = policies_.find(ns, name))
     policies[name] = policy_to_enforce(object, !writer_.is_refused(namespaced_name(object)));
   if (policies.empty()) by_namespace_.erase(ns);
-  if (!local_) return arm_changed();
+  mark_pods(ns);
+  for (const std::string& confined : confined_) mark_pods(confined);  // it may admit their Pods
+  arm_changed();
+}
+
+void Enforcer::mark_pods(const std::string& ns) {
+  if (!local_) return;
   const auto& all = local_->pods.all();
   for (auto at = all.lower_bound({ns, ""}); at != all.end() && at->first.first == ns; ++at)
     dirty_.insert(namespaced_name(at->second));
-  arm_changed();
 }
 
 void Enforcer::on_pod(const kit::Informer::Change& change) {
@@ -125,12 +147,14 @@ void Enforcer::arm_changed() {
 // ---- rules ----
 
 std::string Enforcer::next_commands(bool whole) {
-  if (!policies_.synced()) return "";
-  if (by_namespace_.empty()) return remove_table(whole);
+  if (!policies_.synced() || !(namespaces_.synced() || are_namespaces_forbidden_)) return "";
+  if (by_namespace_.empty() && confined_.empty()) return remove_table(whole);
   if (!local_) local_ = std::make_unique<Local>(this, options_.node);
   if (!local_->pods.synced() || !local_->nodes.synced()) return "";
   Object node = local_->nodes.find("", options_.node);
   auto node_pods = node ? agents::pod_range_of(node, ip::Family::kV4) : node_pods_;
+  // Only policies need the Ingress controller to change its address.
+  if (by_namespace_.empty()) node_pods.reset();
   whole |= node_pods != node_pods_;
   changed_ |= update_record();
   changed_ |= update_pods() || whole || current_.empty();
@@ -145,7 +169,7 @@ std::string Enforcer::next_commands(bool whole) {
     return out;
   }
   node_pods_ = node_pods;
-  AddressHolders holders(pods_, recorded_);
+  AddressHolders holders(pods_, recorded_, !by_namespace_.empty());
   std::vector<PolicyRules> before = std::exchange(current_, rules(holders));
   agents::AddressedPods ruled_before = std::exchange(ruled_, holders.by_uid());
   unreported_ = true;
@@ -185,7 +209,7 @@ std::string Enforcer::trial(const std::set<std::string>& accepted) const {
   for (const auto& [name, pod] : local_->pods.all()) {
     if (needs_rules(pod)) pods[namespaced_name(pod)] = stored_pod(pod, policies);
   }
-  return whole_tables(rules(AddressHolders(pods, recorded_)));
+  return whole_tables(rules(AddressHolders(pods, recorded_, !policies.empty())));
 }
 
 std::string Enforcer::remove_table(bool whole) {
@@ -198,6 +222,18 @@ std::string Enforcer::remove_table(bool whole) {
   ruled_.clear();
   unreported_ = true;
   return removal(options_.table);
+}
+
+StoredPod Enforcer::stored_pod(const Object& pod, const PoliciesByNamespace& policies) const {
+  StoredPod out{.uid = std::string(pod.uid()), .terminating = pod.terminating()};
+  for (ip::Family family : ip::kFamilies) {
+    if (auto address = ip::parse_address(pods::address_of(pod, family)))
+      out.addresses.push_back(*address);
+  }
+  if (auto own = policies.find(std::string(pod.ns())); own != policies.end())
+    out.isolation = isolation_of(pod, own->second);
+  out.isolation.confined = confinement_of(pod, namespaces_.find("", pod.ns()), policies);
+  return out;
 }
 
 // Returns whether the rules of any Pod changed.
@@ -230,7 +266,8 @@ bool Enforcer::update_record() {
 void Enforcer::follow_sets() {
   std::set<std::string> keys;
   for (const auto& [name, pod] : pods_) {
-    for (const auto* allowed : {&pod.isolation.ingress, &pod.isolation.egress}) {
+    for (const auto* allowed :
+         {&pod.isolation.ingress, &pod.isolation.egress, &pod.isolation.confined}) {
       if (!*allowed) continue;
       keys.insert((*allowed)->endpoints.begin(), (*allowed)->endpoints.end());
       for (const auto& [peers, ports] : (*allowed)->by_peers)
@@ -257,8 +294,8 @@ std::vector<PolicyRules> Enforcer::rules(const AddressHolders& holders) const {
   std::vector<PolicyRules> out;
   for (ip::Family family : ip::kFamilies) {
     if (family == ip::Family::kV6 && options_.ipv6_pods.empty()) continue;
-    out.push_back(
-        ruleset_of(family, holders.pods(family), pod_range(family), lookup(), options_.ingress));
+    out.push_back(ruleset_of(family, holders.pods(family), pod_range(family), lookup(),
+                             options_.ingress, options_.internal));
   }
   return out;
 }

@@ -1,5 +1,6 @@
-// Enforces NetworkPolicies for the Pods of this node: follows policies, the Pods and the
-// AddressSets that concern them, and keeps the kernel's table up to date. Loop thread only.
+// Enforces NetworkPolicies and the rule `network` of confined namespaces for the Pods of this node:
+// follows policies, Namespaces, the Pods and the AddressSets that concern them, and keeps the
+// kernel's table up to date. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -13,10 +14,9 @@
 #include "agents/proxy/policy/holders.h"
 #include "agents/proxy/policy/ruleset.h"
 #include "agents/proxy/rule_writer.h"
+#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::proxy {
-
-using PoliciesByNamespace = std::map<std::string, std::map<std::string, policy::Policy>>;
 
 struct EnforcerOptions {
   kit::ClientOptions client;
@@ -26,6 +26,7 @@ struct EnforcerOptions {
   std::string ipv6_pods = {};  // as in Surroundings
   std::string services = {};   // the cluster's IPv4 range of Services
   std::optional<IngressController> ingress = {};
+  InternalRanges internal = {};
   // Called with the whole table, to keep it for a start without a bus: at once after the rules of
   // a Pod changed, and some seconds after other changes. "" : there is no table. May be empty.
   std::function<void(std::string whole)> keep;
@@ -51,7 +52,7 @@ class Enforcer {
   size_t address_sets() const { return local_ ? local_->sets.size() : 0; }
 
  private:
-  // Exists only while there are policies.
+  // Exists only while there are policies or confined namespaces.
   struct Local {
     Local(Enforcer* owner, const std::string& node);
     kit::Informer pods, nodes;
@@ -59,8 +60,11 @@ class Enforcer {
     std::unique_ptr<bus::Timer> record_timer;
   };
 
+  void follow_namespaces();
+  void on_namespace(const kit::Informer::Change& change);
   void on_policy(const kit::Informer::Change& change);
   void update_policy(const std::string& ns, const std::string& name);
+  void mark_pods(const std::string& ns);
   void on_pod(const kit::Informer::Change& change);
   void arm_changed();
 
@@ -68,6 +72,7 @@ class Enforcer {
   Suspects suspects();
   std::string trial(const std::set<std::string>& accepted) const;
   std::string remove_table(bool whole);
+  StoredPod stored_pod(const Object& pod, const PoliciesByNamespace& policies) const;
   bool update_pods();
   bool update_record();
   void follow_sets();
@@ -82,7 +87,10 @@ class Enforcer {
   bus::Ports ports_;
   EnforcerOptions options_;
   kit::Client client_;
-  kit::Informer policies_;
+  kit::Informer policies_, namespaces_;
+  bool are_namespaces_forbidden_ = false;
+  std::unique_ptr<bus::Timer> namespaces_timer_;
+  std::set<std::string> confined_;  // namespaces
   PoliciesByNamespace by_namespace_;
   std::unique_ptr<Local> local_;
   StoredPods pods_;
@@ -96,6 +104,7 @@ class Enforcer {
   agents::AddressedPods ruled_;         // the Pods that `current_` knows
   bool unreported_ = false;             // `current_` was built again since on_enforced()
   RuleWriter writer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace kubus::proxy

@@ -2,7 +2,8 @@
 
 namespace kubus::proxy {
 
-AddressHolders::AddressHolders(const StoredPods& stored, const agents::AddressedPods& recorded) {
+AddressHolders::AddressHolders(const StoredPods& stored, const agents::AddressedPods& recorded,
+                               bool has_policies) {
   std::map<std::string_view, const StoredPod*> of_uid;
   for (const auto& [name, pod] : stored) {
     of_uid[pod.uid] = &pod;
@@ -16,10 +17,12 @@ AddressHolders::AddressHolders(const StoredPods& stored, const agents::Addressed
     }
   }
   for (const auto& [uid, record] : recorded) {
-    const StoredPod closed{.uid = uid, .isolation = {Allowed(), Allowed()}};
+    StoredPod unknown{.uid = uid};
+    if (has_policies || record.selected || record.confined)
+      unknown.isolation = {Allowed(), Allowed()};
     auto pod = of_uid.find(uid);
     for (const ip::Address& address : record.addresses)
-      holders_[address] = pod == of_uid.end() ? closed : *pod->second;
+      holders_[address] = pod == of_uid.end() ? unknown : *pod->second;
   }
 }
 
@@ -35,7 +38,8 @@ agents::AddressedPods AddressHolders::by_uid() const {
   agents::AddressedPods out;
   for (const auto& [address, pod] : holders_) {
     out[pod.uid].addresses.push_back(address);
-    out[pod.uid].selected = bool(pod.isolation);
+    out[pod.uid].selected = pod.isolation.is_selected();
+    out[pod.uid].confined = pod.isolation.confined.has_value();
   }
   return out;
 }

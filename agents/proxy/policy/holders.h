@@ -22,10 +22,11 @@ using StoredPods = std::map<std::string, StoredPod>;  // by "namespace/name"
 
 // The store can be wrong: a restore brings back former addresses and drops Pods that still run, as
 // a forced deletion does. So the kubelet's record comes first, and a Pod that is only in that
-// record is closed.
+// record is closed. Without `has_policies`, that holds only for Pods that rules have restricted.
 class AddressHolders {
  public:
-  AddressHolders(const StoredPods& stored, const agents::AddressedPods& recorded);
+  AddressHolders(const StoredPods& stored, const agents::AddressedPods& recorded,
+                 bool has_policies);
 
   std::vector<LocalPod> pods(ip::Family family) const;
   agents::AddressedPods by_uid() const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/confined.h"
 #include "services/common/kinds/policy/connection.h"
 
 namespace kubus::proxy {
@@ -19,10 +20,11 @@ class Direction {
  public:
   Direction(const Object& pod, bool incoming) : pod_(pod), incoming_(incoming) {}
 
-  void add(const policy::Rule& rule) {
+  // `ns`: the namespace of the rule's AddressSets.
+  void add(const policy::Rule& rule, std::string_view ns) {
     Peers peers{.anyone = rule.anyone, .sets = {}, .blocks = rule.blocks};
     for (const policy::PodSet& set : rule.pods) {
-      std::string key = std::string(pod_.ns()) + "/" + set.name();
+      std::string key = std::string(ns) + "/" + set.name();
       (set.port.empty() ? peers.sets : endpoints_).insert(std::move(key));
       peers.ingress_controller |= incoming_ && policy::has_ingress_controller(set, pod_.ns());
     }
@@ -77,7 +79,7 @@ Isolation isolation_of(const Object& pod, const std::map<std::string, policy::Po
                  std::optional<Direction>* direction) {
     if (!rules) return;
     if (!*direction) direction->emplace(pod, direction == &ingress);
-    for (const policy::Rule& rule : *rules) (*direction)->add(rule);
+    for (const policy::Rule& rule : *rules) (*direction)->add(rule, pod.ns());
   };
   for (const auto& [name, policy] : policies) {
     if (!policy::matches(policy.pods, pod)) continue;
@@ -88,6 +90,21 @@ Isolation isolation_of(const Object& pod, const std::map<std::string, policy::Po
   if (ingress) out.ingress = ingress->take();
   if (egress) out.egress = egress->take();
   return out;
+}
+
+std::optional<Allowed> confinement_of(const Object& pod, const Object& home,
+                                      const PoliciesByNamespace& policies) {
+  if (!policy::confines_network(home)) return std::nullopt;
+  Direction out(pod, false);
+  out.add({.pods = {policy::PodSet()}}, pod.ns());
+  out.add(policy::dns_opening(), policy::kDnsNamespace);
+  for (const auto& [ns, by_name] : policies) {
+    if (ns == pod.ns()) continue;
+    for (const auto& [name, policy] : by_name) {
+      for (const policy::Rule& rule : policy::openings_for(pod, home, policy)) out.add(rule, ns);
+    }
+  }
+  return out.take();
 }
 
 }  // namespace kubus::proxy

@@ -40,11 +40,19 @@ struct Allowed {
 // Absent: the direction isn't restricted.
 struct Isolation {
   std::optional<Allowed> ingress, egress;
+  // The Pods that a confined Pod may connect to. Its `egress` must allow the connection, too.
+  std::optional<Allowed> confined = {};
   friend bool operator==(const Isolation&, const Isolation&) = default;
-  explicit operator bool() const { return ingress || egress; }
+  bool is_selected() const { return ingress || egress; }
 };
 
 // `policies`: those of the Pod's namespace.
 Isolation isolation_of(const Object& pod, const std::map<std::string, policy::Policy>& policies);
+
+using PoliciesByNamespace = std::map<std::string, std::map<std::string, policy::Policy>>;
+
+// Returns Isolation::confined. `home`: the Pod's Namespace; may be empty.
+std::optional<Allowed> confinement_of(const Object& pod, const Object& home,
+                                      const PoliciesByNamespace& policies);
 
 }  // namespace kubus::proxy

@@ -18,6 +18,7 @@ struct PoliciesOptions {
   std::string ipv6_pods = {};  // as in Surroundings
   std::string services = {};   // the cluster's IPv4 range of Services
   std::optional<IngressController> ingress = {};
+  InternalRanges internal = {};
   std::string state;               // directory for a copy of the rules
   std::string kubelet_state = {};  // "" : only the store knows the addresses of Pods
   std::string enforced_file = {};  // see agents::enforced_pods_file(); "" : none

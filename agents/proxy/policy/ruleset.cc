@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "schemas/lib/base/range_list.h"
+#include "schemas/lib/base/special_addresses.h"
 #include "services/common/host/node/dns_ports.h"
 
 namespace kubus::proxy {
@@ -53,11 +54,42 @@ std::string from_ingress_controller(const ip::Range& pods) {
                      ip::text_of(pods.first + 1));
 }
 
+// Returns the rules of a confined Pod for all destinations except Pods. They see the address after
+// NAT, and "ct original" the one that the Pod has used. `has_bridges`: the first two addresses of
+// each node's range are the node's.
+std::vector<std::string> beyond_pods(ip::Family family, const InternalRanges& internal,
+                                     bool has_bridges) {
+  auto networks = [&](std::vector<ip::Range> ranges) {
+    std::erase_if(ranges, [&](const ip::Range& r) { return r.family() != family; });
+    return nft_networks(cidr_list(ranges));
+  };
+  const std::string field = nft_family(family) + " daddr", pods = networks(internal.pods);
+  const std::string link_local = networks(ip::parse_range_list(ip::kLinkLocalRanges).value());
+  std::vector<std::string> out{
+      // The DNS servers of some clouds are there.
+      fmt::format("{} {} meta l4proto {{ tcp, udp }} th dport {} return", field, link_local,
+                  agents::kDnsPort),
+      fmt::format("{} {} reject", field, link_local), fmt::format("{} != {} return", field, pods),
+      // A node port, a host port or an external address.
+      fmt::format("ct original {0} != {1} ct original {0} != {2} return", field, pods,
+                  networks(internal.services))};
+  static_assert(ip::node_bits(ip::Family::kV4) == 24);
+  if (has_bridges) out.emplace_back("ip daddr & 0.0.0.254 == 0.0.0.0 return");
+  return out;
+}
+
+// A Service can lead to a new Pod a moment before its AddressSet has it. So the first SYN is
+// dropped, and only its repetition after a second is rejected. That takes ICMP: a reset would leave
+// the bridge without the Service's address, and the Pod would ignore it.
+std::vector<std::string> refusal_rules() {
+  return {"tcp sport != @dropped add @dropped { tcp sport } drop", "reject"};
+}
+
 class Builder {
  public:
   Builder(ip::Family family, const AddressLookup& addresses,
-          const std::optional<IngressController>& ingress)
-      : addresses_(addresses), type_(nft_address_type(family)) {
+          const std::optional<IngressController>& ingress, const InternalRanges& internal)
+      : addresses_(addresses), internal_(internal), type_(nft_address_type(family)) {
     out_.family = family;
     if (!ingress || family != ip::Family::kV4) return;
     for (const ip::Range& pods : ingress->pods)
@@ -65,16 +97,18 @@ class Builder {
   }
 
   PolicyRules build(const std::vector<LocalPod>& pods, const std::string& node_range) {
-    std::vector<std::string> ingress, egress, own, known;
+    std::vector<std::string> ingress, egress, confined, own, known;
     bool starting = false;
     for (const LocalPod& pod : pods) {
       const std::string& address = pod.address;
       if (address.empty()) {
-        starting |= bool(pod.isolation);
+        starting |= pod.isolation.is_selected();
         continue;
       }
       known.push_back(address);
-      if (!pod.isolation) continue;
+      if (pod.isolation.confined)
+        confined.push_back(address + " : jump " + confined_chain(*pod.isolation.confined));
+      if (!pod.isolation.is_selected() && !pod.isolation.confined) continue;
       own.push_back(address + " . " + address);
       if (pod.isolation.ingress)
         ingress.push_back(address + " : goto " + chain_for(*pod.isolation.ingress, true));
@@ -85,6 +119,7 @@ class Builder {
     if (!starting) known.clear();
     out_.sets["ingress"] = {type_ + " : verdict", share(std::move(ingress))};
     out_.sets["egress"] = {type_ + " : verdict", share(std::move(egress))};
+    out_.sets["confined"] = {type_ + " : verdict", share(std::move(confined))};
     out_.sets["own"] = {type_ + " . " + type_, share(std::move(own))};
     out_.sets["known"] = {type_, share(std::move(known))};
     std::vector<std::string> range;
@@ -95,8 +130,23 @@ class Builder {
 
  private:
   std::string chain_for(const Allowed& allowed, bool ingress) {
+    std::vector<std::string> rules = with_peers({}, allowed, ingress);
+    rules.emplace_back("drop");
+    return add_chain(ingress ? "i" : "e", std::move(rules));
+  }
+
+  std::string confined_chain(const Allowed& allowed) {
+    out_.sets.try_emplace(
+        "dropped", PolicyRules::Set{"inet_service; flags dynamic,timeout; timeout 5s", share({})});
+    std::vector<std::string> rules =
+        with_peers(beyond_pods(out_.family, internal_, !from_ingress_.empty()), allowed, false);
+    std::ranges::move(refusal_rules(), std::back_inserter(rules));
+    return add_chain("c", std::move(rules));
+  }
+
+  std::vector<std::string> with_peers(std::vector<std::string> rules, const Allowed& allowed,
+                                      bool ingress) {
     std::string field = nft_family(out_.family) + (ingress ? " saddr" : " daddr");
-    std::vector<std::string> rules;
     for (const auto& [peers, ports] : allowed.by_peers) {
       std::vector<std::string> matches;
       if (peers.anyone) matches.emplace_back();
@@ -115,9 +165,11 @@ class Builder {
                       set_for(allowed.endpoints, type_ + " . inet_proto . inet_service") +
                       " return");
     }
-    rules.emplace_back("drop");
-    std::string name =
-        (ingress ? "i" : "e") + policy::name_of(fmt::format("{}", fmt::join(rules, "\n")));
+    return rules;
+  }
+
+  std::string add_chain(const char* prefix, std::vector<std::string> rules) {
+    std::string name = prefix + policy::name_of(fmt::format("{}", fmt::join(rules, "\n")));
     out_.chains.emplace(name, std::move(rules));
     return name;
   }
@@ -129,6 +181,7 @@ class Builder {
   }
 
   const AddressLookup& addresses_;
+  const InternalRanges& internal_;
   std::string type_;                       // of addresses
   std::vector<std::string> from_ingress_;  // a condition for each Pod range
   PolicyRules out_;
@@ -173,11 +226,12 @@ std::vector<std::string> open_connections() {
 // Appends the rules that judge a new connection.
 std::vector<std::string> base_rules(ip::Family family,
                                     std::vector<std::string> out = open_connections()) {
-  for (const char* rule : {"{0} saddr . {0} daddr @own accept",
-                           // A Pod that policies select may have one of these addresses.
-                           "{0} saddr @starting {0} saddr != @known drop",
-                           "{0} daddr @starting {0} daddr != @known drop", "{0} saddr vmap @egress",
-                           "{0} daddr vmap @ingress"}) {
+  for (const char* rule :
+       {"{0} saddr . {0} daddr @own accept",
+        // A Pod that policies select may have one of these addresses.
+        "{0} saddr @starting {0} saddr != @known drop",
+        "{0} daddr @starting {0} daddr != @known drop", "{0} saddr vmap @confined",
+        "{0} saddr vmap @egress", "{0} daddr vmap @ingress"}) {
     out.push_back(fmt::format(fmt::runtime(rule), nft_family(family)));
   }
   return out;
@@ -225,7 +279,8 @@ std::vector<std::string> input_rules(ip::Family family, const Surroundings& arou
                                 around.services, port));
   }
   out.push_back(fmt::format("{0} saddr @starting {0} saddr != @known drop", nft_family(family)));
-  out.push_back(fmt::format("{} saddr vmap @egress", nft_family(family)));
+  for (const char* map : {"confined", "egress"})
+    out.push_back(fmt::format("{} saddr vmap @{}", nft_family(family), map));
   return out;
 }
 
@@ -259,8 +314,9 @@ SharedElements share(std::vector<std::string> elements) {
 
 PolicyRules ruleset_of(ip::Family family, const std::vector<LocalPod>& pods,
                        const std::string& node_range, const AddressLookup& addresses,
-                       const std::optional<IngressController>& ingress) {
-  return Builder(family, addresses, ingress).build(pods, node_range);
+                       const std::optional<IngressController>& ingress,
+                       const InternalRanges& internal) {
+  return Builder(family, addresses, ingress, internal).build(pods, node_range);
 }
 
 // What is referred to is created first and deleted last.

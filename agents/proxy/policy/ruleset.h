@@ -55,6 +55,11 @@ struct IngressController {
   std::vector<ip::Range> pods;  // of the cluster, IPv4
 };
 
+// The cluster's addresses, of both families.
+struct InternalRanges {
+  std::vector<ip::Range> pods, services;
+};
+
 // What the tables depend on besides policies and Pods.
 struct Surroundings {
   std::string bridge;  // the interface behind which the Pods are; may be ""
@@ -69,7 +74,8 @@ struct Surroundings {
 // `node_range`: the addresses of this node's Pods; "" if unknown.
 PolicyRules ruleset_of(ip::Family family, const std::vector<LocalPod>& pods,
                        const std::string& node_range, const AddressLookup& addresses,
-                       const std::optional<IngressController>& ingress = {});
+                       const std::optional<IngressController>& ingress = {},
+                       const InternalRanges& internal = {});
 
 // Returns the commands of one transaction that turns `from` into `to`; "" : they are equal.
 std::string changes(const std::string& table, const PolicyRules& from, const PolicyRules& to);

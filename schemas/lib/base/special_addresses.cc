@@ -31,8 +31,7 @@ Address unmapped(const Address& address) {
 
 std::string_view special_use_of(const Address& address) {
   static const auto kLoopback = known_ranges("127.0.0.0/8,::1/128");
-  // With the IPv6 address of Amazon's metadata service, which isn't link-local as elsewhere.
-  static const auto kLinkLocal = known_ranges("169.254.0.0/16,fe80::/10,fd00:ec2::254/128");
+  static const auto kLinkLocal = known_ranges(kLinkLocalRanges);
   static const auto kNoHost = known_ranges("0.0.0.0/8,::/128,224.0.0.0/3,ff00::/8");
   if (is_in(kLoopback, address)) return kLoopbackUse;
   if (is_in(kLinkLocal, address)) return kLinkLocalUse;

@@ -1,4 +1,5 @@
-// Maintains the AddressSets that the rules of NetworkPolicies refer to. Loop thread only.
+// Maintains the AddressSets that the rules of NetworkPolicies and of confined namespaces refer to.
+// Loop thread only.
 #include <map>
 #include <set>
 #include <string>
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include "bus/kit/reconciler.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/confined.h"
 #include "services/common/kinds/policy/fenced_pods.h"
 #include "services/common/kinds/policy/policy.h"
 #include "services/controllers/controller.h"
@@ -48,11 +50,13 @@ std::string_view namespace_in(std::string_view key) {
   return key.substr(0, key.find('/'));
 }
 
-std::vector<policy::PodSet> pod_sets_of(const Object& object) {
+std::vector<policy::PodSet> pod_sets_of(const Object& object, bool with_openings) {
   std::vector<policy::PodSet> out;
   auto policy = policy::read_policy(object);
   if (!policy) return out;  // the store accepts no such policy
-  for (const auto* direction : {&policy->ingress, &policy->egress}) {
+  std::optional<std::vector<policy::Rule>> openings;
+  if (with_openings) openings = policy::all_openings(*policy);
+  for (const auto* direction : {&policy->ingress, &policy->egress, &openings}) {
     if (!*direction) continue;
     for (const policy::Rule& rule : **direction)
       out.insert(out.end(), rule.pods.begin(), rule.pods.end());
@@ -81,6 +85,9 @@ class NetworkPolicies : public Controller {
   void on_namespace(const kit::Informer::Change& change);
   void on_address_set(const kit::Informer::Change& change);
 
+  void update_confined(const kit::Informer::Change& change);
+  void refer(const std::string& policy, std::string_view ns, std::vector<policy::PodSet> sets,
+             Revision revision);
   void release(const std::string& key, const std::string& policy, Revision revision);
   bool holds(const std::string& key, const policy::PodSet& set, const Object& pod) const;
   void place(const std::string& key, Referred* referred, const Object& pod, Revision revision);
@@ -100,6 +107,7 @@ class NetworkPolicies : public Controller {
   SelectorIndex selectors_;                                      // of their Pods
   std::set<std::string> in_other_namespaces_;                    // keys of such sets
   std::map<std::string, std::set<std::string>> sets_of_policy_;  // keys
+  std::set<std::string> confined_;                               // namespaces
 };
 
 NetworkPolicies::NetworkPolicies(Shared& shared)
@@ -120,23 +128,44 @@ NetworkPolicies::NetworkPolicies(Shared& shared)
 // ---- events ----
 
 void NetworkPolicies::on_policy(const kit::Informer::Change& change) {
-  std::string policy = key_of(change.now ? change.now : change.before);
+  const Object& any = change.now ? change.now : change.before;
+  refer(key_of(any), any.ns(),
+        change.now ? pod_sets_of(any, !confined_.empty()) : std::vector<policy::PodSet>(),
+        revision_of(change));
+}
+
+// A confined namespace needs the set of its own Pods. While there is any, its nodes also need the
+// DNS servers, and the Pods that policies open to other namespaces.
+void NetworkPolicies::update_confined(const kit::Informer::Change& change) {
+  const std::string ns((change.now ? change.now : change.before).name());
+  const bool had_none = confined_.empty();
+  const bool is_confined = policy::confines_network(change.now) && !change.now.terminating();
+  if (is_confined ? !confined_.insert(ns).second : confined_.erase(ns) == 0) return;
+  auto all_pods_if = [](bool needed) { return std::vector<policy::PodSet>(needed ? 1 : 0); };
+  refer(ns + "/", ns, all_pods_if(is_confined), revision_of(change));
+  if (had_none == confined_.empty()) return;
+  refer("/dns", policy::kDnsNamespace, all_pods_if(had_none), revision_of(change));
+  for (const auto& [name, object] : policies_.all())
+    refer(key_of(object), object.ns(), pod_sets_of(object, had_none), revision_of(change));
+}
+
+// `policy`: the key of a NetworkPolicy, or a text that is no such key.
+void NetworkPolicies::refer(const std::string& policy, std::string_view ns,
+                            std::vector<policy::PodSet> sets, Revision revision) {
   std::set<std::string> before = std::move(sets_of_policy_[policy]), now;
-  if (change.now) {
-    for (policy::PodSet& set : pod_sets_of(change.now)) {
-      std::string key = std::string(change.now.ns()) + "/" + set.name();
-      now.insert(key);
-      auto [at, fresh] = referred_.try_emplace(key);
-      at->second.policies.insert(policy);
-      if (!fresh) continue;
-      if (set.namespaces) in_other_namespaces_.insert(key);
-      selectors_.put(key, set.namespaces ? kAnyNamespace : change.now.ns(), set.pods);
-      at->second.set = std::move(set);
-      place_all(key, &at->second, revision_of(change));
-    }
+  for (policy::PodSet& set : sets) {
+    std::string key = std::string(ns) + "/" + set.name();
+    now.insert(key);
+    auto [at, fresh] = referred_.try_emplace(key);
+    at->second.policies.insert(policy);
+    if (!fresh) continue;
+    if (set.namespaces) in_other_namespaces_.insert(key);
+    selectors_.put(key, set.namespaces ? kAnyNamespace : ns, set.pods);
+    at->second.set = std::move(set);
+    place_all(key, &at->second, revision);
   }
   for (const std::string& key : before) {
-    if (!now.count(key)) release(key, policy, revision_of(change));
+    if (!now.count(key)) release(key, policy, revision);
   }
   now.empty() ? void(sets_of_policy_.erase(policy))
               : void(sets_of_policy_[policy] = std::move(now));
@@ -168,7 +197,9 @@ void NetworkPolicies::on_pod(const kit::Informer::Change& change) {
 
 void NetworkPolicies::on_namespace(const kit::Informer::Change& change) {
   const Object& any = change.now ? change.now : change.before;
-  if (!any || (change.now && change.before && change.now.has_labels_of(change.before))) return;
+  if (!any) return;
+  update_confined(change);
+  if (change.now && change.before && change.now.has_labels_of(change.before)) return;
   for (const std::string& key : in_other_namespaces_)
     place_namespace(key, &referred_.at(key), any.name(), revision_of(change));
 }

@@ -185,6 +185,9 @@ class PolicyPackets : public testing::Test {
             .ingress = proxy::IngressController{kIngressUser,
                                                 {*ip::parse_range("10.9.0.0/16"),
                                                  *ip::parse_range("10.0.0.0/15")}},
+            .internal = {{*ip::parse_range("10.0.0.0/23"), *ip::parse_range("10.0.2.0/24"),
+                          *ip::parse_range("fd00::/56")},
+                         {*ip::parse_range("10.96.0.0/16"), *ip::parse_range("fd96::/112")}},
             .keep = [this](std::string whole) { kept = std::move(whole); },
             .recorded = [this] { return recorded; }});
     settle();
@@ -222,6 +225,13 @@ class PolicyPackets : public testing::Test {
     auto made = w.create("networkpolicies", "shop",
                          R"({"metadata":{"name":")" + name + R"("},"spec":)" + spec + "}");
     ASSERT_TRUE(made) << made.message();
+    settle();
+  }
+  void confine(const std::string& lifted = "") {
+    ASSERT_TRUE(w.patch("namespaces", "", "test",
+                        R"({"metadata":{"labels":{"kubus.io/confined":"true"},
+                            "annotations":{"kubus.io/confined-except":")" +
+                            lifted + R"("}}})"));
     settle();
   }
   void settle() {
@@ -427,6 +437,55 @@ TEST_F(PolicyPackets, FollowLabelsOfPodsAndNamespaces) {
   ASSERT_TRUE(w.remove("networkpolicies", "shop", "p"));
   settle();
   EXPECT_TRUE(w.list("addresssets", "shop").items.empty());
+}
+
+TEST_F(PolicyPackets, AConfinedPodReachesOnlyWhatItsOwnerOpens) {
+  listen(*spaces_[2], 80);
+  listen(*spaces_[3], 80);
+  confine();
+  EXPECT_EQ(clients(), "won");
+  EXPECT_EQ(senders(IPPROTO_UDP, 53), "wo");
+  EXPECT_TRUE(reaches(*spaces_[2], spaces_[3]->address(), 80)) << "the outside";
+  EXPECT_TRUE(reaches(*spaces_[1], spaces_[2]->address(), 80)) << "others reach it";
+  ASSERT_TRUE(w.create("networkpolicies", "test", R"({"metadata":{"name":"own"},"spec":{
+      "podSelector":{},"policyTypes":["Ingress","Egress"],"ingress":[{}],"egress":[{}]}})"));
+  settle();
+  EXPECT_EQ(clients(), "won") << "its own policies don't lift the rule";
+  auto opened_by = [&](const std::string& rule) {
+    policy("p", R"({"podSelector":{"matchLabels":{"app":"db"}},"ingress":[)" + rule + "]}");
+    return clients(80) + "/" + clients(5432);
+  };
+  const std::string test = R"({"namespaceSelector":{"matchLabels":{"name":"test"}})";
+  EXPECT_EQ(opened_by(R"({"ports":[{"port":"sql"}],"from":[)" + test + "}]}"), "n/tn");
+  EXPECT_EQ(opened_by(R"({"from":[)" + test + R"(,"podSelector":{"matchLabels":{"app":"x"}}}]})"),
+            "n/n");
+  EXPECT_EQ(opened_by(R"({"from":[{"ipBlock":{"cidr":"10.0.2.0/24"}}]})"), "tn/tn");
+  EXPECT_EQ(opened_by(R"({"ports":[{"port":80}]})"), "wton/n");
+  listen(*spaces_[1], 80);
+  EXPECT_FALSE(reaches(*spaces_[2], spaces_[1]->address(), 80)) << "the policy doesn't select it";
+  ASSERT_TRUE(w.patch("networkpolicies", "shop", "p",
+                      R"({"metadata":{"labels":{"kubus.io/compose-project":"shop"}}})"));
+  settle();
+  EXPECT_EQ(clients(80), "won") << "a policy of Compose opens nothing";
+  confine("network");
+  EXPECT_EQ(clients(80), "wton");
+  EXPECT_TRUE(w.list("addresssets", "test").items.empty());
+  EXPECT_TRUE(w.list("addresssets", "kube-system").items.empty());
+  EXPECT_EQ(nftables.complaints, std::vector<std::string>());
+}
+
+TEST_F(PolicyPackets, AConfinementChangesNothingForOtherNamespaces) {
+  record("db", *spaces_[0]);
+  const std::string confined = w.get("pods", "test", "web").text("metadata.uid");
+  recorded[confined] = {{ip::parse_address(spaces_[2]->address()).value()}, false, true};
+  confine();
+  ASSERT_TRUE(w.create("pods", "test", R"({"metadata":{"name":"late"},
+      "spec":{"nodeName":"n1","containers":[{"name":"c","image":"i"}]}})"));
+  for (auto [ns, name] : {std::pair("shop", "db"), {"test", "web"}})
+    ASSERT_TRUE(w.patch("pods", ns, name, R"({"status":{"phase":"Failed"}})", "status"));
+  settle();
+  EXPECT_EQ(clients(), "won") << "only the confined Pod is closed without its object";
+  EXPECT_EQ(kept.find("snat"), std::string::npos) << "the Ingress controller keeps its address";
 }
 
 TEST_F(PolicyPackets, APodIsClosedBeforeItsAddressIsReported) {

@@ -23,6 +23,7 @@ std::string encode_addressed_pods(const AddressedPods& pods) {
     json::array addresses;
     for (const ip::Address& address : pod.addresses) addresses.emplace_back(ip::text_of(address));
     out[uid] = json::object{{"addresses", std::move(addresses)}, {"selected", pod.selected}};
+    if (pod.confined) out[uid].as_object()["confined"] = true;
   }
   return json::serialize(out);
 }
@@ -35,6 +36,7 @@ std::optional<AddressedPods> decode_addressed_pods(std::string_view text) {
   for (const auto& entry : all.get_object()) {
     AddressedPod& pod = out[std::string(entry.key())];
     pod.selected = flag_in(entry.value(), "selected");
+    pod.confined = flag_in(entry.value(), "confined");
     for (const json::value& item : array_in(entry.value(), "addresses")) {
       if (!item.is_string()) continue;
       if (auto address = ip::parse_address(std::string_view(item.get_string())))

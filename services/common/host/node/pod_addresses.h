@@ -16,6 +16,7 @@ namespace kubus::agents {
 struct AddressedPod {
   std::vector<ip::Address> addresses;  // IPv4 first
   bool selected = false;               // by a NetworkPolicy
+  bool confined = false;               // by the rule `network` of its namespace
   friend bool operator==(const AddressedPod&, const AddressedPod&) = default;
 };
 using AddressedPods = std::map<std::string, AddressedPod, std::less<>>;  // by uid

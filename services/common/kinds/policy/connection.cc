@@ -4,6 +4,7 @@
 #include <map>
 
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/confined.h"
 
 namespace kubus::policy {
 namespace {
@@ -81,6 +82,19 @@ bool admits(const std::vector<Policy>& policies, const Connection& connection, b
     }
   }
   return !isolated;
+}
+
+bool passes_confinement(const std::vector<Policy>& policies, const Connection& connection,
+                        const FindNamespace& find_namespace) {
+  const Object &from = connection.from.pod, &to = connection.to.pod;
+  if (!from || !to || from.ns() == to.ns() || !pods::has_own_network(from) ||
+      !pods::has_own_network(to) || !confines_network(find_namespace(from.ns())))
+    return true;
+  if (to.ns() == kDnsNamespace && connection.port == dns_opening().ports.front().first) return true;
+  return std::ranges::any_of(policies, [&](const Policy& policy) {
+    return policy.ingress && !policy.of_compose && matches(policy.pods, to) &&
+           admits({policy}, connection, true, find_namespace);
+  });
 }
 
 }  // namespace kubus::policy

@@ -38,4 +38,9 @@ std::vector<Policy> read_policies(const std::vector<Object>& objects);
 bool admits(const std::vector<Policy>& policies, const Connection& connection, bool ingress,
             const FindNamespace& find_namespace);
 
+// Returns whether the rule `network` of confined namespaces lets a Pod connect to another one.
+// `policies` are those of the namespace of `to`.
+bool passes_confinement(const std::vector<Policy>& policies, const Connection& connection,
+                        const FindNamespace& find_namespace);
+
 }  // namespace kubus::policy

@@ -70,7 +70,8 @@ Result<Rule> read_rule(const json::value& v, const char* peers) {
   return rule;
 }
 
-// Replaces the named ports of an egress rule by a rule with the Pods that have them.
+}  // namespace
+
 void add_egress(Rule rule, std::vector<Rule>* out) {
   Rule named;
   for (const Port& port : rule.ports) {
@@ -88,8 +89,6 @@ void add_egress(Rule rule, std::vector<Rule>* out) {
   if (all || !rule.ports.empty()) out->push_back(std::move(rule));
   if (!named.pods.empty()) out->push_back(std::move(named));
 }
-
-}  // namespace
 
 std::string PodSet::text() const {
   std::string out = port.empty() ? "" : "port " + port + "/" + protocol + " of ";
@@ -123,6 +122,7 @@ Result<Policy> read_policy(const Object& policy) {
                                        [&](const json::value& t) { return t.as_string() == type; });
   };
   Policy out;
+  out.of_compose = policy.label("kubus.io/compose-project").has_value();
   const json::value& pods = value_in(spec, "podSelector");
   auto selector = LabelSelector::from_value(pods.is_null() ? json::object() : pods);
   if (!selector) return selector.error();

@@ -48,10 +48,16 @@ struct Policy {
   selectors::LabelSelector pods;
   // Absent: the policy doesn't restrict this direction.
   std::optional<std::vector<Rule>> ingress, egress;
+  // `kubus compose` writes policies that only separate the networks of a project. They admit all
+  // other Pods, which is no decision of the owner, and so they open nothing to confined ones.
+  bool of_compose = false;
 };
 
 // Named ports of egress rules are part of the rules' PodSets: they belong to the peers.
 Result<Policy> read_policy(const Object& policy);
+
+// Appends an egress rule. Its named ports become a rule with the Pods that have them.
+void add_egress(Rule rule, std::vector<Rule>* out);
 
 // Returns a name of 20 hexadecimal digits for a text.
 std::string name_of(std::string_view text);
