@@ -199,6 +199,7 @@ e2e_test(e2e_user_namespace ${CMAKE_CURRENT_SOURCE_DIR}/e2e/user_namespace.sh SK
 e2e_test(e2e_old_changes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/old_changes.sh)
 e2e_test(e2e_neighbours ${CMAKE_CURRENT_SOURCE_DIR}/e2e/neighbours.sh SKIP)
 e2e_test(e2e_policies ${CMAKE_CURRENT_SOURCE_DIR}/e2e/policies.sh SKIP)
+e2e_test(machines_confined ${CMAKE_CURRENT_SOURCE_DIR}/e2e/machines/confined.sh SKIP)
 e2e_test(e2e_dns ${CMAKE_CURRENT_SOURCE_DIR}/e2e/dns.sh SKIP)
 e2e_test(e2e_node_ports ${CMAKE_CURRENT_SOURCE_DIR}/e2e/node_ports.sh)
 e2e_test(e2e_nodes ${CMAKE_CURRENT_SOURCE_DIR}/e2e/nodes.sh)

@@ -11,6 +11,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/object_meta.h"
 #include "services/common/kinds/acme/tls_entries.h"
+#include "services/common/kinds/nginx/annotations.h"
 #include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -140,6 +141,10 @@ void Controller::on_objects() {
   for (const auto& [key, ingress] : ingresses_.all()) {
     if (!hosts::is_own_ingress(ingress, classes)) continue;
     if (needs_grants(ingress)) gateways_.follow_grants();
+    if (ingress.annotation(nginx::kAuthUrl)) {
+      gateways_.follow_namespaces();
+      gateways_.follow_grants();
+    }
     for (std::string& name : secrets_of(ingress, gateways_.objects().grants))
       secrets.insert(std::move(name));
     served_.emplace(namespaced_name(ingress), ingress);

@@ -32,8 +32,9 @@ class GatewayWatch {
   std::set<std::string> secrets() const;
   // The ConfigMaps with certificate authorities, by NAMESPACE/NAME.
   std::map<std::string, Object> authorities() const;
-  // These two may start a list, and synced() is false until it ends.
+  // These three may start a list, and synced() is false until it ends.
   void follow_grants() { follow(grants_); }
+  void follow_namespaces() { follow(namespaces_); }
   void find_own_addresses(const std::vector<ip::Range>& load_balancer_range);
   // Writes what differs from the status of the objects.
   void report(Findings findings);

@@ -33,8 +33,9 @@ Result<ingress::Settings> settings_from(const OptionValues& given) {
                         .trusted_proxies = {},
                         .all_addresses = given.flag("all-addresses"),
                         .ipv6 = given.flag("ipv6")};
-  for (const auto& [name, to] :
-       {std::pair("trusted-proxies", &out.trusted_proxies), {"proxy-protocol", &out.balancers}}) {
+  for (const auto& [name, to] : {std::pair("trusted-proxies", &out.trusted_proxies),
+                                 {"proxy-protocol", &out.balancers},
+                                 {"internal", &out.internal}}) {
     if (!given.has(name)) continue;
     auto networks = nginx::parse_networks(given.text(name));
     if (!networks)
@@ -126,6 +127,7 @@ int main(int argc, char** argv) {
   program.options.number("https-port", "PORT", "Port for HTTPS", 443).range(1, UINT16_MAX);
   program.options.text("trusted-proxies", "CIDR,…", "Proxies whose X-Forwarded headers count");
   program.options.text("proxy-protocol", "CIDR,…", "Load balancers that send the PROXY protocol");
+  program.options.text("internal", "CIDR,…", "Networks of Pods and Services");
   program.options.text("requests", "DIR",
                        "Directory from which the kubelet serves figures and access logs");
   program.options.number("keep-log-mib", "N", "The kubelet's option of this name", 1024)

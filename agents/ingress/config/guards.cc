@@ -141,6 +141,10 @@ std::string render_remote(const Remote& remote, const Settings& settings) {
       "  http-request deny deny_status 503 if { var(txn.remote) -m ip 0.0.0.0/8 127.0.0.0/8 "
       "169.254.0.0/16 } !{ var(txn.remote) -m ip " +
       settings.address + " }\n";
+  for (size_t i = 0; remote.is_confined && i < settings.internal.size(); ++i) {
+    out += "  http-request deny deny_status 503 if { var(txn.remote) -m ip " +
+           settings.internal[i] + " } !{ var(txn.remote) -m ip " + settings.address + " }\n";
+  }
   return out + "  http-request set-dst var(txn.remote)\n" + server +
          "0.0.0.0:" + std::to_string(remote.port) +
          (remote.tls && remote.is_name ? " sni str(" + word(remote.host) + ")\n" : "\n");

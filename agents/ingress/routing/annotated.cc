@@ -15,6 +15,7 @@
 #include "schemas/lib/object_meta.h"
 #include "schemas/meta/v1/meta_generated.h"
 #include "services/common/kinds/nginx/values.h"
+#include "services/common/kinds/policy/confined.h"
 
 namespace kubus::ingress {
 namespace {
@@ -287,10 +288,19 @@ bool Annotated::add_auth_backend(const std::string& host, Guards* guards) {
   std::string key = is_here ? "" : service_named(auth.host);
   if (!key.empty()) to_.services.insert(key);
   Object service = key.empty() ? Object() : sources_.service(key);
+  const bool is_confined = sources_.ns && policy::confines_network(sources_.ns(ingress_.ns()));
   // A name with two parts may be one outside of the cluster.
   if (key.empty() || (!service && auth.host.size() == key.size())) {
-    handling.remote =
-        Remote{is_here ? "" : auth.host, port, auth.tls, !is_here && !ip::parse_address(auth.host)};
+    handling.remote = Remote{is_here ? "" : auth.host, port, auth.tls,
+                             !is_here && !ip::parse_address(auth.host), is_confined};
+    return true;
+  }
+  std::string_view target = key;
+  const std::string_view ns = take_until(&target, '/');
+  if (is_confined && !is_permitted({ingress_, "", "Service", ns, target}, sources_.grants)) {
+    report("RefNotPermitted",
+           "auth-url: " + policy::grant_refusal({ingress_.kind(), ingress_.ns()}, ns, target));
+    to_.model.backends[name].clear();
     return true;
   }
   const auto* found = service ? find_port(service, "", port) : nullptr;

@@ -42,6 +42,8 @@ struct Sources {
   bool extends_annotations = false;  // the setting ingressExtendedAnnotations
   // Returns a ConfigMap with only its key ca.crt; empty if it doesn't exist, or lacks that key.
   std::function<Object(const std::string&)> config_map = {};
+  // Returns a Namespace, at least those of Ingresses with an auth-url. May be empty.
+  std::function<Object(std::string_view)> ns = {};
 
   Exclusion exclusion_of(const Suspect& suspect) const;
 };

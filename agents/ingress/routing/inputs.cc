@@ -29,7 +29,8 @@ Routing route_all(const Inputs& inputs, const Exclusions& exclusions, Findings* 
       .grants = inputs.gateways.grants,
       .extends_annotations = inputs.extends_annotations,
       .config_map =
-          [&](const std::string& name) { return value_or_empty(inputs.authorities, name); }};
+          [&](const std::string& name) { return value_or_empty(inputs.authorities, name); },
+      .ns = inputs.gateways.ns};
   Routing out = route_ingresses(inputs.ingresses, sources);
   Findings found = route_gateways(inputs.gateways, sources, inputs.ports, &out);
   if (findings) *findings = std::move(found);

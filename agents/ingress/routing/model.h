@@ -138,6 +138,7 @@ struct Remote {
   std::string host;  // "": this node's port for Ingresses
   uint16_t port = 0;
   bool tls = false, is_name = false;
+  bool is_confined = false;  // it must not be a Pod or a Service
   friend bool operator==(const Remote&, const Remote&) = default;
 };
 

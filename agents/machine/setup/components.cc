@@ -413,6 +413,9 @@ void add_node(const ClusterConfig& c, const Layout& layout, std::vector<ChildSpe
            std::to_string(c.ingress_http_port), "--https-port",
            std::to_string(c.ingress_https_port), "--requests", layout.kubelet() + requests::kFolder,
            "--keep-log-mib", std::to_string(c.keep_log_mib)}));
+  out->back().argv.insert(
+      out->back().argv.end(),
+      {"--internal", c.pod_cidr + "," + c.service_cidr + "," + read_added_ranges(layout)});
   if (c.ingress_on_all_addresses) out->back().argv.emplace_back("--all-addresses");
   if (c.ingress_ipv6) out->back().argv.emplace_back("--ipv6");
   if (!c.ingress_proxy_protocol.empty())

@@ -46,7 +46,7 @@ Status redirect(std::string location, HttpPost* request) {
 
 class GuardedClient final : public HttpClient {
  public:
-  explicit GuardedClient(const Network& network) : network_(network) {}
+  GuardedClient(const Network& network, std::string ns) : network_(network), ns_(std::move(ns)) {}
 
   Status open(boost::asio::io_context& loop, const std::string& ca_pem, http::Proxies proxies) {
     using Authority = http::DownloadOptions::Authority;
@@ -59,7 +59,10 @@ class GuardedClient final : public HttpClient {
       was_inside_ = was_inside_ || network_.is_inside(address);
       return network_.permits(address);
     };
-    options.proxy_for = [this, proxies = std::move(proxies)](const http::Destination& to) {
+    options.proxy_for = [this, proxies = std::move(proxies)](
+                            const http::Destination& to) -> Result<std::optional<http::Proxy>> {
+      // Only this callback knows the port.
+      if (Status s = network_.permits_from(ns_, {to.address, to.port}); !s) return s.error();
       auto proxy = proxies.choose(to);
       if (!proxy) {
         proxy.error().message = "the cluster's " + proxy.error().message +
@@ -106,6 +109,11 @@ class GuardedClient final : public HttpClient {
   Result<http::ClientRequest> request_for(const HttpPost& post, size_t turn) const {
     auto endpoint = network_.find_service({post.url.host, post.url.port}, turn);
     if (!endpoint) return endpoint.error();
+    // A kept connection passes no callback.
+    if (Status s = network_.permits_from(
+            ns_, endpoint->value_or(Network::Endpoint{post.url.host, post.url.port}));
+        !s)
+      return s.error();
     auto request = request_of(post);
     if (request && *endpoint) {
       request->via_host = (*endpoint)->host;
@@ -133,6 +141,7 @@ class GuardedClient final : public HttpClient {
   }
 
   const Network& network_;
+  std::string ns_;
   size_t turn_ = 0;  // after a failure, the next endpoint of a Service is tried
   // NetworkPolicies don't hold for a Pod's own machine, so bodies of answers could reveal what the
   // Subscription's readers can't reach. Stays set, because requests can overlap.
@@ -145,8 +154,8 @@ class GuardedClient final : public HttpClient {
 Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
                                                         const Network& network,
                                                         const std::string& ca_pem,
-                                                        http::Proxies proxies) {
-  auto client = std::make_unique<GuardedClient>(network);
+                                                        http::Proxies proxies, std::string ns) {
+  auto client = std::make_unique<GuardedClient>(network, std::move(ns));
   if (Status s = client->open(loop, ca_pem, std::move(proxies)); !s) return s.error();
   return std::unique_ptr<HttpClient>(std::move(client));
 }

@@ -17,10 +17,12 @@ class io_context;
 namespace kubus::bridge {
 
 // `network` must outlive the client. `ca_pem`: the authorities to trust; "" for the system's.
-// Returns kInvalid if `ca_pem` has no certificate. Local addresses never use `proxies`.
+// Returns kInvalid if `ca_pem` has no certificate. Local addresses never use `proxies`. `ns`: of
+// the Subscription.
 Result<std::unique_ptr<HttpClient>> make_guarded_client(boost::asio::io_context& loop,
                                                         const Network& network,
                                                         const std::string& ca_pem,
-                                                        http::Proxies proxies = {});
+                                                        http::Proxies proxies = {},
+                                                        std::string ns = {});
 
 }  // namespace kubus::bridge

@@ -150,13 +150,14 @@ Status send_mail(Mailer& mailer, const HttpPost& mail, const MailServer& server)
 class MailClient final : public HttpClient {
  public:
   MailClient(boost::asio::io_context& loop, bus::Ports ports, const Network& network,
-             std::shared_ptr<Mailer> mailer, http::Proxies proxies)
+             std::shared_ptr<Mailer> mailer, http::Proxies proxies, std::string ns)
       : loop_(loop),
         workers_(ports.workers),
         lane_(bus::hanging_lane(ports.random.uuid())),
         network_(network),
         mailer_(std::move(mailer)),
-        proxies_(std::move(proxies)) {}
+        proxies_(std::move(proxies)),
+        ns_(std::move(ns)) {}
   ~MailClient() override { mailer_->ended = true; }
 
   void post(HttpPost mail, Done done) override {
@@ -183,7 +184,9 @@ class MailClient final : public HttpClient {
     Error refusal(Code::kUnavailable, fmt::format("can't resolve {}", named.host));
     for (const auto& address : found.addresses) {
       MailServer server{address.to_string(), named.port, {}};
-      if (Status allowed = network_.permits(server.address); !allowed) {
+      Status allowed = network_.permits(server.address);
+      if (allowed) allowed = network_.permits_from(ns_, {server.address, server.port});
+      if (!allowed) {
         refusal = allowed.error();
         continue;
       }
@@ -218,6 +221,7 @@ class MailClient final : public HttpClient {
   const Network& network_;
   std::shared_ptr<Mailer> mailer_;
   http::Proxies proxies_;
+  std::string ns_;                              // of the Subscription
   std::map<size_t, http::NameLookup> lookups_;  // by turn
   size_t turn_ = 0;                             // among the endpoints of a Service
   Lifetime lifetime_;
@@ -227,7 +231,8 @@ class MailClient final : public HttpClient {
 
 Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& loop,
                                                      bus::Ports ports, const Network& network,
-                                                     MailAccount account, http::Proxies proxies) {
+                                                     MailAccount account, http::Proxies proxies,
+                                                     std::string ns) {
   auto mailer = std::make_shared<Mailer>();
   if (mailer->curl.handle == nullptr) {
     return Error(
@@ -235,8 +240,8 @@ Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& lo
         "e-mail needs libcurl; install the package libcurl4 on the control plane's machines");
   }
   mailer->account = std::move(account);
-  return std::unique_ptr<HttpClient>(
-      std::make_unique<MailClient>(loop, ports, network, std::move(mailer), std::move(proxies)));
+  return std::unique_ptr<HttpClient>(std::make_unique<MailClient>(
+      loop, ports, network, std::move(mailer), std::move(proxies), std::move(ns)));
 }
 
 }  // namespace kubus::bridge

@@ -10,6 +10,7 @@ namespace kubus::bridge {
 // it. `network` must outlive the client. Returns kInvalid if the machine lacks libcurl.
 Result<std::unique_ptr<HttpClient>> make_mail_client(boost::asio::io_context& loop,
                                                      bus::Ports ports, const Network& network,
-                                                     MailAccount account, http::Proxies proxies);
+                                                     MailAccount account, http::Proxies proxies,
+                                                     std::string ns);
 
 }  // namespace kubus::bridge

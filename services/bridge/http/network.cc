@@ -12,12 +12,14 @@
 #include "schemas/discovery/v1/discovery_generated.h"
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/range_list.h"
 #include "schemas/lib/base/special_addresses.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/interface/interfaces.h"
 #include "services/common/host/node/endpoints.h"
+#include "services/common/kinds/policy/confined.h"
 
 namespace kubus::bridge {
 namespace {
@@ -95,9 +97,9 @@ Network::Network(std::vector<ip::Range> allowed, std::function<std::vector<ip::A
 Network::Service Network::service_of(const json::value& object, const Object& stored) {
   const json::value& spec = value_in(object, "spec");
   Service out{{}, stored, string_in(spec, "externalName"), text_in(spec, "clusterIP") == "None"};
-  for (const char* list : {"clusterIPs", "externalIPs"}) {
-    for (const json::value& text : array_in(spec, list)) add_address(text, &out.addresses);
-  }
+  for (const json::value& text : array_in(spec, "clusterIPs")) add_address(text, &out.cluster_ips);
+  out.addresses = out.cluster_ips;
+  for (const json::value& text : array_in(spec, "externalIPs")) add_address(text, &out.addresses);
   const json::object& balancer = object_in(object_in(object, "status"), "loadBalancer");
   for (const json::value& ingress : array_in(balancer, "ingress"))
     add_address(value_in(ingress, "ip"), &out.addresses);
@@ -129,6 +131,10 @@ void Network::set(std::string_view resource, const std::string& ns, const std::s
     update(services_, Key(ns, name), [&](const json::value& v) { return service_of(v, object); });
   if (resource == "endpointslices")
     update(slices_, Key(ns, name), [&](const json::value& v) { return slice_of(v, object); });
+  if (resource == "referencegrants")
+    update(grants_, Key(ns, name), [&](const json::value&) { return object; });
+  if (resource == "namespaces") confined_.erase(name);
+  if (resource == "namespaces" && policy::confines_network(object)) confined_.insert(name);
 }
 
 std::vector<const Network::Slice*> Network::slices_of(const Key& service) const {
@@ -180,6 +186,41 @@ Status Network::permits(const std::string& address) const {
   return {};
 }
 
+Status Network::permits_from(const std::string& ns, const Endpoint& endpoint) const {
+  const auto parsed = ip::parse_address(endpoint.host);
+  if (!parsed || !confined_.contains(ns)) return {};
+  const ip::Address dialled = unmapped(*parsed);
+  const policy::Referrer from{schema::builtin_kind("kubus.io", "subscriptions"), ns};
+  std::vector<Object> grants;
+  for (const auto& [key, grant] : grants_) grants.push_back(grant);
+  auto is_open = [&](const std::string& home, const std::string& service) {
+    return policy::is_granted(from, {"", "Service", home, service}, grants);
+  };
+  auto refusal = [&] {
+    return Error(
+        Code::kForbidden,
+        policy::confined_refusal(ns, fmt::format("send to {}, which belongs to none of its "
+                                                 "Services, unless a ReferenceGrant opens that "
+                                                 "Service to its Subscriptions",
+                                                 endpoint.host)));
+  };
+  for (const auto& [key, service] : services_) {
+    if (is_among(service.cluster_ips, dialled))
+      return is_open(key.first, key.second) ? Status() : refusal();
+  }
+  auto has_it = [&](const auto& node) { return is_in(node.second, dialled); };
+  if (is_machine(dialled) || std::ranges::none_of(pod_ranges_, has_it)) return {};
+  auto is_dialled = [&](const discovery::v1::EndpointPort* port) {
+    return std::to_string(port->port().value_or(0)) == endpoint.port;
+  };
+  for (const auto& [key, slice] : slices_) {
+    if (!is_among(slice.backends, dialled) || !is_open(key.first, slice.service)) continue;
+    const auto* ports = slice.object.as<discovery::v1::EndpointSlice>()->ports();
+    if (key.first == ns || has_any(ports, is_dialled)) return {};
+  }
+  return refusal();
+}
+
 bool Network::is_inside(const std::string& address) const {
   auto parsed = ip::parse_address(address.substr(0, address.find('%')));
   if (!parsed) return false;
@@ -203,12 +244,12 @@ bool Network::is_local(const std::string& address) const {
 Result<std::optional<Network::Endpoint>> Network::find_service(const Endpoint& named,
                                                                size_t turn) const {
   using Found = std::optional<Endpoint>;
-  std::vector<std::string> labels = split(to_lower(named.host), '.');
-  if (labels.size() > 2 && labels.back() == "local" && labels[labels.size() - 2] == "cluster")
-    labels.resize(labels.size() - 2);
-  if (labels.size() < 3 || labels.size() > 4 || labels.back() != "svc") return Found();
+  const auto meant = policy::service_of_host(named.host);
+  if (!meant) return Found();
+  const std::vector<std::string> labels = split(to_lower(named.host), '.');
+  const bool has_hostname = labels.size() == (labels.back() == "svc" ? 4 : 6);
   if (!complete_) return network_unknown();
-  Key key(labels[labels.size() - 2], labels[labels.size() - 3]);
+  Key key(meant->ns, meant->name);
   auto missing = [&](const std::string& what) {
     return Error(Code::kUnavailable,
                  fmt::format("the Service {} in the namespace {} {}", key.second, key.first, what));
@@ -229,7 +270,7 @@ Result<std::optional<Network::Endpoint>> Network::find_service(const Endpoint& n
   std::vector<Endpoint> ready;
   for (const agents::PortEndpoint& e : all.ready) {
     auto address = ip::parse_address(e.address);
-    if (address && (labels.size() == 3 || text_of(e.endpoint->hostname()) == labels[0]))
+    if (address && (!has_hostname || text_of(e.endpoint->hostname()) == labels[0]))
       ready.push_back({ip::text_of(unmapped(*address)), std::to_string(e.port)});
   }
   if (ready.empty()) return missing("has no ready endpoint");
@@ -268,6 +309,8 @@ void ClusterNetwork::on_machines(ByteView list) {
 
 std::vector<const schema::KindInfo*> ClusterNetwork::kinds() {
   return {&schema::builtin_kind("", "nodes"), &schema::builtin_kind("", "services"),
+          &schema::builtin_kind("", "namespaces"),
+          &schema::builtin_kind("gateway.networking.k8s.io", "referencegrants"),
           &schema::builtin_kind("discovery.k8s.io", "endpointslices")};
 }
 

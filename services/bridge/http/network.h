@@ -27,7 +27,7 @@ class Network {
   explicit Network(std::vector<ip::Range> allowed,
                    std::function<std::vector<ip::Address>()> local = {});
 
-  // Records a Node, Service or EndpointSlice, by its resource. An empty `object` removes it.
+  // Records an object of ClusterNetwork::kinds(), by its resource. An empty `object` removes it.
   void set(std::string_view resource, const std::string& ns, const std::string& name,
            const Object& object);
   // Until then, everything is refused with kUnavailable.
@@ -36,6 +36,9 @@ class Network {
   // Returns kForbidden for loopback, link-local, unspecified and multicast addresses, for those of
   // the cluster's machines, and for those of Services that lead to one of these, unless allowed.
   Status permits(const std::string& address) const;
+  // Returns kForbidden if the namespace is confined, and the endpoint is a Pod or a Service of
+  // another one that no ReferenceGrant opens to its Subscriptions. The host is an address.
+  Status permits_from(const std::string& ns, const Endpoint& endpoint) const;
   // Returns whether it is an address of a Pod, a Service, an endpoint or a machine.
   bool is_inside(const std::string& address) const;
   // Returns whether a proxy would reach something else at this address, or nothing: it is inside,
@@ -52,6 +55,7 @@ class Network {
     Object object;
     std::string external_name;
     bool headless = false;
+    std::vector<ip::Address> cluster_ips = {};
   };
   struct Slice {
     std::string service;
@@ -72,11 +76,13 @@ class Network {
   std::map<std::string, std::vector<ip::Range>> pod_ranges_;  // by node
   std::map<Key, Service> services_;
   std::map<Key, Slice> slices_;
+  std::set<std::string> confined_;  // namespaces
+  std::map<Key, Object> grants_;
   bool complete_ = false;
 };
 
-// Keeps a Network current with this machine's addresses and the cluster's Nodes, Services and
-// EndpointSlices. Loop thread only.
+// Keeps a Network current with this machine's addresses and the cluster's objects. Loop thread
+// only.
 class ClusterNetwork {
  public:
   // If the control plane is `replicated`, the Network is incomplete until the list of its machines

@@ -58,17 +58,16 @@ int main(int argc, char** argv) {
                                  !program.values().text("member").empty());
   // The supervisor passes these variables on only with `kubus up --subscription-proxy on`.
   const auto proxies = http::Proxies::from_environment();
-  auto http = [&](const std::string& ca_pem) {
-    return bridge::make_guarded_client(host.loop(), network.network(), ca_pem, proxies);
-  };
   bridge::SubscriptionsOptions options;
   options.source = program.values().text("source");
   auto target_for = [&](bridge::TargetContext context, const boost::json::value& target,
                         const bridge::SecretData& secret) {
-    context.http = http;
-    context.mail = [&](bridge::MailAccount account) {
+    context.http = [&, ns = context.ns](const std::string& ca_pem) {
+      return bridge::make_guarded_client(host.loop(), network.network(), ca_pem, proxies, ns);
+    };
+    context.mail = [&, ns = context.ns](bridge::MailAccount account) {
       return bridge::make_mail_client(host.loop(), host.ports(), network.network(),
-                                      std::move(account), proxies);
+                                      std::move(account), proxies, ns);
     };
     context.dashboard = program.values().text("dashboard");
     return bridge::make_target(std::move(context), target, secret);

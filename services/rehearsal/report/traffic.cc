@@ -6,6 +6,7 @@
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/confined.h"
 #include "services/common/kinds/policy/connection.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -69,7 +70,9 @@ struct Network {
       const auto &near = policies[std::string(from.pod ? from.pod.ns() : "")],
                  &far = policies[std::string(to.ns())];
       *work += 1 + std::ssize(near) + std::ssize(far);
-      out = policy::admits(near, c, false, find_namespace) &&
+      const bool passes = policy::passes_confinement(far, c, find_namespace);
+      met_confinement = met_confinement || !passes;
+      out = passes && policy::admits(near, c, false, find_namespace) &&
             policy::admits(far, c, true, find_namespace);
       if (*out) break;
     }
@@ -92,6 +95,7 @@ struct Network {
   std::map<ObjectKey, Object> services;
   std::map<std::string, Object> namespaces;
   std::map<std::string, std::vector<policy::Policy>> policies;
+  bool met_confinement = false;  // set by reaches()
 };
 
 // Returns the objects as they were before the change, given the present ones.
@@ -123,6 +127,9 @@ void add_to_network(Trial& trial, const Object& object, Network* network) {
 bool may_cut_connections(Trial& trial) {
   const Record& record = trial.record;
   if (!record.of(policy_kind()).empty()) return true;
+  auto is_confined = [](const Span* span) { return policy::confines_network(span->last); };
+  if (std::ranges::any_of(record.of(schema::builtin_kind("", "namespaces")), is_confined))
+    return true;
   if (trial.empties_node || trial.list(policy_kind(), "").empty()) return false;
   return std::ranges::any_of(std::array{"pods", "services", "namespaces"}, [&](const char* name) {
     return !record.of(schema::builtin_kind("", name)).empty();
@@ -185,6 +192,7 @@ class ConnectionReader {
     Network::Route old_route = before_.route_of(before_.services[key], &work_),
                    new_route = after_.route_of(service, &work_);
     std::vector<std::string> callers;
+    std::string reason;
     policy::End controller{.ingress_controller = true}, outside;
     std::string routes =
         is_cut(controller, controller, old_route, new_route) ? routes_to(trial_, key) : "";
@@ -197,17 +205,22 @@ class ConnectionReader {
       if (++work_ > kMaxConnectionWork) break;
       if (!touched_.contains(key.ns) && !touched_.contains(caller.ns)) continue;
       auto was = before_.workloads.find(caller);
+      after_.met_confinement = false;
       if (was != before_.workloads.end() &&
           std::ranges::count(new_route.backends, pod.uid(), &Object::uid) == 0 &&
-          is_cut(end_at(was->second), end_at(pod), old_route, new_route) && is_visible(caller))
+          is_cut(end_at(was->second), end_at(pod), old_route, new_route) && is_visible(caller)) {
         callers.push_back(trial_.name(caller));
+        if (after_.met_confinement)
+          reason = fmt::format(" In that state, {}.", policy::pod_refusal(caller.ns, key.ns));
+      }
     }
     if (callers.empty()) return;
     // Whether a workload calls the Service is unknown, but a route says that it does.
     trial_
         .note("ConnectionCut", routes.empty() ? Level::kWarning : Level::kProblem, key,
-              fmt::format("NetworkPolicies {} cut connections to {} from {}.{}", kWould,
-                          trial_.name(key), enumeration(callers), routes))
+              fmt::format("{} {} cut connections to {} from {}.{}{}",
+                          reason.empty() ? "NetworkPolicies" : "The change", kWould,
+                          trial_.name(key), enumeration(callers), routes, reason))
         .consequence.count = callers.size();
   }
 

@@ -11,6 +11,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/store/kinds/confined_network.h"
 #include "services/store/kinds/meta.h"
 #include "services/store/kinds/pod_update.h"
 #include "services/store/kinds/unimplemented.h"
@@ -208,6 +209,7 @@ Status admit_create(Context& ctx, json::object& object) {
   fill_defaults_as(behaviour(ctx), ctx.kind, object);
   if (Status s = kind.admit(ctx, object); !s) return s;
   if (Status s = check_all(ctx, kind, nullptr, object); !s) return s;
+  if (Status s = check_confined_network(ctx, nullptr, object); !s) return s;
   if (Status s = kind.approve(ctx, nullptr, object); !s) return s;
   if (kind.has_generation()) set_generation(object, 1);
   return {};
@@ -252,6 +254,7 @@ static Status admit_update_as(const KindBehaviour& kind, Context& ctx, const jso
   fill_defaults_as(behaviour(ctx), ctx.kind, after);
   if (Status s = kind.admit_change(ctx, before, after); !s) return s;
   if (Status s = check_all(ctx, kind, &before, after); !s) return s;
+  if (Status s = check_confined_network(ctx, &before, after); !s) return s;
   if (Status s = kind.approve(ctx, &before, after); !s) return s;
   if (kind.has_generation() && kind.moves_generation(before, after))
     set_generation(after, generation(before) + 1);

@@ -545,6 +545,19 @@ TEST_F(Why, SuspectsAPolicyThatNoPodNames) {
   EXPECT_THAT(text_, HasSubstr("It deletes networkpolicy/deny."));
 }
 
+TEST_F(Why, NamesTheConfinementOfACaller) {
+  constexpr const char* kError = "dial tcp db.shop.svc:5432: connect: connection refused";
+  run_pod("only");
+  crash("only", kError);
+  EXPECT_THAT(why().evidence, ::testing::Not(HasSubstr("confines")));
+  done(w_.patch("namespaces", "", "default",
+                R"({"metadata":{"labels":{"kubus.io/confined":"true"}}})"));
+  crash("only", kError);
+  EXPECT_THAT(why().evidence, HasSubstr("The rule `network`"));
+  EXPECT_THAT(text_, HasSubstr("service/db -n shop"));
+  EXPECT_THAT(text_, HasSubstr("--except network"));
+}
+
 TEST_F(Why, ShowsHarmThatNoStatusShows) {
   set_container("ann", "ports", parse(R"([{"containerPort":8080}])"));
   run_pod("only");

@@ -266,6 +266,18 @@ TEST_F(Report, NamesTheCallersThatAPolicyCutsOff) {
   EXPECT_THAT(whole(), HasSubstr("connections of objects that you may not read"));
 }
 
+TEST_F(Report, NamesTheCallersThatAConfinementCutsOff) {
+  given({deployment("shop/api", 1), service("shop/api"), deployment("batch/report", 1)});
+  const Operations confine{
+      patch("namespace/batch", "metadata: {labels: {kubus.io/confined: 'true'}}")};
+  EXPECT_THAT(write(confine),
+              ElementsAre(::testing::AllOf(HasSubstr("cut connections to service/api"),
+                                           HasSubstr("deployment/report"),
+                                           HasSubstr("kubus confine batch --except network"))));
+  given({creation("networkpolicy/shop/api", yaml_value("spec: {podSelector: {}, ingress: [{}]}"))});
+  EXPECT_THAT(write(confine), ElementsAre());
+}
+
 plan::Operation ingress_to(const std::string& place, const std::string& service) {
   return creation(
       "ingress/" + place,

@@ -13,6 +13,7 @@
 
 namespace kubus::nginx {
 
+constexpr std::string_view kAuthUrl = "nginx.ingress.kubernetes.io/auth-url";
 constexpr std::string_view kAuthSecret = "nginx.ingress.kubernetes.io/auth-secret";
 constexpr std::string_view kAuthoritySecret = "nginx.ingress.kubernetes.io/auth-tls-secret";
 constexpr uint64_t kMaxHeaderBytes = 128 << 10;

@@ -8,6 +8,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/pods/pods.h"
+#include "services/common/kinds/policy/confined.h"
 #include "services/common/kinds/policy/connection.h"
 #include "services/common/kinds/rbac/role_index.h"
 #include "services/history/diagnosis/checks.h"
@@ -46,6 +47,16 @@ bool policies_admit(const Scene& scene, const Connection& connection, bool ingre
       ingress, [&](std::string_view name) { return scene.get(namespace_key(name)); });
 }
 
+bool confinement_admits(const Scene& scene, const Connection& connection) {
+  const Object &from = connection.from.pod, &to = connection.to.pod;
+  if (!from || from.ns() == to.ns()) return true;
+  Reader optional(scene.reader(), scene.reader().options());  // not everybody may read a Namespace
+  if (!optional.get(namespace_key(from.ns()))) return true;
+  return policy::passes_confinement(
+      policy::read_policies(scene.list(network_policies(), std::string(to.ns()))), connection,
+      [&](std::string_view name) { return scene.get(namespace_key(name)); });
+}
+
 bool leads_to(const Scene& scene, const Object& service, const ObjectKey& backend,
               const std::optional<ObjectKey>& caller) {
   Connection connection{caller ? end_of(scene, *caller) : End(), end_of(scene, backend)};
@@ -60,7 +71,8 @@ bool leads_to(const Scene& scene, const Object& service, const ObjectKey& backen
                                    : pods::named_port(pod, name, connection.protocol);
     if (!name.empty() && connection.port == 0) return false;
     return !caller ||
-           (policies_admit(scene, connection, false) && policies_admit(scene, connection, true));
+           (policies_admit(scene, connection, false) && policies_admit(scene, connection, true) &&
+            confinement_admits(scene, connection));
   });
 }
 
@@ -147,6 +159,24 @@ Check egress_check(Reader& reader, const ObjectKey& caller, const std::string& a
            policies_admit(scene, {end_of(scene, caller), {{}, address}, port}, false);
   };
   return out;
+}
+
+std::string confinement_note(Reader& reader, const ObjectKey& caller, const ObjectKey& service) {
+  if (service.ns == caller.ns) return "";
+  Reader optional(reader, reader.options());
+  if (!policy::confines_network(optional.get(namespace_key(caller.ns)))) return "";
+  const Object object = optional.get(service);
+  if (object ? object_in(object_in(json_of(object), "spec"), "selector").empty()
+             : service.ns == "default" && service.name == "kubernetes")
+    return "";
+  const Scene scene(optional);
+  if (const auto backend = last_backend_of(optional, service)) {
+    const End to = end_of(scene, whole_of(optional, backend->pod));
+    if (to.pod && confinement_admits(scene, {end_of(scene, caller), to})) return "";
+  }
+  return fmt::format(
+      "The rule `network` confines its namespace, and no NetworkPolicy is known to open {} to it.",
+      name_in(service, caller.ns));
 }
 
 Check permission_check(Reader& reader, const Case& problem, Period period) {

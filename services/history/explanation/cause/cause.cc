@@ -1,4 +1,5 @@
 #include "services/history/explanation/cause/cause.h"
+#include "services/common/kinds/confinement/confinement.h"
 
 #include <fmt/format.h>
 
@@ -117,6 +118,7 @@ class Investigation {
     repeat_decision();
     for (Suspect& one : around.acts) suspects_.push_back(std::move(one));
     if (!report_pushed_image()) conclude(around);
+    if (!around.confinement.empty()) report_confinement(around.confinement);
     list_others();
     if (out_.cause)
       out_.since_ns = std::max(out_.since_ns, (out_.trigger ? out_.trigger : out_.cause)->time_ns);
@@ -221,6 +223,13 @@ class Investigation {
   }
 
   void add(Suspect one) { add_suspect(std::move(one), &suspects_); }
+
+  void report_confinement(const std::string& sentence) {
+    if (out_.cause) return out_.notes.push_back(sentence);
+    out_.evidence = sentence;
+    repair_.by_hand = "ask the Service's owner for a NetworkPolicy. " +
+                      confinement::how_to_lift(problem_.workload.ns(), confinement::Rule::kNetwork);
+  }
 
   void add_dns_setting(const Dependencies& around) {
     // This read records a missing right, because here the settings are a likely cause.

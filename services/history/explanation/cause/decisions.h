@@ -22,5 +22,8 @@ Check service_check(Reader& reader, const ObjectKey& service,
 // Whether NetworkPolicies let the workload reach an address; "": any address. `port` 0: any port.
 Check egress_check(Reader& reader, const ObjectKey& caller, const std::string& address, int port,
                    Period period);
+// Returns a sentence if the caller's namespace is confined, and no NetworkPolicy that the reader
+// sees opens the Service to it; otherwise "".
+std::string confinement_note(Reader& reader, const ObjectKey& caller, const ObjectKey& service);
 
 }  // namespace kubus::explanation

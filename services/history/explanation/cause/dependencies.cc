@@ -10,6 +10,7 @@
 #include "schemas/lib/base/json_reading.h"
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
+#include "services/common/kinds/policy/confined.h"
 #include "services/history/explanation/place/named_peers.h"
 #include "services/history/explanation/record/acts.h"
 #include "services/history/explanation/record/changes.h"
@@ -108,6 +109,7 @@ class Trail {
     if (any_addressed || elsewhere)
       std::erase_if(peers, [](const Peer& peer) { return !peer.addressed; });
     for (const Peer& peer : peers) visit_peer(caller, peer, hops);
+    if (hops == 1 && clues_.of_peer()) note_confinement(caller, configuration, peers);
     if (hops == 1) {
       std::vector<std::string> hosts = addresses_in(configuration);
       std::erase_if(hosts,
@@ -133,6 +135,23 @@ class Trail {
     } else if (peers.empty() && !address.empty() && !has_phrase(address, kServiceDomain)) {
       out_.outside = fmt::format(
           "A request fails, and {} belongs to none of the Services that it names.", address);
+    }
+  }
+
+  // The reader may have no right to see the Service, so its full name counts too.
+  void note_confinement(const Case& caller, const std::string& configuration,
+                        const std::vector<Peer>& peers) {
+    std::set<ObjectKey> services;
+    for (const Peer& peer : peers) services.insert(peer.service.key());
+    if (std::ranges::none_of(peers, &Peer::addressed)) {
+      for (const std::string& word : words_of(clues_.errors + " " + configuration)) {
+        const auto service = policy::service_of_host(word);
+        if (service && services.size() < kMaxPeers) services.insert(*service);
+      }
+    }
+    for (const ObjectKey& service : services) {
+      if (out_.confinement.empty())
+        out_.confinement = confinement_note(reader_, caller.workload.key(), service);
     }
   }
 

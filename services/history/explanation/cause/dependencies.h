@@ -16,6 +16,7 @@ struct Dependencies {
   std::vector<ObjectKey> backends;      // the workloads that it calls directly
   bool only_inside = false;             // no peer outside the cluster can be the one that fails
   std::optional<ObjectKey> full_claim;  // its own or a backend's
+  std::string confinement = {};         // a sentence, if that may keep it from a peer
 };
 
 // `witness`: of the caller; may be null. `created`: the revision of the caller's creation.
