@@ -170,6 +170,7 @@ e2e_test(e2e_ingress_rented ${CMAKE_CURRENT_SOURCE_DIR}/e2e/ingress_rented.sh SK
 e2e_test(e2e_calls ${CMAKE_CURRENT_SOURCE_DIR}/e2e/calls.sh SKIP)
 e2e_test(e2e_test_requests ${CMAKE_CURRENT_SOURCE_DIR}/e2e/test_requests.sh SKIP)
 e2e_test(e2e_services ${CMAKE_CURRENT_SOURCE_DIR}/e2e/services.sh SKIP)
+e2e_test(e2e_port_owners ${CMAKE_CURRENT_SOURCE_DIR}/e2e/port_owners.sh SKIP)
 e2e_test(e2e_subscriber ${CMAKE_CURRENT_SOURCE_DIR}/e2e/subscriber.sh SKIP DOWNLOADS)
 e2e_test(e2e_provider ${CMAKE_CURRENT_SOURCE_DIR}/e2e/provider.sh SKIP DOWNLOADS)
 e2e_test(e2e_compose ${CMAKE_CURRENT_SOURCE_DIR}/e2e/compose.sh SKIP)

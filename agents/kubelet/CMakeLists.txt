@@ -8,7 +8,7 @@ add_subdirectory(cri)
 component(kubelet_fake SRCS fake/fake_network.cc fake/fake_runtime.cc DEPS kubus_bus kubus_bytestream)
 component(kubelet EXCEPT main.cc fake probes/edge/socket_network.cc web/access.cc web/web_server.cc
   storage/pool/btrfs_test.cc storage/pool/space_test.cc storage/rsync/rsync_files_test.cc storage/snapshots/snapshots_test.cc storage/standbys/standbys_test.cc storage/backups/backups_test.cc calls/call_meter_test.cc
-  DEPS kubus_kubelet_fake kubus_kubelet_listeners kubus_backups kubus_cri kubus_http kubus_image kubus_kept kubus_node kubus_node_settings kubus_bus kubus_bus_host kubus_bus_kit kubus_bytestream kubus_codec kubus_confinement kubus_object kubus_os kubus_pki kubus_pods kubus_policy kubus_pushed kubus_quantity kubus_request_files kubus_secrets kubus_selectors kubus_settings kubus_storage kubus_system kubus_url kubus_validation
+  DEPS kubus_machine_ports kubus_sockets kubus_kubelet_fake kubus_kubelet_listeners kubus_backups kubus_cri kubus_http kubus_image kubus_kept kubus_node kubus_node_settings kubus_bus kubus_bus_host kubus_bus_kit kubus_bytestream kubus_codec kubus_confinement kubus_object kubus_os kubus_pki kubus_pods kubus_policy kubus_pushed kubus_quantity kubus_request_files kubus_secrets kubus_selectors kubus_settings kubus_storage kubus_system kubus_url kubus_validation
        Boost::json Boost::boost OpenSSL::SSL fmt::fmt
   TEST_DEPS kubus_bus_kit_testing kubus_bus_sim)
 # Apart, so that the simulator and a plan's process don't contain the program.

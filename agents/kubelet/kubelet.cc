@@ -99,7 +99,8 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
            calls_.get(), is_confined(),
            [this](const Object& pod) {
              return reclaimer_ ? reclaimer_->check_start(pod) : Status();
-           }},
+           },
+           [this](const Object& pod) { return port_watch_ ? port_watch_->check(pod) : Status(); }},
           identity_of(options_), [this](const std::string& uid) { on_dirty(uid); },
           [this](const PodWorkers::PodEvent& news) { record(news); }),
       volumes_(ports, client_, recorder_, options_.node.name, options_.state_dir, &pods_),
@@ -113,6 +114,10 @@ Kubelet::Kubelet(bus::Ports ports, Runtime& runtime, Network& network, KubeletOp
   pods_.on_synced([this] { on_pods_synced(); });
   node_.on_progress([this] { workers_.retry_admissions(); });
   node_.on_progress([this] { token_order_.on_node(node_.view({}).first); });
+  if (options_.port_watch.listeners) {
+    port_watch_ = std::make_unique<PortWatch>(ports_.clock, node_, options_.port_watch,
+                                              options_.reserved_ports);
+  }
   protect_state();
   start_mover();
   start_snapshots();

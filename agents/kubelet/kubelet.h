@@ -12,6 +12,7 @@
 #include "agents/kubelet/node/confined_namespaces.h"
 #include "agents/kubelet/node/departure.h"
 #include "agents/kubelet/node/node_agent.h"
+#include "agents/kubelet/node/port_watch.h"
 #include "agents/kubelet/node/usage.h"
 #include "agents/kubelet/offline/last_known.h"
 #include "agents/kubelet/offline/store_link.h"
@@ -76,6 +77,7 @@ struct KubeletOptions {
   std::shared_ptr<TapEdge> tap = {};                     // null: the node measures no calls
   std::shared_ptr<Subvolumes> subvolumes = {};           // null: no snapshots; needs `move_files`
   int64_t fake_pool_bytes = 0;  // with FakeSubvolumes: the pool is a plain directory of this size
+  PortWatchOptions port_watch = {};
 };
 
 class WebAccess;
@@ -151,8 +153,9 @@ class Kubelet {
   std::unique_ptr<DeviceManager> devices_;
   std::unique_ptr<CsiVolumes> csi_;  // null without plugins
   StoreLink store_link_{ports_, client_, pods_};
-  std::unique_ptr<PolicyGate> gate_;  // null without a proxy
-  std::unique_ptr<CallMeter> calls_;  // null without a TapEdge
+  std::unique_ptr<PolicyGate> gate_;       // null without a proxy
+  std::unique_ptr<CallMeter> calls_;       // null without a TapEdge
+  std::unique_ptr<PortWatch> port_watch_;  // null unless the options can list listeners
   PodWorkers workers_;
   std::unique_ptr<Reclaimer> reclaimer_;
   VolumeKeeper volumes_;

@@ -13,6 +13,7 @@
 #include "agents/kubelet/web/web_server.h"
 #include "bus/host/program.h"
 #include "bus/node_heartbeat.h"
+#include "schemas/lib/base/numbers.h"
 #include "services/common/host/image/hosts_file.h"
 #include "services/common/host/node/stop_request.h"
 #include "services/common/host/os/files.h"
@@ -53,6 +54,11 @@ std::string images_port(const std::string& imported_host_file) {
 std::shared_ptr<kubelet::TapEdge> kernel_tap() {
   return std::make_shared<kubelet::TapEdge>(
       kubelet::TapEdge{kubelet::open_tap, kubelet::remove_taps});
+}
+
+void watch_ports(kubelet::PortWatchOptions* options) {
+  options->listeners = agents::own_listeners;
+  options->uptime = std::chrono::seconds(leading_integer<int64_t>(read_or_empty("/proc/uptime")));
 }
 
 // Moves and pauses the Pods while `kubus down` requests it.
@@ -109,6 +115,7 @@ static int run_kubelet(int argc, char** argv) {
     std::filesystem::path credentials = program.values().text("credentials");
     settings.key_file = credentials.replace_filename("kubelet.key").string();
   }
+  watch_ports(&settings.port_watch);
   kubelet::LayerOptions layers{.ports = host.ports(),
                                .socket = settings.runtime_socket,
                                .file = settings.state_dir + "/synced-layers",

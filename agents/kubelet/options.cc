@@ -236,6 +236,7 @@ void declare_options(kubus::Options* options) {
                 "The --id of kubus-proxy; Pods then wait until it enforces their NetworkPolicies",
                 "");
   options->list("reserved-port", "PORT", "TCP port of Kubus, which no Pod gets as a hostPort");
+  options->list("ingress-port", "PORT", "TCP port on which this node serves Ingresses");
   options->text("proxy-state", "DIR", "The --state of kubus-proxy", "");
   options->text("cni-conf-dir", "DIR",
                 "Directory in which a network plugin writes its configuration; the node's status "
@@ -320,6 +321,8 @@ Result<ProgramOptions> read_options(const OptionValues& given) {
     out.kubelet.enforced_file = agents::enforced_pods_file(id);
   for (const std::string& port : given.list("reserved-port"))
     out.kubelet.reserved_ports.push_back(leading_integer<uint16_t>(port));
+  for (const std::string& port : given.list("ingress-port"))
+    out.kubelet.port_watch.of_ingress.push_back(leading_integer<uint16_t>(port));
   out.kubelet.may_mount = true;
   out.kubelet.old_crun = given.flag("old-crun");
   out.kubelet.trial = given.flag("trial");

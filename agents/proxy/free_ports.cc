@@ -98,9 +98,9 @@ void FreePorts::on_timeout() {
 void FreePorts::read_listeners() {
   if (!machine_.listeners) return;
   bus::Instant now = ports_.clock.now();
-  for (const Listener& l : machine_.listeners()) {
+  for (const agents::Listener& l : machine_.listeners()) {
     if (l.address.number == 0 || std::ranges::count(addresses_, ip::text_of(l.address)) > 0)
-      listened_[l.port] = now;
+      listened_[{l.port, l.protocol}] = now;
   }
   std::erase_if(listened_, [&](const auto& port) { return now - port.second > kPortStaysUsed; });
 }

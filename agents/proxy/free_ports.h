@@ -10,15 +10,16 @@
 #include <string>
 #include <vector>
 
-#include "agents/proxy/listeners.h"
 #include "bus/kit/client.h"
 #include "bus/kit/informer.h"
 #include "bus/ports/ports.h"
+#include "services/common/host/sockets/listeners.h"
+#include "services/common/kinds/balancing/node_addresses.h"
 
 namespace kubus::proxy {
 
 struct MachinePorts {
-  std::function<std::vector<Listener>()> listeners = {};  // empty: there are none
+  std::function<std::vector<agents::Listener>()> listeners = {};  // empty: there are none
   std::set<int> of_kubus = {}, of_ingress = {};  // TCP ports, whether or not a program listens
   bool restricts_clients = true;  // whether the dataplane supports loadBalancerSourceRanges
 };

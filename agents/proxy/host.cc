@@ -55,14 +55,4 @@ std::set<ip::Address> own_addresses() {
   return out;
 }
 
-std::vector<Listener> own_listeners() {
-  std::vector<Listener> out;
-  for (std::string_view name : {"tcp", "tcp6", "udp", "udp6"}) {
-    std::ifstream table("/proc/net/" + std::string(name));
-    for (Listener& l : parse_listeners(table, name.starts_with("tcp") ? "TCP" : "UDP"))
-      out.push_back(std::move(l));
-  }
-  return out;
-}
-
 }  // namespace kubus::proxy

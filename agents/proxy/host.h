@@ -3,9 +3,7 @@
 
 #include <set>
 #include <string>
-#include <vector>
 
-#include "agents/proxy/listeners.h"
 #include "schemas/lib/base/ip.h"
 #include "schemas/lib/base/result.h"
 
@@ -18,8 +16,6 @@ Status prepare_host(bool dual_stack);
 
 // Returns the addresses of this machine's interfaces.
 std::set<ip::Address> own_addresses();
-// Returns the TCP and UDP sockets that wait for clients in this machine's network namespace.
-std::vector<Listener> own_listeners();
 
 // Whether the setting in this file of /proc/sys is other than 0.
 bool is_set(const std::string& path);

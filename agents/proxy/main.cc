@@ -73,7 +73,7 @@ proxy::MachinePorts machine_ports(const OptionValues& given, proxy::Mode mode) {
       out.insert(parse_integer<uint16_t>(port).value_or(0));
     return out;
   };
-  return {.listeners = proxy::own_listeners,
+  return {.listeners = agents::own_listeners,
           .of_kubus = numbers("own-port"),
           .of_ingress = numbers("ingress-port"),
           .restricts_clients = mode != proxy::Mode::kIpvs};

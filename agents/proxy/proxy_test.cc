@@ -636,14 +636,14 @@ struct NodeAddressTest : ProxyTest {
                 entry + "]}}");
   }
   void listen(const char* address, const char* protocol = "TCP") {
-    listeners.push_back({ip::parse_address(address).value_or(ip::Address()), {80, protocol}});
+    listeners.push_back({ip::parse_address(address).value_or(ip::Address()), 80, protocol});
   }
   bool served_after(int wait) {
     c.world.run_for(seconds(wait));
     return has("cluster_ports", "10.77.0.1 . tcp . 80") != "none";
   }
 
-  std::vector<Listener> listeners;
+  std::vector<agents::Listener> listeners;
   std::string reported = "nothing";
   std::unique_ptr<bus::Subscription> reports = c.host("cloud").ports().bus.subscribe(
       bus::Subjects(c.client_options("").cluster).heartbeats("balancer"),
@@ -714,8 +714,8 @@ TEST(Listeners, AreTheSocketsThatWaitForClients) {
   auto read = [](const std::string& protocol, const std::string& lines) {
     std::istringstream table("  sl  local_address rem_address   st\n" + lines);
     std::string out;
-    for (const Listener& l : parse_listeners(table, protocol))
-      out += ip::text_of(l.address) + " " + l.port.text() + ";";
+    for (const agents::Listener& l : agents::parse_listeners(table, protocol))
+      out += ip::text_of(l.address) + " " + std::to_string(l.port) + "/" + l.protocol + ";";
     return out;
   };
   EXPECT_EQ(read("TCP",

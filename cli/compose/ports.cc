@@ -6,12 +6,15 @@
 #include <algorithm>
 #include <sstream>
 
+#include "cli/compose/owned.h"
+#include "cli/objects/dependent_steps.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/os/addresses.h"
 #include "services/common/host/os/files.h"
 #include "services/common/kinds/guests/guests.h"
+#include "services/common/kinds/machine_ports/owners.h"
 
 namespace kubus::cli::compose {
 namespace {
@@ -141,6 +144,57 @@ bool is_bound_here(const PublishedPort& port) {
   return false;
 }
 
+// Whether an administrator has assigned the port to a workload of the namespace.
+bool is_assigned(const PublishedPort& port, const PortSurroundings& around) {
+  const std::string key =
+      fmt::format("{}{}-{}", machine_ports::kAssignmentPrefix, port.number, port.protocol);
+  return std::ranges::any_of(around.nodes, [&](const json::value& node) {
+    return text_in(object_in(object_in(node, "metadata"), "annotations"), key)
+        .starts_with(around.ns + "/");
+  });
+}
+
+// Few users may read the nodes, so the store judges a Pod with the port in a dry run.
+Status check_owner(Session& session, const PublishedPort& port, const std::string& ns) {
+  const json::object mapping{{"containerPort", port.number},
+                             {"hostPort", port.number},
+                             {"hostIP", port.address},
+                             {"protocol", port.protocol}};
+  const json::object container{
+      {"name", "c"}, {"image", "none"}, {"ports", json::array{json::value(mapping)}}};
+  ApplyStep step;
+  step.field_manager = kFieldManager;
+  step.manifest.key = {&schema::builtin_kind("", "pods"), ns, "kubus-port-check"};
+  step.manifest.value =
+      json::object{{"apiVersion", "v1"},
+                   {"kind", "Pod"},
+                   {"metadata", json::object{{"name", step.manifest.key.name}}},
+                   {"spec", json::object{{"containers", json::array{json::value(container)}}}}};
+  const auto outcome = dry_run_steps(session, {step}, false).at(0);
+  if (outcome) return {};
+  // `up` is still to create the namespace.
+  if (outcome.error().code == Code::kNotFound && ns != "default")
+    return check_owner(session, port, "default");
+  for (const Cause& cause : outcome.error().causes) {
+    if (cause.reason != machine_ports::kRefusalReason) continue;
+    return Error(Code::kConflict,
+                 fmt::format("{}: {} can't publish its port: {}; nothing was changed", port.place,
+                             port.owner, cause.message));
+  }
+  return {};
+}
+
+// Of a large range, only the first ports are checked.
+Status check_owners(Session& session, const Translation& translation, const std::string& ns) {
+  constexpr size_t kMaxChecks = 20;
+  for (const Workload& workload : translation.workloads) {
+    for (size_t i = 0; i < std::min(workload.ports.size(), kMaxChecks); ++i) {
+      if (Status s = check_owner(session, workload.ports[i], ns); !s) return s;
+    }
+  }
+  return {};
+}
+
 // From elsewhere, nothing shows whether a node serves Ingresses.
 void warn_of_web_ports(const Translation& translation) {
   for (const Workload& workload : translation.workloads) {
@@ -173,7 +227,7 @@ Status check_ports(const Translation& translation, const PortSurroundings& aroun
     for (const PublishedPort& port : w.ports) {
       bool has_it = std::any_of(used.own.begin(), used.own.end(),
                                 [&](const PublishedPort& own) { return covers_port(own, port); });
-      if (has_it || !is_bound_here(port)) continue;
+      if (has_it || is_assigned(port, around) || !is_bound_here(port)) continue;
       if (port.protocol == "TCP" && around.ingress_ports.contains(port.number))
         return Error(Code::kConflict,
                      fmt::format("{}: {} can't publish the port {}/tcp: Kubus serves Ingresses on "
@@ -195,6 +249,7 @@ Status check_ports(Session& session, const Translation& translation, PortSurroun
                   [](const Workload& w) { return w.ports.empty(); }))
     return {};
   if (session.is_remote()) {
+    if (Status s = check_owners(session, translation, around.ns); !s) return s;
     warn_of_web_ports(translation);
   } else if (auto config = read_config(session.layout()); config && config->ingress) {
     around.ingress_ports = {config->ingress_http_port, config->ingress_https_port};

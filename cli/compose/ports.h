@@ -20,7 +20,8 @@ struct PortSurroundings {
 // kConflict, with port, service and line: more Pods need a port than there are nodes, or this
 // machine is a node and one of its programs listens on a port that the project doesn't have yet.
 Status check_ports(const Translation& translation, const PortSurroundings& around);
-// The same with the cluster's nodes and Pods, as far as the user may list them.
+// The same with the cluster's nodes and Pods, as far as the user may list them. From another
+// machine, also if each node has another owner for a port.
 Status check_ports(Session& session, const Translation& translation, PortSurroundings around);
 
 }  // namespace kubus::cli::compose

@@ -24,6 +24,7 @@
   X(nodelifecycle)           \
   X(shutdowns)               \
   X(guestpods)               \
+  X(portowners)              \
   X(podgc)                   \
   X(imagecopies)             \
   X(lastoutputs)             \

@@ -5,7 +5,7 @@
 
 #include "agents/proxy/firewall/placement.h"
 #include "agents/proxy/firewall/pod_nat.h"
-#include "agents/proxy/listeners.h"
+#include "services/common/host/sockets/listeners.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
@@ -26,8 +26,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     KUBUS_CHECK(port.port != 0 && port.pod_port != 0 && port.protocol.size() <= 4);
   for (const char* protocol : {"TCP", "UDP"}) {
     std::istringstream table(text);
-    for (const proxy::Listener& listener : proxy::parse_listeners(table, protocol))
-      KUBUS_CHECK(listener.port.number >= 0 && listener.port.number <= UINT16_MAX);
+    for (const agents::Listener& listener : agents::parse_listeners(table, protocol))
+      KUBUS_CHECK(listener.port >= 0 && listener.port <= UINT16_MAX);
   }
   return 0;
 }

@@ -110,6 +110,10 @@ void NodeAgent::set_measure_calls(const std::string& state) {
   if (std::exchange(report_.measure_calls, state) != state) reconciler_.add(report_.name);
 }
 
+void NodeAgent::set_port_listeners(const std::string& text) {
+  if (std::exchange(report_.port_listeners, text) != text) reconciler_.add(report_.name);
+}
+
 void NodeAgent::announce(nodes::Shutdown step) {
   if (std::exchange(report_.shutdown, step) != step) reconciler_.add(report_.name);
 }

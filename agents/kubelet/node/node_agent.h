@@ -51,6 +51,7 @@ class NodeAgent {
   void set_pool(const PoolReport& pool);
   void set_devices(const DeviceCounts& devices);
   void set_measure_calls(const std::string& state);
+  void set_port_listeners(const std::string& text);
   void announce(nodes::Shutdown step);
   void renew_lease();
   // Returns each heartbeat, if it is set.

@@ -17,6 +17,7 @@
 #include "services/common/host/secrets/sha256.h"
 #include "services/common/kinds/images/pushed.h"
 #include "services/common/kinds/kept/calls.h"
+#include "services/common/kinds/machine_ports/owners.h"
 #include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/os.h"
@@ -161,6 +162,7 @@ json::object annotations_of(const NodeReport& r) {
         r.pool->sizes_are_limits ? storage::kSizesAreLimits : storage::kSizesAreReserved;
   }
   if (!r.allowed_sysctls.empty()) out[nodes::kAllowedSysctls] = r.allowed_sysctls;
+  if (r.port_listeners) out[machine_ports::kListeners] = *r.port_listeners;
   if (r.stream_endpoint.empty()) return out;
   out[stream::kEndpointAnnotation] = r.stream_endpoint;
   if (!r.images_port.empty()) out[pushed::kPortAnnotation] = r.images_port;

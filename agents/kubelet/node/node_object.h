@@ -42,8 +42,9 @@ struct NodeReport {
   std::string allowed_sysctls = {};                          // separated by commas
   std::string images_port = {};                              // of the image server; "": none
   nodes::Shutdown shutdown = nodes::Shutdown::kNone;
-  std::string measure_calls = {};       // see kept::kCallsAnnotation; "": not known yet
-  std::optional<PoolReport> pool = {};  // not set: not known yet
+  std::string measure_calls = {};                  // see kept::kCallsAnnotation; "": not known yet
+  std::optional<PoolReport> pool = {};             // not set: not known yet
+  std::optional<std::string> port_listeners = {};  // see machine_ports::kListeners
 };
 
 // The object to register with: labels, taints and status. The store assigns the Pod network.

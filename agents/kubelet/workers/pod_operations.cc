@@ -90,6 +90,8 @@ void PodWorkers::run_sandbox(const std::string& uid, const Action& action) {
       if (!handler) return on_sandbox_run(uid, handler.error());
       SandboxConfig config = sandbox_config(pod, identity_, attempt);
       if (Status s = check_host_ports(config, identity_); !s) return on_sandbox_run(uid, s.error());
+      if (Status s = check_ports_ && attempt == 0 ? check_ports_(pod) : Status(); !s)
+        return on_sandbox_run(uid, s.error());
       if (Status s = request_docker_resolver(config, identity_); !s)
         return on_sandbox_run(uid, s.error());
       config.runtime_handler = *handler;

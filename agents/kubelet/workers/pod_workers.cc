@@ -98,6 +98,7 @@ PodWorkers::PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty
       node_view_(edges.node_view),
       is_confined_(edges.is_confined),
       check_start_(edges.check_start),
+      check_ports_(std::move(edges.check_ports)),
       identity_(std::move(identity)),
       on_dirty_(std::move(on_dirty)),
       record_(std::move(record)),

@@ -63,6 +63,8 @@ class PodWorkers {
     std::function<bool(std::string_view ns)> is_confined = {};
     // Returns why the Pod's containers must wait.
     std::function<Status(const Object&)> check_start = {};
+    // Returns why a Pod must wait for its first sandbox: another owner has one of its host ports.
+    std::function<Status(const Object&)> check_ports = {};
   };
 
   PodWorkers(bus::Ports ports, Edges edges, Identity identity, OnDirty on_dirty, Record record);
@@ -296,6 +298,7 @@ class PodWorkers {
   std::function<std::pair<Object, bool>(Revision)> node_view_;
   std::function<bool(std::string_view)> is_confined_;
   std::function<Status(const Object&)> check_start_;
+  std::function<Status(const Object&)> check_ports_;
   Identity identity_;
   OnDirty on_dirty_;
   Record record_;

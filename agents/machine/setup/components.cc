@@ -310,6 +310,9 @@ void add_reserved_ports(const ClusterConfig& c, const Layout& layout,
   for (uint16_t port : ports) {
     if (port != 0) words->insert(words->end(), {"--reserved-port", std::to_string(port)});
   }
+  for (uint16_t port : {c.ingress_http_port, c.ingress_https_port}) {
+    if (c.ingress) words->insert(words->end(), {"--ingress-port", std::to_string(port)});
+  }
 }
 
 void add_kubelet_args(const ClusterConfig& c, std::vector<std::string>* words) {

@@ -16,6 +16,7 @@
 #include "services/cloud/provider/nodes_json.h"
 #include "services/cloud/shared/endpoints.h"
 #include "services/common/kinds/guests/guests.h"
+#include "services/common/kinds/machine_ports/owners.h"
 
 namespace kubus::cloud {
 namespace {
@@ -69,6 +70,19 @@ std::vector<std::string> addresses_for(const Object& service, const Object& node
            (!requested.empty() && ip::canonical(requested, family) != address);
   });
   return out;
+}
+
+// A proxy sees neither a workload between two of its Pods, nor a program that is still to start.
+std::string recorded_obstacle(const Object& service, const Object& node) {
+  const auto record = machine_ports::Record::of(node);
+  const std::string name = std::string(service.ns()) + "/service/" + std::string(service.name());
+  for (const machine_ports::Use& use :
+       machine_ports::uses_at(section_of(service, "spec"), addresses_for(service, node), name)) {
+    // Between Services, claim_rank() decides.
+    const auto owner = record.obstacle_to(use);
+    if (owner && owner->kind() != "service") return machine_ports::refusal_by(*owner);
+  }
+  return "";
 }
 
 bool holds(const Object& service, const Port& port) {
@@ -137,7 +151,9 @@ OnNodes::OnNodes(Shared& shared, std::optional<BalancerClass> own)
   if (!own_) return;
   shared_.nodes.on_change([this](const kit::Informer::Change& c) {
     if (c.before && !c.now) reports_.erase(std::string(c.before.name()));
-    if (!c.before || usable_addresses(c.before) != usable_addresses(c.now)) add_all(revision_of(c));
+    if (!c.before || usable_addresses(c.before) != usable_addresses(c.now) ||
+        machine_ports::Record::of(c.before) != machine_ports::Record::of(c.now))
+      add_all(revision_of(c));
   });
   slices_.on_change([this](const kit::Informer::Change& c) {
     Object service = find(shared_.services, service_of_slice(c.now ? c.now : c.before));
@@ -238,6 +254,7 @@ std::optional<std::string> OnNodes::obstacle_at(const Object& service, const Obj
   std::string request = balancing::request_of(service);
   if (report == reports_.end() || !report->second.contains(request)) return std::nullopt;
   std::string_view text = text_in(report->second, request);
+  if (text.empty()) return recorded_obstacle(service, node);
   return std::string(text.size() > kMaxObstacleBytes ? "its report is malformed" : text);
 }
 

@@ -7,6 +7,7 @@
 #include "schemas/lib/base/flat_fields.h"
 #include "schemas/lib/base/strings.h"
 #include "schemas/meta/v1/meta_generated.h"
+#include "services/common/kinds/machine_ports/owners.h"
 #include "services/history/diagnosis/diagnose.h"
 
 namespace kubus::controllers::problems {
@@ -48,11 +49,16 @@ std::string owner_topic(std::string_view ns, std::string_view uid) {
   return uid.empty() ? "" : fmt::format("owner/{}/{}", ns, uid);
 }
 
+constexpr const char* kPortConflictsTopic = "port conflicts";
+
 // Returns the group that the object belongs to; "" : none.
 std::string group_topic(const Object& object) {
   if (!object) return "";
   if (object.kind().builtin_name() == "Event")
     return warnings_topic(object.ns(), object.field("involvedObject.uid").value_or(""));
+  if (object.kind().builtin_name() == "Node" &&
+      !machine_ports::Record::of(object).conflicts().empty())
+    return kPortConflictsTopic;
   if (object.kind().builtin_name() != "EndpointSlice")
     return owner_topic(object.ns(), diagnosis::controller_uid(object));
   return slices_topic(object.ns(), object.label("kubernetes.io/service-name").value_or(""));
@@ -309,6 +315,10 @@ std::optional<int64_t> CachedView::failing_calls(const Object& workload) {
   const auto& alarm = call_alarms_.of(workload).alarm();
   if (!alarm) return std::nullopt;
   return alarm->since;
+}
+
+diagnosis::View::Objects CachedView::nodes_with_port_conflicts() {
+  return members(kPortConflictsTopic);
 }
 
 // With the indexes, the diagnosis of one subject needs no list.

@@ -48,6 +48,7 @@ class CachedView : public diagnosis::View, public diagnosis::Indexes {
   int64_t deleted_at(const ObjectKey& key) override;
   std::optional<diagnosis::BadRequests> bad_requests(const Object& route) override;
   std::optional<int64_t> failing_calls(const Object& workload) override;
+  Objects nodes_with_port_conflicts() override;
   RequestAlarms& alarms() { return alarms_; }
   CallAlarms& call_alarms() { return call_alarms_; }
 

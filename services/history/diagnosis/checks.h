@@ -39,6 +39,9 @@ Verdict check_route(View& view, const Object& route, bool consequences);
 // For an Ingress or a Gateway.
 Verdict check_acme(View& view, const Object& requester);
 Verdict check_node(View& view, const Object& node);
+Verdict check_ports_of_node(const Object& node);
+// For an Ingress or a Gateway.
+Verdict check_ports_of_site(View& view, const Object& subject);
 Verdict check_store(View& view, const Object& ns);
 Verdict check_backups(View& view, const Object& report);
 Verdict check_claim_backup(const Object& claim);

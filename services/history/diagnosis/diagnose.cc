@@ -60,7 +60,10 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   }
   if (kind == "ClusterSettings") return check_settings(subject);
   if (kind == "Subscription") return check_subscription(view, subject);
-  if (kind == "Node") return check_node(view, subject);
+  if (kind == "Node") {
+    Verdict of_health = check_node(view, subject);
+    return of_health ? of_health : check_ports_of_node(subject);
+  }
   if (kind == "Namespace") return check_store(view, subject);
   if (kind == "HorizontalPodAutoscaler") return check_autoscaler(view, subject);
   if (kind == "ConfigMap" && backups::is_report(subject)) return check_backups(view, subject);
@@ -102,7 +105,7 @@ std::string_view name_of(Reason reason) {
       "BackupInconsistent", "RequestsFailing", "PagesMissing",      "RequestsSlow",
       "NotServed",          "SettingRefused",  "CertificateFailed", "NotDelivering",
       "CallsFailing",       "VolumeAtRisk",    "StandbyAtRisk",     "Reverted",
-      "GuardFailed",        "NodeCloned",      "HostConflict"};
+      "GuardFailed",        "PortConflict",    "NodeCloned",        "HostConflict"};
   static_assert(std::size(kNames) == static_cast<size_t>(Reason::kHostConflict) + 1);
   return kNames[static_cast<size_t>(reason)];
 }

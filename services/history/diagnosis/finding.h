@@ -54,6 +54,7 @@ enum class Reason : uint8_t {
   kStandbyAtRisk,      // of the claim whose name the VolumeStandby has
   kReverted,           // this and the next: of a Guard, only for the controller of Problems
   kGuardFailed,
+  kPortConflict,  // of a node, an Ingress or a Gateway
   kNodeCloned,
   kHostConflict,  // of an Ingress or route that serves a host of another namespace
 };

@@ -28,6 +28,7 @@ class Indexes {
   virtual int64_t deleted_at(const ObjectKey& key) = 0;
   virtual std::optional<BadRequests> bad_requests(const Object& route) = 0;
   virtual std::optional<int64_t> failing_calls(const Object& workload) = 0;
+  virtual View::Objects nodes_with_port_conflicts() = 0;
 };
 
 // Returns the metadata of a Pod, or of a workload's template for Pods; null if there is none.

@@ -172,6 +172,7 @@ Verdict check_gateway(View& view, const Object& gateway) {
         return out;
     }
   }
+  if (Verdict conflict = check_ports_of_site(view, gateway)) return conflict;
   return check_acme(view, gateway);
 }
 
@@ -241,6 +242,7 @@ Verdict check_route(View& view, const Object& route, bool consequences) {
     value whole = codec::to_value(route.kind(), route.bytes());
     Verdict refusal =
         is_ingress ? check_class(view, route, whole) : check_parents(view, route, whole);
+    if (!refusal && is_ingress) refusal = check_ports_of_site(view, route);
     refuses |= refusal.has_value();
     if (refusal) found = refusal;
   }

@@ -61,6 +61,7 @@ std::string_view words_of(diagnosis::Reason reason) {
                                                 "Standby at risk",
                                                 "Reverted",
                                                 "Failed",
+                                                "Port conflict",
                                                 "Cloned",
                                                 "Host conflict"};
   static_assert(std::size(kWords) == static_cast<size_t>(diagnosis::Reason::kHostConflict) + 1);

@@ -144,6 +144,8 @@ Standing standing_of(diagnosis::View& view, const Object& object) {
   if (out.finding && out.finding->reason == Reason::kStandbyAtRisk) out.finding.reset();
   // Such a node works too.
   if (out.finding && out.finding->reason == Reason::kNodeCloned) out.finding.reset();
+  // No revert of a site frees its port.
+  if (out.finding && out.finding->reason == Reason::kPortConflict) out.finding.reset();
   // Only the next backup shows whether a change has helped.
   if (out.finding && out.finding->reason == Reason::kBackupInconsistent) out.finding.reset();
   // DNS and the CA take their own time, and no revert brings a certificate.

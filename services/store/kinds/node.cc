@@ -4,6 +4,7 @@
 #include "schemas/lib/codec/value_set.h"
 #include "schemas/lib/quantity.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/machine_ports/owners.h"
 #include "services/store/kinds/kinds.h"
 
 namespace kubus::store::kinds {
@@ -11,6 +12,18 @@ namespace {
 
 constexpr std::string_view kNotReady = "node.kubernetes.io/not-ready";
 constexpr std::string_view kUninitialized = "node.cloudprovider.kubernetes.io/uninitialized";
+
+void check_port_assignments(const json::object& annotations, FieldErrors* errors) {
+  for (const auto& [key, value] : annotations) {
+    const std::string name(key);
+    if (!name.starts_with(machine_ports::kAssignmentPrefix) ||
+        machine_ports::assignment_in(name, text_of(value)))
+      continue;
+    errors->invalid("metadata.annotations[" + name + "]", value,
+                    "write it like ports.kubus.io/80-TCP=machine, or name a workload like "
+                    "ports.kubus.io/80-TCP=NAMESPACE/deployment/NAME");
+  }
+}
 
 class Node final : public KindBehaviour {
  public:
@@ -47,6 +60,7 @@ class Node final : public KindBehaviour {
     const json::object& spec = object_in(object, "spec");
     check_ranges(array_in(spec, "podCIDRs"), errors);
     check_taints(array_in(spec, "taints"), errors);
+    check_port_assignments(object_in(object_in(object, "metadata"), "annotations"), errors);
     for (const char* key : {"capacity", "allocatable"})
       check_amounts(object_in(object_in(object, "status"), key), joined("status", key), errors);
     if (before == nullptr) return;

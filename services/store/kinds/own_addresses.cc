@@ -7,6 +7,7 @@
 
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/admission/values.h"
+#include "services/common/kinds/machine_ports/owners.h"
 #include "services/common/kinds/nodes/control_plane.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/common/kinds/settings/cluster_settings.h"
@@ -100,6 +101,43 @@ bool takes_visitors(const Context& ctx, const json::value& port) {
   return !address.empty() && (own.empty() || own == "0.0.0.0" || own == address);
 }
 
+// Returns the refusal of the first use whose port belongs to the machine or another namespace.
+Status check_uses(const Context& ctx, const json::object& object, const char* field,
+                  const machine_ports::Uses& uses, const Object& node) {
+  if (uses.empty()) return {};
+  const auto record = machine_ports::Record::of(node);
+  for (const machine_ports::Use& use : uses) {
+    const auto owner = record.foreign_obstacle_to(use);
+    if (!owner) continue;
+    const std::string why =
+        "on node " + std::string(node.name()) + ", " + machine_ports::refusal_by(*owner);
+    Error out = forbidden(ctx.kind, object, std::string(field) + ": " + why);
+    out.causes.push_back({std::string(machine_ports::kRefusalReason), why, field});
+    return out;
+  }
+  return {};
+}
+
+Status check_owners_of_external_ips(const Context& ctx, const json::object* before,
+                                    const json::object& service) {
+  const json::object& spec = object_in(service, "spec");
+  if (array_in(spec, "externalIPs").empty()) return {};
+  const json::object old = before != nullptr ? object_in(*before, "spec") : json::object();
+  if (spec == old) return {};
+  const std::string owner = std::string(ctx.ns) + "/service/";
+  for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
+    auto uses = [&](const json::object& of) {
+      return machine_ports::uses_at(of, machine_ports::external_addresses_on(of, node), owner);
+    };
+    machine_ports::Uses added = uses(spec);
+    const machine_ports::Uses former = uses(old);
+    const std::set<machine_ports::Use> known(former.begin(), former.end());
+    std::erase_if(added, [&](const machine_ports::Use& use) { return known.contains(use); });
+    if (Status s = check_uses(ctx, service, "spec.externalIPs", added, node); !s) return s;
+  }
+  return {};
+}
+
 }  // namespace
 
 std::optional<AddressOwner> owner_of_address(const Context& ctx, std::string_view address) {
@@ -113,7 +151,7 @@ Status check_external_ips(const Context& ctx, const json::object* before,
   if (before != nullptr) {
     for (const ExternalPort& known : external_tcp_ports(*before)) added.erase(known);
   }
-  if (added.empty()) return {};
+  if (added.empty()) return check_owners_of_external_ips(ctx, before, service);
   // A Service can have thousands of addresses, so these are read only once.
   std::set<std::string> addresses;
   for (const ExternalPort& one : added) addresses.insert(one.address);
@@ -135,7 +173,24 @@ Status check_external_ips(const Context& ctx, const json::object* before,
       return refusal("the control plane");
     }
   }
-  return {};
+  return check_owners_of_external_ips(ctx, before, service);
+}
+
+Status check_port_owners(const Context& ctx, const json::object& pod) {
+  const json::object& spec = object_in(pod, "spec");
+  const machine_ports::Uses uses = machine_ports::uses_in(spec, std::string(ctx.ns) + "/pod/");
+  if (uses.empty()) return {};
+  const KindInfo& nodes = schema::builtin_kind("", "nodes");
+  if (const std::string name = string_in(spec, "nodeName"); !name.empty())
+    return check_uses(ctx, pod, "hostPort", uses,
+                      ctx.lookup.get({&nodes, "", name}).value_or(Object()));
+  if (!array_in(object_in(pod, "metadata"), "ownerReferences").empty()) return {};
+  Status out;
+  for (const Object& node : ctx.lookup.all(nodes)) {
+    out = check_uses(ctx, pod, "hostPort", uses, node);
+    if (out) break;
+  }
+  return out;
 }
 
 Status check_visitors_ports(const Context& ctx, const json::object& pod) {

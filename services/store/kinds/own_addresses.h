@@ -19,5 +19,9 @@ Status check_external_ips(const Context& ctx, const json::object* before,
 // kForbidden: a hostPort of the new Pod would get the visitors of ClusterSettings' ingressAddress.
 // A namespace that enforces the Pod Security level "privileged" is exempt.
 Status check_visitors_ports(const Context& ctx, const json::object& pod);
+// kForbidden: a host port of the new Pod belongs to the machine or to another namespace, on the
+// node that the Pod names, or on all nodes if the Pod has no controller. Others wait for the
+// scheduler.
+Status check_port_owners(const Context& ctx, const json::object& pod);
 
 }  // namespace kubus::store::kinds

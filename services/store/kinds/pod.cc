@@ -88,6 +88,7 @@ class Pod : public KindBehaviour {
                  const json::object& object) const override {
     if (Status s = enforce_pod_security(ctx, before, object); !s || before != nullptr) return s;
     if (Status s = check_visitors_ports(ctx, object); !s) return s;
+    if (Status s = check_port_owners(ctx, object); !s) return s;
     return check_pod_limits(ctx, object);
   }
 

@@ -51,7 +51,8 @@ inline bool is_outage(std::string_view kind, std::string_view reason, std::strin
 
 // Returns whether it is an outage, or visitors get errors.
 inline bool is_critical(std::string_view kind, std::string_view reason, std::string_view impact) {
-  return is_outage(kind, reason, impact) || reason == "RequestsFailing" || reason == "NotServed";
+  return is_outage(kind, reason, impact) || reason == "RequestsFailing" || reason == "NotServed" ||
+         (reason == "PortConflict" && kind != "Node");
 }
 
 // Leases in kube-system. The sender renews the first, and the controllers copy its renewTime to the

@@ -249,6 +249,7 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
     return {.by_hand = "choose another host, or ask its namespace to share it"};
   }
   if (finding.reason == kStoreFull) return describe_full_store(reader, finding.subject, out);
+  if (finding.reason == kPortConflict) return {};
   if (finding.reason == kBackupInconsistent) return {};  // no change has caused it
   if (finding.reason == kBackupFailed || finding.reason == kBackupOverdue) {
     // The report isn't the cause, and all of its message matters.

@@ -175,6 +175,10 @@ std::string advice_for(const Case& problem) {
       return fmt::format(
           "correct what it reports, then run `kubus subscribe --test --name {} -n {}`",
           finding.subject.name, finding.subject.ns);
+    case Reason::kPortConflict:
+      return "give that owner another port, or `x-kubus-domain: HOST` in Compose. An administrator "
+             "can take the port from it with `kubus annotate node NODE "
+             "ports.kubus.io/PORT-TCP=machine`";
     case Reason::kSettingRefused:
       return "correct the setting with `kubus edit clustersettings cluster`";
     case Reason::kStoreFull:

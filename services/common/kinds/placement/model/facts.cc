@@ -65,6 +65,7 @@ Facts facts_of(const Object& node, Names& names) {
   // Simulated nodes have no byte streams, and run any image.
   out.lacks_pushed_images =
       node.annotation(stream::kEndpointAnnotation) && !node.annotation(pushed::kPortAnnotation);
+  out.port_owners = machine_ports::Record::of(node);
   out.zone = node.label("topology.kubernetes.io/zone").value_or("");
   if (const auto* spec = node.as<core::v1::Node>()->spec()) {
     out.unschedulable = spec->unschedulable().value_or(false);

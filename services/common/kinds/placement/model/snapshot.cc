@@ -25,6 +25,7 @@ ChangeSet difference(const Facts& before, const Facts& now) {
   if (before.taints != now.taints) out |= kTaints;
   if (before.lacks_pushed_images && !now.lacks_pushed_images) out |= kSchedulable;
   if (before.unschedulable && !now.unschedulable) out |= kSchedulable;
+  if (before.port_owners != now.port_owners) out |= kPortsFreed;
   if (allocatable_changed(before, now)) out |= kAllocatable;
   return out;
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "schemas/lib/object.h"
+#include "services/common/kinds/machine_ports/owners.h"
 #include "services/common/kinds/placement/model/demand.h"
 #include "services/common/kinds/placement/model/load.h"
 #include "services/common/kinds/placement/model/names.h"
@@ -27,7 +28,7 @@ enum ChangeKind : uint32_t {
   kSchedulable = 8,      // uncordoned
   kAllocatable = 16,     // grew
   kResourcesFreed = 32,  // by a Pod that left
-  kPortsFreed = 64,      // by the same
+  kPortsFreed = 64,      // by the same, or by its owner
   kPodAdded = 128,       // for Pods whose nodes depend on other Pods
   kPodRemoved = 256,     // for the same
   kNodeRemoved = 512,
@@ -61,6 +62,7 @@ struct Facts {
   std::vector<std::pair<NameId, int64_t>> images;  // bytes of each, sorted
   Extended extended;                               // allocatable of other resources, sorted
   Amounts allocatable{};
+  machine_ports::Record port_owners;
   friend bool operator==(const Facts&, const Facts&) = default;
 
   std::optional<NameId> label(NameId key) const;

@@ -4,7 +4,7 @@ namespace kubus::scheduler {
 
 // Each is defined in the file of its name.
 std::unique_ptr<Plugin> node_unschedulable(), taint_toleration(), node_affinity(), node_os(),
-    node_ports(), node_resources_fit(), node_resources_balanced(), image_locality(),
+    port_owners(), node_ports(), node_resources_fit(), node_resources_balanced(), image_locality(),
     volume_binding(), pushed_images(), guest_limits();
 
 Profile default_profile() {
@@ -15,6 +15,7 @@ Profile default_profile() {
   out.add(node_os());
   out.add(guest_limits());
   out.add(pushed_images());
+  out.add(port_owners());
   out.add(node_ports());
   out.add(node_resources_fit());
   out.add(volume_binding());

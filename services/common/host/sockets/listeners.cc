@@ -1,11 +1,12 @@
-#include "agents/proxy/listeners.h"
+#include "services/common/host/sockets/listeners.h"
 
 #include <array>
 #include <charconv>
+#include <fstream>
 #include <optional>
 #include <sstream>
 
-namespace kubus::proxy {
+namespace kubus::agents {
 namespace {
 
 template <class Number>
@@ -43,9 +44,19 @@ std::vector<Listener> parse_listeners(std::istream& table, const std::string& pr
     // Listening sockets come first, and there may be very many connections.
     if (tcp && state != kListening) break;
     auto address = socket_table_address(local.substr(0, colon));
-    if (address && (tcp || state == kUnconnected)) out.push_back({*address, {port, protocol}});
+    if (address && (tcp || state == kUnconnected)) out.push_back({*address, port, protocol});
   }
   return out;
 }
 
-}  // namespace kubus::proxy
+std::vector<Listener> own_listeners() {
+  std::vector<Listener> out;
+  for (std::string_view name : {"tcp", "tcp6", "udp", "udp6"}) {
+    std::ifstream table("/proc/net/" + std::string(name));
+    for (Listener& l : parse_listeners(table, name.starts_with("tcp") ? "TCP" : "UDP"))
+      out.push_back(std::move(l));
+  }
+  return out;
+}
+
+}  // namespace kubus::agents

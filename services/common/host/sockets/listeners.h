@@ -1,4 +1,4 @@
-// The sockets on which programs of this machine wait for clients. Pure.
+// The sockets on which programs of this machine wait for clients.
 #pragma once
 
 #include <istream>
@@ -6,17 +6,19 @@
 #include <vector>
 
 #include "schemas/lib/base/ip.h"
-#include "services/common/kinds/balancing/node_addresses.h"
 
-namespace kubus::proxy {
+namespace kubus::agents {
 
 struct Listener {
   ip::Address address;  // with the number 0: all addresses
-  balancing::Port port;
+  int port = 0;
+  std::string protocol;  // "TCP" or "UDP"
 };
 
 // Reads a table such as /proc/net/tcp or /proc/net/udp6. `protocol`: "TCP" or "UDP". Skips
 // connected sockets and malformed lines. IPv4 addresses in IPv6 sockets are returned as IPv4.
 std::vector<Listener> parse_listeners(std::istream& table, const std::string& protocol);
+// Returns the TCP and UDP sockets that wait for clients in this machine's network namespace.
+std::vector<Listener> own_listeners();
 
-}  // namespace kubus::proxy
+}  // namespace kubus::agents

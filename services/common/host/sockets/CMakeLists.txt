@@ -1,0 +1,1 @@
+component(sockets DEPS kubus_base)
