@@ -104,7 +104,7 @@ eventually 60 third get 80
 eventually_gone 60 kubus get problem ingress.site -n ann
 kubus annotate node a ports.kubus.io/80-TCP- ports.kubus.io/8080-TCP- >/dev/null
 publish 80
-refuse 'belongs to the Ingress (publish another port or use an Ingress: in Compose that is `x-kubus-domain: HOST`)' as bob compose up
+refuse "belongs to the Ingress (publish another port or use an Ingress: in Compose that is \`x-kubus-domain: HOST\`)" as bob compose up
 
 say "a port is free once its workload is gone, and a load balancer keeps it"
 service ann balancer 8080 "type: LoadBalancer" >/dev/null
