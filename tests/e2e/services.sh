@@ -4,7 +4,8 @@
 source "$(dirname "$0")/lib.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 
-start_node "$@"
+# Even without exclusive ports, no Pod gets a port of Kubus.
+start_node --exclusive-ports off "$@"
 kubus image import "$bin/../images/web.tar" >/dev/null
 cp "$here/echo.py" "$work/echo.py"
 # udp ADDRESS PORT: the answer to a datagram.
