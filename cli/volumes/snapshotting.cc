@@ -76,8 +76,10 @@ Result<Object> snapshot_before_command(Session& session, const ObjectKey& claim,
   make_object(manifest, "spec")["heldUntil"] =
       codec::format_time(session.now_ns() / std::nano::den + held / std::chrono::seconds(1));
   auto taken = take_snapshot(session, claim.ns, manifest, Deadline(session, kMaxSnapshotWait));
-  if (taken)
-    fmt::print(stderr, "localsnapshot/{} has pvc/{} {}\n", taken->name(), claim.name, note);
+  if (!taken) return taken;
+  fmt::print(stderr, "localsnapshot/{} has pvc/{} {}\n", taken->name(), claim.name, note);
+  if (const std::string risk = snapshots::Snapshot(*taken).message; !risk.empty())
+    fmt::print(stderr, "warning: {}. `kubus undo --with-data` is then impossible\n", risk);
   return taken;
 }
 

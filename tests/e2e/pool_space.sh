@@ -68,6 +68,9 @@ is_limited() { btrfs qgroup show -rf --raw "$neighbour" | awk 'NR == 3 && $4 < 2
 eventually 20 yes is_limited
 refuse "quota exceeded" write "$neighbour/junk" 512
 write "$data/more" 15
+eventually 90 "its largest volume is pvc/neighbour in next-door" problem
+kubus apply -f - >/dev/null <<<"{apiVersion: kubus.io/v1, kind: LocalSnapshot, metadata: {name: doomed}, spec: {claim: data, reason: Release}}"
+eventually 30 "may delete it at any moment" kubus events localsnapshot/doomed -o json
 rm "$neighbour/junk" "$data"/{more,table}
 
 say "a deleted claim returns from its snapshot"

@@ -53,21 +53,6 @@ PoolReport maintain_pool(const std::string& state_dir, const std::set<std::strin
   return {std::max<int64_t>(space->total - bytes_without_share(pool, volumes), 1)};
 }
 
-void add_shortage(const SnapshotKeeper& snapshots, PoolReport* report) {
-  if (snapshots.shortage() == PoolShortage::kNone) return;
-  report->reason = nodes::kPoolNearlyFull;
-  std::vector<std::string> names;
-  for (const Holder& holder : snapshots.largest_set_aside()) names.push_back(describe(holder));
-  if (snapshots.shortage() == PoolShortage::kSetAside) {
-    report->message = fmt::format("{}{}", nodes::kPoolSetAside, fmt::join(names, ", "));
-    return;
-  }
-  report->message = fmt::format("{}{} %, or leaves no room to rewrite its claims",
-                                nodes::kPoolUsedTo, storage::kTightPercent);
-  if (!names.empty())
-    report->message += fmt::format("; its set-aside files include {}", fmt::join(names, ", "));
-}
-
 }  // namespace
 
 PoolWatch::PoolWatch(bus::Ports ports, Edges edges, std::string state_dir)
@@ -99,12 +84,37 @@ void PoolWatch::on_report(PoolReport report) {
   await_survey_until_ = {};
   timer_ =
       ports_.clock.after(bus::to_full_second(ports_.clock, kCheckPoolEvery), [this] { check(); });
-  if (report.bytes > 0 && edges_.snapshots != nullptr) add_shortage(*edges_.snapshots, &report);
+  if (report.bytes > 0 && edges_.snapshots != nullptr) add_shortage(&report);
   edges_.node.set_pool(report);
   const bool was_usable = std::exchange(usable_, report.bytes > 0);
   if (usable_ && !was_usable) edges_.on_usable();
   if (usable_ && !measuring_) measure_volumes();
   if (usable_ && !compacting_ && ports_.clock.now() >= compact_at_) compact();
+}
+
+void PoolWatch::add_shortage(PoolReport* report) const {
+  const SnapshotKeeper& snapshots = *edges_.snapshots;
+  if (snapshots.shortage() == PoolShortage::kNone) return;
+  report->reason = nodes::kPoolNearlyFull;
+  std::vector<std::string> names;
+  for (const Holder& holder : snapshots.largest_set_aside()) names.push_back(describe(holder));
+  if (snapshots.shortage() == PoolShortage::kSetAside) {
+    report->message = fmt::format("{}{}", nodes::kPoolSetAside, fmt::join(names, ", "));
+    return;
+  }
+  report->message = fmt::format("{}{} %, or leaves no room to rewrite its claims",
+                                nodes::kPoolUsedTo, storage::kTightPercent);
+  // In twentieths of the pool, so that claims of a similar size don't take turns in the Node.
+  auto size_of = [&](const auto& one) { return one.second.use.extent_bytes * 20 / report->bytes; };
+  const auto largest = std::ranges::max_element(measured_, {}, size_of);
+  if (largest != measured_.end() && size_of(*largest) > 0) {
+    const auto& [volume, one] = *largest;
+    const Holder holder = one.is_bound ? Holder{Holder::Kind::kClaim, one.ns, one.claim}
+                                       : Holder{Holder::Kind::kKeptVolume, "", volume};
+    report->message += "; its largest volume is " + describe(holder);
+  }
+  if (!names.empty())
+    report->message += fmt::format("; its set-aside files include {}", fmt::join(names, ", "));
 }
 
 // An attempt writes to the pool, so one that has gained nothing isn't repeated on the same state.
@@ -151,6 +161,7 @@ void PoolWatch::measure_volumes() {
     one.capacity = storage::capacity_of(volume).units();
     const std::string claim = storage::claim_key_of(volume);
     one.ns = claim.substr(0, claim.find('/'));
+    one.claim = claim.substr(claim.find('/') + 1);
     one.is_bound = storage::phase_of(volume) == "Bound";
   }
   measuring_ = true;

@@ -27,7 +27,7 @@ class PoolWatch {
 
  private:
   struct Measured {
-    std::string directory, ns;
+    std::string directory, ns, claim;
     int64_t capacity = 0;
     bool is_bound = false;
     storage::PooledUse use;
@@ -41,6 +41,7 @@ class PoolWatch {
 
   void check();
   void on_report(PoolReport report);
+  void add_shortage(PoolReport* report) const;
   void measure_volumes();
   static void set_quotas(const agents::PoolLayout& pool, const MeasuredVolumes& volumes);
   void compact();

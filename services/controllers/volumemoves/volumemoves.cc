@@ -47,7 +47,8 @@ std::string success_message(const moves::Move& move) {
   if (move.source == move.target) out = "converted on " + move.source;
   if (!first.new_class.empty())
     out += fmt::format("; pvc/{} now has the class {}", first.claim, first.new_class);
-  if (std::ranges::any_of(move.volumes, &moves::Volume::from_pool))
+  // A standby has copies of the recent ones.
+  if (move.standby.empty() && std::ranges::any_of(move.volumes, &moves::Volume::from_pool))
     out += "; snapshots stay in the pool of " + move.source +
            ", where they can be cloned but not reverted to";
   return out;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "services/common/kinds/storage/pools.h"
@@ -83,11 +84,22 @@ std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<Qu
   }
   if (counts.size() < 2 || demand <= percent_of(space, storage::kTightPercent)) return out;
   const int64_t tenth = space.total / 10;
+  auto part_of = [&](const QuotaUse& claim) {
+    return tenth / std::ssize(counts) / counts[claim.ns];
+  };
+  auto is_lowered = [](const QuotaUse& claim) {
+    return claim.quota > 0 && claim.quota < storage::quota_of_size(claim.size);
+  };
+  std::set<std::string> spent;  // namespaces, whose further claims get no part
+  for (const QuotaUse& claim : claims) {
+    if (is_lowered(claim) && claim.quota - claim.used < part_of(claim) / 2) spent.insert(claim.ns);
+  }
   for (size_t i = 0; i < claims.size(); ++i) {
     const QuotaUse& claim = claims[i];
-    const int64_t part = tenth / std::ssize(counts) / counts[claim.ns];
-    const int64_t room = space.available - (tenth - part);
-    const int64_t own = std::min(claim.used + part, claim.quota > 0 ? claim.quota : INT64_MAX);
+    int64_t own = claim.used + part_of(claim);
+    if (is_lowered(claim)) own = std::min(own, claim.quota);
+    if (!is_lowered(claim) && spent.contains(claim.ns)) own = claim.used + 1;
+    const int64_t room = space.available - (tenth - part_of(claim));
     out[i] = std::min(out[i], std::max(claim.used + room, own));
   }
   return out;

@@ -110,6 +110,13 @@ TEST(PoolQuotas, ClaimsOfOneNamespaceShareItsPart) {
   EXPECT_EQ(plan_quotas({1000, 10}, claims), (std::vector<int64_t>{125, 125, 150}));
 }
 
+TEST(PoolQuotas, AFurtherClaimGetsNoNewPart) {
+  EXPECT_EQ(
+      plan_quotas({1000, 50},
+                  {{"shop", 5000, 850, 850}, {"shop", 5000, 0, 10'000}, {"blog", 5000, 100, 150}}),
+      (std::vector<int64_t>{850, 1, 150}));
+}
+
 TEST(PoolChunks, LeaveRoomForMetadata) {
   auto plan = [](int64_t allocated, int64_t free_in_data, int64_t metadata, int64_t used) {
     return plan_chunks({1000 * kMegabyte, allocated * kMegabyte, free_in_data * kMegabyte,

@@ -80,9 +80,12 @@ void SnapshotKeeper::report_ready(kit::Pass& pass, const Object& object, Snapsho
   record.released_at = 0;
   update(record);
   if (snapshot.phase == snapshots::Phase::kReady) return;
+  boost::json::value message;
+  if (snapshots::is_automatic(record.reason) && pool_.pressure == PoolPressure::kShort)
+    message = "its pool is nearly full, so the node may delete it at any moment";
   write_snapshot_status(pass, object,
                         {{"phase", snapshots::name_of(snapshots::Phase::kReady)},
-                         {"message", nullptr},
+                         {"message", message},
                          {"time", codec::format_time(record.time)},
                          {"volumes", snapshots::value_of(record.volumes)}});
 }

@@ -115,7 +115,8 @@ std::vector<Holder> SnapshotKeeper::largest_set_aside() const {
   constexpr size_t kMaxNamed = 3;
   std::vector<std::pair<int64_t, std::string>> by_size;
   for (const auto& [id, bytes] : pool_.set_aside_bytes) {
-    if (records_.contains(id)) by_size.emplace_back(bytes, id);
+    // Nobody should give up files that would free next to nothing.
+    if (records_.contains(id) && bytes > pool_.space.total / 200) by_size.emplace_back(bytes, id);
   }
   std::ranges::sort(by_size, std::greater());
   by_size.resize(std::min(by_size.size(), kMaxNamed));

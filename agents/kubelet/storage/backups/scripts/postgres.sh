@@ -4,7 +4,7 @@
 # ask SQL: sets $answer to the first line of the result, in the session of copy_by_sql.
 ask() {
   if printf '%s\n' "$1" >&4 && read -r answer <&5; then return; fi
-  fail "it allows neither replication, for which pg_hba.conf needs a line, nor a backup by the superuser $PGUSER with POSTGRES_PASSWORD"
+  fail "it allows neither replication, for which pg_hba.conf needs a line, nor a backup by the superuser $PGUSER with POSTGRES_PASSWORD; if its user has another name, set POSTGRES_USER"
 }
 
 # copy_entry PATH FOLDER: copies a file or folder, of which the server may delete parts meanwhile.
