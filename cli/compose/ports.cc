@@ -185,11 +185,15 @@ Status check_owner(Session& session, const PublishedPort& port, const std::strin
 }
 
 // Of a large range, only the first ports are checked.
-Status check_owners(Session& session, const Translation& translation, const std::string& ns) {
+Status check_owners(Session& session, const Translation& translation,
+                    const PortSurroundings& around) {
   constexpr size_t kMaxChecks = 20;
+  const PortsInUse used = ports_in_use(translation, around);
   for (const Workload& workload : translation.workloads) {
+    // The program that listens may be the container that is replaced.
+    if (used.on_host.contains(workload.service)) continue;
     for (size_t i = 0; i < std::min(workload.ports.size(), kMaxChecks); ++i) {
-      if (Status s = check_owner(session, workload.ports[i], ns); !s) return s;
+      if (Status s = check_owner(session, workload.ports[i], around.ns); !s) return s;
     }
   }
   return {};
@@ -248,19 +252,20 @@ Status check_ports(Session& session, const Translation& translation, PortSurroun
   if (std::all_of(translation.workloads.begin(), translation.workloads.end(),
                   [](const Workload& w) { return w.ports.empty(); }))
     return {};
-  if (session.is_remote()) {
-    if (Status s = check_owners(session, translation, around.ns); !s) return s;
-    warn_of_web_ports(translation);
-  } else if (auto config = read_config(session.layout()); config && config->ingress) {
-    around.ingress_ports = {config->ingress_http_port, config->ingress_https_port};
-  }
   for (auto [resource, out] :
        {std::pair("nodes", &around.nodes), std::pair("pods", &around.pods)}) {
     const schema::KindInfo& kind = schema::builtin_kind("", resource);
     auto page = session.list_all(kind, "", kind.namespaced ? "" : guests::kOtherNodes, "");
     if (!page && kind.namespaced) page = session.list_all(kind, around.ns, "", "");
-    if (!page) return page.error().code == Code::kForbidden ? Status() : Status(page.error());
+    if (!page && page.error().code != Code::kForbidden) return page.error();
+    if (!page) continue;
     for (const Object& object : page->items) out->push_back(codec::to_value(kind, object.bytes()));
+  }
+  if (session.is_remote()) {
+    if (Status s = check_owners(session, translation, around); !s) return s;
+    warn_of_web_ports(translation);
+  } else if (auto config = read_config(session.layout()); config && config->ingress) {
+    around.ingress_ports = {config->ingress_http_port, config->ingress_https_port};
   }
   return check_ports(translation, around);
 }

@@ -29,8 +29,8 @@ struct Settings {
   // Networks of load balancers, whose connections begin with the PROXY protocol.
   std::vector<std::string> balancers = {};
   std::string system_authorities = "@system-ca";  // the file or directory with the node's CAs
-  int threads = 2;  // that serve requests while another one checks passwords
-  std::vector<std::string> internal = {};         // the networks of Pods and Services
+  int threads = 2;                         // that serve requests while another one checks passwords
+  std::vector<std::string> internal = {};  // the networks of Pods and Services
 
   std::string listen_address() const { return all_addresses ? "0.0.0.0" : address; }
 };

@@ -1,6 +1,7 @@
 #include "agents/kubelet/node/port_watch.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "services/common/kinds/pods/pods.h"
 
@@ -38,6 +39,7 @@ machine_ports::Record PortWatch::refresh() {
   }
   timer_ = clock_.after(kReadListenersEvery, [this] { refresh(); });
   record.listeners.clear();
+  const std::set<Use> seen_before = std::exchange(seen_, {});
   for (const agents::Listener& l : options_.listeners()) {
     auto is_in = [&](const std::vector<int>& ports) {
       return l.protocol == "TCP" && std::ranges::count(ports, l.port) > 0;
@@ -46,7 +48,10 @@ machine_ports::Record PortWatch::refresh() {
             std::string(machine_ports::kMachine)};
     if (is_in(options_.of_ingress)) use.owner = machine_ports::kIngress;
     if (is_in(of_kubus_)) use.owner = machine_ports::kKubus;
-    if (use.port < kFirstEphemeralPort) kept_until_[use] = now + kProgramRestart;
+    // Resolvers send each question from another UDP port, also from low ones.
+    const bool lasts = use.protocol == "TCP" || seen_before.contains(use);
+    seen_.insert(use);
+    if (use.port < kFirstEphemeralPort && lasts) kept_until_[use] = now + kProgramRestart;
     record.listeners.push_back(std::move(use));
   }
   // CRI-O may open a socket to reserve a host port.

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "agents/kubelet/node/node_agent.h"
@@ -40,6 +41,7 @@ class PortWatch {
   std::vector<int> of_kubus_;
   bus::Instant end_of_boot_;
   std::map<machine_ports::Use, bus::Instant> kept_until_;
+  std::set<machine_ports::Use> seen_;  // in the last reading
   std::unique_ptr<bus::Timer> timer_;  // from the first sight of the Node on
 };
 

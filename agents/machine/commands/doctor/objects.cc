@@ -266,8 +266,9 @@ std::vector<Check> check_objects(Session& session) {
   Check applications{"applications", {}, "workloads, Services, claims and certificates work"};
   for (const explanation::Explanation& problem : all->problems) {
     Check& check = problem.subject.kind->builtin_resource() == "nodes" ? nodes : applications;
-    // Its sites are served, and scripts may rely on the exit code after an upgrade.
-    const bool is_mild = problem.reason == name_of(diagnosis::Reason::kHostConflict);
+    // These may be intended, and scripts may rely on the exit code after an upgrade.
+    const bool is_mild = problem.reason == name_of(diagnosis::Reason::kHostConflict) ||
+                         problem.reason == name_of(diagnosis::Reason::kPortConflict);
     (is_mild ? check.warnings : check.problems).push_back(finding_of(problem));
   }
   std::vector<Check> out{check_components(components->items),

@@ -138,11 +138,13 @@ std::optional<Use> assignment_in(std::string_view key, std::string_view value) {
 }
 
 Uses uses_in(JsonFields pod_spec, const std::string& owner) {
+  // Only a Pod gets the default for hostPort, and not its template.
+  const char* field = flag_in(pod_spec, "hostNetwork") ? "containerPort" : "hostPort";
   Uses out;
   for (const char* list : {"initContainers", "containers"}) {
     for (const boost::json::value& container : array_in(pod_spec, list)) {
       for (const boost::json::value& port : array_in(container, "ports")) {
-        const auto number = static_cast<int>(number_in(port, "hostPort"));
+        const auto number = static_cast<int>(number_in(port, field));
         if (number == 0) continue;
         const std::string protocol = string_in(port, "protocol");
         out.push_back({number, protocol.empty() ? "TCP" : protocol,
