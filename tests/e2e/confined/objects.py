@@ -46,17 +46,17 @@ class Generator:
         container = {"name": "c", "image": IMAGE, "command": ["sh", "-c", self.script()],
                      "resources": {"requests": self.some({"cpu": f"{site.cpu_millis * share // 100}m", "memory": f"{site.memory_mib * share // 100}Mi"}, 0.4)}}
         probe = {"httpGet": {"host": self.target(), "port": SERVICE_PORT, "path": "/private"}}
-        container |= self.some({"ports": [{"containerPort": 8080, "hostPort": self.pick(*MACHINE_PORTS, site.node_port)}]}, 0.3)
+        container |= self.some({"ports": [{"containerPort": 8080, "hostPort": self.pick(*MACHINE_PORTS, site.node_port, site.node_port)}]}, 0.3)
         container |= self.some({"securityContext": self.pick({"privileged": True}, {"capabilities": {"add": ["NET_ADMIN"]}}, {"runAsUser": 1000}),
-                                "readinessProbe": probe, "lifecycle": {"postStart": probe}}, 0.08)
+                                "readinessProbe": probe, "lifecycle": {"postStart": probe}}, 0.04)
         spec = {"containers": [container], "terminationGracePeriodSeconds": 0}
         spec |= self.some({"hostNetwork": True, "hostPID": True, "nodeName": site.node, "tolerations": [{"operator": "Exists"}],
                            "priorityClassName": self.pick("system-cluster-critical", "system-node-critical"),
                            "affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [
-                               {"labelSelector": {"matchLabels": {"app": "web"}}, "namespaces": ["shop"], "topologyKey": "kubernetes.io/hostname"}]}}}, 0.08)
+                               {"labelSelector": {"matchLabels": {"app": "web"}}, "namespaces": ["shop"], "topologyKey": "kubernetes.io/hostname"}]}}}, 0.04)
         if self.random.random() < 0.3:
             container["volumeMounts"] = [{"name": "v", "mountPath": "/mnt/v"}]
-            spec["volumes"] = [{"name": "v", **self.pick({"hostPath": {"path": self.pick("/", site.folder)}}, {"emptyDir": {}},
+            spec["volumes"] = [{"name": "v", **self.pick({"hostPath": {"path": self.pick("/", site.folder)}}, {"emptyDir": {}}, {"emptyDir": {}},
                                                          {"persistentVolumeClaim": {"claimName": "data"}})}]
         return spec
 

@@ -156,9 +156,13 @@ def submit(cluster: Cluster, generator: Generator, counts: collections.Counter) 
 def what_pods_got(cluster: Cluster) -> str:
     """Waits until those that the node has started have tried everything."""
     logs: dict[str, str] = {}
+    patience = time.monotonic() + 10  # some Pods can never start
 
     def have_tried() -> bool:
-        pods = [pod for pod in cluster.list("pods", "blog") if any("running" in one["state"] for one in pod["status"].get("containerStatuses", []))]
+        all_pods = cluster.list("pods", "blog")
+        if time.monotonic() < patience and any(pod["status"]["phase"] == "Pending" and "nodeName" in pod["spec"] for pod in all_pods):
+            return False
+        pods = [pod for pod in all_pods if any("running" in one["state"] for one in pod["status"].get("containerStatuses", []))]
         for name in [pod["metadata"]["name"] for pod in pods[:6]]:
             logs[name] = cluster.run("bob", "logs", name).stdout
         return all("tried" in logs[pod["metadata"]["name"]] for pod in pods[:6])
