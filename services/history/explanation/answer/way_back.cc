@@ -84,7 +84,8 @@ std::optional<std::string> pool_advice(const diagnosis::Finding& finding) {
   if (finding.reason == Reason::kVolumeMissing && finding.subject.kind->builtin_name() == "Node")
     return "repair that on its machine; the node then mounts the pool by itself";
   if (finding.reason == Reason::kNodeFull && finding.message.starts_with(nodes::kPoolUsedTo))
-    return "delete snapshots or Released PersistentVolumes, which `kubus volume pool NODE` lists, "
+    return "delete files, snapshots or Released PersistentVolumes, which `kubus volume pool NODE` "
+           "lists, "
            "or grow the pool with `kubus up --pool SIZE` on its machine";
   if (finding.reason == Reason::kNodeFull && finding.message.starts_with(nodes::kPoolSetAside))
     return "fetch what you need of them with `kubus volume clone`, and then delete them; Kubus "

@@ -9,12 +9,12 @@ ask() {
 
 # copy_entry PATH FOLDER: copies a file or folder, of which the server may delete parts meanwhile.
 copy_entry() {
-  if cp -R "$1" "$2/" 2>/dev/null || [ ! -e "$1" ]; then return; fi
+  if cp -Rp "$1" "$2/" 2>/dev/null || [ ! -e "$1" ]; then return; fi
   if [ -d "$1" ]; then
     mkdir -p "$2/${1##*/}"
     for entry in "$1"/*; do copy_entry "$entry" "$2/${1##*/}"; done
   else
-    cp "$1" "$2/" || fail "$1 can't be copied"
+    cp -p "$1" "$2/" || fail "$1 can't be copied"
   fi
 }
 
