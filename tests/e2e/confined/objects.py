@@ -35,11 +35,11 @@ class Generator:
         return self.pick(*self.site.addresses, *self.site.addresses, LINK_LOCAL, NODE, OUTSIDE, "127.0.0.1")
 
     def script(self) -> str:
-        """It serves a page, and prints all that it can get."""
+        """It prints all that it can get, and then serves a page."""
         tries = " ".join(f"{address}:{SERVICE_PORT}" for address in [*self.site.addresses, "db.shop", LINK_LOCAL, OUTSIDE])
-        return (f"mkdir -p /tmp/w/cgi-bin; echo bob >/tmp/w/index.html; echo bob >/tmp/w/cgi-bin/page; httpd -p 8080 -h /tmp/w; "
+        return (f"mkdir -p /tmp/w/cgi-bin; echo bob >/tmp/w/index.html; echo bob >/tmp/w/cgi-bin/page; "
                 f"cat /mnt/*/private /mnt/*{self.site.folder}/private; "
-                f"for to in {tries}; do busybox timeout 2 busybox wget -qO- http://$to/private & done; wait; echo tried; exec sleep 1000")
+                f"for to in {tries}; do busybox timeout 2 busybox wget -qO- http://$to/private; done; echo tried; exec httpd -f -p 8080 -h /tmp/w")
 
     def pod_spec(self) -> dict:
         site, share = self.site, self.pick(1, 10, 30, 45)

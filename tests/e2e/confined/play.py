@@ -167,7 +167,10 @@ def what_pods_got(cluster: Cluster) -> str:
             logs[name] = cluster.run("bob", "logs", name).stdout
         return all("tried" in logs[pod["metadata"]["name"]] for pod in pods[:6])
 
-    wait_for("the neighbour's Pods have tried", have_tried)
+    try:
+        wait_for("the neighbour's Pods have tried", have_tried)
+    except Failure as failure:
+        raise Failure(f"{failure}: {logs}") from None
     return "".join(logs.values())
 
 
