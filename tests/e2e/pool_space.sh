@@ -72,6 +72,7 @@ eventually 90 "its largest volume is pvc/neighbour in next-door" problem
 kubus apply -f - >/dev/null <<<"{apiVersion: kubus.io/v1, kind: LocalSnapshot, metadata: {name: doomed}, spec: {claim: data, reason: Release}}"
 eventually 30 "may delete it at any moment" kubus events localsnapshot/doomed -o json
 rm "$neighbour/junk" "$data"/{more,table}
+eventually 90 "no problem" problem
 
 say "a deleted claim returns from its snapshot"
 admin volume snapshot neighbour >/dev/null
