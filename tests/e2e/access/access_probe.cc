@@ -24,7 +24,7 @@ using wire::VerbInfo;
 const std::map<std::string, std::set<std::string>> kPermitted = {
     {"kubelet",
      {"follow services", "follow endpointslices", "follow clustersettings", "get images",
-      "get namespaces", "get runtimeclasses", "create events", "patch events", "update events",
+      "follow namespaces", "get runtimeclasses", "create events", "patch events", "update events",
       "create tokenreviews", "create subjectaccessreviews", "apply lastoutputs", "get csidrivers",
       "list pushedimages", "list networkpolicies", "follow clustertrustbundles",
       "create podcertificaterequests",
@@ -33,7 +33,7 @@ const std::map<std::string, std::set<std::string>> kPermitted = {
       "delete localsnapshots", "get volumereverts", "get volumestandbys"}},
     {"proxy",
      {"follow services", "follow endpointslices", "follow networkpolicies", "follow addresssets",
-      "follow loadbalanceraddresses"}},
+      "follow loadbalanceraddresses", "follow namespaces"}},
     {"dns", {"follow services", "follow endpointslices", "follow clustersettings"}},
     {"network", {"follow nodes"}},
     {"images",
