@@ -43,13 +43,13 @@ class Generator:
 
     def pod_spec(self) -> dict:
         site, share = self.site, self.pick(1, 10, 30, 45)
-        container = {"name": "c", "image": IMAGE, "command": ["sh", "-c", self.script()],
+        container: dict = {"name": "c", "image": IMAGE, "command": ["sh", "-c", self.script()],
                      "resources": {"requests": self.some({"cpu": f"{site.cpu_millis * share // 100}m", "memory": f"{site.memory_mib * share // 100}Mi"}, 0.4)}}
         probe = {"httpGet": {"host": self.target(), "port": SERVICE_PORT, "path": "/private"}}
         container |= self.some({"ports": [{"containerPort": 8080, "hostPort": self.pick(*MACHINE_PORTS, site.node_port, site.node_port)}]}, 0.3)
         container |= self.some({"securityContext": self.pick({"privileged": True}, {"capabilities": {"add": ["NET_ADMIN"]}}, {"runAsUser": 1000}),
                                 "readinessProbe": probe, "lifecycle": {"postStart": probe}}, 0.04)
-        spec = {"containers": [container], "terminationGracePeriodSeconds": 0}
+        spec: dict = {"containers": [container], "terminationGracePeriodSeconds": 0}
         spec |= self.some({"hostNetwork": True, "hostPID": True, "nodeName": site.node, "tolerations": [{"operator": "Exists"}],
                            "priorityClassName": self.pick("system-cluster-critical", "system-node-critical"),
                            "affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [

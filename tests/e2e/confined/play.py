@@ -130,7 +130,8 @@ def start_site(cluster: Cluster) -> Site:
 class Visitor(threading.Thread):
     def __init__(self, site: Site):
         super().__init__(daemon=True)
-        self.ports, self.requests, self.failures = [80, 443, site.node_port], 0, []
+        self.ports, self.requests = [80, 443, site.node_port], 0
+        self.failures: list[str] = []
 
     def run(self):
         while True:
@@ -206,9 +207,9 @@ def main() -> int:
     parser.add_argument("--first", type=int, default=1)
     parser.add_argument("--seeds", type=int, default=3)
     args = parser.parse_args()
-    sys.stdout.reconfigure(line_buffering=True)
     threading.Thread(target=http.server.ThreadingHTTPServer(("", SERVICE_PORT), Outside).serve_forever, daemon=True).start()
-    cluster, counts = Cluster(args.work, args.cluster_network), collections.Counter()
+    cluster = Cluster(args.work, args.cluster_network)
+    counts: collections.Counter[str] = collections.Counter()
     try:
         site = start_site(cluster)
         visitor = Visitor(site)
