@@ -121,8 +121,8 @@ struct Informer::Impl {
 
   // A store of 0.3.0 can have these objects, but gives agents no permission to list them.
   bool means_older_store(Code code) const {
-    bool is_new =
-        schema::is_late_gateway_kind(*options.kind) || options.node == bus::kAuthoritiesSelection;
+    bool is_new = options.needs_new_right || schema::is_late_gateway_kind(*options.kind) ||
+                  options.node == bus::kAuthoritiesSelection;
     return code == Code::kNotFound || (code == Code::kForbidden && is_new);
   }
 

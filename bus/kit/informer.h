@@ -24,6 +24,8 @@ struct InformerOptions {
   // of it. Handlers get that too. Of confidential kinds metadata is all there is to keep then, and
   // nothing is read for it.
   std::function<Object(const Object&)> trim;
+  // A store of an earlier release refuses this list. The cache is empty until it is upgraded.
+  bool needs_new_right = false;
 };
 
 class Informer {

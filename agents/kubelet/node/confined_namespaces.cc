@@ -6,7 +6,8 @@ namespace kubus::kubelet {
 
 ConfinedNamespaces::ConfinedNamespaces(bus::Ports ports, kit::Client& client, LastKnown& known)
     : known_(known),
-      namespaces_(ports, client, {.kind = &schema::builtin_kind("", "namespaces")}) {}
+      namespaces_(ports, client,
+                  {.kind = &schema::builtin_kind("", "namespaces"), .needs_new_right = true}) {}
 
 void ConfinedNamespaces::start() {
   const std::vector<Object> on_disk = known_.all(*namespaces_.options().kind);

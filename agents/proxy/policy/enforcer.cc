@@ -67,7 +67,8 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
       client_(ports, options_.client),
       policies_(ports, client_,
                 {.kind = &schema::builtin_kind("networking.k8s.io", "networkpolicies")}),
-      namespaces_(ports, client_, {.kind = &schema::builtin_kind("", "namespaces")}),
+      namespaces_(ports, client_,
+                  {.kind = &schema::builtin_kind("", "namespaces"), .needs_new_right = true}),
       writer_(ports, dataplane,
               {.what = "the rules of NetworkPolicies",
                .commands = [this](bool whole) { return next_commands(whole); },
@@ -80,19 +81,7 @@ Enforcer::Enforcer(bus::Ports ports, Dataplane& dataplane, EnforcerOptions optio
   policies_.start();
   namespaces_.on_change([this](const kit::Informer::Change& c) { on_namespace(c); });
   namespaces_.on_synced([this] { arm_changed(); });
-  follow_namespaces();
-}
-
-// A store of 0.4.0 refuses this agent. It confines nothing, and policies must not wait for it.
-void Enforcer::follow_namespaces() {
-  auto on_answer = [this](const Result<Object>& answer) {
-    if (answer || answer.error().code == Code::kNotFound) return namespaces_.start();
-    const bool is_forbidden = answer.error().code == Code::kForbidden;
-    namespaces_timer_ = ports_.clock.after(std::chrono::seconds(is_forbidden ? 5 : 1),
-                                           [this] { follow_namespaces(); });
-    if (is_forbidden && !std::exchange(are_namespaces_forbidden_, true)) arm_changed();
-  };
-  client_.get({namespaces_.options().kind, "", "default"}, lifetime_.bind(on_answer));
+  namespaces_.start();
 }
 
 // ---- events ----
@@ -147,7 +136,7 @@ void Enforcer::arm_changed() {
 // ---- rules ----
 
 std::string Enforcer::next_commands(bool whole) {
-  if (!policies_.synced() || !(namespaces_.synced() || are_namespaces_forbidden_)) return "";
+  if (!policies_.synced() || !namespaces_.synced()) return "";
   if (by_namespace_.empty() && confined_.empty()) return remove_table(whole);
   if (!local_) local_ = std::make_unique<Local>(this, options_.node);
   if (!local_->pods.synced() || !local_->nodes.synced()) return "";

@@ -14,7 +14,6 @@
 #include "agents/proxy/policy/holders.h"
 #include "agents/proxy/policy/ruleset.h"
 #include "agents/proxy/rule_writer.h"
-#include "schemas/lib/base/lifetime.h"
 
 namespace kubus::proxy {
 
@@ -60,7 +59,6 @@ class Enforcer {
     std::unique_ptr<bus::Timer> record_timer;
   };
 
-  void follow_namespaces();
   void on_namespace(const kit::Informer::Change& change);
   void on_policy(const kit::Informer::Change& change);
   void update_policy(const std::string& ns, const std::string& name);
@@ -88,8 +86,6 @@ class Enforcer {
   EnforcerOptions options_;
   kit::Client client_;
   kit::Informer policies_, namespaces_;
-  bool are_namespaces_forbidden_ = false;
-  std::unique_ptr<bus::Timer> namespaces_timer_;
   std::set<std::string> confined_;  // namespaces
   PoliciesByNamespace by_namespace_;
   std::unique_ptr<Local> local_;
@@ -104,7 +100,6 @@ class Enforcer {
   agents::AddressedPods ruled_;         // the Pods that `current_` knows
   bool unreported_ = false;             // `current_` was built again since on_enforced()
   RuleWriter writer_;
-  Lifetime lifetime_;
 };
 
 }  // namespace kubus::proxy
