@@ -9,48 +9,14 @@
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/node/pod_range.h"
 #include "services/common/kinds/admission/values.h"
-#include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/nginx/annotations.h"
 #include "services/common/kinds/pods/pods.h"
 #include "services/common/kinds/policy/confined.h"
-#include "services/history/references/references.h"
 
 namespace kubus::store::kinds {
 namespace {
 
 using NetworkRefusals = std::set<std::string>;  // "FIELD: SENTENCES"
-
-// The kubelet connects to these hosts from the machine, where no rule of a Pod applies.
-void refuse_hosts_of_container(const Context& ctx, const json::value& container,
-                               NetworkRefusals* out) {
-  auto check = [&](const json::object& handler, std::string_view field) {
-    for (const char* action : {"httpGet", "tcpSocket"}) {
-      const std::string_view host = text_in(object_in(handler, action), "host");
-      if (host.empty()) continue;
-      out->insert(fmt::format(
-          "{}.{}.host of the container {}: {}", field, action, text_in(container, "name"),
-          policy::confined_refusal(
-              ctx.ns, fmt::format("make the node connect to {}; remove the field", host))));
-    }
-  };
-  for (const char* probe : {"livenessProbe", "readinessProbe", "startupProbe"})
-    check(object_in(container, probe), probe);
-  for (const char* hook : {"postStart", "preStop"})
-    check(object_in(object_in(container, "lifecycle"), hook), fmt::format("lifecycle.{}", hook));
-}
-
-NetworkRefusals refusals_of_pod_spec(const Context& ctx, const json::object& spec) {
-  NetworkRefusals out;
-  for (const char* list : {"initContainers", "containers"}) {
-    for (const json::value& container : array_in(spec, list))
-      refuse_hosts_of_container(ctx, container, &out);
-  }
-  for (const json::value& toleration : array_in(spec, "tolerations")) {
-    if (text_in(toleration, "key") == guests::kMark)
-      out.insert("tolerations: " + policy::confined_refusal(ctx.ns, "run Pods on guests"));
-  }
-  return out;
-}
 
 NetworkRefusals refusals_of_url(const Context& ctx, std::string_view field, std::string_view url) {
   url.remove_prefix(std::min(url.find("//"), url.size()));
@@ -134,18 +100,8 @@ NetworkRefusals network_refusals_of(const Context& ctx, const json::object& obje
     return refusals_of_url(ctx, "spec.target.url",
                            text_in(object_in(object_in(object, "spec"), "target"), "url"));
   }
-  if (resource == "ingresses") {
-    const json::object& annotations = object_in(object_in(object, "metadata"), "annotations");
-    return refusals_of_url(ctx, nginx::kAuthUrl, text_in(annotations, nginx::kAuthUrl));
-  }
-  return refusals_of_pod_spec(ctx, references::pod_spec_of(ctx.kind, object));
-}
-
-bool can_name_targets(const Context& ctx, const json::object& object) {
-  static const std::set<std::string_view> kResources{"endpoints", "endpointslices", "ingresses",
-                                                     "subscriptions"};
-  return kResources.contains(ctx.kind.builtin_resource()) ||
-         !references::pod_spec_of(ctx.kind, object).empty();
+  const json::object& annotations = object_in(object_in(object, "metadata"), "annotations");
+  return refusals_of_url(ctx, nginx::kAuthUrl, text_in(annotations, nginx::kAuthUrl));
 }
 
 }  // namespace
@@ -153,7 +109,9 @@ bool can_name_targets(const Context& ctx, const json::object& object) {
 Status check_confined_network(const Context& ctx, const json::object* before,
                               const json::object& object) {
   static const KindInfo& kNamespaces = schema::builtin_kind("", "namespaces");
-  if (!can_name_targets(ctx, object) ||
+  static const std::set<std::string_view> kWithTargets{"endpoints", "endpointslices", "ingresses",
+                                                       "subscriptions"};
+  if (!kWithTargets.contains(ctx.kind.builtin_resource()) ||
       !policy::confines_network(
           ctx.lookup.get({&kNamespaces, "", std::string(ctx.ns)}).value_or(Object())))
     return {};

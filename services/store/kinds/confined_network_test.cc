@@ -53,22 +53,6 @@ TEST_F(ConfinedNetwork, EndpointsLeadOnlyToItsPodsAndTheOutside) {
   EXPECT_EQ(endpoints("10.244.0.6"), "");
 }
 
-TEST_F(ConfinedNetwork, ProbesAndHooksNameNoHost) {
-  auto job = [&](const std::string& container, const std::string& pod = "") {
-    return refusal_of("batch", "Job",
-                      R"("spec":{"template":{"spec":{"restartPolicy":"Never",)" + pod +
-                          R"("containers":[{"name":"c","image":"i",)" + container + "}]}}}");
-  };
-  const std::string own = R"("livenessProbe":{"tcpSocket":{"port":80}})";
-  EXPECT_EQ(job(own), "");
-  EXPECT_THAT(job(R"("livenessProbe":{"tcpSocket":{"port":80,"host":"10.244.0.6"}})"),
-              HasSubstr("livenessProbe.tcpSocket.host of the container c"));
-  EXPECT_THAT(job(R"("lifecycle":{"preStop":{"httpGet":{"port":80,"host":"db.example"}}})"),
-              HasSubstr(kLiftNetwork));
-  EXPECT_THAT(job(own, R"("tolerations":[{"key":"kubus.io/guest","operator":"Exists"}],)"),
-              HasSubstr("guests"));
-}
-
 TEST_F(ConfinedNetwork, AnObjectKeepsWhatItHadBefore) {
   confine("network");
   const KindInfo& kind = World::kind("", "Endpoints");

@@ -11,6 +11,7 @@
 #include "schemas/lib/base/printable.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/admission/security.h"
+#include "services/common/kinds/guests/guests.h"
 
 namespace kubus::confinement {
 namespace {
@@ -32,7 +33,8 @@ std::vector<const json::value*> containers_of(const json::object& spec) {
   return out;
 }
 
-// The node sends these requests, so even 127.0.0.1, which Pod Security allows, is the machine.
+// The node sends these requests, so no rule of the Pod's network applies. Even 127.0.0.1, which Pod
+// Security allows, is the machine.
 void check_probed_hosts(const json::value& container, Violations* out) {
   const json::object& hooks = object_in(container, "lifecycle");
   for (const json::object* handler :
@@ -41,7 +43,7 @@ void check_probed_hosts(const json::value& container, Violations* out) {
         &object_in(hooks, "preStop")}) {
     for (const char* action : {"httpGet", "tcpSocket"}) {
       const std::string host = string_in(object_in(*handler, action), "host");
-      if (!host.empty()) out->push_back({Rule::kMachine, "host of a probe or hook", host});
+      if (!host.empty()) out->push_back({Rule::kNetwork, "host of a probe or hook", host});
     }
   }
 }
@@ -93,6 +95,10 @@ void check_pod(const json::object& pod, Violations* out) {
   }
   if (const std::string name = string_in(spec, "priorityClassName"); name.starts_with("system-"))
     out->push_back({Rule::kPriorities, "priorityClassName", name});
+  for (const json::value& toleration : array_in(spec, "tolerations")) {
+    if (text_in(toleration, "key") == guests::kMark)
+      out->push_back({Rule::kNetwork, "toleration of guests", std::string(guests::kMark)});
+  }
 }
 
 // A Pod's anti-affinity also keeps the Pods that it selects off its node.
@@ -157,6 +163,7 @@ std::string_view explanation_of(Rule rule) {
   if (rule == Rule::kAddresses)
     return "It can't choose addresses; to reach an outside server, connect to it directly";
   if (rule == Rule::kPriorities) return "It can't use the system's priorities";
+  if (rule == Rule::kNetwork) return "Neither a node nor a guest connects on its behalf";
   if (rule == Rule::kResources)
     return "Its Pods can't keep others off a node; to choose a node, use a nodeSelector";
   return "Its Pods can't reach into the machine";

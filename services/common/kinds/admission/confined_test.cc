@@ -55,12 +55,23 @@ TEST(Confined, PodsStayOutOfTheMachine) {
            R"("ephemeralContainers":[{"securityContext":{"capabilities":{"add":["SYS_ADMIN"]}}}])",
            R"("volumes":[{"name":"v","hostPath":{"path":"/"}}])",
            R"("volumes":[{"name":"v","nfs":{"server":"files","path":"/"}}])",
-           R"("containers":[{"lifecycle":{"preStop":{"httpGet":{"host":"127.0.0.1"}}}}])",
        }) {
     EXPECT_THAT(in_pod(spec), ElementsAre(StartsWith("machine: "))) << spec;
     EXPECT_THAT(in_pod(spec, confined("network,machine")), IsEmpty()) << spec;
     EXPECT_THAT(in_pod(spec, namespace_of(R"("name":"open")")), IsEmpty()) << spec;
   }
+}
+
+TEST(Confined, NoNodeOrGuestConnectsForAPod) {
+  for (const char* spec : {
+           R"("containers":[{"lifecycle":{"preStop":{"httpGet":{"host":"127.0.0.1"}}}}])",
+           R"("initContainers":[{"livenessProbe":{"tcpSocket":{"host":"10.244.0.6"}}}])",
+           R"("tolerations":[{"key":"kubus.io/guest","operator":"Exists"}])",
+       }) {
+    EXPECT_THAT(in_pod(spec, confined("machine")), ElementsAre(StartsWith("network: "))) << spec;
+    EXPECT_THAT(in_pod(spec, confined("network")), IsEmpty()) << spec;
+  }
+  EXPECT_THAT(in_pod(R"("containers":[{"livenessProbe":{"tcpSocket":{"port":80}}}])"), IsEmpty());
 }
 
 TEST(Confined, PodsKeepNoNeighbourOffTheirNode) {
