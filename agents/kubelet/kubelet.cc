@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <boost/json/monotonic_resource.hpp>
-#include <boost/json/serialize.hpp>
 
 #include "agents/kubelet/calls/call_meter.h"
 #include "agents/kubelet/csi/csi_volumes.h"
@@ -10,7 +9,6 @@
 #include "agents/kubelet/node/runtime_trial.h"
 #include "agents/kubelet/pods/desired.h"
 #include "agents/kubelet/pods/status.h"
-#include "agents/kubelet/reclaim/pool_yield.h"
 #include "agents/kubelet/storage/backups/backup_service.h"
 #include "agents/kubelet/storage/moves/mover.h"
 #include "agents/kubelet/storage/pool_listing.h"
@@ -28,7 +26,6 @@
 #include "schemas/lib/object_meta.h"
 #include "services/common/host/image/image.h"
 #include "services/common/kinds/settings/cluster_settings.h"
-#include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/storage.h"
 
 namespace kubus::kubelet {
@@ -378,7 +375,8 @@ void Kubelet::start_pool_watch() {
     retry_volumes();
   };
   pool_watch_ = std::make_unique<PoolWatch>(
-      ports_, PoolWatch::Edges{node_, volumes_, snapshots_.get(), on_usable}, options_.state_dir);
+      ports_, PoolWatch::Edges{node_, volumes_, snapshots_.get(), on_usable, is_confined()},
+      options_.state_dir);
 }
 
 void Kubelet::start_reclaimer() {
@@ -390,32 +388,16 @@ void Kubelet::start_reclaimer() {
     return own ? own : known_.find({&schema::builtin_kind("", "persistentvolumes"), "", name});
   };
   VolumeWatch::Volumes volumes{find_volume, std::bind_front(&VolumeKeeper::drop_kept, &volumes_)};
-  reclaimer_ = std::make_unique<Reclaimer>(
-      ports_,
-      Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods, drop_logs, volumes,
-                       is_confined(), [this] { yield_pool(); }},
-      identity_of(options_), options_.reclaim);
+  reclaimer_ =
+      std::make_unique<Reclaimer>(ports_,
+                                  Reclaimer::Edges{runtime_, options_.gauges, node_, workers_, pods,
+                                                   drop_logs, volumes, is_confined()},
+                                  identity_of(options_), options_.reclaim);
   reclaimer_->start();
 }
 
 IsConfined Kubelet::is_confined() const {
   return [this](std::string_view ns) { return confined_.contains(ns); };
-}
-
-void Kubelet::yield_pool() {
-  if (!snapshots_ || !volumes_.informer().synced()) return;
-  // A shortage lasts for a while after the space has returned.
-  const bool is_full = snapshots_->shortage() == PoolShortage::kFull && snapshots_->is_tight();
-  const PoolYield plan =
-      plan_pool_yield(node_.view({}).first, volumes_.informer().all(), is_confined(), is_full);
-  for (const auto& [name, yields] : plan.marks) {
-    boost::json::object patch;
-    patch["metadata"].emplace_object()["annotations"].emplace_object()[storage::kYieldsShare] =
-        yields ? boost::json::value("true") : boost::json::value();
-    client_.merge_patch({volumes_.informer().options().kind, "", name},
-                        boost::json::serialize(patch), {}, [](const Result<Object>&) {});
-  }
-  if (!plan.droppable.empty()) volumes_.drop_kept(plan.droppable);
 }
 
 // The files of volumes have the modes that containers expect, so the directories above them keep

@@ -123,7 +123,6 @@ class Kubelet {
   IsConfined is_confined() const;
   void start_pool_watch();
   void start_reclaimer();
-  void yield_pool();
   void start_backups();
   void start_mover();
   void start_snapshots();

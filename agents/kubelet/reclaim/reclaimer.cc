@@ -69,7 +69,6 @@ void Reclaimer::on_timeout() {
   std::erase_if(first_use_,
                 [this](const auto& e) { return !pressure().short_now.contains(e.first); });
   volumes_.check(pressure().node_disk_is_short);
-  edges_.yield_pool();
   report_pressure();
   if (can_use_kept_space(crossed, now) &&
       (edges_.drop_kept_logs() || volumes_.drop_kept_on_node_disk())) {

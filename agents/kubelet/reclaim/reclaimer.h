@@ -51,7 +51,6 @@ class Reclaimer {
     std::function<bool()> drop_kept_logs;       // see Keeper
     VolumeWatch::Volumes volumes;
     IsConfined is_confined;
-    std::function<void()> yield_pool;  // is called at each check
   };
   Reclaimer(bus::Ports ports, Edges edges, Identity identity, ReclaimOptions options);
   void start();

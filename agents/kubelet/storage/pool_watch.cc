@@ -84,7 +84,10 @@ void PoolWatch::on_report(PoolReport report) {
   await_survey_until_ = {};
   timer_ =
       ports_.clock.after(bus::to_full_second(ports_.clock, kCheckPoolEvery), [this] { check(); });
-  if (report.bytes > 0 && edges_.snapshots != nullptr) add_shortage(&report);
+  if (report.bytes > 0 && edges_.snapshots != nullptr) {
+    add_shortage(&report);
+    drop_kept_surplus(report.bytes);
+  }
   edges_.node.set_pool(report);
   const bool was_usable = std::exchange(usable_, report.bytes > 0);
   if (usable_ && !was_usable) edges_.on_usable();
@@ -115,6 +118,21 @@ void PoolWatch::add_shortage(PoolReport* report) const {
   }
   if (!names.empty())
     report->message += fmt::format("; its set-aside files include {}", fmt::join(names, ", "));
+}
+
+// A namespace within its share keeps its undo, whoever has filled the pool.
+void PoolWatch::drop_kept_surplus(int64_t pool_bytes) {
+  // A shortage lasts for a while after the space has returned.
+  if (edges_.snapshots->shortage() != PoolShortage::kFull || !edges_.snapshots->is_tight()) return;
+  std::vector<QuotaUse> uses;
+  for (const auto& [name, one] : measured_)
+    uses.push_back({.ns = one.ns, .used = one.use.extent_bytes});
+  const std::set<std::string> above = namespaces_above_share(pool_bytes, uses);
+  std::set<std::string> volumes;
+  for (const auto& [name, one] : measured_) {
+    if (!one.is_bound && above.contains(one.ns) && edges_.is_confined(one.ns)) volumes.insert(name);
+  }
+  if (!volumes.empty()) edges_.volumes.drop_kept(volumes);
 }
 
 // An attempt writes to the pool, so one that has gained nothing isn't repeated on the same state.

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "agents/kubelet/node/confined_namespaces.h"
 #include "agents/kubelet/node/node_agent.h"
 #include "agents/kubelet/storage/snapshots/snapshot_keeper.h"
 #include "agents/kubelet/volumes/volume_keeper.h"
@@ -22,6 +23,7 @@ class PoolWatch {
     VolumeKeeper& volumes;
     const SnapshotKeeper* snapshots;  // may be null
     std::function<void()> on_usable;  // the pool has become usable
+    IsConfined is_confined;
   };
   PoolWatch(bus::Ports ports, Edges edges, std::string state_dir);
 
@@ -42,6 +44,7 @@ class PoolWatch {
   void check();
   void on_report(PoolReport report);
   void add_shortage(PoolReport* report) const;
+  void drop_kept_surplus(int64_t pool_bytes);
   void measure_volumes();
   static void set_quotas(const agents::PoolLayout& pool, const MeasuredVolumes& volumes);
   void compact();

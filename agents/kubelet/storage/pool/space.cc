@@ -108,6 +108,17 @@ std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<Qu
 // The kernel allocates a tenth of the file system at a time, but at most 1 GiB. With two such
 // chunks free among the data, the emptiest one fits into the others. A chunk takes no writes while
 // it is moved, so that waits until the metadata needs it.
+std::set<std::string> namespaces_above_share(int64_t pool_bytes,
+                                             const std::vector<QuotaUse>& volumes) {
+  std::map<std::string, int64_t> sums;
+  for (const QuotaUse& volume : volumes) sums[volume.ns] += volume.used;
+  std::set<std::string> out;
+  for (const auto& [ns, sum] : sums) {
+    if (sum > pool_bytes / std::ssize(sums)) out.insert(ns);
+  }
+  return out;
+}
+
 ChunkWork plan_chunks(const btrfs::Chunks& chunks) {
   // mkfs.btrfs leaves this much, and the kernel's own reserve takes most of it.
   constexpr int64_t kFirstMetadata = int64_t{8} << 20;

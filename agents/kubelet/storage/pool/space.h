@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,10 @@ struct QuotaUse {
 // Returns the quotas of claims whose sizes reserve nothing. If they could fill the pool, its last
 // tenth is divided among the namespaces. No claim can take another namespace's part of it.
 std::vector<int64_t> plan_quotas(const btrfs::Space& space, const std::vector<QuotaUse>& claims);
+
+// Returns the namespaces whose volumes take more than an equal share of the pool.
+std::set<std::string> namespaces_above_share(int64_t pool_bytes,
+                                             const std::vector<QuotaUse>& volumes);
 
 // Metadata can only grow into unallocated space. Without that all writes fail, however much room
 // the chunks of data have.

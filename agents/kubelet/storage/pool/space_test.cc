@@ -117,6 +117,19 @@ TEST(PoolQuotas, AFurtherClaimGetsNoNewPart) {
       (std::vector<int64_t>{850, 1, 150}));
 }
 
+TEST(PoolShares, AreEqualAndCountAllVolumesOfANamespace) {
+  using Names = std::set<std::string>;
+  auto above = [](int64_t first, int64_t second, int64_t of_shop) {
+    return namespaces_above_share(1000, {{.ns = "blog", .used = first},
+                                         {.ns = "blog", .used = second},
+                                         {.ns = "shop", .used = of_shop}});
+  };
+  EXPECT_EQ(above(300, 300, 300), Names{"blog"});
+  EXPECT_EQ(above(100, 100, 700), Names{"shop"});
+  EXPECT_EQ(above(250, 250, 500), Names());
+  EXPECT_EQ(namespaces_above_share(1000, {{.ns = "blog", .used = 990}}), Names());
+}
+
 TEST(PoolChunks, LeaveRoomForMetadata) {
   auto plan = [](int64_t allocated, int64_t free_in_data, int64_t metadata, int64_t used) {
     return plan_chunks({1000 * kMegabyte, allocated * kMegabyte, free_in_data * kMegabyte,

@@ -19,10 +19,6 @@ inline constexpr std::string_view kEphemeralVolume = "kubus.io/ephemeral";
 // that time pass by its own knowledge too.
 inline constexpr std::string_view kWaitingSeconds = "kubus.io/waiting-seconds";
 
-// Of a kept volume in a pool: it reserves no share, because its namespace is confined. Its node
-// sets this, and deletes the volume when the share is taken.
-inline constexpr std::string_view kYieldsShare = "kubus.io/yields-share";
-
 // Whether the volume has files that stay for a while when its claim is gone.
 bool is_keepable(const Object& volume);
 // Whether its claim is gone, too.

@@ -8,7 +8,6 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/base/numbers.h"
 #include "services/common/kinds/nodes/conditions.h"
-#include "services/common/kinds/storage/kept.h"
 #include "services/common/kinds/storage/standbys.h"
 
 namespace kubus::storage {
@@ -36,7 +35,6 @@ Shares shares_on(const Object& node, const Objects& volumes, const PoolDemands& 
     const bool has_share = volume.label(kHostname) == node.name() ||
                            volume.annotation(standbys::kNodeOnVolume) == node.name();
     if (!has_share || wanted.contains(volume.name()) || !is_pooled(volume)) continue;
-    if (volume.annotation(kYieldsShare) && is_kept(volume)) continue;
     out.bytes += kShareFactor * static_cast<double>(capacity_of(volume).units());
     out.has_released |= phase_of(volume) == "Released";
   }
