@@ -42,6 +42,19 @@ deploy blog hog 'until [ -e /go ]; do sleep 1; done; for i in 1 2 3; do busybox 
 deploy blog writer 'exec sleep 1000' 'volumeMounts: [{name: data, mountPath: /data}],' 'volumes: [{name: data, persistentVolumeClaim: {claimName: data}}],'
 for one in "default site" "blog hog" "blog writer"; do eventually 60 Running pods "${one% *}" "${one#* }" .status.phase; done
 
+say "a confined container has a part of the machine's processes, and no raw sockets"
+# process_limit PID
+process_limit() {
+  local path
+  path=$(grep -m 1 :pids: "/proc/$1/cgroup" || grep ^0:: "/proc/$1/cgroup")
+  cat "/sys/fs/cgroup/pids${path##*:}/pids.max" 2>/dev/null || cat "/sys/fs/cgroup${path##*:}/pids.max"
+}
+limit=$(($(sort -n /proc/sys/kernel/{pid_max,threads-max} | head -n 1) / 5))
+equal $limit process_limit "$(process_of blog hog)"
+lacks $limit process_limit "$(process_of default site)"
+refuse "permission denied" kubus exec -n blog deployment/hog -- busybox ping -c 1 127.0.0.1
+kubus exec deployment/site -- busybox ping -c 1 127.0.0.1 >/dev/null
+
 say "the kernel kills a process of the confined namespace, although its Pod is Guaranteed"
 site=$(process_of default site) hog=$(process_of blog hog)
 equal Guaranteed pods blog hog .status.qosClass

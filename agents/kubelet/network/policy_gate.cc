@@ -128,6 +128,10 @@ void PolicyGate::observe(const std::string& uid, const ObservedPod& observed) {
   addresses_.set(uid, {sorted_addresses(sandbox->ips), ruled.selected, ruled.confined});
 }
 
+bool PolicyGate::is_confined(const std::string& uid) const {
+  return entry_in(recorded(), uid).confined;
+}
+
 void PolicyGate::release(const std::string& uid) {
   addresses_.erase(uid);
   starts_.erase(uid);

@@ -55,6 +55,8 @@ class PolicyGate {
   void observe(const std::string& uid, const ObservedPod& observed);
   // Frees the addresses of a Pod that will never run again.
   void release(const std::string& uid);
+  // Whether the rule `network` binds a Pod that hold() has let start.
+  bool is_confined(const std::string& uid) const;
   const agents::AddressedPods& recorded() const { return addresses_.all(); }
 
  private:

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
@@ -99,6 +100,18 @@ void remove_pod_cgroup(const std::string& uid, const std::string& root) {
   for (const auto& controller : fs::directory_iterator(root, code)) {
     if (!controller.is_symlink(code)) remove(controller.path().string());
   }
+}
+
+Status limit_processes(const std::string& container_id) {
+  constexpr int64_t kParts = 5;
+  int64_t ids = 0, threads = 0;
+  std::ifstream("/proc/sys/kernel/pid_max") >> ids;
+  std::ifstream("/proc/sys/kernel/threads-max") >> threads;
+  const int64_t limit = std::min(ids, threads) / kParts;
+  const std::string hierarchy = kCgroups + std::string(find_controllers().unified ? "" : "/pids");
+  const auto found = find_containers(hierarchy, {container_id});
+  if (found.empty() || limit == 0) return {};
+  return write(hierarchy + found.begin()->second + "/pids.max", std::to_string(limit));
 }
 
 }  // namespace kubus::kubelet

@@ -17,4 +17,8 @@ Status create_pod_cgroup(const std::string& uid, const Resources& limits,
 // Does nothing if it doesn't exist.
 void remove_pod_cgroup(const std::string& uid, const std::string& root = kCgroups);
 
+// Limits a running container to a fifth of the processes and threads that the machine can have. The
+// CRI has no field for that. Does nothing if the container has ended.
+Status limit_processes(const std::string& container_id);
+
 }  // namespace kubus::kubelet

@@ -22,6 +22,8 @@ std::string on_node(const std::string& path, const std::string& state_dir) {
 
 Result<std::string> host_path(const std::string& path, const std::string& type) {
   std::error_code code;
+  // Newer distributions lack this file, and a folder of that name would break their tools.
+  if (path == "/etc/timezone" && !fs::exists(path, code)) return std::string("/dev/null");
   if (type == "DirectoryOrCreate" && !fs::exists(path, code)) {
     if (Status s = create_directory(path, 0755); !s) return s.error();
   }

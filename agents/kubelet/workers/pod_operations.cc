@@ -356,6 +356,8 @@ void PodWorkers::create(const std::string& uid, const Action& action) {
   constexpr int64_t kFirstToKill = 1000;
   if (is_confined_ && is_confined_(worker.pod->ns()))
     config->resources.oom_score_adj = kFirstToKill;
+  // With raw packets it could take another Pod's address.
+  if (gate_ && gate_->is_confined(uid)) config->security.drop_capabilities.emplace_back("NET_RAW");
   if (int round = round_of(worker.desired, *observed); round > 0)
     config->annotations[kRound] = std::to_string(round);
   Status s = write_files(uid, action);
@@ -418,6 +420,10 @@ void PodWorkers::start_container(const std::string& uid, const Action& action) {
   const ContainerStatus* known = observed->latest(action.container);
   std::string sandbox = known ? known->sandbox_id : "", container = action.container;
   auto started = [this, uid, container, sandbox, id = action.id](Status status) {
+    const Worker* worker = find(uid);
+    if (status && worker && worker->pod && is_confined_ && is_confined_(worker->pod->ns())) {
+      if (Status s = limit_processes(id); !s) ports_.log.warn(s.error().message);
+    }
     runtime_view_.refresh_container(id, sandbox, lifetime_.bind([this, uid, container, status, id] {
       settle(uid, container, status, "RunContainerError");
       if (status) post_start(uid, container, id);
