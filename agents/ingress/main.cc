@@ -1,4 +1,5 @@
 #include <sched.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -46,6 +47,12 @@ Result<ingress::Settings> settings_from(const OptionValues& given) {
   cpu_set_t usable;
   if (::sched_getaffinity(0, sizeof usable, &usable) == 0)
     out.threads = std::min(CPU_COUNT(&usable), kMaxThreads);
+  // A visitor takes two descriptors. The supervisor has raised the limit as far as it may.
+  constexpr rlim_t kOtherFiles = 500;
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_max > 2 * kOtherFiles) {
+    out.connections =
+        static_cast<int>(std::min<rlim_t>(out.connections, (files.rlim_max - kOtherFiles) / 2));
+  }
   // haproxy ignores these variables. The release archive's launcher sets the second one.
   for (const char* name : {"SSL_CERT_DIR", "SSL_CERT_FILE"}) {
     const char* paths = std::getenv(name);

@@ -23,7 +23,7 @@ namespace {
 constexpr uint64_t kDefaultHeaderBytes = 32 << 10, kAddedHeaderBytes = 2 << 10;
 constexpr std::chrono::seconds kResponseTimeout(60);
 
-constexpr const char* kGlobal = R"(  maxconn 20000
+constexpr const char* kGlobal = R"(  maxconn {}
   no strict-limits
   hard-stop-after 30m
   ssl-default-bind-options ssl-min-ver TLSv1.2
@@ -90,7 +90,7 @@ class Renderer {
 
  private:
   std::string global() {
-    std::string out = kGlobal + render_session_cache(model_);
+    std::string out = fmt::format(kGlobal, settings_.connections) + render_session_cache(model_);
     uint64_t buffer = std::max(model_.header_bytes, kDefaultHeaderBytes) + kAddedHeaderBytes;
     out += "  tune.bufsize " + std::to_string(buffer) + "\n";
     out += "  lua-load-per-thread " + out_.add(kClosedConnectionScript, ".lua") + "\n";
@@ -129,6 +129,15 @@ class Renderer {
     return out + "\n";
   }
 
+  // A backend that hangs must leave the last connections to the other sites.
+  std::string yield_connections() const {
+    const int part = settings_.connections / 20;
+    return fmt::format(
+        "  http-request deny deny_status 503 if {{ be_conn gt {} }} {{ var(txn.open) -m int gt {} "
+        "}}\n",
+        part, settings_.connections - part);
+  }
+
   std::string backends(const Slots& slots) {
     std::map<std::string, std::string> handling;
     std::map<std::string, std::optional<std::chrono::milliseconds>> timeouts;
@@ -140,7 +149,8 @@ class Renderer {
     std::string out;
     for (const auto& [backend, servers] : slots) {
       const std::chrono::milliseconds timeout = timeouts[backend].value_or(kResponseTimeout);
-      out += "backend " + backend + "\n" + render_closed_connections(timeout) + handling[backend];
+      out += "backend " + backend + "\n" + yield_connections() +
+             render_closed_connections(timeout) + handling[backend];
       if (timeout.count() == 0 || timeout > kTestTimeout)
         out += fmt::format(kTestTimeoutRule, kTestTimeout.count());
       handling.erase(backend);

@@ -31,6 +31,7 @@ struct Settings {
   std::string system_authorities = "@system-ca";  // the file or directory with the node's CAs
   int threads = 2;                         // that serve requests while another one checks passwords
   std::vector<std::string> internal = {};  // the networks of Pods and Services
+  int connections = 20'000;                // of all visitors
 
   std::string listen_address() const { return all_addresses ? "0.0.0.0" : address; }
 };

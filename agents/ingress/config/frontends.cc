@@ -102,6 +102,7 @@ std::string render_frontends(const Model& model, const Settings& settings, Files
     // For redirects: as clients have to write it.
     if (!model.handling.empty() && frontend.port != (frontend.tls ? 443 : 80))
       out += fmt::format("  http-request set-var(txn.port) str(:{})\n", frontend.port);
+    out += "  http-request set-var(txn.open) fe_conn\n";  // a backend can't read that itself
     out += fmt::format("  use_backend %[var(txn.backend),field(1,{})]\n", kRuleMark);
   }
   return out;

@@ -60,6 +60,9 @@ std::string render_external(const Guards& guards, const Settings& settings) {
   for (const nginx::Step& header : auth.own_headers)
     own_headers += header.name + ":" + rules.text(header.text) + word("\n");
   out += "  http-request set-var-fmt(txn.auth_headers) " + own_headers + word("\n:") + "\n";
+  // While the server hangs, each request holds up to three of haproxy's connections.
+  out += fmt::format("  http-request deny deny_status 503 if {{ be_conn gt {} }}\n",
+                     settings.connections / 4);
   out += "  http-request lua.authorize " + socket + " " + proxy_name(guards.external_backend) +
          " " + word(auth.method) + " " + word(host) + " " + word(copied) + "\n";
   if (!auth.sign_in.empty())

@@ -160,6 +160,32 @@ TEST_F(AnnotationsTest, AnExternalServerDecides) {
   EXPECT_EQ(status("/yes", "X-Kubus-Auth: shop:echo:80\r\n"), 500);
 }
 
+TEST_F(AnnotationsTest, AServerThatHangsLeavesConnectionsToTheOthers) {
+  settings.connections = 100;
+  add_server("stuck", "200 OK");
+  servers["stuck"]->port = free_port();
+  ASSERT_EQ(::listen(reservations.back(), SOMAXCONN), 0);
+  add("/backend", {}, "stuck");
+  add("/login", {{"auth-url", "http://stuck.shop/"}});
+  serve();
+  for (const std::string path : {"/login", "/backend"}) {
+    const std::string request = "GET " + path + " HTTP/1.1\r\nHost: a.example\r\n\r\n";
+    const sockaddr_in at = testing::loopback(settings.http_port);
+    for (int i = 0; i < 150; ++i) {
+      const int fd = reservations.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+      ASSERT_EQ(::connect(fd, reinterpret_cast<const sockaddr*>(&at), sizeof at), 0);
+      ASSERT_GT(::send(fd, request.data(), request.size(), MSG_NOSIGNAL), 0);
+    }
+    EXPECT_EQ(status("/"), 200) << path;
+  }
+  // That answer didn't have to wait for a timeout.
+  for (const int fd : reservations) {
+    std::string answer(std::size("HTTP/1.1 503") - 1, ' ');
+    if (::recv(fd, answer.data(), answer.size(), MSG_DONTWAIT) <= 0) continue;
+    EXPECT_EQ(answer, "HTTP/1.1 503");
+  }
+}
+
 TEST_F(AnnotationsTest, PathsAreRewrittenByRegularExpressions) {
   add("/api(/|$)(.*)", {{"use-regex", "true"}, {"rewrite-target", "/$2"}});
   add("/api/longer/than/it", {});
