@@ -111,6 +111,20 @@ TEST_F(HostNames, AnOlderObjectDoesNotBecomeTheOwnerOfASharedHost) {
   EXPECT_THAT(ingress("eve", rule("shop.test")), belongs_to("shop"));
 }
 
+TEST_F(HostNames, ACertificateGivesAGuestNoHost) {
+  ASSERT_EQ(ingress("shop", rule("shop.test"), kShared), "");
+  ASSERT_EQ(
+      ingress("bob", rule("shop.test") + R"(,"tls":[{"hosts":["shop.test"],"secretName":"s"}])",
+              R"("kubus.io/acme":"true")"),
+      "");
+  w_.create("namespaces", "", R"({"metadata":{"name":"kube-system"}})");
+  ASSERT_TRUE(w_.create("leases", "kube-system", R"({"metadata":{"name":"acme-hosts-bob",
+      "annotations":{"kubus.io/acme-hosts":"shop.test"}}})"));
+  w_.remove("ingresses", "shop", "web");
+  EXPECT_EQ(ingress("shop", rule("shop.test")), "");
+  EXPECT_THAT(ingress("eve", rule("shop.test")), belongs_to("shop"));
+}
+
 TEST_F(HostNames, AnAdministratorReassignsAHost) {
   ASSERT_EQ(ingress("shop", rule("shop.test")), "");
   ASSERT_TRUE(

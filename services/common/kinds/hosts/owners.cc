@@ -55,8 +55,15 @@ Owners::Owners(const Object& settings, const acme::HostOwners& reserved,
     for (std::string_view host : split_text(text_of(note->value()), ','))
       entries_.emplace(to_lower(trimmed(host)), Entry{std::string(key.substr(kAssignment.size()))});
   }
-  for (const auto& [host, ns] : reserved) entries_.emplace(host, Entry{ns});
-  for (const StoredClaim& one : ranked_claims(objects)) add(one.claim, *one.object, one.lender);
+  const std::vector<StoredClaim> claims = ranked_claims(objects);
+  std::set<std::pair<std::string, std::string>> borrowed;  // host and namespace
+  for (const StoredClaim& one : claims) {
+    if (!one.lender.empty()) borrowed.emplace(one.claim.host, one.object->ns());
+  }
+  for (const auto& [host, ns] : reserved) {
+    if (!borrowed.contains({host, ns})) entries_.emplace(host, Entry{ns});
+  }
+  for (const StoredClaim& one : claims) add(one.claim, *one.object, one.lender);
 }
 
 void Owners::add(const Claim& claim, const Object& object, const std::string& lender) {

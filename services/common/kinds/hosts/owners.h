@@ -19,8 +19,9 @@ inline constexpr std::string_view kAssignment = "hosts.kubus.io/";
 class Owners {
  public:
   Owners() = default;
-  // An assignment in `settings` comes first, then `reserved`, and then the oldest of `objects` that
-  // hasn't borrowed the host. `objects`: the Ingresses and Gateways of Kubus, and all routes.
+  // An assignment in `settings` comes first, then `reserved`, and then the oldest of `objects`. A
+  // namespace that has borrowed the host comes last. `objects`: the Ingresses and Gateways of
+  // Kubus, and all routes.
   Owners(const Object& settings, const acme::HostOwners& reserved,
          const std::vector<Object>& objects);
 
