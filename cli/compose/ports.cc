@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <sstream>
 
 #include "cli/compose/owned.h"
 #include "cli/objects/dependent_steps.h"
@@ -12,7 +11,7 @@
 #include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/host/os/addresses.h"
-#include "services/common/host/os/files.h"
+#include "services/common/host/sockets/listeners.h"
 #include "services/common/kinds/guests/guests.h"
 #include "services/common/kinds/machine_ports/owners.h"
 
@@ -122,26 +121,11 @@ bool may_run_here(const Workload& workload, const json::array& nodes) {
 // Whether a program of this machine has the port. The node publishes ports by rewriting addresses,
 // so it wouldn't notice.
 bool is_bound_here(const PublishedPort& port) {
-  bool six = port.address.find(':') != std::string::npos;
-  uint32_t words[4] = {};
-  inet_pton(six ? AF_INET6 : AF_INET, port.address.c_str(), words);
-  // The kernel's tables show addresses as words in the machine's byte order.
-  std::string wanted = fmt::format("{:08X}", fmt::join(words, words + (six ? 4 : 1), ""));
-  std::string number = fmt::format(":{:04X}", port.number);
-  const char* waiting = port.protocol == "TCP" ? "0A" : "07";  // listening; not connected
-  for (const char* family : {"", "6"}) {
-    for (const std::string& line :
-         read_lines(fmt::format("/proc/net/{}{}", to_lower(port.protocol), family))) {
-      std::string slot, local, remote, state;
-      std::istringstream(line) >> slot >> local >> remote >> state;
-      if (state != waiting || !local.ends_with(number)) continue;
-      local.resize(local.size() - number.size());
-      if (port.address.empty() || local == wanted ||
-          local.find_first_not_of('0') == std::string::npos)
-        return true;
-    }
-  }
-  return false;
+  const auto wanted = ip::parse_address(port.address);
+  return std::ranges::any_of(agents::own_listeners(), [&](const agents::Listener& one) {
+    return one.port == port.number && one.protocol == port.protocol &&
+           (!wanted || one.address.number == 0 || one.address == *wanted);
+  });
 }
 
 // Whether an administrator has assigned the port to a workload of the namespace.
@@ -199,14 +183,14 @@ Status check_owners(Session& session, const Translation& translation,
   return {};
 }
 
-// From elsewhere, nothing shows whether a node serves Ingresses.
+// For a later Ingress, and for a present one in a cluster whose ports aren't exclusive.
 void warn_of_web_ports(const Translation& translation) {
   for (const Workload& workload : translation.workloads) {
     for (const PublishedPort& port : workload.ports) {
       if (port.protocol == "TCP" && (port.number == 80 || port.number == 443))
         fmt::print(stderr,
-                   "{}: {} takes the port {} from all Ingresses on its node; `x-kubus-domain: "
-                   "HOST` shares it\n",
+                   "{}: while {} has the port {}, no Ingress can use it on that node; "
+                   "`x-kubus-domain: HOST` shares it\n",
                    port.place, port.owner, port.number);
     }
   }
@@ -261,13 +245,14 @@ Status check_ports(Session& session, const Translation& translation, PortSurroun
     if (!page) continue;
     for (const Object& object : page->items) out->push_back(codec::to_value(kind, object.bytes()));
   }
-  if (session.is_remote()) {
-    if (Status s = check_owners(session, translation, around); !s) return s;
-    warn_of_web_ports(translation);
-  } else if (auto config = read_config(session.layout()); config && config->ingress) {
-    around.ingress_ports = {config->ingress_http_port, config->ingress_https_port};
+  if (!session.is_remote()) {
+    if (auto config = read_config(session.layout()); config && config->ingress)
+      around.ingress_ports = {config->ingress_http_port, config->ingress_https_port};
   }
-  return check_ports(translation, around);
+  if (Status s = check_ports(translation, around); !s) return s;
+  if (Status s = check_owners(session, translation, around); !s) return s;
+  if (session.is_remote()) warn_of_web_ports(translation);
+  return {};
 }
 
 }  // namespace kubus::cli::compose

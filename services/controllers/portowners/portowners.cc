@@ -1,5 +1,5 @@
 // Records on each Node which workloads and Services hold its ports, and deletes the Pods whose port
-// an administrator has assigned to another owner. Loop thread only.
+// an administrator has assigned to the machine or to another namespace. Loop thread only.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -44,11 +44,12 @@ Uses uses_of_service(const Object& service, const Object& node, bool requested) 
   return out;
 }
 
+// The store would admit the replacement of a Pod that has lost the port to its own namespace.
 bool has_lost_port(const machine_ports::Record& record, const Uses& uses) {
   const machine_ports::Record assigned{.exclusive = record.exclusive,
                                        .assignments = record.assignments};
-  return std::ranges::any_of(uses,
-                             [&](const Use& use) { return assigned.obstacle_to(use).has_value(); });
+  return std::ranges::any_of(
+      uses, [&](const Use& use) { return assigned.foreign_obstacle_to(use).has_value(); });
 }
 
 }  // namespace
