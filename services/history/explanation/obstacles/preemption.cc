@@ -1,4 +1,5 @@
 // From Pods without a node to the Pod that preempted their predecessors, and to its author.
+#include "services/common/kinds/confinement/confinement.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/obstacles/stuck.h"
@@ -100,7 +101,12 @@ void blame_preemptor(Reader& reader, const Case& problem, Explanation* out, Repa
   if (!preemption) return;
   if (out->certainty == Certainty::kNoChange) out->certainty = Certainty::kUnknown;
   if (!preemption->preemptor) {
-    out->notes.insert(out->notes.begin(), "A Pod with a higher priority preempted its Pod.");
+    const Object ns = reader.get({&schema::builtin_kind("", "namespaces"), "", out->subject.ns});
+    out->notes.insert(out->notes.begin(),
+                      confinement::binds(ns, confinement::Rule::kResources)
+                          ? "Its Pod was preempted. A confined namespace yields the room that "
+                            "exceeds its fair share of a node."
+                          : "A Pod with a higher priority preempted its Pod.");
     return;
   }
   ObjectKey rival = whole_of(reader, preemption->preemptor);
