@@ -132,10 +132,8 @@ class Renderer {
   // A backend that hangs must leave the last connections to the other sites.
   std::string yield_connections() const {
     const int part = settings_.connections / 20;
-    return fmt::format(
-        "  http-request deny deny_status 503 if {{ be_conn gt {} }} {{ var(txn.open) -m int gt {} "
-        "}}\n",
-        part, settings_.connections - part);
+    return fmt::format("{} if {{ be_conn gt {} }} {{ var(txn.open) -m int gt {} }}\n",
+                       kRefuseAndClose, part, settings_.connections - part);
   }
 
   std::string backends(const Slots& slots) {

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
 #include "agents/ingress/config/clients.h"
+#include "agents/ingress/config/guards.h"
 #include "agents/ingress/config/handshakes.h"
 #include "agents/ingress/config/health.h"
 #include "agents/ingress/config/logins.h"
@@ -81,6 +84,17 @@ std::string answer_challenges(const Challenges& open, const Frontend& frontend, 
       condition, encode(open.thumbprint, "-_", "_"));
 }
 
+// Sets txn.open for the backends. Before version 2.9, haproxy has no figure for all frontends.
+std::string count_connections(const Model& model, const Frontend& frontend) {
+  std::set<std::string> others{"http", "https"};
+  if (has_external_auth(model)) others.insert("auth");
+  others.erase(frontend.name);
+  std::string out = "  http-request set-var(txn.open) fe_conn\n";
+  for (const std::string& name : others)
+    out += fmt::format("  http-request set-var(txn.open) fe_conn({}),add(txn.open)\n", name);
+  return out;
+}
+
 }  // namespace
 
 std::string encode_host(const std::string& host) {
@@ -102,7 +116,7 @@ std::string render_frontends(const Model& model, const Settings& settings, Files
     // For redirects: as clients have to write it.
     if (!model.handling.empty() && frontend.port != (frontend.tls ? 443 : 80))
       out += fmt::format("  http-request set-var(txn.port) str(:{})\n", frontend.port);
-    out += "  http-request set-var(txn.open) fe_conn\n";  // a backend can't read that itself
+    out += count_connections(model, frontend);
     out += fmt::format("  use_backend %[var(txn.backend),field(1,{})]\n", kRuleMark);
   }
   return out;

@@ -61,8 +61,7 @@ std::string render_external(const Guards& guards, const Settings& settings) {
     own_headers += header.name + ":" + rules.text(header.text) + word("\n");
   out += "  http-request set-var-fmt(txn.auth_headers) " + own_headers + word("\n:") + "\n";
   // While the server hangs, each request holds up to three of haproxy's connections.
-  out += fmt::format("  http-request deny deny_status 503 if {{ be_conn gt {} }}\n",
-                     settings.connections / 4);
+  out += fmt::format("{} if {{ be_conn gt {} }}\n", kRefuseAndClose, settings.connections / 4);
   out += "  http-request lua.authorize " + socket + " " + proxy_name(guards.external_backend) +
          " " + word(auth.method) + " " + word(host) + " " + word(copied) + "\n";
   if (!auth.sign_in.empty())
@@ -155,26 +154,27 @@ std::string render_remote(const Remote& remote, const Settings& settings) {
 
 std::string render_guard_sections(const Model& model, const Settings& settings) {
   std::string out = render_login_sections(model, settings);
-  bool asks = false, resolves = false;
+  bool resolves = false;
   std::set<std::string> tables;
   for (const auto& [backend, handling] : model.handling) {
-    asks |= handling.guards.external.has_value();
     resolves |= handling.remote && handling.remote->is_name;
     for (const Quota& quota : quotas_of(handling.guards)) {
       if (tables.insert(quota.table).second) out += render_table(quota);
     }
   }
   if (resolves) out += "resolvers node\n  parse-resolv-conf\n";
-  if (!asks) return out;
+  if (!has_external_auth(model)) return out;
   return out + "frontend auth\n  bind unix@" + kEmptyDirectory + "/" + kAuthSocket + " mode 666" +
          serving_threads(model, settings) + "\n  use_backend %[req.fhdr(x-kubus-auth,1)]\n";
 }
 
+bool has_external_auth(const Model& model) {
+  return std::ranges::any_of(
+      model.handling, [](const auto& entry) { return entry.second.guards.external.has_value(); });
+}
+
 bool needs_script(const Model& model) {
-  return std::ranges::any_of(model.handling, [](const auto& entry) {
-    const Guards& guards = entry.second.guards;
-    return guards.external || !guards.users.empty();
-  });
+  return has_external_auth(model) || has_logins(model);
 }
 
 }  // namespace kubus::ingress

@@ -10,6 +10,10 @@
 
 namespace kubus::ingress {
 
+// The start of a rule that frees a connection. A plain refusal would keep it open.
+inline constexpr const char* kRefuseAndClose =
+    R"(  http-request deny deny_status 503 content-type text/plain string "too many open requests\n" hdr connection close)";
+
 // Lines that define the ACL `name` for clients in these networks.
 std::string render_networks(const std::string& name, const std::vector<std::string>& networks);
 
@@ -26,6 +30,8 @@ std::string render_guard_sections(const Model& model, const Settings& settings);
 
 // Whether they need the Lua script, too.
 bool needs_script(const Model& model);
+// Whether there is a frontend "auth".
+bool has_external_auth(const Model& model);
 extern const char* const kGuardScript;
 
 }  // namespace kubus::ingress
