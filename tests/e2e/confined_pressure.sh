@@ -80,4 +80,17 @@ deploy default next 'exec sleep 1000'
 eventually 60 Running pods default next .status.phase
 equal "$site" process_of default site
 kubus delete deployment writer -n blog >/dev/null
+kubus delete pvc data -n blog >/dev/null 2>&1
+kubus delete pv --all >/dev/null
+
+say "after its eviction, only the confined namespace's new Pods wait"
+has_room() { (($(df --output=avail "$disk" | tail -n 1) > size / 2)); }
+eventually 60 "" has_room
+deploy blog scratch 'busybox dd if=/dev/zero of=/data/file bs=1M; exec sleep 1000' 'volumeMounts: [{name: data, mountPath: /data}],' \
+  'volumes: [{name: data, emptyDir: {}}],'
+eventually 60 "Its namespace is confined" pods blog scratch .status.message
+eventually 60 "has evicted a Pod of this confined namespace" pods blog scratch '.status.containerStatuses[0].state.waiting.message'
+equal "" kubus get nodes -o 'jsonpath={.items[*].spec.taints}'
+kubus delete deployment scratch -n blog >/dev/null
+equal "$site" process_of default site
 say ok

@@ -99,6 +99,16 @@ std::string read_amount(std::string_view text, Amount* out) {
   return "";
 }
 
+std::string Pressure::*condition_of(Signal signal) {
+  if (signal == Signal::kMemory) return &Pressure::memory;
+  return signal == Signal::kPids ? &Pressure::pids : &Pressure::disk;
+}
+
+void add_reason(const Threshold& threshold, Pressure* to) {
+  std::string& reason = to->*condition_of(threshold.signal);
+  reason += (reason.empty() ? "" : ", ") + threshold.str();
+}
+
 }  // namespace
 
 int64_t Amount::of(int64_t total) const {
@@ -168,7 +178,10 @@ bool PressureConditions::Watched::update(const Gauge& gauge, bus::Instant at) {
     return evicts = false;
   }
   crossed = at;
-  if (!since) since = at;
+  if (!since) {
+    since = at;
+    evicted.clear();
+  }
   return evicts = at - *since >= threshold.grace.value_or(bus::Duration(0));
 }
 
@@ -212,12 +225,26 @@ std::vector<Threshold> PressureConditions::update(const Readings& now, bus::Inst
       pressure_.short_now.insert(signal);
       pressure_.node_disk_is_short |= now.is_of_node_disk(signal);
     } else if (!w.crossed || at - *w.crossed >= w.hold) {
+      w.evicted.clear();
       continue;
     }
-    std::string& reason = w.threshold.signal == Signal::kMemory ? pressure_.memory
-                          : w.threshold.signal == Signal::kPids ? pressure_.pids
-                                                                : pressure_.disk;
-    reason += (reason.empty() ? "" : ", ") + w.threshold.str();
+    if (!w.is_of_confined()) add_reason(w.threshold, &pressure_);
+  }
+  return out;
+}
+
+void PressureConditions::note_eviction(Signal signal, const std::string& confined_ns) {
+  for (Watched& w : watched_) {
+    // The disk of the images is mostly the node's disk.
+    if (w.since && condition_of(w.threshold.signal) == condition_of(signal))
+      w.evicted.insert(confined_ns);
+  }
+}
+
+Pressure PressureConditions::pressure_only_for(std::string_view ns) const {
+  Pressure out;
+  for (const Watched& w : watched_) {
+    if (w.is_of_confined() && w.evicted.contains(ns)) add_reason(w.threshold, &out);
   }
   return out;
 }

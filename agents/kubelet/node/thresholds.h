@@ -79,6 +79,12 @@ class PressureConditions {
   std::vector<Threshold> update(const Readings& now, bus::Instant at);
   const Pressure& pressure() const { return pressure_; }
 
+  // Notes an eviction for a threshold that is crossed. `confined_ns` "": the Pod's namespace isn't
+  // confined. If only confined Pods end a shortage, its condition ends with it, and holds on only
+  // for their namespaces.
+  void note_eviction(Signal signal, const std::string& confined_ns);
+  Pressure pressure_only_for(std::string_view ns) const;
+
  private:
   struct Watched {
     Threshold threshold;
@@ -86,6 +92,8 @@ class PressureConditions {
     std::optional<bus::Instant> crossed{};  // the last time
     bus::Duration hold{};                   // of the condition, after `crossed`
     bool evicts = false;
+    std::set<std::string, std::less<>> evicted{};  // as in note_eviction(), since it was crossed
+    bool is_of_confined() const { return !since && !evicted.empty() && !evicted.contains(""); }
     bool update(const Gauge& gauge, bus::Instant at);
   };
   bus::Duration hold_if_crossed(const Watched& watched, bus::Instant at) const;

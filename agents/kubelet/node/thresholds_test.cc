@@ -66,6 +66,25 @@ TEST(PressureConditions, HoldForSomeTime) {
   EXPECT_FALSE(conditions.pressure().any());
 }
 
+TEST(PressureConditions, HoldOnlyForTheConfinedNamespacesThatWereEvicted) {
+  PressureConditions conditions(*parse_thresholds({kEvictionHard}), seconds(300));
+  conditions.update(readings(500, 9), time(0));
+  conditions.note_eviction(Signal::kImageDisk, "blog");
+  conditions.update(readings(500, 9), time(10));
+  EXPECT_TRUE(conditions.pressure().any()) << "the shortage goes on";
+  conditions.update(readings(500, 50), time(20));
+  EXPECT_FALSE(conditions.pressure().any());
+  EXPECT_EQ(conditions.pressure_only_for("blog").disk, "nodefs.available<10%");
+  EXPECT_FALSE(conditions.pressure_only_for("shop").any());
+  conditions.update(readings(500, 50), time(400));
+  EXPECT_FALSE(conditions.pressure_only_for("blog").any());
+
+  conditions.update(readings(500, 9), time(410));
+  for (const char* ns : {"blog", ""}) conditions.note_eviction(Signal::kNodeDisk, ns);
+  conditions.update(readings(500, 50), time(420));
+  EXPECT_TRUE(conditions.pressure().any());
+}
+
 TEST(Thresholds, ErrorsNameTheOption) {
   auto message = [](const ThresholdTexts& texts) {
     return parse_thresholds(texts).error().message;

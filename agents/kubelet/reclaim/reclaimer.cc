@@ -91,6 +91,15 @@ int64_t Reclaimer::spare_bytes(const std::string& directory) const {
   return kept ? spare_on_volume_disk(kept->mount_point) : INT64_MAX;
 }
 
+Status Reclaimer::check_start(const Object& pod) const {
+  const Pressure held = conditions_.pressure_only_for(pod.ns());
+  if (pod.field("status.phase") != "Pending" || refusal_under(held, pod).empty())
+    return claims_.check_start(pod);
+  return Error(Code::kUnavailable,
+               "the node has evicted a Pod of this confined namespace, which made it short of "
+               "memory, disk or process IDs; new ones wait for up to a few minutes");
+}
+
 void Reclaimer::on_volumes() {
   claims_.check(volumes_.disks());
   report_pressure();
@@ -244,6 +253,8 @@ void Reclaimer::evict(const Threshold& crossed, const Readings& now, PodsUse use
   // A shortage that no eviction ends must not hide another one.
   if (!chosen) return relieve_next(now);
   evicted_ = chosen->pod.uid();
+  const std::string ns(chosen->pod.ns());
+  conditions_.note_eviction(crossed.signal, edges_.is_confined(ns) ? ns : "");
   int64_t grace = grace_for(crossed, chosen->pod);
   next_eviction_ = ports_.clock.now() + kMaxWaitForEviction +
                    std::chrono::seconds(std::min(grace, kMaxGraceToWait));

@@ -59,7 +59,8 @@ class Reclaimer {
   // Returns how many bytes can be written to a directory without harm to Pods or kept volumes. The
   // directory must answer at once.
   int64_t spare_bytes(const std::string& directory) const;
-  Status check_start(const Object& pod) const { return claims_.check_start(pod); }
+  // Returns why the containers of a confined Pod must wait.
+  Status check_start(const Object& pod) const;
 
  private:
   void on_timeout();
