@@ -12,6 +12,7 @@
 #include "schemas/lib/schema/registry.h"
 #include "services/common/host/os/files.h"
 #include "services/common/host/os/programs.h"
+#include "services/common/kinds/policy/confined.h"
 
 namespace kubus::machine::commands {
 namespace {
@@ -48,6 +49,12 @@ Status read_network(Session& session, const ClusterConfig& config, NetworkView* 
   list(**proxy, "", "services", "", &view->services);
   list(**proxy, "discovery.k8s.io", "endpointslices", "", &view->slices);
   list(**proxy, "networking.k8s.io", "networkpolicies", "", &view->policies);
+  // A store of 0.4.0 refuses this list, and confines nothing.
+  if (auto page = (*proxy)->list_all(schema::builtin_kind("", "namespaces"), "", "", "")) {
+    for (const Object& ns : page->items) {
+      if (policy::confines_network(ns)) view->confined.emplace(ns.name());
+    }
+  }
   return all;
 }
 

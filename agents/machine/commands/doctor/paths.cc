@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <set>
 #include <sstream>
 
 #include "schemas/core/v1/service_generated.h"
@@ -26,6 +25,7 @@ constexpr char kDnsQuestion[] =
     "kb\1\0\0\1\0\0\0\0\0\0\12kubernetes\7default\3svc\7cluster\5local\0\0\1\0\1";
 
 using agents::PortEndpoint;
+using NamespacesByAddress = std::map<std::string, std::string>;
 
 std::vector<PortEndpoint> ready_on_any_port(const std::vector<Object>& slices) {
   return agents::endpoints_of_port(slices, "", "", ip::Family::kV4, kDiscardPort).ready;
@@ -46,12 +46,15 @@ class PathPlanner {
         auto address = ip::parse_address(e.address);
         bool on_pod_network = address && view.pod_ranges.contains({*address, *address});
         std::string node = string_of(e.endpoint->node_name());
-        if (e.is_pod && on_pod_network && node != view.node) add_target(node, e.address);
+        if (e.is_pod && on_pod_network && node != view.node)
+          add_target(node, e.address, slice.ns());
       }
     }
   }
 
   std::vector<Path> plan() {
+    std::ranges::stable_partition(
+        senders_, [&](const std::string& pod) { return !confined_senders_.contains(pod); });
     if (senders_.size() > kMaxSources) senders_.resize(kMaxSources);
     for (const auto& [node, addresses] : targets_) add_path_to_pods(node, addresses);
     for (const Object& service : view_.services) add_path_to(service);
@@ -77,16 +80,24 @@ class PathPlanner {
     if (node == view_.node) {
       if (!view_.namespaces.contains(address)) return;
       if (any_pod_.empty()) any_pod_ = address;
-      if (!is_isolated(pod.ns(), &pod, &policy::Policy::egress)) senders_.push_back(address);
+      if (!is_isolated(pod.ns(), &pod, &policy::Policy::egress)) {
+        senders_.push_back(address);
+        if (view_.confined.contains(pod.ns())) confined_senders_[address] = pod.ns();
+      }
     }
-    if (!is_isolated(pod.ns(), &pod, &policy::Policy::ingress)) add_target(node, address);
+    if (!is_isolated(pod.ns(), &pod, &policy::Policy::ingress)) add_target(node, address, pod.ns());
   }
 
-  void add_target(const std::string& node, const std::string& address) {
+  void add_target(const std::string& node, const std::string& address, std::string_view ns) {
     // Simulated nodes have no network.
     if (node.empty() || node.starts_with(fmt::format("{}-", kHollowPrefix))) return;
     if (node != view_.node && !targets_.contains(node) && targets_.size() >= kMaxTriedNodes) return;
-    if (targets_[node].size() < kMaxTargets) targets_[node].insert(address);
+    if (targets_[node].size() < kMaxTargets) targets_[node].emplace(address, ns);
+  }
+
+  bool may_reach(const std::string& sender, std::string_view ns) const {
+    const auto own = confined_senders_.find(sender);
+    return own == confined_senders_.end() || own->second == ns;
   }
 
   Probe probe(Probe::Kind kind, const std::string& pod, const std::string& address,
@@ -94,13 +105,14 @@ class PathPlanner {
     return {kind, view_.namespaces.at(pod), address, port};
   }
 
-  void add_path_to_pods(const std::string& node, const std::set<std::string>& addresses) {
+  void add_path_to_pods(const std::string& node, const NamespacesByAddress& addresses) {
     bool here = node == view_.node;
     Path path{here ? "each other" : fmt::format("Pods on {}", node), false, !here,
               here ? "containerd" : "network"};
     for (const std::string& from : senders_) {
-      for (const std::string& to : addresses) {
-        if (from != to) path.tries.push_back(probe(Probe::Kind::kHost, from, to, kDiscardPort));
+      for (const auto& [to, ns] : addresses) {
+        if (from != to && may_reach(from, ns))
+          path.tries.push_back(probe(Probe::Kind::kHost, from, to, kDiscardPort));
       }
     }
     out_.push_back(std::move(path));
@@ -148,7 +160,8 @@ class PathPlanner {
     if (services_ == kMaxTriedServices || endpoints.size() > kMaxTriedEndpoints) return;
     if (endpoints.empty() || !std::ranges::all_of(endpoints, &PortEndpoint::is_pod)) return;
     auto from = std::ranges::find_if(senders_, [&](const std::string& pod) {
-      return view_.hairpin || std::ranges::count(endpoints, pod, &PortEndpoint::address) == 0;
+      return may_reach(pod, name.substr(0, name.find('/'))) &&
+             (view_.hairpin || std::ranges::count(endpoints, pod, &PortEndpoint::address) == 0);
     });
     if (from == senders_.end()) return;
     Path path{fmt::format("the Service {}", name), false, false, "proxy"};
@@ -164,7 +177,8 @@ class PathPlanner {
   std::map<std::string, std::vector<Object>> slices_;                 // by "namespace/service"
   std::vector<std::string> senders_;  // addresses of this node's Pods that may connect anywhere
   std::string any_pod_;
-  std::map<std::string, std::set<std::string>> targets_;  // by node: Pods that anybody may reach
+  NamespacesByAddress confined_senders_;
+  std::map<std::string, NamespacesByAddress> targets_;  // by node: Pods that anybody may reach
   size_t services_ = 0;
   std::vector<Path> out_;
 };

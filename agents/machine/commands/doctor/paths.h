@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct NetworkView {
   ip::ClusterRanges pod_ranges;
   // `pods` may lack those of other nodes: then the slices name some.
   std::vector<Object> pods, services, slices, policies;
+  std::set<std::string, std::less<>> confined;  // the namespaces that the rule `network` binds
 };
 
 struct Path {
@@ -31,7 +33,7 @@ struct Path {
   std::vector<Probe> controls = {};
 };
 
-// Leaves out what a NetworkPolicy may forbid. Their number is bounded.
+// Leaves out what a NetworkPolicy or a confinement may forbid. Their number is bounded.
 std::vector<Path> paths_to_try(const NetworkView& view);
 
 // kNotTried: the results prove nothing.

@@ -27,12 +27,13 @@ class Paths : public testing::Test {
     service("default", "kubernetes", "10.96.0.1");
     service("kube-system", "kube-dns", "10.96.0.10");
   }
-  void pod(const std::string& name, const std::string& node, const std::string& address) {
+  void pod(const std::string& name, const std::string& node, const std::string& address,
+           const std::string& ns = "shop") {
     view.pods.push_back(object_of(
         "", "pods",
-        fmt::format(R"({{"metadata":{{"name":"{0}","namespace":"shop","labels":{{"app":"{0}"}}}},
+        fmt::format(R"({{"metadata":{{"name":"{0}","namespace":"{3}","labels":{{"app":"{0}"}}}},
           "spec":{{"nodeName":"{1}"}},"status":{{"phase":"Running","podIP":"{2}"}}}})",
-                    name, node, address)));
+                    name, node, address, ns)));
     if (node == view.node) view.namespaces[address] = name;
   }
   void service(const std::string& ns, const std::string& name, const std::string& address) {
@@ -79,6 +80,15 @@ TEST_F(Paths, LeaveOutWhatAPolicyMayForbid) {
   EXPECT_THAT(planned(), ElementsAre("the API", "the DNS server"));
   policy(R"({"podSelector":{"matchLabels":{"app":"one"}},"policyTypes":["Egress"]})");
   EXPECT_THAT(planned(), ElementsAre("the DNS server"));
+}
+
+TEST_F(Paths, StayWithinAConfinedNamespace) {
+  view.confined = {"shop", "blog"};
+  pod("one", "a", "10.244.0.2");
+  pod("near", "a", "10.244.0.3", "blog");
+  pod("far", "b", "10.244.1.2", "wiki");
+  pod("own", "c", "10.244.2.2");
+  EXPECT_THAT(planned(), ElementsAre("Pods on c", "the API", "the DNS server"));
 }
 
 TEST(PathVerdict, NeedsAFailureThatNothingElseExplains) {
