@@ -95,6 +95,16 @@ eventually 30 "port 61022/TCP belongs to a program of the machine" as bob descri
 for port in 22 61022; do equal machine get $port; done
 equal proxy get 80
 
+say "node ports and host ports keep each other's numbers"
+node_port() { as "$1" apply -f - <<<"{apiVersion: v1, kind: Service, metadata: {name: outer}, spec: {type: NodePort, ports: [{port: 80, nodePort: $2}]}}"; }
+deploy ann api 30090
+eventually 60 30090 record port-holders
+refuse "port 30090/TCP belongs to deployment/api in the namespace ann" node_port bob 30090
+node_port ann 30080 >/dev/null
+publish 30080
+refuse "port 30080/TCP belongs to service/outer in the namespace ann" as bob compose up
+as ann delete deployment/api service/outer >/dev/null
+
 say "an administrator reassigns ports"
 refuse "write it like ports.kubus.io/80-TCP=machine" kubus annotate node a ports.kubus.io/80=machine
 kubus annotate node a ports.kubus.io/80-TCP=machine ports.kubus.io/8080-TCP=bob/deployment/rival >/dev/null

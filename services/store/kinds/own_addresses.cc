@@ -1,10 +1,15 @@
 #include "services/store/kinds/own_addresses.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
 
+#include "schemas/core/v1/service_generated.h"
+#include "schemas/lib/base/flat_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/codec.h"
 #include "services/common/kinds/admission/values.h"
 #include "services/common/kinds/machine_ports/owners.h"
@@ -101,19 +106,45 @@ bool takes_visitors(const Context& ctx, const json::value& port) {
   return !address.empty() && (own.empty() || own == "0.0.0.0" || own == address);
 }
 
+// Compose recognizes the cause.
+Error port_refusal(const Context& ctx, const json::object& object, const char* field,
+                   const std::string& why) {
+  Error out = forbidden(ctx.kind, object, std::string(field) + ": " + why);
+  out.causes.push_back({std::string(machine_ports::kRefusalReason), why, field});
+  return out;
+}
+
 // Returns the refusal of the first use whose port belongs to the machine or another namespace.
-Status check_uses(const Context& ctx, const json::object& object, const char* field,
-                  const machine_ports::Uses& uses, const Object& node) {
-  if (uses.empty()) return {};
+std::string refusal_on(const Object& node, const machine_ports::Uses& uses) {
+  if (uses.empty()) return "";
   const auto record = machine_ports::Record::of(node);
   for (const machine_ports::Use& use : uses) {
-    const auto owner = record.foreign_obstacle_to(use);
-    if (!owner) continue;
-    const std::string why =
-        "on node " + std::string(node.name()) + ", " + machine_ports::refusal_by(*owner);
-    Error out = forbidden(ctx.kind, object, std::string(field) + ": " + why);
-    out.causes.push_back({std::string(machine_ports::kRefusalReason), why, field});
-    return out;
+    if (const auto owner = record.foreign_obstacle_to(use))
+      return "on node " + std::string(node.name()) + ", " + machine_ports::refusal_by(*owner);
+  }
+  return "";
+}
+
+Status check_uses(const Context& ctx, const json::object& object, const char* field,
+                  const machine_ports::Uses& uses, const Object& node) {
+  const std::string why = refusal_on(node, uses);
+  return why.empty() ? Status() : port_refusal(ctx, object, field, why);
+}
+
+// Node ports are on all nodes, so no Node lists them.
+Status check_node_ports(const Context& ctx, const json::object& pod,
+                        const machine_ports::Uses& uses) {
+  const auto cluster = ctx.lookup.get(settings::key());
+  if (!cluster || !flag_in(settings::spec_of(*cluster), "exclusivePorts")) return {};
+  for (const Object& service : ctx.lookup.all(schema::builtin_kind("", "services"))) {
+    const auto* spec = service.as<core::v1::Service>()->spec();
+    if (spec == nullptr || service.ns() == ctx.ns) continue;
+    for (const auto* port : Elements(spec->ports())) {
+      const machine_ports::Use held{port->node_port().value_or(0), string_of(port->protocol()), "",
+                                    fmt::format("{}/service/{}", service.ns(), service.name())};
+      if (std::ranges::any_of(uses, [&](const auto& use) { return use.overlaps(held); }))
+        return port_refusal(ctx, pod, "hostPort", machine_ports::refusal_by(held));
+    }
   }
   return {};
 }
@@ -180,6 +211,7 @@ Status check_port_owners(const Context& ctx, const json::object& pod) {
   const json::object& spec = object_in(pod, "spec");
   const machine_ports::Uses uses = machine_ports::uses_in(spec, std::string(ctx.ns) + "/pod/");
   if (uses.empty()) return {};
+  if (Status s = check_node_ports(ctx, pod, uses); !s) return s;
   const KindInfo& nodes = schema::builtin_kind("", "nodes");
   if (const std::string name = string_in(spec, "nodeName"); !name.empty())
     return check_uses(ctx, pod, "hostPort", uses,
@@ -193,15 +225,26 @@ Status check_port_owners(const Context& ctx, const json::object& pod) {
   return out;
 }
 
+std::string refusal_of_node_port(const Context& ctx, int port, const std::string& protocol) {
+  const machine_ports::Uses uses{{port, protocol, "", std::string(ctx.ns) + "/service/"}};
+  for (const Object& node : ctx.lookup.all(schema::builtin_kind("", "nodes"))) {
+    if (std::string why = refusal_on(node, uses); !why.empty()) return why;
+  }
+  return "";
+}
+
 Status check_visitors_ports(const Context& ctx, const json::object& pod) {
   for (const char* list : {"initContainers", "containers"}) {
     for (const json::value& container : array_in(object_in(pod, "spec"), list)) {
       for (const json::value& port : array_in(container, "ports")) {
         if (!takes_visitors(ctx, port) || is_privileged_namespace(ctx)) continue;
-        return forbidden(ctx.kind, pod,
-                         "hostPort " + std::to_string(number_in(port, "hostPort")) +
-                             " would take the traffic of all Ingresses at " +
-                             visitors_address(ctx) + "; use an Ingress, or set hostIP");
+        const std::string why = fmt::format(
+            "hostPort {} would take the traffic of all Ingresses at {}; use an Ingress, or set "
+            "hostIP",
+            number_in(port, "hostPort"), visitors_address(ctx));
+        Error out = forbidden(ctx.kind, pod, why);
+        out.causes.push_back({std::string(machine_ports::kRefusalReason), why, "hostPort"});
+        return out;
       }
     }
   }

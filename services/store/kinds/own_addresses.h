@@ -21,7 +21,9 @@ Status check_external_ips(const Context& ctx, const json::object* before,
 Status check_visitors_ports(const Context& ctx, const json::object& pod);
 // kForbidden: a host port of the new Pod belongs to the machine or to another namespace, on the
 // node that the Pod names, or on all nodes if the Pod has no controller. Others wait for the
-// scheduler.
+// scheduler. Also if it is the node port of another namespace's Service.
 Status check_port_owners(const Context& ctx, const json::object& pod);
+// Returns the refusal if the machine or another namespace owns that port of a node; otherwise "".
+std::string refusal_of_node_port(const Context& ctx, int port, const std::string& protocol);
 
 }  // namespace kubus::store::kinds

@@ -34,11 +34,12 @@ class OwnAddresses : public testing::Test {
                     R"("],"ports":[{"port":)" + std::to_string(port) + "}]}}"));
   }
   std::string refusal_of_pod(const std::string& port) {
-    return refusal(world.create(
+    const auto created = world.create(
         World::kind("", "Pod"),
         json::parse(R"({"metadata":{"name":"p"},"spec":{"containers":[{"name":"c","image":"i",)"
                     R"("ports":[{"containerPort":8080,)" +
-                    port + "}]}]}}")));
+                    port + "}]}]}}"));
+    return created ? "" : created.error().message;
   }
 
   World world;

@@ -365,6 +365,14 @@ class Service final : public KindBehaviour {
     int32_t wanted = number;
     Outcome outcome = ctx.allocator.claim_node_port(&number);
     if (outcome == Outcome::kOk) {
+      // A health check has no protocol, and the proxy itself listens on its port.
+      const std::string owned = refusal_of_node_port(ctx, number, string_in(*at, "protocol"));
+      if (!owned.empty()) {
+        // This port stays claimed meanwhile, so the next choice is another one.
+        wanted == 0 ? claim(ctx, at, key, path, held, kept, errors)
+                    : errors->invalid(path, wanted, owned);
+        return ctx.allocator.release_node_port(number);
+      }
       (*at)[key] = number;
       kept->insert(number);
       return;
