@@ -7,6 +7,7 @@
 #include "schemas/lib/base/lookup.h"
 #include "schemas/lib/builtin_view.h"
 #include "schemas/lib/codec/codec.h"
+#include "services/common/kinds/confinement/confinement.h"
 #include "services/common/kinds/hosts/owners.h"
 #include "services/common/kinds/settings/cluster_settings.h"
 #include "services/store/write/stages.h"
@@ -90,6 +91,21 @@ bool may_solve_in(const Scope& s, const Draft& draft, std::string_view ns) {
           s.env.roles.allows(subject_of(*s.caller.identity), access, s.view()));
 }
 
+// Its wildcard would keep the other namespaces of that domain from their next sites.
+Status check_wildcard(const Scope& s, const Draft& draft, const hosts::Owners& owners,
+                      const Claim& claim) {
+  constexpr auto kRule = confinement::Rule::kAddresses;
+  const std::string other = owners.other_below(claim.host, draft.ns);
+  if (other.empty()) return {};
+  const ObjectKey ns{&schema::builtin_kind("", "namespaces"), "", std::string(draft.ns)};
+  if (!confinement::binds(s.env.lookups.get(s.view(), ns).value_or(Object()), kRule)) return {};
+  return kinds::forbidden(
+      *draft.kind, draft.name,
+      fmt::format(
+          "{}: the namespace {} is confined, and {} has a site below {}. Write whole names. {}",
+          claim.field, draft.ns, other, claim.host, confinement::how_to_lift(draft.ns, kRule)));
+}
+
 void note_lenders(const Object& now, Lenders lenders, Draft* draft) {
   std::string text;
   for (const Claim& claim : hosts::claims_of(now)) {
@@ -123,6 +139,7 @@ Step check_host_names(Scope& s, Draft* draft) {
   const std::vector<Claim> added = added_claims(old, now, classes);
   const hosts::Owners owners = added.empty() ? hosts::Owners() : owners_in(s, cluster, classes);
   for (const Claim& claim : added) {
+    if (Status st = check_wildcard(s, *draft, owners, claim); !st) return st;
     const hosts::Owners::Verdict verdict = owners.judge(claim, now);
     if (verdict.is_borrowed) lenders[claim.host] = verdict.owner;
     if (verdict.is_admitted ||

@@ -98,6 +98,14 @@ TEST_F(HostNames, WildcardsAndRulesWithoutAHostHaveAnOwner) {
   EXPECT_EQ(ingress("eve", fallback), "") << "it serves the host of its rule";
 }
 
+TEST_F(HostNames, AConfinedNamespaceGetsNoWildcardAboveAnotherOnesSite) {
+  ASSERT_TRUE(
+      w_.patch("namespaces", "", "bob", R"({"metadata":{"labels":{"kubus.io/confined":"true"}}})"));
+  ASSERT_EQ(ingress("shop", rule("shop.test")), "");
+  EXPECT_THAT(ingress("bob", rule("*.test")), HasSubstr("--except addresses"));
+  EXPECT_EQ(ingress("bob", rule("*.bob.test")), "");
+}
+
 TEST_F(HostNames, AnOlderObjectDoesNotBecomeTheOwnerOfASharedHost) {
   ASSERT_EQ(ingress("bob", rule("bob.test")), "");
   ASSERT_EQ(ingress("shop", rule("shop.test"), kShared), "");
@@ -133,6 +141,8 @@ TEST_F(HostNames, AnAdministratorReassignsAHost) {
   EXPECT_EQ(ingress("bob", rule("shop.test")), "");
   EXPECT_THAT(ingress("eve", rule("a.test")), belongs_to("bob"));
   EXPECT_THAT(route("shop", "shop.test"), belongs_to("bob"));
+  ASSERT_EQ(ingress("eve", rule("eve.test")), "");
+  EXPECT_THAT(route("bob", "eve.test"), HasSubstr("/bob=a.test,shop.test,eve.test'"));
   EXPECT_EQ(ingress("shop", rule("shop.test", "/new")), "") << "a stored object can change";
 }
 

@@ -53,7 +53,9 @@ Owners::Owners(const Object& settings, const acme::HostOwners& reserved,
     const std::string_view key = text_of(note->key());
     if (!key.starts_with(kAssignment)) continue;
     for (std::string_view host : split_text(text_of(note->value()), ','))
-      entries_.emplace(to_lower(trimmed(host)), Entry{std::string(key.substr(kAssignment.size()))});
+      entries_.emplace(
+          to_lower(trimmed(host)),
+          Entry{.ns = std::string(key.substr(kAssignment.size())), .is_assigned = true});
   }
   const std::vector<StoredClaim> claims = ranked_claims(objects);
   std::set<std::pair<std::string, std::string>> borrowed;  // host and namespace
@@ -131,12 +133,24 @@ std::string Owners::refusal(const std::string& host, std::string_view ns) const 
   if (!found) return "";
   const std::string what =
       host == kAnyHost ? "the requests without a matching host belong" : host + " belongs";
+  std::string assigned;
+  for (const auto& [name, entry] : entries_) {
+    if (entry.is_assigned && entry.ns == ns) assigned += name + ",";
+  }
   return fmt::format(
-      "{0} to the namespace {1}{2}. Write a host of your own, such as {3}.example.com. To share "
+      "{0} to the namespace {1}{2}. Write a host of your own. To share "
       "it, {1} annotates its Ingress, Gateway or route with {4}={3}. To reassign it, an "
-      "administrator runs `kubus annotate clustersettings cluster '{5}{3}={6}'`",
+      "administrator runs `kubus annotate clustersettings cluster --overwrite '{5}{3}={6}'`",
       what, found->second.ns, found->first == host ? "" : ", by " + found->first, ns, kShare,
-      kAssignment, host);
+      kAssignment, assigned + host);
+}
+
+std::string Owners::other_below(const std::string& wildcard, std::string_view ns) const {
+  if (!wildcard.starts_with("*.") || entries_.contains(wildcard)) return "";
+  for (const auto& [name, entry] : entries_) {
+    if (entry.ns != ns && name.ends_with(wildcard.substr(1))) return entry.ns;
+  }
+  return "";
 }
 
 acme::HostOwners Owners::certificate_owners() const {

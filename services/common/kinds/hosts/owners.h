@@ -40,6 +40,9 @@ class Owners {
   // Judges a claim that the object doesn't have yet. Only here do wildcards cover other names.
   Verdict judge(const Claim& claim, const Object& object) const;
 
+  // Returns another namespace that has a name below a wildcard that is still free; "": none has.
+  std::string other_below(const std::string& wildcard, std::string_view ns) const;
+
   // Returns the hosts that get no certificate but their owner's. A route's host isn't among them,
   // because it gets the certificate of the Gateway.
   acme::HostOwners certificate_owners() const;
@@ -51,6 +54,7 @@ class Owners {
     std::set<Claim::Kind> kinds = {};  // of the owner's claims; none: it has no object
     std::set<std::string, std::less<>> guests = {};    // namespaces, or "*"
     std::set<std::string, std::less<>> gateways = {};  // namespaces that the owner's routes name
+    bool is_assigned = false;
     bool is_open_to(std::string_view other) const;
   };
   void add(const Claim& claim, const Object& object, const std::string& lender);
