@@ -89,6 +89,8 @@ kubus patch clustersettings cluster -p '{"spec":{"exclusiveHosts":false}}' >/dev
 eventually 20 503 ask https shop.example
 eventually 30 HostConflict kubus get problem -n odd ingress.shop -o 'jsonpath={.spec.reason}'
 eventually 20 "belongs to the namespace default" eval 'kubus why -n odd ingress/shop || true'
+eventually 30 exclusive-hosts kubus defaults
+refuse "ingress.shop in the namespace odd would lose a host" kubus defaults --adopt exclusive-hosts
 kubus delete -n odd ingress shop >/dev/null
 
 say "random objects neither stop a site nor keep it from changing"

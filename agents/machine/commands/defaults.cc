@@ -5,10 +5,34 @@
 #include <algorithm>
 
 #include "agents/machine/interface/commands.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/codec.h"
 #include "services/common/host/os/installation.h"
 #include "services/common/host/os/programs.h"
+#include "services/common/kinds/requests/refusals.h"
 
 namespace kubus::machine::commands {
+namespace {
+
+Status check_no_host_conflict(const Layout& layout) {
+  auto session = open_running(layout);
+  if (!session) return session.error();
+  auto problems = (*session)->list_all(schema::builtin_kind("kubus.io", "problems"), "", "", "");
+  if (!problems) return problems.error();
+  for (const Object& problem : problems->items) {
+    if (text_in(codec::part_to_value(problem.kind(), problem.bytes(), "spec"), "reason") !=
+        requests::kHostConflict)
+      continue;
+    return Error(
+        Code::kConflict,
+        fmt::format("with exclusive-hosts, {} in the namespace {} would lose a host. First "
+                    "resolve each HostConflict in `kubus get problems -A`; nothing was changed",
+                    problem.name(), problem.ns()));
+  }
+  return {};
+}
+
+}  // namespace
 
 Status run_defaults(const Command& call) {
   const Layout layout = layout_of(call.options.text("state"));
@@ -36,7 +60,11 @@ Status run_defaults(const Command& call) {
                is_of_node ? "node" : "cluster", one->effect);
     up.insert(up.end(), {fmt::format("--{}", one->option), one->value()});
   }
-  if (call.options.flag("adopt")) return exec_program(up);
+  if (call.options.flag("adopt")) {
+    const Status safe =
+        std::ranges::count(up, "--exclusive-hosts") > 0 ? check_no_host_conflict(layout) : Status();
+    return safe ? exec_program(up) : safe;
+  }
   fmt::print(
       "\n`kubus defaults --adopt` turns on all of them, or those that you name. No Pod restarts.\n"
       "Repeat it on each node for the settings of that node.\n");

@@ -65,7 +65,7 @@ admin delete -n bob ingress second >/dev/null
 equal "detect-databases exclusive-ports exclusive-hosts confine-namespaces" eval 'admin defaults | awk "/ 0.5.0 /{ print \$1 }" | xargs'
 
 say "the cluster adopts the defaults, and confines a namespace"
-admin defaults --adopt >/dev/null
+eventually 30 "" admin defaults --adopt
 eventually 60 "has all defaults" admin defaults
 refuse "belongs to the namespace shop" site bob second
 expect "pod/low breaks the rule low-ports" admin confine bob --yes
