@@ -556,6 +556,20 @@ TEST_F(Why, NamesTheConfinementOfACaller) {
   EXPECT_THAT(why().evidence, HasSubstr("The rule `network`"));
   EXPECT_THAT(text_, HasSubstr("service/db -n shop"));
   EXPECT_THAT(text_, HasSubstr("--except network"));
+
+  create("ann", "services",
+         R"({"metadata":{"name":"own"},"spec":{"clusterIP":"10.96.0.77","ports":[{"port":80}]}})");
+  set_container("ann", "env", parse(R"([{"name":"PGHOST","value":"db.blog"}])"));
+  run_pod("next");
+  auto evidence_for = [&](const std::string& address) {
+    const std::string error = "error: connection to server at db.blog (" + address +
+                              "), port 5432 failed: Connection refused";
+    for (const char* pod : {"only", "next"}) crash(pod, error.c_str());
+    return why().evidence;
+  };
+  EXPECT_THAT(evidence_for("192.0.2.7"), ::testing::Not(HasSubstr("confines")));
+  evidence_for("10.96.135.48");
+  EXPECT_THAT(text_, HasSubstr("service/db -n blog"));
 }
 
 TEST_F(Why, ShowsHarmThatNoStatusShows) {

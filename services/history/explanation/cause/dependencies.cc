@@ -128,7 +128,7 @@ class Trail {
       decide(egress_check(reader_, caller.workload.key(), address, clues_.port, period_),
              clues_.symptom == Symptom::kUnreachable ? Strength::kFits : Strength::kDiffers);
     }
-    if (!clues_.of_peer() || hops > 1) return;
+    if (!clues_.of_peer() || hops > 1 || !out_.confinement.empty()) return;
     if (!peers.empty() && peers[0].service.name() != "kubernetes") {
       out_.outside = fmt::format("A request fails, and {} leads to an address outside the cluster.",
                                  name(peers[0].service.key()));
@@ -138,14 +138,32 @@ class Trail {
     }
   }
 
+  // Few readers can see the range of Services, so the namespace's own ones stand for it.
+  bool is_among_cluster_ips(const Case& caller, const std::string& text) {
+    constexpr int kUsualBits = 16;
+    const auto address = ip::parse_address(text);
+    if (!address) return false;
+    const std::string ns(caller.workload.ns());
+    return std::ranges::any_of(
+        reader_.list(schema::builtin_kind("", "services"), ns, "", 0), [&](const Object& service) {
+          const auto own = ip::parse_address(service.field("spec.clusterIP").value_or(""));
+          return own && ip::network_of(*own, kUsualBits).contains(*address);
+        });
+  }
+
   // The reader may have no right to see the Service, so its full name counts too.
   void note_confinement(const Case& caller, const std::string& configuration,
                         const std::vector<Peer>& peers) {
     std::set<ObjectKey> services;
     for (const Peer& peer : peers) services.insert(peer.service.key());
     if (std::ranges::none_of(peers, &Peer::addressed)) {
+      const bool names_service = is_among_cluster_ips(caller, clues_.address);
       for (const std::string& word : words_of(clues_.errors + " " + configuration)) {
-        const auto service = policy::service_of_host(word);
+        auto service = policy::service_of_host(word);
+        // NAME.NAMESPACE looks like any other host, except by its address.
+        if (!service && names_service && std::ranges::count(word, '.') == 1 &&
+            mentions(clues_.errors, word))
+          service = policy::service_of_host(word + ".svc");
         if (service && services.size() < kMaxPeers) services.insert(*service);
       }
     }
