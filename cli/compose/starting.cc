@@ -12,6 +12,7 @@
 #include "cli/compose/pulling.h"
 #include "cli/compose/readiness.h"
 #include "cli/compose/selecting.h"
+#include "cli/compose/service.h"
 #include "cli/compose/snapshots.h"
 #include "cli/compose/stopping.h"
 #include "cli/compose/summary.h"
@@ -50,6 +51,17 @@ std::string service_of(const ReleaseStep& step) {
 struct Phases {
   ReleaseSteps before, transaction, after;
 };
+
+// Returns "FILE:LINE: " for an object of a service; otherwise "".
+std::string line_of(const ReleaseSteps& steps, const ReleaseStep& step) {
+  const bool is_ingress = step.apply.manifest.key.kind->builtin_resource() == "ingresses";
+  for (const ReleaseStep& one : steps) {
+    if (one.workload == nullptr || one.workload->service != service_of(step)) continue;
+    const auto place = one.workload->places.find(is_ingress ? kDomainField : "");
+    if (place != one.workload->places.end()) return place->second + ": ";
+  }
+  return "";
+}
 
 class Starter {
  public:
@@ -138,8 +150,9 @@ class Starter {
     for (size_t i = 0; i < steps.size(); ++i) {
       const ObjectKey& key = steps[i].apply.manifest.key;
       if (!outcomes[i])
-        return Error(outcomes[i].error().code,
-                     key.name + ": " + outcomes[i].error().message + "; nothing was changed");
+        return Error(outcomes[i].error().code, line_of(steps, steps[i]) + key.name + ": " +
+                                                   outcomes[i].error().message +
+                                                   "; nothing was changed");
       results_[key] = outcomes[i]->object;
     }
     return {};

@@ -69,6 +69,9 @@ secrets: {key: {file: conf/key}}"
 mkdir conf && echo sent >conf/key
 expect "deployment.apps/site created" up
 equal sent inside site "cp /conf/key /data/orders && cat /data/orders"
+kubus create -f - >/dev/null <<<'{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: first}, spec: {rules: [{host: taken.example.com}]}}'
+sed -i s/site.example.com/taken.example.com/ compose.yaml
+refuse "compose.yaml:11: web: ingresses.networking.k8s.io \"web\" is forbidden: spec.rules: taken.example.com belongs" up
 pod=$(pods site)
 refuse "--except machine" k debug -n team "$pod" --image "$image" --profile sysadmin
 cd "$work"

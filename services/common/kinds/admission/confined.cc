@@ -208,12 +208,21 @@ std::string refusal_text(std::string_view ns, const Violations& violations) {
   constexpr size_t kMaxNamed = 8;
   KUBUS_CHECK(!violations.empty());
   const Rule rule = violations.front().rule;
-  std::vector<std::string> named;
+  std::set<std::string> named;
+  std::set<std::string_view> other_rules;
   for (const Violation& one : violations) {
-    if (one.rule == rule && named.size() < kMaxNamed) named.push_back(describe(one));
+    if (one.rule != rule) other_rules.insert(name_of(one.rule));
+    if (one.rule == rule && named.size() < kMaxNamed) named.insert(describe(one));
   }
-  return fmt::format("the namespace {} is confined, and refuses {}. {}. {}", ns,
-                     fmt::join(named, ", "), explanation_of(rule), how_to_lift(ns, rule));
+  const std::string others =
+      other_rules.empty() ? "" : fmt::format(". It also breaks: {}", fmt::join(other_rules, ", "));
+  const Violation& first = violations.front();
+  return fmt::format("the namespace {} is confined, and refuses {}. {}. {}{}", ns,
+                     fmt::join(named, ", "),
+                     first.reason == kHostPath && is_time_zone(first.detail)
+                         ? "Mount the time zone read-only, which is `:ro` in a Compose file"
+                         : explanation_of(rule),
+                     how_to_lift(ns, rule), others);
 }
 
 }  // namespace kubus::confinement

@@ -44,8 +44,9 @@ bool binds(const Object& ns, Rule rule) {
 }
 
 std::string how_to_lift(std::string_view ns, Rule rule) {
-  return fmt::format("An administrator can allow it with `kubus confine {} --except {}`", ns,
-                     name_of(rule));
+  return fmt::format("An administrator can allow it with `kubus confine {} --except {}`{}", ns,
+                     name_of(rule),
+                     rule == Rule::kMachine ? ", which gives root on the nodes" : "");
 }
 
 }  // namespace kubus::confinement
