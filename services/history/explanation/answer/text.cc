@@ -285,11 +285,13 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   rows.push_back({kGrounds, "where", e.where, 3});
   if (e.root)
     rows.push_back({3, "because", fmt::format("{}: {}", name_in(*e.root, home), e.root_summary)});
-  const bool has_command = e.message.find("`kubus ") != std::string::npos;
-  bool uncut = e.fault != Fault::kNone || has_command ||
-               e.reason == name_of(diagnosis::Reason::kStandbyAtRisk) ||
-               e.reason == name_of(diagnosis::Reason::kCertificateFailed) ||
-               e.reason == name_of(diagnosis::Reason::kNotDelivering);
+  // These messages end with a command, or with the remedy.
+  using enum diagnosis::Reason;
+  const auto kWhole = {kStandbyAtRisk, kCertificateFailed, kHostConflict,
+                       kNotServed,     kPodsRefused,       kNotDelivering};
+  bool uncut = e.fault != Fault::kNone || std::ranges::any_of(kWhole, [&](diagnosis::Reason one) {
+                 return e.reason == name_of(one);
+               });
   if (diagnosis::is_custom(*e.root.value_or(e.subject).kind) ||
       e.state == Explanation::State::kGone ||
       e.reason == name_of(diagnosis::Reason::kDeletionStuck)) {
@@ -298,10 +300,12 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   } else if (e.output.empty() || !e.message.starts_with(phrase::kExitCode)) {
     // An exit code says little beside the program's own words. The scheduler has a reason for each
     // group of nodes.
-    const size_t lines = e.reason == name_of(diagnosis::Reason::kUnschedulable) ? 5 : 3;
-    rows.push_back(
-        uncut ? Row{kUnabridged, "reported", std::string(trimmed(e.message)), kMaxMessageLines}
-              : Row{6, "reported", gist_of(e.message), lines});
+    const size_t lines = e.reason == name_of(kUnschedulable) ? 5 : 3;
+    rows.push_back(uncut ? Row{kUnabridged, "reported",
+                               e.reason == name_of(kPodsRefused) ? gist_of(e.message)
+                                                                 : std::string(trimmed(e.message)),
+                               kMaxMessageLines}
+                         : Row{6, "reported", gist_of(e.message), lines});
   }
   if (!e.output.empty())
     rows.push_back(uncut || !e.where.empty()
