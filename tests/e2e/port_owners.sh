@@ -96,10 +96,14 @@ for port in 22 61022; do equal machine get $port; done
 equal proxy get 80
 
 say "node ports and host ports keep each other's numbers"
-node_port() { as "$1" apply -f - <<<"{apiVersion: v1, kind: Service, metadata: {name: outer}, spec: {type: NodePort, ports: [{port: 80, nodePort: $2}]}}"; }
+node_port() { as "$1" apply -f - <<<"{apiVersion: v1, kind: Service, metadata: {name: outer}, spec: {type: NodePort, ports: [{port: 80, nodePort: $2, protocol: ${3:-TCP}}]}}"; }
 deploy ann api 30090
 eventually 60 30090 record port-holders
-refuse "port 30090/TCP belongs to deployment/api in the namespace ann" node_port bob 30090
+for _ in new changed; do
+  refuse "port 30090/TCP belongs to deployment/api in the namespace ann" node_port bob 30090
+  node_port bob 30090 UDP >/dev/null
+done
+as bob delete service outer >/dev/null
 node_port ann 30080 >/dev/null
 publish 30080
 refuse "port 30080/TCP belongs to service/outer in the namespace ann" as bob compose up

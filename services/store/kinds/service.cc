@@ -352,6 +352,22 @@ class Service final : public KindBehaviour {
     for (int64_t n : held) {
       if (!kept.contains(n)) ctx.allocator.release_node_port(static_cast<int32_t>(n));
     }
+    check_owners_of_node_ports(ctx, array_in(old, "ports"), array_in(spec, "ports"), errors);
+  }
+
+  static void check_owners_of_node_ports(const Context& ctx, const json::array& old,
+                                         const json::array& ports, FieldErrors* errors) {
+    auto use_of = [](const json::value& port) {
+      return std::pair(static_cast<int>(number_in(object_of(port), "nodePort")),
+                       string_in(object_of(port), "protocol"));
+    };
+    for (size_t i = 0; i < ports.size(); ++i) {
+      const auto use = use_of(ports[i]);
+      if (use.first == 0 || std::ranges::count(old, use, use_of) > 0) continue;
+      const std::string owned = refusal_of_node_port(ctx, use.first, use.second);
+      if (!owned.empty())
+        errors->invalid(joined(indexed("spec.ports", i), "nodePort"), use.first, owned);
+    }
   }
 
   static void claim(Context& ctx, json::object* at, std::string_view key, const std::string& path,
@@ -365,12 +381,9 @@ class Service final : public KindBehaviour {
     int32_t wanted = number;
     Outcome outcome = ctx.allocator.claim_node_port(&number);
     if (outcome == Outcome::kOk) {
-      // A health check has no protocol, and the proxy itself listens on its port.
-      const std::string owned = refusal_of_node_port(ctx, number, string_in(*at, "protocol"));
-      if (!owned.empty()) {
-        // This port stays claimed meanwhile, so the next choice is another one.
-        wanted == 0 ? claim(ctx, at, key, path, held, kept, errors)
-                    : errors->invalid(path, wanted, owned);
+      // A port with an owner stays claimed meanwhile, so the next choice is another one.
+      if (wanted == 0 && !refusal_of_node_port(ctx, number, string_in(*at, "protocol")).empty()) {
+        claim(ctx, at, key, path, held, kept, errors);
         return ctx.allocator.release_node_port(number);
       }
       (*at)[key] = number;
