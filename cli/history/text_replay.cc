@@ -64,7 +64,10 @@ Status replay_text(Session& session, const TextReplayOptions& options) {
   bool quit = false;
   const replay::Player* playing = nullptr;
   bus::Instant began = ports.clock.now();
-  replay::PlayerOptions play{options.range.from, options.range.to, options.speed};
+  const auto history = history_range(session);
+  if (!history) return history.error();
+  replay::PlayerOptions play{std::max(options.range.from, history->oldest), options.range.to,
+                             options.speed};
   replay::Player player(
       ports.clock, source, play, Printer(options.output, &playing), [](Revision) {},
       [&](Status s) { over = std::move(s); });
