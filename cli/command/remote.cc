@@ -20,6 +20,7 @@
 #include "services/common/host/pki/pki.h"
 #include "services/common/net/remote/first_dial.h"
 #include "services/common/net/remote/gateway_bus.h"
+#include "services/history/records/file/file.h"
 
 namespace kubus::cli {
 namespace {
@@ -84,6 +85,13 @@ Result<std::unique_ptr<Remote>> cluster_of_environment() {
   }
   if (!context->is_kubus || is_local_administrator(*context, layout)) return local;
   return std::make_unique<Remote>(Remote{*std::move(context), false, {}});
+}
+
+// Returns "" unless --file names the export of one namespace.
+std::string namespace_of_file(const Verb& verb, const OptionValues& options) {
+  if (!verb.reads_history || !options.has("file")) return "";
+  const auto file = archive::FileReader::open(options.text("file"));
+  return file ? (*file)->header().ns : "";
 }
 
 Result<std::unique_ptr<Remote>> cluster_for(const Verb& verb, const OptionValues& options) {
@@ -309,13 +317,14 @@ Status run_on_cluster(const Verb& verb, std::vector<std::string> arguments,
   ClusterKinds kinds;
   call.cluster_kinds = &kinds;
   // Some verbs show all namespaces unless -n is given, and "default" is what no namespace means.
-  bool has_namespace = cluster && !cluster->context.ns.empty() && cluster->context.ns != "default";
+  const std::string ns = cluster ? cluster->context.ns : namespace_of_file(verb, options);
+  bool has_namespace = !ns.empty() && (ns != "default" || !cluster);
   if (has_namespace && declares_option(verb, "namespace") && !options.given("namespace")) {
-    arguments.insert(arguments.begin(), fmt::format("--namespace={}", cluster->context.ns));
+    arguments.insert(arguments.begin(), fmt::format("--namespace={}", ns));
     auto with_namespace = options_of(verb).parse(arguments);
     if (!with_namespace) return with_namespace.error();
     call.options = *std::move(with_namespace);
-    cluster->adds_namespace = true;
+    call.adds_namespace = true;
   }
   Status status = verb.run(call);
   *exit_code = call.exit_code;

@@ -18,7 +18,6 @@ struct Remote {
   bool given = false;  // by an option, not by the environment
   // Why the connection has ended for good. It interrupts the verb and replaces its result.
   Status failure;
-  bool adds_namespace = false;  // the verb's -n is the context's namespace, and wasn't typed
 };
 
 // Declares --kubeconfig, --context and --server if the verb works from anywhere. A verb may have

@@ -28,6 +28,7 @@ struct Invocation {
   mutable int exit_code = 0;
   Remote* remote = nullptr;               // null: the cluster of this machine
   ClusterKinds* cluster_kinds = nullptr;  // null: the arguments can name only built-in kinds
+  bool adds_namespace = false;  // -n wasn't typed, but comes from the context or the export
 };
 
 struct Example {

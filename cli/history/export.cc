@@ -1,5 +1,6 @@
 #include "cli/history/export.h"
 #include "cli/output/safe_output.h"
+#include "services/history/recording/excerpt.h"
 
 #include <unistd.h>
 
@@ -7,6 +8,17 @@
 #include <cstdio>
 
 namespace kubus::cli {
+namespace {
+
+template <class Written>
+Status print_written(const Result<Written>& done, const std::string& path) {
+  if (!done) return done.error();
+  std::printf("%" PRIu64 " records, revisions %" PRIu64 " to %" PRIu64 ", written to %s\n",
+              done->records, done->base.value(), done->last.value(), path.c_str());
+  return {};
+}
+
+}  // namespace
 
 void print_progress(Revision at, Revision last) {
   std::string text =
@@ -15,11 +27,21 @@ void print_progress(Revision at, Revision last) {
 }
 
 Status export_archive(Session& session, const ExportOptions& options) {
-  auto done = fetch_archive(session, options);
-  if (!done) return done.error();
-  std::printf("%" PRIu64 " records, revisions %" PRIu64 " to %" PRIu64 ", written to %s\n",
-              done->records, done->base.value(), done->last.value(), options.path.c_str());
-  return {};
+  return print_written(fetch_archive(session, options), options.path);
+}
+
+Status export_namespace(Session& session, const std::string& ns, ExportOptions options) {
+  const archive::FileHeader header{.cluster = session.client().options().cluster.value(),
+                                   .to = options.to,
+                                   .from = options.from,
+                                   .time_ns = options.time_ns,
+                                   .with_attachments = options.attachments.has_value(),
+                                   .ns = ns};
+  return print_written(
+      recording::write_excerpt(session,
+                               {options.path, header, options.masked, std::move(options.disclosed),
+                                std::move(options.attachments).value_or(archive::Attachments())}),
+      options.path);
 }
 
 }  // namespace kubus::cli

@@ -93,7 +93,7 @@ Result<std::vector<std::string>> distinct_values(const Invocation& call, const c
 Result<std::vector<std::string>> role_namespaces(const Invocation& call) {
   auto given = distinct_values(call, "namespace");
   if (!given || (!given->empty() && !call.options.flag("all-namespaces"))) return given;
-  bool of_context = call.remote && call.remote->adds_namespace;
+  bool of_context = call.adds_namespace;
   if (!given->empty() && !of_context)
     return Error(Code::kBadRequest, "-n can't be combined with -A");
   return std::vector<std::string>(1);

@@ -50,7 +50,7 @@ void declare(Options* options) {
 std::string namespace_of(const Invocation& call) {
   if (call.options.flag("all-namespaces")) return "";
   std::string out = call.options.text("namespace");
-  if (call.options.given("namespace") && !(call.remote && call.remote->adds_namespace)) return out;
+  if (call.options.given("namespace") && !call.adds_namespace) return out;
   const std::vector<std::string>& words = call.words;
   std::string tool = words.empty() ? "" : words[0].substr(words[0].rfind('/') + 1);
   if (tool != "helm" && tool != "kubectl" && tool != "kubus") return out;

@@ -53,7 +53,7 @@ std::string namespace_of_images(const Invocation& call) {
 }
 
 bool has_typed_namespace(const Invocation& call) {
-  return call.options.has("namespace") && (call.remote == nullptr || !call.remote->adds_namespace);
+  return call.options.has("namespace") && !call.adds_namespace;
 }
 
 // ---- import ----

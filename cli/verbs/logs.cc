@@ -175,6 +175,7 @@ extern const Verb kVerb{
                  {"kubus logs --previous -c sidecar web"}},
     .declare = declare,
     .run = run,
+    .reads_history = true,
 };
 
 }  // namespace kubus::cli::verb_logs

@@ -150,7 +150,7 @@ Status play_to(const Invocation& call, const replay::Speed& speed) {
   if (call.words.empty())
     return Error(Code::kBadRequest, "name the program, as in `--run -- python3 watch.py`");
   for (std::string other : {"serve", "republish", "paused", "namespace", "output"}) {
-    if (call.options.given(other))
+    if (call.options.given(other) && !(other == "namespace" && call.adds_namespace))
       return Error(Code::kBadRequest, "--run can't be combined with --" + other);
   }
   if (speed.mode == replay::Speed::Mode::kStep)

@@ -177,6 +177,12 @@ Status run(const Invocation& call) {
   if (!session) return session.error();
   auto at = read_point(**session, call);
   if (!at) return at.error();
+  // A file has only past usage.
+  if (call.options.has("file") && !at->revision) {
+    auto last = end_at(**session, "--at", "");
+    if (!last) return last.error();
+    at->revision = *last;
+  }
   const std::string& labels = call.options.text("selector");
   auto objects = inquiry::read_objects(
       **session, {s.kind, s.ns, of_routes ? s.names : std::vector<std::string>()}, labels, "",
@@ -214,6 +220,7 @@ extern const Verb kVerb{
                  {"kubus top calls deploy/web", "the calls from and to this workload"}},
     .declare = declare,
     .run = run,
+    .reads_history = true,
 };
 
 }  // namespace kubus::cli::verb_top

@@ -60,8 +60,8 @@ extern const Verb kVerb{
         "Serves the dashboard on 127.0.0.1 until you press Ctrl-C. It acts with your own "
         "permissions. The printed link logs one browser in; press Enter for another link. Over "
         "SSH, the command also prints how to forward the port.\n\n"
-        "With --file it shows an export and needs no cluster. Nothing can be changed, and there "
-        "are no logs, usage or values of Secrets.\n\n"
+        "With --file it shows an export and needs no cluster. Nothing can be changed. Logs and "
+        "usage need `kubus export --with-logs`.\n\n"
         "The variable BROWSER names the program to open, in place of xdg-open.",
     .examples = {{"kubus ui"},
                  {"kubus ui --kubeconfig ann.yaml -n shop"},

@@ -65,7 +65,7 @@ refuse "isn't an empty directory" kubus export --manifests "$work/all"
 refuse "not found" kubus export --manifests "$work/none" -n nowhere
 refuse "can't be combined with --redact" kubus export --manifests "$work/none" --redact
 refuse "no file" kubus export --manifests "$work/none" "$work/file"
-refuse "need --manifests" kubus export "$work/none" -n shop
+refuse "needs --manifests" kubus export "$work/none" -A
 refuse "No such file" ls "$work/none"
 
 kubus user create ann --role view -n shop --kubeconfig "$work/ann" >/dev/null

@@ -109,7 +109,8 @@ Session Stage::as(const std::string& user, const std::string& group) {
 void Stage::with_export(bool with_output, const std::function<void(inquiry::Source&)>& read) {
   Session admin(world_, ports_.clock, admin_);
   std::map<uint64_t, Buffer> outputs;
-  if (with_output) outputs = must(inquiry::exported_outputs(admin, {}));
+  inquiry::SecretMasks masks(admin, /*required=*/true);
+  if (with_output) outputs = must(inquiry::exported_outputs(admin, "", {}, &masks));
   auto archived = must(store::testing::fetch_archived(
       ports_, admin_, [this](const auto& done) { return world_.run_until(done); }, false, 0,
       outputs));

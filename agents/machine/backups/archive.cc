@@ -16,6 +16,7 @@ Result<archive::Fetched> fetch_archive(Session& session, const ExportOptions& op
   fetch.paths = options.masked;
   fetch.progress = options.progress;
   fetch.disclosed = options.disclosed;
+  fetch.attachments = options.attachments;
   fetch.source = session.source();
   auto config = read_config(session.layout());
   if (!config && config.error().code != Code::kNotFound) return config.error();

@@ -21,6 +21,7 @@ struct ExportOptions {
   std::map<uint64_t, Buffer> disclosed = {};  // see archive::FetchOptions
   bool with_volumes = false;                  // a manifest of claims will lie beside it
   boost::json::object new_schedule = {};      // see MachineFacts
+  std::optional<archive::Attachments> attachments = {};
 };
 
 // Writes the objects that existed at `from` and all later changes up to `to`, and verifies their

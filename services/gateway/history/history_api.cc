@@ -66,7 +66,7 @@ HistoryApi::HistoryApi(bus::Ports ports, kit::Client& client, const Post& post, 
     : ports_(ports),
       client_(client),
       exported_(exported_ns != 0),
-      nodes_(exported_ ? nullptr : nodes),
+      nodes_(nodes),
       rehearsals_(rehearsals),
       admission_("questions about the history", kMaxQuestions, kMaxQuestionsPerUser),
       plan_admission_("plans", kMaxPlans, kMaxPlansPerUser),
@@ -114,13 +114,13 @@ std::function<void()> HistoryApi::ask(const HttpRequest& client, const std::stri
   auto body = std::make_shared<std::string>();
   auto request = std::make_shared<const HttpRequest>(client);
   auto work = [&route, arguments = std::move(arguments), body, request, actor, nodes = nodes_,
-               rehearsals = rehearsals_, writes, ports = ports_,
+               is_export = bool(exported_), rehearsals = rehearsals_, writes, ports = ports_,
                &own = client_](Pool::Source& source) -> Status {
     inquiry::Notes notes;
     kept::Fetch fetch;
     if (nodes) fetch = [&](const kept::Tickets& tickets) { return source.fetch(*nodes, tickets); };
     Question question{source, arguments, &notes, fetch};
-    if (nodes)
+    if (nodes && !is_export)
       question.test = std::bind_front(execute_test_order, ports, std::ref(own), std::ref(source));
     if (rehearsals != nullptr) {
       question.on_replay = rehearsals->on_replay();

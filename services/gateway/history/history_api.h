@@ -35,7 +35,7 @@ class HistoryApi {
   bus::Ports ports_;
   kit::Client& client_;
   bool exported_;
-  stream::StreamDialer* nodes_;  // null for an export
+  stream::StreamDialer* nodes_;
   Rehearsals* rehearsals_;
   // Plans take seconds, so they have their own threads and limits.
   Admission admission_, plan_admission_;

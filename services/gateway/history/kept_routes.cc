@@ -12,7 +12,7 @@ namespace kubus::gateway::history {
 namespace {
 
 Error without_nodes() {
-  return {Code::kMethodNotAllowed, "an export has no logs or usage; they stay on the nodes"};
+  return {Code::kMethodNotAllowed, "this gateway reaches no nodes"};
 }
 
 // Nodes may keep more than the history does, so a time needs no revision.

@@ -51,47 +51,55 @@ void add_lines_of(const Object& secret, SecretLines* out) {
   for (const auto& entry : data) {
     for (const std::string& text : split(decoded_member(data, entry.key()), '\n')) {
       std::string_view line = trimmed(text);
-      if (line.size() >= kMinMaskedBytes && line.size() <= pods::kMaxOutputBytes)
-        out->emplace(line);
+      if (line.size() >= kMinMaskedBytes) out->emplace(line);
     }
   }
 }
 
-Result<Buffer> with_secrets_masked(const Object& output, const SecretLines& secrets) {
+Result<Buffer> with_secrets_masked(const Object& output, SecretMasks* masks) {
   boost::json::value whole = codec::to_value(output.kind(), output.bytes());
   for (boost::json::value& run : make_array(whole.as_object(), "runs")) {
-    const std::string text = decoded_member(run, "output");
-    std::string masked = text;  // values can overlap, so each is sought in the original
-    for (const std::string& line : secrets) {
-      for (size_t at = text.find(line); at != std::string::npos; at = text.find(line, at + 1))
-        masked.replace(at, line.size(), line.size(), '*');
-    }
-    run.as_object()["output"] = codec::base64(as_bytes(masked));
+    const auto masked = masks->masked(std::string(output.ns()), decoded_member(run, "output"));
+    if (!masked) return masked.error();
+    run.as_object()["output"] = codec::base64(as_bytes(*masked));
   }
   return codec::from_value(output.kind(), whole, nullptr);
 }
 
 }  // namespace
 
-Result<std::map<uint64_t, Buffer>> exported_outputs(Source& source, EventSpan range) {
+Result<std::string> SecretMasks::masked(const std::string& ns, const std::string& text) {
+  if (!lines_.contains(ns)) {
+    auto history = history_range(source_);
+    if (!history) return history.error();
+    SecretLines lines;
+    const Status read = each_version(source_, {&schema::builtin_kind("", "secrets"), ns, {}},
+                                     {history->oldest, history->newest}, [&](const Object& secret) {
+                                       add_lines_of(secret, &lines);
+                                       return Status();
+                                     });
+    if (!read && (required_ || read.error().code != Code::kForbidden)) return read.error();
+    if (!read) unmasked_.insert(ns);
+    lines_[ns] = std::move(lines);
+  }
+  std::string out = text;  // values can overlap, so each is sought in the original
+  for (const std::string& line : lines_.at(ns)) {
+    for (size_t at = text.find(line); at != std::string::npos; at = text.find(line, at + 1))
+      out.replace(at, line.size(), line.size(), '*');
+  }
+  return out;
+}
+
+Result<std::map<uint64_t, Buffer>> exported_outputs(Source& source, const std::string& ns,
+                                                    EventSpan range, SecretMasks* masks) {
   auto history = history_range(source);
   if (!history) return history.error();
   range = {std::max(range.after, history->oldest), range.to ? range.to : history->newest};
   std::map<uint64_t, Buffer> out;
-  std::map<std::string, SecretLines> secrets;  // by namespace
   size_t bytes = 0;
   Status read = each_version(
-      source, {&pods::last_output_kind(), "", {}}, range, [&](const Object& output) -> Status {
-        std::string ns(output.ns());
-        if (secrets.try_emplace(ns).second) {
-          Status s = each_version(source, {&schema::builtin_kind("", "secrets"), ns, {}},
-                                  {history->oldest, history->newest}, [&](const Object& secret) {
-                                    add_lines_of(secret, &secrets[ns]);
-                                    return Status();
-                                  });
-          if (!s) return s;
-        }
-        auto body = with_secrets_masked(output, secrets[ns]);
+      source, {&pods::last_output_kind(), ns, {}}, range, [&](const Object& output) -> Status {
+        auto body = with_secrets_masked(output, masks);
         if (!body) return body.error();
         bytes += body->size();
         if (bytes > kMaxExportedBytes)

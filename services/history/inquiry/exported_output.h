@@ -1,15 +1,32 @@
-// The last output of failed containers, for an export. The records have it only encrypted.
+// What containers have printed, for an export. The records have their last output only encrypted.
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "services/history/inquiry/spans.h"
 
 namespace kubus::inquiry {
 
-// Returns the versions of LastOutputs that apply in the range, by revision. Lines of six or more
-// bytes that a Secret of the namespace has or had are masked. kForbidden: the reader may not read
-// the logs, or those Secrets. kBadRequest: there is too much output.
-Result<std::map<uint64_t, Buffer>> exported_outputs(Source& source, EventSpan range);
+// Masks each line of six or more bytes that a Secret of the namespace has or had.
+class SecretMasks {
+ public:
+  // Without `required`, texts stay as they are if the reader may not read those Secrets.
+  SecretMasks(Source& source, bool required) : source_(source), required_(required) {}
+  Result<std::string> masked(const std::string& ns, const std::string& text);
+  // The namespaces whose texts weren't masked.
+  const std::set<std::string>& unmasked() const { return unmasked_; }
+
+ private:
+  Source& source_;
+  bool required_;
+  std::map<std::string, std::set<std::string, std::less<>>> lines_;  // by namespace
+  std::set<std::string> unmasked_;
+};
+
+// Returns the masked versions of LastOutputs that apply in the range, by revision. `ns` "": of all
+// namespaces. kForbidden: the reader may not read the logs. kBadRequest: there is too much output.
+Result<std::map<uint64_t, Buffer>> exported_outputs(Source& source, const std::string& ns,
+                                                    EventSpan range, SecretMasks* masks);
 
 }  // namespace kubus::inquiry

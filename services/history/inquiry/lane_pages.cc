@@ -5,10 +5,10 @@
 namespace kubus::inquiry {
 
 Status each_event(Source& source, const bus::LaneId& lane, EventSpan range,
-                  const std::function<Status(const kit::EventView&)>& take) {
+                  const std::function<Status(const kit::EventView&)>& take, bool with_objects) {
   while (range.after < range.to) {
     wire::RequestT request = replay::history_request(lane, range.after);
-    request.operations[0]->without_objects = true;
+    request.operations[0]->without_objects = !with_objects;
     auto answer = source.call(std::move(request));
     if (!answer) return answer.error();
     auto page = replay::page_of(*answer, source.kinds(), range.after, range.to);

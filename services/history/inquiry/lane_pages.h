@@ -8,8 +8,9 @@
 
 namespace kubus::inquiry {
 
-// Calls `take` with each event, oldest first and without objects, until it returns an error.
+// Calls `take` with each event, oldest first, until it returns an error.
 Status each_event(Source& source, const bus::LaneId& lane, EventSpan range,
-                  const std::function<Status(const kit::EventView&)>& take);
+                  const std::function<Status(const kit::EventView&)>& take,
+                  bool with_objects = false);
 
 }  // namespace kubus::inquiry

@@ -51,10 +51,10 @@ class Gauges {
                                   int64_t since_ns, int64_t until_ns);
   // Returns the millicores of a Pod's containers in the last minute that was measured by then.
   virtual std::map<std::string, int64_t> cpu(const Object& pod, int64_t at_ns);
-
- private:
+  // A Fetch that skips the nodes that haven't answered before.
   Result<Texts> fetch(Tickets tickets);
 
+ private:
   inquiry::Source& source_;
   Fetch fetch_;
   std::map<std::string, Error> silent_;  // by endpoint

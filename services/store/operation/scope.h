@@ -38,6 +38,8 @@ class SideWork;
 
 namespace json = boost::json;
 
+class RecordedNodes;
+
 inline constexpr int64_t kSecond = 1'000'000'000;  // in nanoseconds
 
 // Shared by all requests.
@@ -61,6 +63,7 @@ struct Environment {
   std::function<std::vector<std::string>()> members_behind = {};
   // Returns the members that haven't reported that they read a format. Not set in a single store.
   std::function<std::vector<std::string>(uint32_t format)> members_outdated = {};
+  RecordedNodes* recorded = nullptr;  // only in the replay of an export with logs
   LookupCache lookups = {};
   QuotaLedger quotas = {};
   Brake brake = {};

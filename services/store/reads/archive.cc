@@ -5,11 +5,13 @@
 // records.
 #include <algorithm>
 
+#include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
 #include "services/history/records/delta.h"
 #include "services/history/records/file/entries.h"
-#include "services/store/reads/masking.h"
+#include "services/history/redaction/masking.h"
 #include "services/store/reads/reads.h"
 #include "services/store/state/formats.h"
 #include "services/store/state/old_changes.h"
@@ -81,6 +83,32 @@ Payload entries_of_purge_marks(const OldChanges& old) {
   return Payload(std::move(out));
 }
 
+// Records of matching objects become full records. A masked one keeps the digest of the original
+// event, like a purged one, so the hash chain still verifies.
+Result<Buffer> masked_page(const Masking& masking, const View& view, ByteView page) {
+  Buffer out;
+  archive::Entries entries(page);
+  while (auto entry = entries.next()) {
+    auto record = archive::decode_record(entry->record);
+    KUBUS_CHECK(record);
+    const uint16_t kind = record->header.kind;
+    const Payload event = masking.covers(kind) ? view.event(Revision(entry->revision)) : Payload();
+    std::string whole;
+    if (!event.empty() &&
+        masking.covers(kind, text_of(flatbuffers::GetRoot<wire::Event>(event.data())->name()))) {
+      const auto masked = masking.mask(kind, event.view());
+      if (!masked) return masked.error();
+      const archive::Digest digest = archive::event_digest(*record, event.view());
+      whole = archive::encode_record(record->header, *masked ? ByteView(**masked) : event.view(),
+                                     record->notices,
+                                     *masked || !record->digest.empty() ? &digest : nullptr);
+      entry->record = as_bytes(whole);
+    }
+    archive::append_entry(&out, *entry);
+  }
+  return out;
+}
+
 Buffer without_patches(const View& view, ByteView page) {
   Buffer out;
   archive::Entries entries(page);
@@ -133,7 +161,7 @@ Status run_archive(Scope& s) {
   ArchivePage page = view.archive(*sent, to, s.op.with_secrets(), bytes);
   if (expands) page.entries = without_patches(view, page.entries);
   if (!masking->empty()) {
-    auto masked = masking->mask(view, page.entries);
+    auto masked = masked_page(*masking, view, page.entries);
     if (!masked) return masked.error();
     page.entries = *std::move(masked);
   }

@@ -63,7 +63,8 @@ Replayer::Replayer(bus::Ports ports, ReplayerOptions options, std::unique_ptr<St
       roles_(ports.kinds, &credentials_),
       rights_(ports, has_own_bus(options_) ? ClusterName() : options_.home, options_.may),
       authorizer_(read_only(create_authorizer_with(
-          roles_, [this](std::string_view user) { return rights_.of(user); }))),
+                                roles_, [this](std::string_view user) { return rights_.of(user); }),
+                            options_.file)),
       allocator_(std::move(allocator)),
       replier_(ports.bus, ports.log) {
   intake_ = std::make_unique<Intake>(
@@ -71,6 +72,7 @@ Replayer::Replayer(bus::Ports ports, ReplayerOptions options, std::unique_ptr<St
       [this](std::string_view actor) { return authorizer_->may_impersonate(actor); },
       [this] { executor_->wake(); });
   Environment env{ports_, *state_, *authorizer_, roles_, *allocator_, ""};
+  env.recorded = options_.recorded;
   executor_ = std::make_unique<Executor>(std::move(env), subjects_, intake_->queues(), replier_,
                                          options_.executor);
   source_ = std::make_unique<StateSource>(*state_, ports_.kinds);
@@ -147,6 +149,11 @@ void Replayer::on_end(Status status) {
 }
 
 // ---- the replayed time ----
+
+int64_t Replayer::now_ns() const {
+  const bool is_at_end = options_.standing || player_->state().ended;
+  return is_at_end ? options_.file.time_ns : (clock_.past_seconds() + 1) * kReplayedSecond;
+}
 
 void Replayer::move_clock_to(Revision position) {
   // The event of the oldest readable revision may be compacted; then the next one has to do.

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "bus/kit/past_clock.h"
+#include "services/history/records/file/file.h"
 #include "services/history/replay/control.h"
 #include "services/history/replay/player.h"
 #include "services/store/allocator/allocator.h"
@@ -29,6 +30,8 @@ struct ReplayerOptions {
   bool waits = false;     // paused until an outside program follows
   // The rights of outside programs on a bus of the replay's own. Otherwise `home` has their Users.
   std::vector<std::string> may;
+  archive::FileHeader file;           // says what the state lacks
+  RecordedNodes* recorded = nullptr;  // needed if the file has attachments; must outlive the replay
   QueueLimits queues;
   ExecutorOptions executor;
 };
@@ -46,6 +49,8 @@ class Replayer {
 
   replay::Player& player() { return *player_; }
   State& state() { return *state_; }
+  // The replayed time, in Unix nanoseconds.
+  int64_t now_ns() const;
 
  private:
   Replayer(bus::Ports ports, ReplayerOptions options, std::unique_ptr<State> state,

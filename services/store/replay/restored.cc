@@ -2,6 +2,7 @@
 
 #include "services/store/engine/lmdb.h"
 #include "services/store/journal/memory.h"
+#include "services/store/restore/excerpt.h"
 #include "services/store/restore/load.h"
 
 namespace kubus::store {
@@ -20,8 +21,13 @@ Result<std::unique_ptr<State>> restored(bus::Ports ports, const std::string& fil
                                         const std::string& directory) {
   auto engine = open_lmdb({.directory = directory + "/tables", .bulk = true});
   if (!engine) return engine.error();
-  auto loaded = load_archive(file, engine->get(), {.kinds = &ports.kinds});
-  if (!loaded) return loaded.error();
+  auto reader = archive::FileReader::open(file);
+  if (!reader) return reader.error();
+  if (!(*reader)->header().ns.empty()) {
+    if (Status s = load_excerpt(**reader, engine->get(), ports.kinds); !s) return s.error();
+  } else if (auto loaded = load_archive(file, engine->get(), {.kinds = &ports.kinds}); !loaded) {
+    return loaded.error();
+  }
   return open_restored(ports, *std::move(engine));
 }
 

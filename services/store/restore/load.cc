@@ -65,6 +65,10 @@ class Load {
     if (!reader) return reader.error();
     reader_ = *std::move(reader);
     out_.header = reader_->header();
+    if (!out_.header.ns.empty()) {
+      return Error(Code::kInvalid, file_ + " has only the namespace " + out_.header.ns +
+                                       ", so it can be read with --file, but not restored");
+    }
     if (Status s = check_point(); !s) return s.error();
     Applied horizon{out_.header.base.value(), 0, out_.header.chain};
     chain_ = chain_at_end_ = out_.header.chain;
@@ -157,6 +161,7 @@ class Load {
     batch->block = *std::move(block);
     archive::Entries entries(batch->block.view());
     while (auto entry = entries.next()) {
+      if (entry->what == archive::Entry::Secret::kAttachment) continue;
       if (!entry->is_record()) {
         batch->old_changes.push_back(*entry);
         continue;

@@ -6,9 +6,9 @@
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/strings.h"
 #include "services/history/inquiry/people.h"
+#include "services/history/redaction/purged_event.h"
 #include "services/store/state/deltas.h"
 #include "services/store/state/old_changes.h"
-#include "services/store/state/purged_event.h"
 #include "services/store/state/upgrade.h"
 
 namespace kubus::store {

@@ -9,8 +9,8 @@
 #include "bus/pruned.h"
 #include "schemas/lib/base/check.h"
 #include "schemas/lib/base/strings.h"
+#include "services/history/redaction/purged_event.h"
 #include "services/store/state/derivation.h"
-#include "services/store/state/purged_event.h"
 
 namespace kubus::store {
 namespace {

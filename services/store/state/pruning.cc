@@ -5,9 +5,9 @@
 
 #include "bus/pruned.h"
 #include "services/history/records/file/unpacker.h"
+#include "services/history/redaction/purged_event.h"
 #include "services/store/state/deltas.h"
 #include "services/store/state/encoding.h"
-#include "services/store/state/purged_event.h"
 
 namespace kubus::store {
 namespace {

@@ -4,10 +4,10 @@
 
 #include "bus/pruned.h"
 #include "schemas/bus/event_generated.h"
+#include "services/history/redaction/purged_event.h"
 #include "services/store/state/deltas.h"
 #include "services/store/state/encoding.h"
 #include "services/store/state/old_changes.h"
-#include "services/store/state/purged_event.h"
 
 namespace kubus::store {
 namespace {

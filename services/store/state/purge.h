@@ -10,30 +10,12 @@
 #include <vector>
 
 #include "services/common/host/secrets/seal.h"
+#include "services/history/redaction/redact.h"
 #include "services/store/engine/engine.h"
 #include "services/store/state/batch.h"
 #include "services/store/state/view.h"
 
 namespace kubus::store {
-
-using Values = std::set<std::string, std::less<>>;
-
-// Removes certain values from objects. Pure; any thread.
-class Redactor {
- public:
-  virtual ~Redactor() = default;
-  // Adds the texts at the redacted paths to `values`. Returns whether the object has any.
-  virtual bool collect(ByteView object, Values* values) const = 0;
-  // Returns the object without the values and without copies of these texts anywhere in it; nullopt
-  // if it has none of them.
-  virtual std::optional<Buffer> redact(ByteView object, const Values& values) const = 0;
-  // Whether the object holds copies of the values anywhere.
-  virtual bool holds_copy(ByteView object, const Values& values) const = 0;
-  // The text without copies of the values.
-  virtual std::string scrub(std::string_view text, const Values& values) const = 0;
-  // As the purged event lists them.
-  virtual std::vector<std::string> paths() const = 0;
-};
 
 struct PurgeQuery {
   const schema::KindInfo* kind = nullptr;

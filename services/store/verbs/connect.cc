@@ -23,6 +23,7 @@
 #include "services/store/admission/phases.h"
 #include "services/store/errors/errors.h"
 #include "services/store/operation/access.h"
+#include "services/store/operation/recorded_nodes.h"
 #include "services/store/verbs/proxy_target.h"
 #include "services/store/verbs/verbs.h"
 #include "services/store/write/moves.h"
@@ -96,6 +97,8 @@ Result<Place> place_of_guest(const Scope& s, std::string_view node) {
 }
 
 Result<Place> place_of(const Scope& s, std::string_view node) {
+  if (s.env.recorded != nullptr)
+    return Place{s.env.recorded->endpoint(), s.env.recorded->public_key()};
   const schema::KindInfo& kind = schema::builtin_kind("", "nodes");
   Stored stored = s.find(kind, "", node);
   if (!stored) return Error(Code::kUnavailable, "the node " + in_quotes(node) + " does not exist");
@@ -171,13 +174,14 @@ Status issue_ticket(Scope& s, std::string_view node, const Place& place,
   command.expires_ms = s.env.ports.clock.wall_ns() / kNsPerMs + kTicketMs;
   command.namespace_ = s.ns;
   command.user = user_of(s);
+  s.out->ticket = OutcomeData::Ticket{place.endpoint, place.server_key, keys.public_key,
+                                      keys.secret_key, command.ticket};
+  if (s.env.recorded != nullptr) return s.env.recorded->expect(std::move(command));
   flatbuffers::FlatBufferBuilder builder;
   builder.Finish(wire::StreamCommand::Pack(builder, &command));
   s.out->command = OutcomeData::Command{
       std::string(node), command.operation,
       Payload(Buffer(builder.GetBufferPointer(), builder.GetBufferPointer() + builder.GetSize()))};
-  s.out->ticket = OutcomeData::Ticket{place.endpoint, place.server_key, keys.public_key,
-                                      keys.secret_key, command.ticket};
   return {};
 }
 
@@ -304,6 +308,8 @@ Result<std::string> choose_past_pod(const Scope& s, const kept::Query& query,
 }
 
 Status check_access_log_is_on(Scope& s) {
+  if (s.env.recorded != nullptr)
+    return Error(Code::kMethodNotAllowed, "an export has no access logs");
   const schema::KindInfo& classes = schema::builtin_kind("networking.k8s.io", "ingressclasses");
   Stored own = s.find(classes, "", requests::kOwnClass);
   if (!own || own.object(classes).annotation(requests::kAccessLogAnnotation) != "on")
@@ -315,6 +321,10 @@ Status check_access_log_is_on(Scope& s) {
 
 // Whoever may read only one namespace can't look these up.
 Status list_serving_nodes(Scope& s) {
+  if (s.env.recorded != nullptr) {
+    s.out->continue_token = s.env.recorded->nodes_with(s.subresource);
+    return {};
+  }
   const schema::KindInfo& leases = schema::builtin_kind("coordination.k8s.io", "leases");
   ListQuery query{.kind = &leases, .ns = "kube-system", .limit = 0};
   std::set<std::string, std::less<>> serving;

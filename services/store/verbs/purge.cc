@@ -4,9 +4,9 @@
 
 #include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "services/history/redaction/redact.h"
 #include "services/store/errors/errors.h"
 #include "services/store/operation/scope.h"
-#include "services/store/reads/redact.h"
 #include "services/store/verbs/verbs.h"
 
 namespace kubus::store {

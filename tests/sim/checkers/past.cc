@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "schemas/bus/event_generated.h"
-#include "services/store/state/purged_event.h"
+#include "services/history/redaction/purged_event.h"
 
 namespace kubus::sim {
 

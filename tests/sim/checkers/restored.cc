@@ -5,12 +5,12 @@
 
 #include "schemas/bus/event_generated.h"
 #include "services/history/inquiry/people.h"
+#include "services/history/redaction/purged_event.h"
 #include "services/store/check/tables.h"
 #include "services/store/journal/memory.h"
 #include "services/store/restore/load.h"
 #include "services/store/restore/rules.h"
 #include "services/store/state/old_changes.h"
-#include "services/store/state/purged_event.h"
 #include "services/store/state/state.h"
 
 namespace kubus::sim {

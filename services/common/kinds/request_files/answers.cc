@@ -76,10 +76,38 @@ class Sums {
   std::map<std::pair<int64_t, RouteName>, F> sums_;
 };
 
-// Returns the records of an answer. `select` reduces a record to the rows that the query needs.
+bool is_call_of(const calls::Place& place, std::string_view owner) {
+  std::string_view kind = take_until(&owner, '-'), workload = place.workload;
+  if (kind == "service")
+    return place.peer.type == calls::PeerType::kService && place.peer.name == owner;
+  if (kind == "pod") return place.pod == owner;
+  return take_until(&workload, '/') == kind && workload == owner;
+}
+
+bool is_route_owner(std::string_view owner) {
+  return owner.starts_with("ingress-") || owner.starts_with("httproute-") ||
+         owner.starts_with("grpcroute-");
+}
+
+// These reduce a record to the rows that the query needs.
+void select_rows(const kept::Query& query, Figures* part) {
+  std::erase_if(part->rows, [&](const auto& row) {
+    if (is_route_owner(query.owner)) return part->route.owner() != query.owner;
+    return !query.owner.empty() && !counts_for(row.first, query.owner);
+  });
+  if (!query.detailed && !part->rows.empty()) part->rows = {{Place(), part->sum()}};
+}
+void select_rows(const kept::Query& query, calls::Figures* part) {
+  for (const auto& [place, tally] : std::exchange(part->rows, {})) {
+    if (query.owner.empty() || is_call_of(place, query.owner))
+      part->rows[{place.workload, query.detailed ? place.pod : "", place.peer}] += tally;
+  }
+}
+
+// Returns the records of an answer.
 template <class F>
 std::string sum_files(const std::vector<std::vector<KeptFile>>& routes, const Inquiry& inquiry,
-                      Series intervals, Series minutes, const std::function<void(F*)>& select) {
+                      Series intervals, Series minutes) {
   const kept::Query& query = inquiry.query;
   int64_t since = std::max<int64_t>(inquiry.since_ns / kSecondNs, 0),
           until = query.until_ns / kSecondNs;
@@ -96,7 +124,7 @@ std::string sum_files(const std::vector<std::vector<KeptFile>>& routes, const In
         continue;
       const std::function<void(F)> add = [&](F part) {
         if (part.start < since || part.start >= end) return;
-        select(&part);
+        select_rows(query, &part);
         if (!part.rows.empty()) sums.add(std::move(part));
       };
       each_record(read_or_empty(file.path), add);
@@ -105,12 +133,19 @@ std::string sum_files(const std::vector<std::vector<KeptFile>>& routes, const In
   return sums.records();
 }
 
-bool is_call_of(const calls::Place& place, std::string_view owner) {
-  std::string_view kind = take_until(&owner, '-'), workload = place.workload;
-  if (kind == "service")
-    return place.peer.type == calls::PeerType::kService && place.peer.name == owner;
-  if (kind == "pod") return place.pod == owner;
-  return take_until(&workload, '/') == kind && workload == owner;
+template <class F>
+std::string sum_records(std::string_view records, const Inquiry& inquiry) {
+  const int64_t since = std::max<int64_t>(inquiry.since_ns / kSecondNs, 0),
+                until = inquiry.query.until_ns / kSecondNs;
+  Sums<F> sums(since, until, inquiry.query.step_seconds);
+  const std::function<void(F)> add = [&](F part) {
+    if (part.start < since || part.start >= until) return;
+    if (!inquiry.ns.empty() && group_of(part).ns != inquiry.ns) return;
+    select_rows(inquiry.query, &part);
+    if (!part.rows.empty()) sums.add(std::move(part));
+  };
+  each_record(records, add);
+  return sums.records();
 }
 
 // Returns the whole lines of a file that are in the range.
@@ -127,29 +162,22 @@ std::string lines_within(const KeptFile& file, const std::string& since, const s
 }  // namespace
 
 std::string read_figures(const std::string& dir, const Inquiry& inquiry) {
-  const kept::Query& query = inquiry.query;
-  bool of_route = query.owner.starts_with("ingress-") || query.owner.starts_with("httproute-") ||
-                  query.owner.starts_with("grpcroute-");
-  auto select = [&](Figures* part) {
-    if (!of_route && !query.owner.empty())
-      std::erase_if(part->rows,
-                    [&](const auto& row) { return !counts_for(row.first, query.owner); });
-    if (!query.detailed && !part->rows.empty()) part->rows = {{Place(), part->sum()}};
-  };
-  return sum_files<Figures>(files_by_route(dir, inquiry.ns, of_route ? query.owner : ""), inquiry,
-                            Series::kIntervals, Series::kMinutes, select);
+  const std::string& owner = inquiry.query.owner;
+  return sum_files<Figures>(files_by_route(dir, inquiry.ns, is_route_owner(owner) ? owner : ""),
+                            inquiry, Series::kIntervals, Series::kMinutes);
 }
 
 std::string read_calls(const std::string& dir, const Inquiry& inquiry) {
-  const kept::Query& query = inquiry.query;
-  auto select = [&](calls::Figures* part) {
-    for (const auto& [place, tally] : std::exchange(part->rows, {})) {
-      if (query.owner.empty() || is_call_of(place, query.owner))
-        part->rows[{place.workload, query.detailed ? place.pod : "", place.peer}] += tally;
-    }
-  };
   return sum_files<calls::Figures>(files_by_route(dir, inquiry.ns, ""), inquiry,
-                                   Series::kCallIntervals, Series::kCallMinutes, select);
+                                   Series::kCallIntervals, Series::kCallMinutes);
+}
+
+std::string sum_figures(std::string_view records, const Inquiry& inquiry) {
+  return sum_records<Figures>(records, inquiry);
+}
+
+std::string sum_calls(std::string_view records, const Inquiry& inquiry) {
+  return sum_records<calls::Figures>(records, inquiry);
 }
 
 calls::Tally& row_for(calls::Place place, calls::Figures* sum) {

@@ -20,6 +20,9 @@ std::string read_figures(const std::string& dir, const Inquiry& inquiry);
 // The same for calls, by namespace and with up to 8 MiB. The query's owner is the calling workload
 // or Pod, or the called Service.
 std::string read_calls(const std::string& dir, const Inquiry& inquiry);
+// The same for the records of earlier answers, in place of files.
+std::string sum_figures(std::string_view records, const Inquiry& inquiry);
+std::string sum_calls(std::string_view records, const Inquiry& inquiry);
 // Returns the row to which a sum adds that place. Beyond 64 rows, a Pod's addresses share one.
 calls::Tally& row_for(calls::Place place, calls::Figures* sum);
 // Returns the first page of the lines after `since_ns`; "": there are none. With `tail_lines`, it

@@ -78,6 +78,7 @@ class Fetch::Attempt {
     header_.with_secrets = options_.with_secrets;
     header_.old_changes = outcome.count() != 0;
     if (const auto* marks = outcome.archive()) purge_marks_.assign(marks->begin(), marks->end());
+    header_.with_attachments = options_.attachments.has_value();
     header_.redacted = !options_.paths.empty();
     if (header_.to < oldest_) {
       return Error(Code::kExpired, "revision " + std::to_string(header_.to.value()) +
@@ -161,6 +162,7 @@ class Fetch::Attempt {
     bool wants_old = header_.old_changes && oldest_ && options_.from.value() <= 1;
     if (wants_old && !std::exchange(reads_old_, true)) return ask("0");
     Status s = purge_marks_.empty() ? Status() : writer_->add(purge_marks_);
+    if (s && options_.attachments) s = writer_->attach(*options_.attachments);
     if (s) s = writer_->finish({out_.records, out_.last, chain_->chain()});
     s ? end(out_) : end(s.error());
   }

@@ -25,6 +25,7 @@ struct FetchOptions {
   std::function<void(Revision at, Revision last)> progress = {};
   // Confidential bodies that the archive gets unencrypted, by revision.
   std::map<uint64_t, Buffer> disclosed = {};
+  std::optional<Attachments> attachments = {};
 };
 
 struct Fetched {

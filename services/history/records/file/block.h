@@ -11,9 +11,10 @@
 namespace kubus::archive {
 
 inline constexpr char kMagic[8] = {'K', 'U', 'B', 'U', 'S', 'A', '1', '\0'};
-inline constexpr uint32_t kDenseFileFormat = 1, kJumpFileFormat = 2, kFileFormat = 3,
-                          kMaxBlock = 64 << 20;
-inline constexpr uint32_t kWithSecrets = 1, kRedacted = 2;
+inline constexpr uint32_t kDenseFileFormat = 1, kJumpFileFormat = 2, kOldChangesFileFormat = 3,
+                          kFileFormat = 4, kMaxBlock = 64 << 20;
+inline constexpr uint32_t kWithSecrets = 1, kRedacted = 2, kWithOldChanges = 4,
+                          kWithAttachments = 8;
 inline constexpr uint8_t kCompressed = 1;
 enum class BlockType : uint8_t { kHeader = 1, kEntries = 2, kTrailer = 3 };
 

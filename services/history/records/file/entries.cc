@@ -40,8 +40,8 @@ std::optional<Entry> Entries::next() {
   if (rest_.size() < sizeof(header)) return std::nullopt;
   std::memcpy(&header, rest_.data(), sizeof(header));
   size_t record = padded(header.record_size), secret = padded(header.secret_size);
-  if (header.what > 4 || header.revision == 0 || header.record_size == 0 ||
-      rest_.size() < sizeof(header) + record + secret)
+  if (header.what > static_cast<uint8_t>(Entry::Secret::kEvent) || header.revision == 0 ||
+      header.record_size == 0 || rest_.size() < sizeof(header) + record + secret)
     return std::nullopt;
   bad_ = false;
   Entry out{header.revision, rest_.subspan(sizeof(header), header.record_size),

@@ -11,17 +11,19 @@ namespace kubus::archive {
 struct Entry {
   enum class Secret : uint8_t {
     kNone,
-    kBody,       // of a confidential object, as stored
-    kDigest,     // the body is omitted; the hash chain needs only its digest
-    kOldChange,  // there is none, and `record` is an old change as the store encodes it
-    kPurgeMark,  // there is none, and `record` names a namespace that is purged up to `revision`
+    kBody,        // of a confidential object, as stored
+    kDigest,      // the body is omitted; the hash chain needs only its digest
+    kOldChange,   // there is none, and `record` is an old change as the store encodes it
+    kPurgeMark,   // there is none, and `record` names a namespace that is purged up to `revision`
+    kAttachment,  // `record` is the name of one, and `secret` its content
+    kEvent,       // `record` is only an event; `secret` is empty, or its unencrypted body
   };
   uint64_t revision = 0;
   ByteView record;
   Secret what = Secret::kNone;
   ByteView secret;
 
-  bool is_record() const { return what != Secret::kOldChange && what != Secret::kPurgeMark; }
+  bool is_record() const { return what <= Secret::kDigest; }
 };
 
 void append_entry(Buffer* to, const Entry& entry);

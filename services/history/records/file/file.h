@@ -4,8 +4,10 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "schemas/lib/base/bytes.h"
@@ -27,7 +29,24 @@ struct FileHeader {
   bool with_secrets = false, redacted = false;
   std::string settings = {};  // of the cluster, as JSON; "": the archive has none
   bool old_changes = false;   // it may have old changes and patches
+  bool with_attachments = false;
+  // Of an excerpt, which has only these resources ("deployments.apps") of one namespace and of the
+  // cluster, and the Namespace itself. `ns` "": it is a whole archive.
+  std::string ns = {};
+  std::set<std::string, std::less<>> resources = {};
+
+  // Whether it has such objects. `in_ns` "": the kind is cluster-wide.
+  bool has(std::string_view resource, std::string_view in_ns, std::string_view name) const;
 };
+
+// The logs and measurements of nodes, by name.
+using Attachments = std::map<std::string, std::string, std::less<>>;
+inline constexpr size_t kMaxAttachmentBytes = 48 << 20;
+
+// Returns how many revisions a replay must invent before `next`, for those that an excerpt lacks
+// after `last`. A longer gap ends with a jump.
+uint64_t revisions_to_fill(uint64_t last, uint64_t next);
+inline constexpr uint64_t kMaxFilledRevisions = 5'000'000;
 
 struct FileTrailer {
   uint64_t count = 0;
@@ -43,6 +62,8 @@ class FileWriter {
   virtual ~FileWriter() = default;  // removes the file unless finish() was called
   // Writes a block of entries, in order.
   virtual Status add(ByteView entries) = 0;
+  // Call it after all other entries.
+  Status attach(const Attachments& all);
   // Completes the file and renames it. It is durable when this returns.
   virtual Status finish(const FileTrailer& trailer) = 0;
 };
@@ -59,5 +80,8 @@ class FileReader {
   virtual Result<Payload> next() = 0;
   virtual const FileTrailer& trailer() const = 0;  // at the end
 };
+
+// Reads the rest of the file.
+Result<Attachments> read_attachments(FileReader& file);
 
 }  // namespace kubus::archive

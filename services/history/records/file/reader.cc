@@ -6,6 +6,7 @@
 #include <cerrno>
 
 #include "bus/jumps.h"
+#include "schemas/lib/base/strings.h"
 #include "services/history/records/file/block.h"
 #include "services/history/records/file/crc32c.h"
 
@@ -110,14 +111,19 @@ class Reader final : public FileReader {
                  std::to_string(kFileFormat));
     bool whole = take_raw(&body, &flags) && take_raw(&body, &base) && take_raw(&body, &to) &&
                  take_raw(&body, &from) && take_raw(&body, &header_.time_ns) &&
-                 take_raw(&body, &header_.chain) && take_raw(&body, &size) && body.size() == size;
+                 take_raw(&body, &header_.chain) && take_raw(&body, &size) &&
+                 (format == kFileFormat ? body.size() >= size : body.size() == size);
     if (!whole || base > to) return bad("the header is malformed");
-    header_.cluster = as_text(body);
+    header_.cluster = as_text(body.first(size));
+    std::string_view scope = as_text(body.subspan(size));
+    header_.ns = take_until(&scope, ',');
+    while (!scope.empty()) header_.resources.emplace(take_until(&scope, ','));
+    header_.with_attachments = (flags & kWithAttachments) != 0;
     header_.base = Revision(base);
     header_.to = Revision(to);
     header_.from = Revision(from);
     header_.with_secrets = (flags & kWithSecrets) != 0;
-    header_.old_changes = format > kJumpFileFormat;
+    header_.old_changes = format == kOldChangesFileFormat || (flags & kWithOldChanges) != 0;
     header_.redacted = (flags & kRedacted) != 0;
     return {};
   }
@@ -127,13 +133,19 @@ class Reader final : public FileReader {
     while (auto entry = entries.next()) {
       uint64_t r = entry->revision, base = header_.base.value();
       if (entry->what == Entry::Secret::kPurgeMark && header_.old_changes) continue;
-      if (!entry->is_record()) {
+      if (entry->what == Entry::Secret::kAttachment && header_.with_attachments) continue;
+      const bool is_excerpt = !header_.ns.empty();
+      if (is_excerpt != (entry->what == Entry::Secret::kEvent) ||
+          entry->what == Entry::Secret::kAttachment)
+        return bad("a misplaced entry");
+      if (!entry->is_record() && !is_excerpt) {
         if (!header_.old_changes || r > base || r <= last_old_)
           return bad("a misplaced old change");
         last_old_ = r;
         continue;
       }
-      bool sound = r <= base ? r > last_ : bus::can_follow(std::max(last_, base), r);
+      bool sound = r <= base || is_excerpt ? r > last_ && r <= header_.to.value()
+                                           : bus::can_follow(std::max(last_, base), r);
       if (!sound) {
         return bad("revision " + std::to_string(entry->revision) + " follows revision " +
                    std::to_string(last_));

@@ -38,14 +38,21 @@ class Writer final : public FileWriter {
     Buffer body;
     // Older programs can read an archive without a jump. No history has that many records.
     bool jumps = h.to.value() - h.base.value() > UINT32_MAX;
-    append_raw(&body, h.old_changes ? kFileFormat : jumps ? kJumpFileFormat : kDenseFileFormat);
-    append_raw(&body, (h.with_secrets ? kWithSecrets : 0) | (h.redacted ? kRedacted : 0));
+    const uint32_t earlier = h.old_changes ? kOldChangesFileFormat
+                             : jumps       ? kJumpFileFormat
+                                           : kDenseFileFormat;
+    const bool is_recording = h.with_attachments || !h.ns.empty();
+    append_raw(&body, is_recording ? kFileFormat : earlier);
+    append_raw(&body, (h.with_secrets ? kWithSecrets : 0) | (h.redacted ? kRedacted : 0) |
+                          (is_recording && h.old_changes ? kWithOldChanges : 0) |
+                          (h.with_attachments ? kWithAttachments : 0));
     for (Revision r : {h.base, h.to, h.from}) append_raw(&body, r.value());
     append_raw(&body, h.time_ns);
     append_raw(&body, h.chain);
     append_raw(&body, static_cast<uint16_t>(h.cluster.size()));
-    ByteView name = as_bytes(h.cluster);
-    body.insert(body.end(), name.begin(), name.end());
+    std::string texts = h.cluster + h.ns;
+    for (const std::string& resource : h.resources) texts += "," + resource;
+    body.insert(body.end(), texts.begin(), texts.end());
     return block(BlockType::kHeader, body, h.settings);
   }
 

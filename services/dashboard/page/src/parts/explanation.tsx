@@ -276,7 +276,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
         )}
         {file && reported?.startsWith(PHRASE.exitCode) && (
           <Fact label="Last output">
-            <p className="muted">An exported file has no output of containers.</p>
+            <p className="muted">An export has the output of containers only with --with-logs or --with-output.</p>
           </Fact>
         )}
         <Stated label="Measured" text={diagnosis.measured?.join(' ')} />

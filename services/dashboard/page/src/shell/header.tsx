@@ -62,7 +62,7 @@ function Navigation() {
   return (
     <nav aria-label="Views">
       {Object.entries(VIEWS)
-        .filter(([id]) => (id !== 'diff' || comparing) && !(file && ['calls', 'apply'].includes(id)))
+        .filter(([id]) => (id !== 'diff' || comparing) && !(file && id === 'apply'))
         .map(([id, title]) => (
           <Link key={id} to={id ? [id] : []} aria-current={id === current ? 'page' : undefined}>
             {title}

@@ -7,7 +7,6 @@ import { goTo, useClock, useMoment, useNow } from '../../core/moment';
 import { useRead } from '../../core/query';
 import { useParam } from '../../core/router';
 import { clamp, fractionOf, type Span, ticksOf } from '../../core/scale';
-import { useSession } from '../../core/session';
 import { useSpan } from '../../core/span';
 import type { HistoryEvent, Ref } from '../../core/types';
 import { HealthMark } from '../../parts/health';
@@ -168,7 +167,6 @@ export function useSeries<F extends string>(
   stepMs: number,
   concerns = (_: HistoryEvent) => false,
 ) {
-  const file = useSession().mode === 'file';
   const [range] = useParam('range');
   const whole = useSpan();
   const span = { ...whole, start: Math.max(whole.start, whole.end - KEPT_MS) };
@@ -179,7 +177,7 @@ export function useSeries<F extends string>(
     return getHistory<Series<F>>(path, { ...paramsOf(object), since, until }, signal);
   };
   const options = { timeless: true, keep: true, background: true, detail: true, pauseMs: SAMPLE_DELAY_MS, concerns };
-  return { ...useRead(file ? null : `${range} ${span.following && step}`, read, options), span, file };
+  return { ...useRead(`${range} ${span.following && step}`, read, options), span };
 }
 
 export const LEGEND = (
@@ -206,11 +204,11 @@ export function Warnings({ notes = [] }: { notes?: string[] }) {
 export type Amounts = Record<(typeof MEASURES)[number]['field'], number>;
 
 export function UsageCharts({ object, marks, capacity }: { object: Ref; marks: Mark[]; capacity?: Amounts }) {
-  const { data, error, span, file } = useSeries<keyof Amounts>('/usage', object, MINUTE);
+  const { data, error, span } = useSeries<keyof Amounts>('/usage', object, MINUTE);
   const [pointed, onPoint] = useState<number>();
   const series = data ?? { points: [], stepSeconds: 60 };
   const failure = error?.code === 403 ? "You don't have permission to see usage." : error && asSentence(error.message);
-  const absence = file ? 'Usage is not part of an export.' : !data && failure;
+  const absence = !data && failure;
   return (
     <Panel title="Usage" aside={!absence && LEGEND}>
       {absence ? (

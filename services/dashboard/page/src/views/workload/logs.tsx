@@ -2,7 +2,6 @@ import { memo, type ReactNode, useLayoutEffect, useRef, useState } from 'react';
 import { count, formatTime, safe } from '../../core/format';
 import { goTo, useMoment } from '../../core/moment';
 import { setParams, useParam } from '../../core/router';
-import { useSession } from '../../core/session';
 import { Icon } from '../../parts/icon';
 import { Empty, Failure, Note } from '../../parts/states';
 import { Toggle } from '../../parts/toggle';
@@ -249,7 +248,6 @@ function LogOf({ graph, marks, pod, container }: { graph: Graph; marks: Mark[]; 
 
 export function Logs({ graph, marks }: { graph: Graph; marks: Mark[] }) {
   const { present } = useMoment();
-  const file = useSession().mode === 'file';
   const [podName] = useParam('pod');
   const [containerName] = useParam('container');
   // Without a choice, the worst Pod is shown, and stays while its health changes.
@@ -264,20 +262,14 @@ export function Logs({ graph, marks }: { graph: Graph; marks: Mark[] }) {
     present && pod && container ? { pod: pod.name, container: container.name } : { pod: '', container: '' };
   return (
     <section className="card workload-logs" aria-label="Logs">
-      {!file && pod && container ? (
+      {pod && container ? (
         <LogOf graph={graph} marks={marks} pod={pod} container={container} />
       ) : (
         <>
           <header>
             <h2>Logs</h2>
           </header>
-          <p className="card-body muted">
-            {file
-              ? 'Logs are not part of an export.'
-              : graph.pods
-                ? 'There is no Pod.'
-                : "Its Pods aren't visible to you."}
-          </p>
+          <p className="card-body muted">{graph.pods ? 'There is no Pod.' : "Its Pods aren't visible to you."}</p>
         </>
       )}
     </section>

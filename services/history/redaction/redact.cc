@@ -1,4 +1,4 @@
-#include "services/store/reads/redact.h"
+#include "services/history/redaction/redact.h"
 
 #include <algorithm>
 #include <array>

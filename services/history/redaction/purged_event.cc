@@ -1,4 +1,4 @@
-#include "services/store/state/purged_event.h"
+#include "services/history/redaction/purged_event.h"
 
 #include <algorithm>
 
@@ -17,7 +17,7 @@ class Rebuilder {
   Rebuilder(const wire::Event& event, const Purged& purged)
       : event_(event), purged_(purged), b_(4096) {}
 
-  Buffer run() {
+  Buffer run(const Relinked& place, bool is_purged) {
     const wire::Event& e = event_;
     auto object = purged_.whole || e.object() == nullptr ? 0 : nested();
     auto metadata = purged_.whole || e.metadata() == nullptr ? 0 : nested();
@@ -31,15 +31,15 @@ class Rebuilder {
     auto changed = e.changed() == nullptr ? 0 : b_.CreateVectorOfStrings(texts(e.changed()));
     auto old = before();
     auto mutated = mutations();
-    auto gone = b_.CreateVectorOfStrings(paths());
+    auto gone = is_purged ? b_.CreateVectorOfStrings(paths()) : 0;
     auto kind = copy(e.kind()), version = copy(e.kind_version());
     wire::EventBuilder out(b_);
     out.add_kind_number(e.kind_number());
     out.add_kind(kind);
     out.add_kind_version(version);
-    out.add_type(e.type());
+    out.add_type(place.type);
     out.add_revision(e.revision());
-    out.add_time(e.time());
+    out.add_time(place.time_ns);
     out.add_actor(actor);
     out.add_user(user);
     out.add_request_id(request_id);
@@ -53,10 +53,10 @@ class Rebuilder {
     out.add_metadata(metadata);
     out.add_changed(changed);
     out.add_before(old);
-    out.add_previous_resource(e.previous_resource());
-    out.add_previous_namespace(e.previous_namespace());
-    out.add_previous_object(e.previous_object());
-    out.add_previous_node(e.previous_node());
+    out.add_previous_resource(place.resource);
+    out.add_previous_namespace(place.ns);
+    out.add_previous_object(place.object);
+    out.add_previous_node(place.node);
     out.add_node(node);
     out.add_subresource(subresource);
     out.add_manager(manager);
@@ -161,7 +161,17 @@ class Rebuilder {
 }  // namespace
 
 Buffer build_purged(const wire::Event& event, const Purged& purged) {
-  return Rebuilder(event, purged).run();
+  return Rebuilder(event, purged)
+      .run({event.type(), event.time(), event.previous_resource(), event.previous_namespace(),
+            event.previous_object(), event.previous_node()},
+           /*is_purged=*/true);
+}
+
+Buffer build_relinked(const wire::Event& event, const Relinked& place) {
+  const auto* shown = event.object() != nullptr ? event.object() : event.metadata();
+  const Purged same{.shown = shown ? ByteView(shown->data(), shown->size()) : ByteView(),
+                    .scrub = [](std::string_view text) { return std::string(text); }};
+  return Rebuilder(event, same).run(place, event.purged() != nullptr);
 }
 
 Buffer build_former(const wire::Event& event) {

@@ -1,11 +1,9 @@
-#include "services/store/reads/masking.h"
+#include "services/history/redaction/masking.h"
+
+#include <algorithm>
 
 #include "schemas/bus/event_generated.h"
-#include "schemas/lib/base/check.h"
-#include "services/history/records/file/entries.h"
-#include "services/history/records/record.h"
-#include "services/store/reads/redact.h"
-#include "services/store/state/purged_event.h"
+#include "services/history/redaction/purged_event.h"
 
 namespace kubus::store {
 namespace {
@@ -63,37 +61,21 @@ Result<Masking> Masking::of(const std::vector<std::string>& paths, const schema:
   return out;
 }
 
-Result<Buffer> Masking::mask(const View& view, ByteView entries) const {
-  Buffer out;
-  archive::Entries each(entries);
-  while (auto entry = each.next()) {
-    auto record = archive::decode_record(entry->record);
-    KUBUS_CHECK(record);
-    auto rules = kinds_.find(record->header.kind);
-    if (rules == kinds_.end()) {
-      archive::append_entry(&out, *entry);
-      continue;
-    }
-    Payload event = view.event(Revision(entry->revision));
-    Buffer now(event.data(), event.data() + event.size());
-    archive::Digest digest = archive::event_digest(*record, now);
-    bool purged = !record->digest.empty(), concerns = false;
-    for (const Rule& rule : rules->second) {
-      auto name = flatbuffers::GetRoot<wire::Event>(now.data())->name()->string_view();
-      if (!rule.name.empty() && rule.name != name) continue;
-      concerns = true;
-      auto without = masked(*rule.redactor, now);
-      if (!without) return without.error();
-      purged |= without->has_value();
-      if (*without) now = **std::move(without);
-    }
-    std::string whole;
-    if (concerns) {
-      whole =
-          archive::encode_record(record->header, now, record->notices, purged ? &digest : nullptr);
-      entry->record = as_bytes(whole);
-    }
-    archive::append_entry(&out, *entry);
+bool Masking::covers(uint16_t kind, std::string_view name) const {
+  return covers(kind) && std::ranges::any_of(kinds_.at(kind), [&](const Rule& rule) {
+           return rule.name.empty() || rule.name == name;
+         });
+}
+
+Result<std::optional<Buffer>> Masking::mask(uint16_t kind, ByteView event) const {
+  std::optional<Buffer> out;
+  if (!covers(kind)) return out;
+  const auto name = flatbuffers::GetRoot<wire::Event>(event.data())->name()->string_view();
+  for (const Rule& rule : kinds_.at(kind)) {
+    if (!rule.name.empty() && rule.name != name) continue;
+    auto without = masked(*rule.redactor, out ? ByteView(*out) : event);
+    if (!without) return without;
+    if (*without) out = *std::move(without);
   }
   return out;
 }

@@ -1,5 +1,4 @@
-// Removes values from records that leave for an archive. A masked record keeps the digest of the
-// original event, like a purged one, so the hash chain still verifies.
+// Removes values from the events that leave for an export.
 #pragma once
 
 #include <map>
@@ -8,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "services/store/state/purge.h"
+#include "services/history/redaction/redact.h"
 
 namespace kubus::store {
 
@@ -19,9 +18,11 @@ class Masking {
   static Result<Masking> of(const std::vector<std::string>& paths, const schema::Registry& kinds);
   bool empty() const { return kinds_.empty(); }
   bool covers(uint16_t kind) const { return kinds_.contains(kind); }
-  // Returns the entries without the masked values and copies of them in the same version. Records
-  // of matching objects become full records. kInternal: a record can't be masked.
-  Result<Buffer> mask(const View& view, ByteView entries) const;
+  // Whether a path applies to objects of that kind and name.
+  bool covers(uint16_t kind, std::string_view name) const;
+  // Returns the event without the masked values and copies of them in the same version; nullopt: it
+  // has none. kInternal: it can't be masked.
+  Result<std::optional<Buffer>> mask(uint16_t kind, ByteView event) const;
 
  private:
   struct Rule {

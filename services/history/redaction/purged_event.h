@@ -23,4 +23,12 @@ Buffer build_purged(const wire::Event& event, const Purged& purged);
 // Returns the event's version without its author and changes (bus::is_former_version()).
 Buffer build_former(const wire::Event& event);
 
+// The place of an event in a history that lacks some others.
+struct Relinked {
+  wire::EventType type = wire::EventType::Added;
+  int64_t time_ns = 0;
+  uint64_t resource = 0, ns = 0, object = 0, node = 0;  // the revision before in each lane
+};
+Buffer build_relinked(const wire::Event& event, const Relinked& place);
+
 }  // namespace kubus::store
