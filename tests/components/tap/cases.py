@@ -95,6 +95,14 @@ def idle_mysql_statement():
     connection.send(packet(0, b"\x19\1\0\0\0"))
 
 
+def redis_commands(*lines):
+    return "".join(f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words) for words in map(str.split, lines)).encode()
+
+
+def redis_transactions():
+    exchange(connect(6379), redis_commands("AUTH secret"), *(redis_commands("MULTI", "INCR n", last, "EXEC") for last in ("INCR n", "WRONG")))
+
+
 def resolving(command, server=NODE):
     settings = f"nameserver {server}\\nsearch a.example b.example c.example d.example\\noptions ndots:5 timeout:1 attempts:1\\n"
     return f"printf '{settings}' >resolv.$$; unshare --mount sh -c \"mount --bind resolv.$$ /etc/resolv.conf && {{ {command}; }}\""
@@ -128,13 +136,18 @@ CASES = {
     "timeout under TLS": (f"{CURL} -m 2 --http1.1 https://{NODE}/hang", dict(abandoned=1)),
     "dropped": (f"{CURL} --http1.1 http{{,s}}://{NODE}/drop", dict(dropped=2)),
     "HTTP/2": (f"{CURL} --http2-prior-knowledge {NODE}:83/large", dict(answers=1)),
-    "PostgreSQL": (f"{PSQL} psql <<<'{DUPLICATE} select 1/(random()*0); set role pg_monitor; table pg_authid;'", dict(answers=6, rejected=1, errors=1, denied=1)),
+    "PostgreSQL": (f"{PSQL} psql <<<'{DUPLICATE} select 1/(random()*0); set role pg_monitor; table pg_authid;'", dict(answers=4, rejected=1, errors=1, denied=1)),
+    "PostgreSQL, transaction": (f"{PSQL} psql <<<'begin; select 1/(random()*0); rollback; begin; select 1; commit;'", dict(answers=3, errors=1)),
     "PostgreSQL, extended": (f"{PSQL} pgbench -n -M extended -f - <<<'select 1;\nselect 1/(random()*0);'", dict(errors=1)),
     "PostgreSQL, password": (f"{PSQL} PGPASSWORD=wrong psql", dict(answers=1, denied=1)),
     "PostgreSQL, TLS": (f"{PSQL} PGSSLMODE=require psql -c 'select 1/0' -c 'select pg_sleep(0.4)'", dict(slow=SOME)),
     "MySQL": (f"{MYSQL} <<<\"create database d; use d;\n{DUPLICATE}\nselect * from missing;\nsignal sqlstate '28000';\"", dict(rejected=1, errors=1, denied=1)),
-    "MySQL, statement": (idle_mysql_statement, dict(answers=2)),
-    "Redis": (f"for c in ping 'evalsha 0 0' 'hello 9' 'client setinfo a b' wrong; do {REDIS} -a secret $c; done; {REDIS} ping", dict(answers=11, rejected=3, errors=1, denied=1)),
+    "MySQL, statement": (idle_mysql_statement, dict(answers=0)),
+    "MySQL, transaction": (f"{MYSQL} <<<'set names utf8; BEGIN; select exp(9999); ROLLBACK;'", dict(answers=1, errors=1)),
+    "Redis": (f"for c in ping 'evalsha 0 0' 'hello 9' 'client setinfo a b' wrong; do {REDIS} -a secret $c; done; {REDIS} ping", dict(answers=4, rejected=1, errors=1, denied=1)),
+    "Redis, no login": (f"{REDIS} hello 3", dict(answers=1, denied=1)),
+    "Redis, late login": (lambda: exchange(connect(6379), *map(redis_commands, ("HELLO 3", "AUTH secret", "PING"))).close(), dict(answers=1)),
+    "Redis, transactions": (redis_transactions, dict(answers=2, errors=1)),
     "Redis, inline": (f"bash -c 'exec 3<>/dev/tcp/{NODE}/6379; echo PING >&3; head -n 1 <&3'", dict(answers=1, denied=1)),
     "Redis, TLS": (f"{REDIS} -p 6380 --tls --cacert valid --cert valid --key key -r 20 ping", dict(answers=20)),
     "expired client": (f"openssl s_client -quiet -connect {NODE}:6380 -cert expired -key key", dict(failed_handshakes=1)),

@@ -5,6 +5,8 @@ import ctypes
 import itertools
 import json
 import os
+import socket
+import struct
 import subprocess
 import threading
 import time
@@ -36,6 +38,19 @@ class Pod:
             link set lo up
             address add {self.address}/24 dev eth0
             address add {self.address6}/64 dev eth0 nodad'""")
+
+    def accept_before_filters(self):
+        """Attaches programs by tcx, as Cilium does, that let each packet skip the filters. Returns false if the kernel can't."""
+        def bpf(command, attributes):
+            number = {"x86_64": 321, "aarch64": 280}[os.uname().machine]
+            return ctypes.CDLL(None).syscall(number, command, attributes, len(attributes))
+
+        load, attach, classifier, directions, at_head = 5, 8, 3, (46, 47), 8
+        return_zero = ctypes.create_string_buffer(struct.pack("<QQ", 0xB7, 0x95))
+        licence = ctypes.create_string_buffer(b"Apache-2.0")
+        program = bpf(load, struct.pack("IIQQ", classifier, 2, ctypes.addressof(return_zero), ctypes.addressof(licence)))
+        assert program >= 0
+        return all(bpf(attach, struct.pack("IIII", socket.if_nametoindex(self.name), program, direction, at_head)) == 0 for direction in directions)
 
     @contextlib.contextmanager
     def entered(self):

@@ -88,9 +88,27 @@ def check_other_filters():
     assert filters(shared) == before and not filters(shaped)
 
 
+def check_plugin_programs():
+    """Each call counts once, whether the plugin's programs come before or after the Tap, and again if they return to the head."""
+    tap, pod = Tap(), Pod()
+    if not pod.accept_before_filters():
+        return print("this kernel has no tcx")
+    tap.watch(pod)
+    later = tap.watch(Pod())
+    for calls in (1, 2):
+        for each in (pod, later):
+            assert each.accept_before_filters()
+            tap.drain()
+            with each.entered():
+                exchange(connect(80), GET)
+            tap.drain()
+            assert not tap.differences(each, dict(accepted=calls, answers=calls)), tap.totals
+
+
 start_servers()
 until(lambda: all(f":{port} " in sh("ss -ltn") for port in (53, 3306, 6380)) and subprocess.call(["pg_isready", "-qh", NODE]) == 0)
 check_restart()
 check_limits()
 check_other_filters()
+check_plugin_programs()
 check_cases()

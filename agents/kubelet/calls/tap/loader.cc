@@ -7,6 +7,7 @@
 
 #include "agents/kubelet/calls/tap.h"
 #include "agents/kubelet/calls/tap/bpf/shared.h"
+#include "agents/kubelet/calls/tap/tcx.h"
 #include "agents/kubelet/calls/tap/veths.h"
 #include "schemas/lib/base/ip.h"
 #include "services/common/host/os/files.h"
@@ -28,12 +29,14 @@ constexpr uint32_t kFilterHandle = 0x6b756275, kFilterPriority = 1;
 constexpr std::pair<bpf_tc_attach_point, const char*> kFilters[] = {
     {BPF_TC_INGRESS, "kubus_from_pod"}, {BPF_TC_EGRESS, "kubus_to_pod"}};
 
+void detach_filter(int veth, bpf_tc_attach_point point) {
+  LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = veth, .attach_point = point);
+  LIBBPF_OPTS(bpf_tc_opts, filter, .handle = kFilterHandle, .priority = kFilterPriority);
+  bpf_tc_detach(&hook, &filter);  // it fails if the filter or the veth is gone
+}
+
 void detach_filters(int veth) {
-  for (const auto& [point, name] : kFilters) {
-    LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = veth, .attach_point = point);
-    LIBBPF_OPTS(bpf_tc_opts, filter, .handle = kFilterHandle, .priority = kFilterPriority);
-    bpf_tc_detach(&hook, &filter);  // it fails if the filter or the veth is gone
-  }
+  for (const auto& [point, name] : kFilters) detach_filter(veth, point);
 }
 
 TapRow row_from(const std::string& id, const tap_row_key& key, const tap_row& counts) {
@@ -66,8 +69,11 @@ class KernelTap final : public Tap {
     if (veths->empty()) return Error(Code::kNotFound, "no veth leads to the Pod's address");
     if (veths->size() > 1) return Error(Code::kConflict, "several veths lead to the Pod's address");
     forget(id);
-    Status attached = attach(veths->front());
-    pods_[veths->front().index] = {.id = id, .forgotten = !attached};
+    Pod& pod = pods_[veths->front().index];
+    pod.links.clear();
+    Status attached = attach(veths->front(), pod);
+    pod.id = id;
+    pod.forgotten = !attached;
     return attached;
   }
 
@@ -93,8 +99,11 @@ class KernelTap final : public Tap {
       if (bpf_map_lookup_and_delete_elem(rows, &key, &counts) == 0 && pod != pods_.end())
         out.push_back(row_from(pod->second.id, key, counts));
     }
-    for (const auto& [veth, pod] : pods_) {
-      if (!pod.forgotten) continue;
+    for (auto& [veth, pod] : pods_) {
+      if (!pod.forgotten) {
+        get_ahead_of_plugins(veth, pod);
+        continue;
+      }
       bpf_map_delete_elem(map("kubus_pods"), &veth);
       detach_filters(veth);
     }
@@ -106,6 +115,7 @@ class KernelTap final : public Tap {
   struct Pod {
     std::string id;
     bool forgotten = false;
+    std::map<bpf_tc_attach_point, TcxLink> links;
   };
 
   int map(const char* name) const { return bpf_object__find_map_fd_by_name(object_.get(), name); }
@@ -113,7 +123,14 @@ class KernelTap final : public Tap {
     return bpf_program__fd(bpf_object__find_program_by_name(object_.get(), name));
   }
 
-  Status attach(const Veth& veth) {
+  // A link takes the place of a filter that a network plugin's program could hide.
+  void get_ahead_of_plugins(int veth, Pod& pod) {
+    for (const auto& [point, name] : kFilters) {
+      if (pod.links[point].get_ahead(program(name), veth, point)) detach_filter(veth, point);
+    }
+  }
+
+  Status attach(const Veth& veth, Pod& pod) {
     if (Status added = add_clsact(veth); !added) return added;
     for (const auto& [point, name] : kFilters) {
       LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = veth.index, .attach_point = point);
@@ -122,9 +139,10 @@ class KernelTap final : public Tap {
       if (bpf_tc_attach(&hook, &filter) != 0)
         return errno_error("can't add a filter to the Pod's veth");
     }
+    get_ahead_of_plugins(veth.index, pod);
     // Counting starts here. With only one filter, requests would seem to get no answer.
-    tap_pod pod{.namespace_id = veth.peer_namespace_id};
-    if (bpf_map_update_elem(map("kubus_pods"), &veth.index, &pod, BPF_NOEXIST) != 0 &&
+    tap_pod entry{.namespace_id = veth.peer_namespace_id};
+    if (bpf_map_update_elem(map("kubus_pods"), &veth.index, &entry, BPF_NOEXIST) != 0 &&
         errno != EEXIST)
       return errno_error("can't measure another Pod");
     return {};

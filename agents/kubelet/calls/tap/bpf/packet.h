@@ -28,6 +28,14 @@ static __always_inline bool equal(const __u8* bytes, const char* text, int size)
 }
 #define STARTS(bytes, text) equal(bytes, text, sizeof(text) - 1)
 
+// `text` has only letters in lower case, and spaces.
+static __always_inline bool equal_in_any_case(const __u8* bytes, const char* text, int size) {
+  __u8 difference = 0;
+  for (int i = 0; i < size; ++i) difference |= bytes[i] ^ text[i];
+  return !(difference & ~0x20);
+}
+#define STARTS_IN_ANY_CASE(bytes, text) equal_in_any_case(bytes, text, sizeof(text) - 1)
+
 // Copies up to `limit` bytes of the payload to p->bytes, and pads them to PEEK_SIZE with zeros.
 static __always_inline bool peek_up_to(struct __sk_buff* skb, struct packet* p, __u32 at,
                                        __u64 limit) {

@@ -3,8 +3,8 @@
 
 #include "agents/kubelet/calls/tap/bpf/requests.h"
 
-// A reply is a tap_counter, or one of these: the answer is still to come, or a login continues.
-enum { INTERIM = TAP_COUNTERS, LOGIN_STEP };
+// A reply is a tap_counter, or one of these: the answer is still to come, or it doesn't count.
+enum { INTERIM = TAP_COUNTERS, PREPARED };
 // An error is found among this many messages at the start of a reply.
 enum { MAX_MESSAGES = 16 };
 
@@ -45,17 +45,36 @@ static __noinline int kind_of_sqlstate(const __u8* state) {
   return TAP_ERRORS;
 }
 
+// `text` is an SQL statement, or the tag with which PostgreSQL completes one. COMMIT is a call,
+// because it does the writing.
+static __noinline bool only_prepares(const __u8* text) {
+  return STARTS_IN_ANY_CASE(text, "begin") || STARTS_IN_ANY_CASE(text, "start t") ||
+         STARTS_IN_ANY_CASE(text, "rollback") || STARTS_IN_ANY_CASE(text, "savepoint") ||
+         STARTS_IN_ANY_CASE(text, "release") || STARTS_IN_ANY_CASE(text, "set") ||
+         STARTS_IN_ANY_CASE(text, "reset") || STARTS_IN_ANY_CASE(text, "discard") ||
+         STARTS_IN_ANY_CASE(text, "deallocate");
+}
+
+// Matches a row, the start of a copy, the end of a ping, and the completion of a call.
+static __noinline void note_postgres_result(struct packet* p) {
+  const __u8* b = p->bytes;
+  if (b[0] == 'D' || b[0] == 'G' || b[0] == 'H' || b[0] == 'I' ||
+      (b[0] == 'C' && !only_prepares(b + 5)))
+    p->has_result = true;
+}
+
 static __noinline int postgres_reply(struct __sk_buff* skb, struct packet* p) {
   const __u8* b = p->bytes;
-  if (p->size == 1) return LOGIN_STEP;  // the reply to SSLRequest
-  bool is_alone = be32(b + 1) + 1 == p->size;
-  if (is_alone && b[0] == 'R') return LOGIN_STEP;
-  if (is_alone && b[0] == 'N') return INTERIM;
+  if (p->size == 1) return PREPARED;  // the reply to SSLRequest
+  if (b[0] == 'N' && be32(b + 1) + 1 == p->size) return INTERIM;
   p->cursor = 0;
+  p->has_result = false;
   for (int i = 0; i < MAX_MESSAGES && b[0] != 'E'; ++i) {
+    note_postgres_result(p);
     p->cursor += 1 + be32(b + 1);
-    if (!peek(skb, p, p->cursor)) return TAP_ANSWERS;
+    if (!peek(skb, p, p->cursor)) break;
   }
+  if (b[0] != 'E') return p->has_result || p->cursor > p->size ? TAP_ANSWERS : PREPARED;
   if (!STARTS(b, "E\0\0") || b[5] != 'S') return TAP_ANSWERS;
   for (int i = 6; i < PEEK_SIZE - 7; ++i) {
     if (STARTS(b + i, "\0C")) return kind_of_sqlstate(b + i + 2);
@@ -65,12 +84,14 @@ static __noinline int postgres_reply(struct __sk_buff* skb, struct packet* p) {
 
 enum {
   COM_QUIT = 1,
-  COM_QUERY = 3,
+  COM_INIT_DB,
+  COM_QUERY,
   COM_PREPARE = 22,
   COM_EXECUTE,
   COM_LONG_DATA,
   COM_CLOSE,
-  COM_LAST = 31
+  COM_RESET_STATEMENT,
+  COM_RESET_CONNECTION = 31
 };
 enum { MYSQL_ERROR = 0xff, MYSQL_PORT = 3306 };
 
@@ -92,12 +113,21 @@ static bool is_mysql_request(const struct packet* p) {
   const __u8* b = p->bytes;
   if (mysql_size(b) != p->size) return false;
   if (b[3] != 0) return true;  // a step of the login
-  return between(b[4], COM_QUIT + 1, COM_LAST) && b[4] != COM_LONG_DATA && b[4] != COM_CLOSE;
+  return between(b[4], COM_INIT_DB, COM_RESET_CONNECTION) && b[4] != COM_LONG_DATA &&
+         b[4] != COM_CLOSE;
+}
+
+static __noinline enum purpose purpose_of_mysql_request(const __u8* b) {
+  if (b[3] != 0 || b[4] == COM_INIT_DB || b[4] == COM_PREPARE || b[4] == COM_RESET_STATEMENT ||
+      b[4] == COM_RESET_CONNECTION)
+    return PREPARATION;
+  // Since MySQL 8, two bytes can say that the query has no attributes.
+  return b[4] == COM_QUERY && only_prepares(b[5] ? b + 5 : b + 7) ? PREPARATION : CALL;
 }
 
 static __noinline int mysql_reply(struct __sk_buff* skb, struct packet* p) {
   const __u8* b = p->bytes;
-  if (b[3] == 0 && b[4] != MYSQL_ERROR) return LOGIN_STEP;
+  if (b[3] == 0 && b[4] != MYSQL_ERROR) return PREPARED;  // the greeting
   p->cursor = 0;
   for (int i = 0; i < MAX_MESSAGES && b[4] != MYSQL_ERROR; ++i) {
     p->cursor += mysql_size(b);
@@ -123,11 +153,26 @@ static __noinline bool is_redis_error(const __u8* b) {
          STARTS(b, "-READONLY ") || STARTS(b, "-MISCONF ") || STARTS(b, "-LOADING ");
 }
 
-static __noinline int redis_reply(struct connection* c, const __u8* b) {
-  if (b[0] != '-' || !between(b[1], 'A', 'Z') || !between(b[2], 'A', 'Z')) return TAP_ANSWERS;
+static __noinline enum purpose purpose_of_redis_request(const __u8* b) {
+  const __u8* name = b + sizeof "*1\r\n$5\r\n" - 1;
+  if (STARTS_IN_ANY_CASE(name, "hello") || STARTS_IN_ANY_CASE(name, "client") ||
+      STARTS_IN_ANY_CASE(name, "info"))
+    return PROBE;
+  if (STARTS_IN_ANY_CASE(name, "auth") || STARTS_IN_ANY_CASE(name, "select") ||
+      STARTS_IN_ANY_CASE(name, "multi") || STARTS_IN_ANY_CASE(name, "discard") ||
+      STARTS_IN_ANY_CASE(name, "watch") || STARTS_IN_ANY_CASE(name, "unwatch"))
+    return PREPARATION;
+  return CALL;
+}
+
+static __noinline int kind_of_redis_error(struct connection* c, const __u8* b) {
   if (STARTS(b, "-WRONGPASS") || STARTS(b, "-ERR invalid pass")) return TAP_DENIED;
   if (STARTS(b, "-ERR max")) return TAP_ERRORS;  // too many clients, whatever the request
-  if (c->probes_features) return TAP_REJECTED;
+  if (c->purpose == PROBE) {
+    // Some clients log in next. Others give up, which counts when they close the connection.
+    if (STARTS(b, "-NOAUTH")) c->lacks_login = true;
+    if (STARTS(b, "-ERR") || STARTS(b, "-NO")) return PREPARED;
+  }
   if (STARTS(b, "-NOAUTH") || STARTS(b, "-NOPERM") || STARTS(b, "-DENIED")) return TAP_DENIED;
   if (STARTS(b, "-NOSCRIPT") || STARTS(b, "-MOVED") || STARTS(b, "-ASK") ||
       STARTS(b, "-TRYAGAIN") || STARTS(b, "-BUSYGROUP") || STARTS(b, "-BUSYKEY"))
@@ -135,20 +180,36 @@ static __noinline int redis_reply(struct connection* c, const __u8* b) {
   return TAP_ERRORS;
 }
 
+// Skips the replies with which a pipeline or a transaction begins.
+static __noinline int redis_reply(struct __sk_buff* skb, struct packet* p, struct connection* c) {
+  const __u8* b = p->bytes;
+  const bool answers_call = c->purpose == CALL && !STARTS(b, "+QUEUED");
+  if (c->purpose != PROBE || b[0] != '-') c->lacks_login = false;
+  p->cursor = 0;
+  for (int i = 0; i < MAX_MESSAGES && (STARTS(b, "+OK\r") || STARTS(b, "+QUEUED")); ++i) {
+    p->cursor += b[1] == 'O' ? sizeof "+OK\r\n" - 1 : sizeof "+QUEUED\r\n" - 1;
+    if (!peek(skb, p, p->cursor)) return answers_call ? TAP_ANSWERS : PREPARED;
+  }
+  if (b[0] == '-' && between(b[1], 'A', 'Z') && between(b[2], 'A', 'Z'))
+    return kind_of_redis_error(c, b);
+  return c->purpose == PROBE && !p->cursor ? PREPARED : TAP_ANSWERS;
+}
+
 static __noinline void on_plain_request(struct packet* p, struct connection* c) {
   struct request* r = c->requests;
   if (c->protocol == TAP_UNKNOWN) return ask_if_trusted(p, c);
   if (c->protocol == TAP_REDIS && is_redis_request(p->bytes)) {
-    const __u8* name = p->bytes + sizeof "*1\r\n$5\r\n" - 1;
     // In a pipeline, the oldest request is measured. A replica's reports get no answer.
-    if (r->state || STARTS(name, "REPLCONF")) return;
-    c->probes_features = STARTS(name, "HELLO") || STARTS(name, "hello") || STARTS(name, "CLIENT") ||
-                         STARTS(name, "client");
+    if (r->state >= WAITING || STARTS(p->bytes + 4, "$8\r\nREPLCONF")) return;
+    c->purpose = purpose_of_redis_request(p->bytes);
+    return ask(p, r, WAITING);
+  }
+  if (c->protocol == TAP_MYSQL && is_mysql_request(p)) {
+    c->purpose = purpose_of_mysql_request(p->bytes);
     return ask(p, r, WAITING);
   }
   if ((c->protocol == TAP_HTTP1 && is_http_request(p->bytes)) ||
-      (c->protocol == TAP_POSTGRES && is_postgres_request(p)) ||
-      (c->protocol == TAP_MYSQL && is_mysql_request(p)))
+      (c->protocol == TAP_POSTGRES && is_postgres_request(p)))
     return ask(p, r, WAITING);
   // The request continues, unless this is a database's goodbye of five bytes.
   if (p->size != 5 || c->protocol == TAP_HTTP1) r->sent_at = p->now;
@@ -164,7 +225,9 @@ static __noinline void on_plain_reply(struct __sk_buff* skb, struct packet* p,
   else if (c->protocol == TAP_MYSQL)
     reply = mysql_reply(skb, p);
   else if (c->protocol == TAP_REDIS || is_redis_error(p->bytes))
-    reply = redis_reply(c, p->bytes);
-  if (reply == LOGIN_STEP) c->requests->state = NO_REQUEST;
+    reply = redis_reply(skb, p, c);
+  if (c->protocol == TAP_MYSQL && reply == TAP_ANSWERS && c->purpose != CALL) reply = PREPARED;
+  // The rest of a pipeline may be answered in the next packet. JDBC sends BEGIN with its statement.
+  if (reply == PREPARED) c->requests->state = c->protocol == TAP_MYSQL ? NO_REQUEST : TENTATIVE;
   if (reply < INTERIM) answer(p, c, c->requests, reply);
 }

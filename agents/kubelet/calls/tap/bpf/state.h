@@ -29,6 +29,9 @@ struct request {
 };
 
 enum phase { CONNECTING, CONNECT_FAILED, HANDSHAKE, OPEN };
+// A request that only prepares a call, such as a login or BEGIN, counts only if it fails. Otherwise
+// its success would hide that all calls fail. A PROBE asks Redis about itself, and may be refused.
+enum purpose { CALL, PREPARATION, PROBE };
 enum tls_content { CONTENT_UNSEEN, CONTENT_HTTP, CONTENT_OTHER };
 
 // What one end of a connection has sent.
@@ -49,8 +52,9 @@ struct connection {
   __u8 phase, protocol;
   __u8 trust;  // how many messages in a row got an answer
   __u8 tls_content, tls_overhead, possible_tickets;
-  bool was_reset;        // the next TLS record may belong to the abandoned request
-  bool probes_features;  // the request is one that old Redis servers don't have
+  __u8 purpose;      // of the open request
+  bool was_reset;    // the next TLS record may belong to the abandoned request
+  bool lacks_login;  // Redis has refused a PROBE for that, and the client hasn't logged in since
 };
 
 // The look-ups of all names with the same first label.
@@ -73,7 +77,7 @@ struct packet {
   __u32 now, seq, offset, size;  // the last three describe the payload
   __u32 cursor, question;
   __u8 transport, flags;
-  bool from_pod, ipv6, unreachable, ends_handshake;
+  bool from_pod, ipv6, unreachable, ends_handshake, has_result;
   __u8 bytes[160] __attribute__((aligned(8)));  // the result of the last peek()
 };
 

@@ -92,6 +92,8 @@ static __noinline void on_close(struct packet* p, struct connection* c, struct s
   if (sender->closed && !(p->flags & RST)) return;
   accept_possible_answer(p, c);
   if (c->phase == HANDSHAKE) count(p, c, TAP_FAILED_HANDSHAKES);
+  if (c->lacks_login) count(p, c, TAP_DENIED);
+  c->lacks_login = false;
   bool overtook_answer =
       !p->from_pod && sender->next_byte && (__s32)(p->seq - sender->next_byte) > 1;
   if (c->phase == HANDSHAKE || overtook_answer) drop_requests(c);
