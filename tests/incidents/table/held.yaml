@@ -74,6 +74,23 @@ cronjob-run-hangs:
   state: healthy
   says: skips runs
 
+cronjob-image-mistyped:
+  given: *cron
+  works: *reports
+  when: [&mistype {ann patch cronjob/report: {spec: {jobTemplate: {spec: {template: {spec: {containers: [{name: app, image: "await:9"}]}}}}}}}, wait 70]
+  ask: cronjob/report
+  cause: ann cronjob/report
+  says: delete job/report-
+  healed: [olga status cronjob/report: {status: {lastSuccessfulTime: null}}, until cronjob/report /status/lastSuccessfulTime 2.*]
+
+cronjob-image-corrected:
+  given: *cron
+  works: *reports
+  when: [*mistype, wait 70, ann patch cronjob/report: {spec: {jobTemplate: {spec: {template: {spec: {containers: [{name: app, image: "await:1"}]}}}}}}]
+  ask: cronjob/report
+  cause: ann cronjob/report
+  advice: delete job/report-
+
 ingress-class-misspelled:
   given:
     - olga app web web:1

@@ -23,6 +23,7 @@
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/pod_template.h"
 #include "services/history/explanation/cause/cause.h"
+#include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/record/changes.h"
 #include "services/history/explanation/record/gitops.h"
 #include "services/history/undo/undo.h"
@@ -220,10 +221,37 @@ std::string restart_of(const Case& problem) {
   return fmt::format("kubus delete {}", name_in(problem.finding.pod.key(), ""));
 }
 
+// Returns the failing run of a CronJob, if no other can start until it is deleted.
+std::optional<ObjectKey> blocking_job_of(const Case& problem) {
+  const diagnosis::Finding& finding = problem.finding;
+  if (problem.workload.kind().builtin_resource() != "cronjobs" || !finding.pod ||
+      finding.reason == Reason::kJobFailed)
+    return std::nullopt;
+  const boost::json::object whole = json_of(problem.workload);
+  if (text_in(object_in(whole, "spec"), "concurrencyPolicy") != "Forbid") return std::nullopt;
+  const boost::json::array& active = array_in(object_in(whole, "status"), "active");
+  if (active.empty()) return std::nullopt;
+  return ObjectKey{&schema::builtin_kind("batch", "jobs"), finding.subject.ns,
+                   string_in(active.front(), "name")};
+}
+
+// Returns the way back if a Job keeps a CronJob's newer template from being tried; otherwise "".
+std::string way_past_job(Reader& reader, const Case& problem) {
+  const auto job = blocking_job_of(problem);
+  if (!job) return "";
+  const std::vector<Change> edits =
+      touching(changes_of(reader, problem.workload.key()), {"spec.jobTemplate"});
+  if (edits.empty() || edits.front().revision < creation_of(reader, problem.finding.pod)) return "";
+  return fmt::format("an old Job blocks runs with the new template: kubus delete {}",
+                     name_in(*job, ""));
+}
+
 // Returns the command without which the failing Pods would stay as they are after the undo.
 std::string follow_up(const Case& problem, const Repair& repair, const Change& cause) {
   const Object& pod = problem.finding.pod;
   if (!pod) return "";
+  if (auto job = blocking_job_of(problem); job && cause.object == problem.workload.key())
+    return fmt::format("kubus delete {}", name_in(*job, ""));
   if (diagnosis::keeps_failing_pods(problem.workload) && cause.object == problem.workload.key() &&
       !cause.fields.empty() && !path_in_pod(cause.fields.front().path).empty())
     return fmt::format("kubus delete {}", name_in(pod.key(), ""));
@@ -406,6 +434,10 @@ void find_ways_of_candidates(Reader& reader, Explanation* out) {
 void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Explanation* out) {
   WayBack& way = out->way_back;
   way.advice = repair.by_hand.empty() && problem ? advice_for(*problem) : repair.by_hand;
+  if (std::string advice = problem ? way_past_job(reader, *problem) : ""; !advice.empty()) {
+    way.advice = std::move(advice);
+    return;
+  }
   // A slow start looks like a failing probe, and the last change may be a repair.
   if (!out->cause && problem && problem->aspect == kProbe &&
       !reader.diagnose(problem->finding.subject, true)) {
