@@ -63,6 +63,7 @@ eventually 30 "subject=[default] Problem: deployment/web in shop (Crashing) | ðŸ
 kubus delete problem deployment.web -n shop >/dev/null
 eventually 30 "web resolved unconfirmed" cat "$got/json"
 eventually 30 "2 Problems in the last hour" kubus why deployment/web -n shop
+expect "(Crashing)" kubus why deployment/web -n shop
 refuse reverted crash api "kubus.io/fake-exit: 1 after 0s" --guard 1m
 eventually 30 "It has reverted a change, because deployment/api failed" phone hush
 kubus delete namespace shop >/dev/null

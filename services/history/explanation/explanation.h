@@ -69,6 +69,7 @@ struct WayBack {
 struct Outage {
   int64_t start_ns = 0;
   int64_t end_ns = 0;  // 0: it is open
+  std::string reason;  // of the Problem when it opened
 };
 
 struct Explanation {
@@ -108,7 +109,7 @@ struct Explanation {
   std::optional<ObjectKey> place;      // the workload at which the failures begin
   std::string local_fault;             // without a cause: "a fault in postgres"
   std::vector<std::string> unchanged;  // the ends of the failing call, if they have no candidate
-  std::vector<Outage> outages;         // of the last hour if there are several, newest first
+  std::vector<Outage> outages;         // of the last hour, newest first
 };
 
 struct Options {

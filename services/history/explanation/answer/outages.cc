@@ -14,19 +14,25 @@ void add_outages(Reader& reader, Explanation* out) {
   std::vector<Outage> outages;
   int64_t end_ns = 0;
   for (const kit::EventView& event :
-       reader.versions(diagnosis::problem_key(out->subject), kMaxProblemVersions, false)) {
+       reader.versions(diagnosis::problem_key(out->subject), kMaxProblemVersions, true)) {
     if (event->time() < reader.now_ns() - kRecent) break;
     if (event->type() == wire::EventType::Deleted) end_ns = event->time();
-    if (event->type() == wire::EventType::Added) outages.push_back({event->time(), end_ns});
+    if (event->type() != wire::EventType::Added) continue;
+    const std::optional<Object> problem = event.object();
+    outages.push_back(
+        {event->time(), end_ns, problem ? problem->field("spec.reason").value_or("") : ""});
   }
   reader.take_missing_rights();  // nothing is claimed without them
-  if (outages.size() > 1) out->outages = std::move(outages);
+  if (outages.size() > 1 || out->state == Explanation::State::kHealthy)
+    out->outages = std::move(outages);
 }
 
 std::string outages_text(const Explanation& explanation) {
   constexpr size_t kMaxShownOutages = 4;
   if (explanation.outages.empty()) return "";
-  std::string out = fmt::format("{} Problems in the last hour", explanation.outages.size());
+  std::string out = explanation.outages.size() == 1
+                        ? "One Problem in the last hour"
+                        : fmt::format("{} Problems in the last hour", explanation.outages.size());
   size_t shown = 0;
   for (const Outage& outage : explanation.outages) {
     if (shown == kMaxShownOutages) return out + ", …";
@@ -37,6 +43,7 @@ std::string outages_text(const Explanation& explanation) {
     } else {
       out += fmt::format("{} to {}", start, inquiry::short_time(outage.end_ns, explanation.now_ns));
     }
+    if (shown == 1 && !outage.reason.empty()) out += fmt::format(" ({})", outage.reason);
   }
   return out;
 }

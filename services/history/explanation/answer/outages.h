@@ -5,10 +5,10 @@
 
 namespace kubus::explanation {
 
-// Sets out->outages if the subject has had several Problems in the last hour.
+// Sets out->outages if the subject has had other Problems in the last hour than the present one.
 void add_outages(Reader& reader, Explanation* out);
 
-// Returns "3 Problems in the last hour: 10:02:11 to 10:02:46, …"; "" if there are none.
+// Returns "3 Problems in the last hour: 10:02:11 to 10:02:46 (Crashing), …"; "" if there are none.
 std::string outages_text(const Explanation& explanation);
 
 }  // namespace kubus::explanation

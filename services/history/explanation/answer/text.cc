@@ -520,7 +520,7 @@ json::object to_json(const Explanation& e) {
     if (outage.end_ns != 0) times["end"] = codec::format_time(outage.end_ns / kSecond);
     outages.push_back(std::move(times));
   }
-  if (!outages.empty()) out["outages"] = std::move(outages);
+  if (outages.size() > 1) out["outages"] = std::move(outages);
   if (!e.unchecked.empty()) out["notChecked"] = texts_json(e.unchecked);
   if (e.fault != Fault::kNone) out["fault"] = e.fault == Fault::kMachine ? "machine" : "outside";
   out["otherChanges"] = std::move(others);
