@@ -49,11 +49,14 @@ wire::RequestT request_of(const std::string& verb, const ObjectKey& key, const j
     make_object(object, "metadata")["name"] = key.name;
     return must(kit::create_request(*key.kind, key.ns, object, options));
   }
-  if (verb != "patch" && verb != "merge" && verb != "status") throw StepFailed("unknown step");
-  if (verb == "status") options.subresource = verb;
+  if (verb == "status" || verb == "resize")
+    options.subresource = verb;
+  else if (verb != "patch" && verb != "merge")
+    throw StepFailed("unknown step");
   wire::RequestT request = kit::merge_patch_request(key, json::serialize(body), options);
   request.operations[0]->field_validation = wire::FieldValidation::Strict;
-  if (verb == "patch") request.operations[0]->patch_type = wire::PatchType::Strategic;
+  if (verb == "patch" || verb == "resize")
+    request.operations[0]->patch_type = wire::PatchType::Strategic;
   return request;
 }
 

@@ -22,6 +22,18 @@ scheduling-gate-added:
   cause: ann deployment/web
   says: example.com/approval
 
+resize-exceeds-the-node:
+  given:
+    - olga app web web:1
+    - olga create pod/report: {spec: {containers: [{name: app, image: "web:1", env: [{name: PORT, value: "8080"}], resources: {requests: {cpu: 100m}}}]}}
+  when: [ann resize pod/report: {spec: {containers: [{name: app, resources: {requests: {cpu: "900"}}}]}}]
+  after: *soon
+  ask: pod/report
+  state: healthy
+  cause: ann pod/report
+  says: can't happen
+  healed: until pod/report /spec/containers/0/resources/requests/cpu 100m
+
 readiness-gate-added:
   when: [ann pod web: {readinessGates: [{conditionType: example.com/registered}]}]
   after: *soon

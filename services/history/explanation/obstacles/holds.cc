@@ -1,4 +1,5 @@
 // States that may be intended. They are no problems, but whoever asks about the object gets them.
+#include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/codec/codec.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/balancing/node_addresses.h"
@@ -172,6 +173,27 @@ std::optional<Repair> describe_skipped_runs(Reader& reader, const Object& cron_j
   return repair;
 }
 
+std::optional<Repair> describe_resize(Reader& reader, const Object& object, Explanation* out) {
+  const bool is_pod = object.kind().builtin_resource() == "pods";
+  if (!diagnosis::is_workload(object.kind()) || reader.hides_pods_of(object.key())) return {};
+  for (const Object& pod : is_pod ? std::vector{object} : some_pods_of(reader, object, {})) {
+    const auto* pending =
+        diagnosis::condition_in(pod.as<core::v1::Pod>()->status(), "PodResizePending", "True");
+    if (!pending) continue;
+    const bool waits = text_of(pending->reason()) == "Deferred";
+    out->summary = fmt::format("The resize of {} {}", name_in(pod.key(), out->subject.ns),
+                               waits ? "waits for room" : "can't happen");
+    out->message = string_of(pending->message());
+    const std::vector<Change> edits = touching(changes_of(reader, pod.key()), {"resources"});
+    Repair repair;
+    if (!edits.empty() && edits.front().type == Change::Type::kChanged)
+      repair = convict(edits.front(), Certainty::kRecorded, "It asked for this size.", out);
+    repair.by_hand = "request less, or let the Pod start again on a node that has the room";
+    return repair;
+  }
+  return {};
+}
+
 std::optional<Repair> describe_balancer(Reader& reader, const Object& service, Explanation* out) {
   json::object spec = section_of(service, "spec");
   if (text_in(spec, "type") != "LoadBalancer" ||
@@ -253,6 +275,7 @@ void describe_hold(Reader& reader, const Object& object, Explanation* out) {
   static constexpr std::pair<std::string_view, Describe> kHolds[] = {
       {"", describe_switch},
       {"", describe_gates},
+      {"", describe_resize},
       {"daemonsets", describe_daemons},
       {"daemonsets", describe_strategy},
       {"statefulsets", describe_strategy},
