@@ -13,6 +13,7 @@ has_moved() {
   lacks warning cat "$work/$1.down"
   eventually 30 leader on "$(other "$1")" kubus member list
   lacks "$1" places "$(other "$1")" site
+  eventually 60 "a fault of the machine" on "$(other "$1")" kubus why daemonset/agent
 }
 
 start_site
@@ -28,7 +29,19 @@ spec:
       nodeSelector: {kubernetes.io/hostname: b}
       terminationGracePeriodSeconds: 0
       containers: [{name: c, image: "kubus.local/web:1", command: [sleep, "1000"]}]
+---
+# Its Pods end with an error, and report that before their machine is off.
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: agent}
+spec:
+  selector: {matchLabels: {app: agent}}
+  template:
+    metadata: {labels: {app: agent}}
+    spec:
+      containers: [{name: c, image: "kubus.local/web:1", command: [sh, -c, "trap 'exit 1' TERM; sleep 1000 & wait"]}]
 YAML
+on a kubus rollout status daemonset/agent --timeout 60 >/dev/null
 on a kubus rollout status deployment/pinned --timeout 60 >/dev/null
 pinned=$(on a kubus get pods -l app=pinned -o name)
 

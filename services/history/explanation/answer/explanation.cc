@@ -397,7 +397,28 @@ Explanation headline_of(Reader& reader, const Finding& finding) {
   return out;
 }
 
-Explanation of_problem(Reader& reader, const Finding& finding) {
+// What a Pod last reported is out of date once its node is lost. At a shutdown, that is a crash.
+Finding with_lost_node(Reader& reader, Finding finding) {
+  if (!finding.pod || (aspect_of(finding.reason) & kRunning) == 0 ||
+      finding.pod.field("status.phase") != "Running")
+    return finding;
+  diagnosis::SourceView view(reader, reader.options().at, moment_of(reader, true));
+  const ObjectKey key{&schema::builtin_kind("", "nodes"), "",
+                      finding.pod.field("spec.nodeName").value_or("")};
+  const Object node = view.find(key).value_or(Object());
+  const auto fault = node ? diagnosis::diagnose(view, node) : std::nullopt;
+  if (!fault || fault->reason != diagnosis::Reason::kNodeLost) return finding;
+  finding.reason = fault->reason;
+  finding.impact = finding.subject == finding.pod.key()
+                       ? "The Pod is on a lost node"
+                       : "At least one of its Pods is on a lost node";
+  finding.message.clear();
+  finding.related = key;
+  return finding;
+}
+
+Explanation of_problem(Reader& reader, const Finding& reported) {
+  const Finding finding = with_lost_node(reader, reported);
   Explanation out = headline_of(reader, finding);
   follow(reader, finding, 0, &out);
   if (finding.subject.kind->builtin_name() == "Ingress") {
