@@ -3,9 +3,9 @@ import contextlib
 import sys
 
 import psycopg
-import pymysql
+import pymysql  # type: ignore
 import redis
-import requests
+import requests  # type: ignore
 
 library, host, port, password, text = sys.argv[1:]
 
