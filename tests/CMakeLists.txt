@@ -5,6 +5,7 @@ add_test(NAME tidy_fields COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_D
 add_test(NAME tidy_fields_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tidy/fields.py --self-test)
 add_test(NAME levels_self_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/levels.py --self-test)
 add_test(NAME life_verdict COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/verdict_test.py)
+add_test(NAME applications_judge COMMAND /usr/bin/python3 -B -m tests.applications.judge_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 foreach(tool ruff mypy shellcheck)
   add_test(NAME tidy_${tool} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy/scripts ${tool})
   set_tests_properties(tidy_${tool} PROPERTIES SKIP_RETURN_CODE 77)

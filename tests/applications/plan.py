@@ -1,0 +1,44 @@
+"""Decides by the seed what each incident is."""
+
+import random
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Literal, Protocol, TypeVar
+
+
+@dataclass(frozen=True)
+class Shape:
+    changed: bool
+    # When something harmless happens, relative to the fault.
+    harmless: Literal["never", "before", "after"]
+
+
+# A quarter have no change, and half of each sort have something harmless nearby. It follows a third of the changes.
+DECK = [
+    *[Shape(False, "never")] * 3, *[Shape(False, "before")] * 3,
+    *[Shape(True, "never")] * 9, *[Shape(True, "before")] * 3, *[Shape(True, "after")] * 6,
+]
+
+
+class Fault(Protocol):
+    @property
+    def kind(self) -> str: ...
+
+
+F = TypeVar("F", bound=Fault)
+
+
+def shape_of(seed: int, application: str, number: int) -> Shape:
+    """A dropped fault is replaced by another of the same shape, so the recorded incidents keep the proportions."""
+    round_number, position = divmod(number - 1, len(DECK))
+    return random.Random(f"{seed}/{application}/{round_number}").sample(DECK, len(DECK))[position]
+
+
+def choose(faults: Sequence[F], recorded: set[str], dropped: set[str], chance: random.Random) -> F | None:
+    """Returns a fault that wasn't tried yet, or else one that did harm before. Each kind is equally likely, however many faults it has."""
+    usable = [fault for fault in faults if str(fault) not in dropped]
+    candidates = [fault for fault in usable if str(fault) not in recorded] or usable
+    if not candidates:
+        return None
+    kind = chance.choice(sorted({fault.kind for fault in candidates}))
+    return chance.choice([fault for fault in candidates if fault.kind == kind])

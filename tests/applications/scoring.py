@@ -1,0 +1,106 @@
+"""Prints how often `why` was right in the recorded incidents."""
+
+import argparse
+import json
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from .commands import BUILD
+from .truth import Results, Truth
+
+GRADES = {"recorded": "cause", "inferred": "likely cause"}
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """What an answer puts first."""
+
+    grade: str = ""
+    revision: int | None = None
+    workload: str = ""
+
+    def is_right(self, truth: Truth) -> bool:
+        return self.revision in truth.release if truth.release else self.workload == truth.workload
+
+
+def verdict_of(output: str) -> Verdict:
+    """Reads the output of `kubus why -o json`. An error in its place names nothing."""
+    try:
+        answer: dict[str, Any] = [entry["answer"] for entry in json.loads(output) if "answer" in entry][-1]
+    except (ValueError, IndexError):
+        return Verdict()
+    if "cause" in answer:
+        return Verdict(GRADES.get(answer["certainty"], ""), answer["cause"]["revision"])
+    place = answer.get("place") or answer.get("root", answer)["subject"]
+    candidates = [change["revision"] for change in answer["otherChanges"] if not change.get("cleared")]
+    # An answer prints a fault before its candidates.
+    first = candidates[0] if candidates and "localFault" not in answer and "fault" not in answer else None
+    return Verdict("", first, f"{place['kind'].lower()}/{place['name']}")
+
+
+Judged = list[tuple[Truth, Verdict]]
+
+
+def share(judged: Judged, counts: Callable[[Truth, Verdict], bool]) -> str:
+    count = sum(counts(truth, verdict) for truth, verdict in judged)
+    return f"{count} of {len(judged)}" + (f" ({100 * count / len(judged):.0f} %)" if judged else "")
+
+
+def is_right(truth: Truth, verdict: Verdict) -> bool:
+    return verdict.is_right(truth)
+
+
+def is_wrong(truth: Truth, verdict: Verdict) -> bool:
+    return not verdict.is_right(truth)
+
+
+def is_latest(truth: Truth, _: Verdict) -> bool:
+    return bool(set(truth.latest_release) & {*truth.release, *truth.restarts})
+
+
+def rows(judged: Judged) -> list[tuple[str, str, str]]:
+    harmful = [(truth, verdict) for truth, verdict in judged if truth.harm == "visitor"]
+    stalled = [(truth, verdict) for truth, verdict in judged if truth.harm == "rollout"]
+    changed = [(truth, verdict) for truth, verdict in harmful if truth.release]
+    unchanged = [(truth, verdict) for truth, verdict in harmful if not truth.release]
+    graded = {grade: [(truth, verdict) for truth, verdict in harmful if verdict.grade == grade] for grade in GRADES.values()}
+    return [
+        ("faults from a change: the first candidate is the true release", share(changed, is_right), "90 %"),
+        ('the same, graded "likely cause" or better', share(changed, lambda truth, verdict: verdict.is_right(truth) and bool(verdict.grade)), "80 %"),
+        ("faults without a change: the right workload comes first", share(unchanged, is_right), "80 %"),
+        ('answers graded "cause" that are wrong', share(graded["cause"], is_wrong), "none"),
+        ('answers graded "likely cause" that are wrong', share(graded["likely cause"], is_wrong), "at most 5 %"),
+        ("blaming the latest release: right for faults from a change", share(changed, is_latest), "-"),
+        ("blaming the latest release: right for all faults", share(harmful, is_latest), "-"),
+        ("stalled rollouts, which no other row counts: the first candidate is the true release", share(stalled, is_right), "-"),
+    ]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="tests/applications/score", description=__doc__)
+    parser.add_argument("folder", nargs="?", type=Path, default=BUILD / "incidents")
+    parser.add_argument("--set-aside", action="store_true", help="score only the applications that are set aside; otherwise their answers aren't read")
+    parser.add_argument("--misses", action="store_true", help="also list the incidents whose answer is wrong or missing")
+    arguments = parser.parse_args()
+    if not arguments.folder.is_dir():
+        parser.error(f"{arguments.folder} doesn't exist; `tests/applications/run record` creates it")
+    applications = [Results(folder) for folder in sorted(arguments.folder.iterdir())]
+    truths = {folder: truth for results in applications for folder, truth in results.incidents().items() if truth.set_aside == arguments.set_aside}
+    judged = {folder: (truth, verdict_of((folder / "why.json").read_text())) for folder, truth in truths.items()}
+    print("| Measure | Result | Aim |\n|---|---|---|")
+    for row in rows(list(judged.values())):
+        print(f"| {' | '.join(row)} |")
+    scored = {truth.application for truth in truths.values()}
+    drops = Counter(drop.reason for results in applications if results.folder.name in scored for drop in results.drops())
+    print(f"\nApplications: {', '.join(sorted(scored)) or 'none'}.")
+    print(f"Dropped faults: {', '.join(f'{count} ({reason})' for reason, count in drops.most_common()) or 'none'}.")
+    for folder, (truth, verdict) in judged.items():
+        if arguments.misses and not verdict.is_right(truth):
+            print(f"{folder}: {truth.fault}")
+
+
+if __name__ == "__main__":
+    main()
