@@ -3,7 +3,6 @@
 import contextlib
 import errno
 import os
-import resource
 import signal
 import subprocess
 import threading
@@ -11,6 +10,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from .commands import attempt
+from .images import USER
 from .installation import Installation, Object, name_of
 from .visitor import Visitor
 
@@ -119,21 +120,26 @@ def lock(installation: Installation, workload: Object) -> Iterator[None]:
         yield
 
 
+def prlimit(process: int, *options: str) -> str:
+    """Runs as the process's owner, because root may lack the capability for the limits of other users."""
+    return attempt("prlimit", f"--pid={process}", *options, user=USER, group=USER).stdout.strip()
+
+
 @contextlib.contextmanager
 def leak(installation: Installation, workload: Object) -> Iterator[None]:
     """Imitates the end of a leak of file descriptors: it lowers each process's limit until the process can open no more."""
     pod = pod_of(installation, workload)
-    soft, hard = resource.prlimit(processes_of(pod)[0], resource.RLIMIT_NOFILE)
+    limit = int(prlimit(processes_of(pod)[0], "--nofile", "--noheadings", "--output=SOFT"))
 
     def exhaust(process: int) -> None:
         used = set(map(int, os.listdir(f"/proc/{process}/fd")))
-        resource.prlimit(process, resource.RLIMIT_NOFILE, (min(set(range(len(used) + 1)) - used), hard))
+        prlimit(process, f"--nofile={min(set(range(len(used) + 1)) - used)}:")
 
     for_each_process(pod, exhaust)
     try:
         yield
     finally:
-        for_each_process(pod, lambda process: resource.prlimit(process, resource.RLIMIT_NOFILE, (soft, hard)))
+        for_each_process(pod, lambda process: prlimit(process, f"--nofile={limit}:"))
 
 
 @contextlib.contextmanager
