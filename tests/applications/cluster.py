@@ -39,9 +39,7 @@ class Cluster:
         say(f"imported the images in {time.monotonic() - started:.0f} s")
 
     def record(self, file: Path, namespace: str, since: str) -> None:
-        """Writes the recording of an incident. Programs without `--with-logs` can only export the entire cluster, without logs."""
-        scope = ["-n", namespace, "--with-logs"] if "--with-logs" in self.kubus("export", "--help") else ["--with-output"]
-        self.kubus("export", file, "--from", since, *scope)
+        self.kubus("export", file, "--from", since, "-n", namespace, "--with-logs")
 
 
 @contextlib.contextmanager

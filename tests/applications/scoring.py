@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from .commands import BUILD
+from .commands import BIN, BUILD, attempt
 from .truth import Results, Truth
 
 GRADES = {"recorded": "cause", "inferred": "likely cause"}
@@ -39,6 +39,10 @@ def verdict_of(output: str) -> Verdict:
     # An answer prints a fault before its candidates.
     first = candidates[0] if candidates and "localFault" not in answer and "fault" not in answer else None
     return Verdict("", first, f"{place['kind'].lower()}/{place['name']}")
+
+
+def replayed_answer(folder: Path, truth: Truth) -> str:
+    return attempt(BIN / "kubus", "why", truth.question, "-n", truth.namespace, "--file", folder / "recording.kubus", "-o", "json").stdout
 
 
 Judged = list[tuple[Truth, Verdict]]
@@ -83,13 +87,15 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="tests/applications/score", description=__doc__)
     parser.add_argument("folder", nargs="?", type=Path, default=BUILD / "incidents")
     parser.add_argument("--set-aside", action="store_true", help="score only the applications that are set aside; otherwise their answers aren't read")
+    parser.add_argument("--replay", action="store_true", help="ask the present programs about each recording, instead of reading the live answers")
     parser.add_argument("--misses", action="store_true", help="also list the incidents whose answer is wrong or missing")
     arguments = parser.parse_args()
     if not arguments.folder.is_dir():
         parser.error(f"{arguments.folder} doesn't exist; `tests/applications/run record` creates it")
     applications = [Results(folder) for folder in sorted(arguments.folder.iterdir())]
     truths = {folder: truth for results in applications for folder, truth in results.incidents().items() if truth.set_aside == arguments.set_aside}
-    judged = {folder: (truth, verdict_of((folder / "why.json").read_text())) for folder, truth in truths.items()}
+    answers = {folder: replayed_answer(folder, truth) if arguments.replay else (folder / "why.json").read_text() for folder, truth in truths.items()}
+    judged = {folder: (truth, verdict_of(answers[folder])) for folder, truth in truths.items()}
     print("| Measure | Result | Aim |\n|---|---|---|")
     for row in rows(list(judged.values())):
         print(f"| {' | '.join(row)} |")
