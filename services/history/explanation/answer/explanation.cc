@@ -408,6 +408,9 @@ Finding with_lost_node(Reader& reader, Finding finding) {
   const Object node = view.find(key).value_or(Object());
   const auto fault = node ? diagnosis::diagnose(view, node) : std::nullopt;
   if (!fault || fault->reason != diagnosis::Reason::kNodeLost) return finding;
+  // An older failure has a cause of its own, which Pods on other nodes may share.
+  constexpr int64_t kShutdownSeconds = 120;
+  if (finding.start + kShutdownSeconds < fault->start) return finding;
   finding.reason = fault->reason;
   finding.impact = finding.subject == finding.pod.key()
                        ? "The Pod is on a lost node"
