@@ -22,6 +22,9 @@ constexpr std::string_view kServerMetadata[] = {
     "managedFields",     "resourceVersion",   "generation", "uid",
     "creationTimestamp", "deletionTimestamp", "selfLink",   "deletionGracePeriodSeconds"};
 
+constexpr std::string_view kLastApplied =
+    "metadata.annotations[kubectl.kubernetes.io/last-applied-configuration]";
+
 bool same(const json::value* a, const json::value* b) {
   if (a == nullptr || b == nullptr) return a == b;
   return *a == *b;
@@ -32,7 +35,8 @@ using Maybe = std::optional<json::value>;
 
 class Reverter {
  public:
-  explicit Reverter(std::vector<std::string>* conflicts) : conflicts_(conflicts) {}
+  Reverter(const schema::TypeInfo& root, std::vector<std::string>* conflicts)
+      : root_(root), conflicts_(conflicts) {}
 
   // Returns the new value; nullopt: the field is removed.
   Maybe value(const schema::FieldInfo* field, const schema::TypeInfo* type,
@@ -54,6 +58,7 @@ class Reverter {
         is_list_or_none(after)) {
       if (auto merged = list(*field, type, before, after, *now, path)) return merged;
     }
+    if (auto merged = path == kLastApplied ? manifest(before, after, now) : Maybe()) return merged;
     conflicts_->push_back(path);
     return copy(now);
   }
@@ -85,6 +90,22 @@ class Reverter {
 
   static bool is_object_or_none(const json::value* v) { return v == nullptr || v->is_object(); }
   static bool is_list_or_none(const json::value* v) { return v == nullptr || v->is_array(); }
+
+  // Each `kubectl apply` rewrites its copy of the manifest, so that copy is reverted by its fields
+  // too. The object's own fields report the conflicts.
+  Maybe manifest(const json::value* before, const json::value* after,
+                 const json::value* now) const {
+    std::vector<json::value> parsed;
+    for (const json::value* text : {before, after, now}) {
+      boost::system::error_code malformed;
+      if (text == nullptr || !text->is_string()) return std::nullopt;
+      if (!parsed.emplace_back(json::parse(text->get_string(), malformed)).is_object())
+        return std::nullopt;
+    }
+    std::vector<std::string> ignored;
+    Maybe merged = Reverter(root_, &ignored).object(&root_, &parsed[0], &parsed[1], &parsed[2], "");
+    return json::value(json::serialize(*merged) + "\n");
+  }
 
   // Returns false if the list has no keys that identify its items.
   static bool by_name(const schema::FieldInfo& field, const json::value* list, Items* out) {
@@ -127,6 +148,7 @@ class Reverter {
     return out;
   }
 
+  const schema::TypeInfo& root_;
   std::vector<std::string>* conflicts_;
 };
 
@@ -166,7 +188,7 @@ Reverted revert(const schema::TypeInfo& type, const json::value& before, const j
     for (json::value* version : {&was, &became})
       make_object(make_object(version->as_object(), "metadata"), "annotations")[key] = *stamp;
   }
-  Maybe value = Reverter(&out.conflicts).object(&type, &was, &became, &now, "");
+  Maybe value = Reverter(type, &out.conflicts).object(&type, &was, &became, &now, "");
   out.value = *std::move(value);
   return out;
 }

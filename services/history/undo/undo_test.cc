@@ -48,6 +48,23 @@ TEST(Undo, KeepsFieldsThatSomebodyChangedLater) {
   EXPECT_EQ(step.conflicts, std::vector<std::string>{"spec.replicas"});
 }
 
+TEST(Undo, ALaterApplyOfOtherFieldsIsNoConflict) {
+  auto applied = [](int replicas, const char* image) {
+    json::value out = deployment(replicas, image);
+    const json::object manifest{{"spec", out.at("spec")}};
+    out.at("metadata").as_object()["annotations"] = {
+        {"kubectl.kubernetes.io/last-applied-configuration", json::serialize(manifest) + "\n"}};
+    return out;
+  };
+  UndoStep step = plan_step(changed(applied(2, "good"), applied(2, "bad"), applied(5, "bad")));
+  EXPECT_EQ(step.conflicts, std::vector<std::string>());
+  EXPECT_EQ(step.body.at("metadata").at("annotations"),
+            applied(5, "good").at("metadata").at("annotations"));
+  step = plan_step(changed(applied(2, "good"), applied(2, "bad"), applied(2, "worse")));
+  EXPECT_EQ(step.conflicts,
+            std::vector<std::string>{"spec.template.spec.containers[name=c].image"});
+}
+
 TEST(Undo, DeletesCreatedObjectsAndRecreatesDeletedOnes) {
   EXPECT_EQ(plan_step(changed({}, deployment(1, "a"), deployment(2, "a"))).action,
             UndoStep::Action::kDelete);
