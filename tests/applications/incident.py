@@ -7,12 +7,14 @@ from collections.abc import Iterator
 from datetime import datetime, timezone
 from pathlib import Path
 
+from . import way_back
 from .accidents import Accident
 from .commands import within
 from .installation import Release, name_of
 from .live_site import Harm, Site
 from .mistakes import Mistake, harmless_edits
 from .plan import Shape
+from .scoring import answer_in
 from .settings import Edit
 from .truth import Truth
 
@@ -34,10 +36,8 @@ class Incident:
     def __init__(self, site: Site, fault: Mistake | Accident, shape: Shape, truth: Truth, chance: random.Random):
         self.site, self.fault, self.shape, self.truth, self.chance = site, fault, shape, truth, chance
         self.installation = site.installation
-        # The files with the harmless edits, but without the mistake.
-        self.sound_files = site.installation.files
 
-    def play(self, folder: Path, recorded_since: str) -> None:
+    def play(self, folder: Path, recorded_since: str, tries_way_back: bool) -> None:
         """Fills in the truth, and writes the answers and the recording to the folder. The fault is removed also if it raises Dropped."""
         self.truth.began = now()
         if self.shape.harmless == "before":
@@ -49,6 +49,15 @@ class Incident:
             self.ask(harm, folder)
             self.require(harm, harmed)
             self.installation.cluster.record(folder / "recording.kubus", self.installation.namespace, recorded_since)
+            if tries_way_back and self.truth.release:
+                self.try_way_back(folder)
+
+    def try_way_back(self, folder: Path) -> None:
+        answer = answer_in((folder / "why.json").read_text())
+        commands = way_back.commands_in(answer) if answer else []
+        way_back.take(self.installation, commands)
+        self.truth.way_back = [" ".join(command) for command in commands]
+        self.truth.repaired_by_way_back = bool(commands) and self.site.recovers()
 
     def require(self, harm: Harm, since: float) -> None:
         # A visit that hangs takes a while to fail.
@@ -58,8 +67,8 @@ class Incident:
 
     def harmless_edit(self) -> Edit:
         taken = self.fault.edit.setting.path if isinstance(self.fault, Mistake) else ""
-        edit = self.chance.choice([edit for edit in harmless_edits(self.sound_files) if edit.setting.path != taken])
-        self.sound_files = edit.applied_to(self.sound_files)
+        edit = self.chance.choice([edit for edit in harmless_edits(self.site.sound_files) if edit.setting.path != taken])
+        self.site.sound_files = edit.applied_to(self.site.sound_files)
         return edit
 
     def note_harmless(self, releases: list[Release]) -> None:
@@ -72,7 +81,7 @@ class Incident:
             self.note_harmless([self.installation.restart(self.chance.choice(sorted(map(name_of, self.installation.workloads()))))])
         else:
             edit = self.harmless_edit()
-            self.note_harmless(self.installation.deploy(str(edit), self.sound_files))
+            self.note_harmless(self.installation.deploy(str(edit), self.site.sound_files))
         if not self.site.recovers():
             raise Dropped("the harmless change did harm")
         time.sleep(self.chance.uniform(*COMMAND_GAP))
@@ -84,14 +93,16 @@ class Incident:
 
     @contextlib.contextmanager
     def mistake_made(self, mistake: Mistake) -> Iterator[Harm]:
+        harmless = False
         try:
-            release, *restarts = self.installation.deploy(str(mistake), mistake.edit.applied_to(self.sound_files))
+            release, *restarts = self.installation.deploy(str(mistake), mistake.edit.applied_to(self.site.sound_files))
             if not release.revisions:
                 raise Dropped("the tool changed nothing")
             self.truth.release = release.revisions
             self.truth.restarts = [revision for restart in restarts for revision in restart.revisions]
             harm = self.site.harm_of_release()
             if not harm:
+                harmless = not mistake.spoils
                 raise Dropped("no harm")
             if self.shape.harmless == "after":
                 self.do_harmless_after()
@@ -99,7 +110,9 @@ class Incident:
                     raise Dropped("the harmless release changed the harm")
             yield harm
         finally:
-            self.installation.deploy("the repair", self.sound_files)
+            # The next release takes back a mistake that did no harm. That saves a rollout, and real releases have several edits too.
+            if not harmless:
+                self.installation.deploy("the repair", self.site.sound_files)
 
     @contextlib.contextmanager
     def accident_happened(self, accident: Accident) -> Iterator[Harm]:

@@ -3,12 +3,13 @@
 import json
 import random
 import unittest
+from collections import Counter
 from typing import Any
 
 from .application import catalog
 from .installation import readers_of_changed_settings
 from .mistakes import harmless_edits, mistakes_in
-from .plan import DECK, choose, shape_of
+from .plan import DECK, MAX_NEW_TRIES, choose, shape_of
 from .scoring import rows, verdict_of
 from .settings import Edit, read_files, settings_of
 from .truth import Truth
@@ -73,9 +74,11 @@ class GeneratorTest(unittest.TestCase):
         application = catalog()["miniflux"]
         faults = mistakes_in(application, read_files(application.deployment_files))[:3]
         first, second, third = map(str, faults)
-        self.assertEqual(choose(faults, {first}, {second}, random.Random(1)), faults[2])
-        self.assertEqual(choose(faults, {first}, {second, third}, random.Random(1)), faults[0])
-        self.assertIsNone(choose(faults, set(), {first, second, third}, random.Random(1)))
+        self.assertEqual(choose(faults, Counter([first]), {second}, 0, random.Random(1)), faults[2])
+        self.assertEqual(choose(faults, Counter([first]), {second}, MAX_NEW_TRIES, random.Random(1)), faults[0])
+        self.assertEqual(choose(faults, Counter([first, first]), {second}, MAX_NEW_TRIES, random.Random(1)), faults[2])
+        self.assertEqual(choose(faults, Counter([first]), {second, third}, 0, random.Random(1)), faults[0])
+        self.assertIsNone(choose(faults, Counter(), {first, second, third}, 0, random.Random(1)))
 
 
 def output(**fields: Any) -> str:
@@ -98,7 +101,7 @@ class ScorerTest(unittest.TestCase):
             (unchanged, output(certainty="inferred", place=database, cause={"revision": 5})),
         ]
         results = [result.partition(" (")[0] for _, result, _ in rows([(truth, verdict_of(text)) for truth, text in answers])]
-        self.assertEqual(results, ["2 of 5", "1 of 5", "1 of 2", "0 of 1", "2 of 2", "4 of 5", "4 of 7", "0 of 0"])
+        self.assertEqual(results, ["2 of 5", "1 of 5", "1 of 2", "0 of 1", "2 of 2", "0 of 0", "4 of 5", "4 of 7", "0 of 0"])
 
 
 if __name__ == "__main__":

@@ -25,6 +25,8 @@ class Site:
     def __init__(self, installation: Installation):
         self.installation = installation
         self.visitor = Visitor(installation.application)
+        # The files with the harmless edits, but without a mistake.
+        self.sound_files = installation.files
         self.rollout_seconds = installation.application.rollout_seconds
 
     def open(self, edit: Edit | None) -> None:
@@ -59,6 +61,12 @@ class Site:
             return False
         rolled_out = time.monotonic()
         return within(45, lambda: self.visitor.is_served(rolled_out))
+
+    def take_back_harmless_mistake(self) -> None:
+        """Before a fault without a change. Otherwise a late effect of that mistake could be taken for the fault's."""
+        if self.installation.files != self.sound_files:
+            self.installation.deploy("the repair", self.sound_files)
+            self.recovers()
 
     def stays_calm(self, seconds: float) -> bool:
         """Waits for that long a time without a failed visit, and for the end of the last incident's Problems."""

@@ -60,6 +60,7 @@ def parse_arguments(names: list[str]) -> argparse.Namespace:
     parser.add_argument("--incidents", type=int, default=25, help="number of incidents for each application (default: 25)")
     parser.add_argument("--side-by-side", type=int, default=6, help="number of applications in one cluster (default: 6)")
     parser.add_argument("--calm", type=float, default=40, help="seconds without a change or a failed visit before each incident (default: 40)")
+    parser.add_argument("--way-back", action="store_true", help="after a mistake, first try whether the offered way back repairs the site")
     arguments = parser.parse_args()
     if unknown := set(arguments.applications) - set(names):
         parser.error(f"there is no application {', '.join(sorted(unknown))}; --help lists them")
@@ -81,7 +82,7 @@ def main() -> bool:
     if arguments.action == "check":
         return side_by_side(applications, arguments.side_by_side, check)
     if arguments.action == "record":
-        options = Options(arguments.output.resolve(), arguments.seed, arguments.incidents, arguments.calm)
+        options = Options(arguments.output.resolve(), arguments.seed, arguments.incidents, arguments.calm, arguments.way_back)
         unfinished = [application for application in applications if Series(application, options).missing_numbers()]
         return side_by_side(unfinished, arguments.side_by_side, lambda cluster, application: Series(application, options).record(cluster))
     return True

@@ -1,6 +1,7 @@
 """Decides by the seed what each incident is."""
 
 import random
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal, Protocol, TypeVar
@@ -18,6 +19,8 @@ DECK = [
     *[Shape(False, "never")] * 3, *[Shape(False, "before")] * 3,
     *[Shape(True, "never")] * 9, *[Shape(True, "before")] * 3, *[Shape(True, "after")] * 6,
 ]
+MAX_NEW_TRIES = 2
+MAX_USES = 2
 
 
 class Fault(Protocol):
@@ -34,10 +37,15 @@ def shape_of(seed: int, application: str, number: int) -> Shape:
     return random.Random(f"{seed}/{application}/{round_number}").sample(DECK, len(DECK))[position]
 
 
-def choose(faults: Sequence[F], recorded: set[str], dropped: set[str], chance: random.Random) -> F | None:
-    """Returns a fault that wasn't tried yet, or else one that did harm before. Each kind is equally likely, however many faults it has."""
+def choose(faults: Sequence[F], recorded: Counter[str], dropped: set[str], tries: int, chance: random.Random) -> F | None:
+    """Returns a fault that wasn't tried yet. Each kind is equally likely, however many faults it has.
+
+    Two of three mistakes do no harm, and each try takes a minute. So after MAX_NEW_TRIES, a fault that did harm is used again.
+    """
     usable = [fault for fault in faults if str(fault) not in dropped]
-    candidates = [fault for fault in usable if str(fault) not in recorded] or usable
+    new = [fault for fault in usable if str(fault) not in recorded]
+    known = [fault for fault in usable if 0 < recorded[str(fault)] < MAX_USES]
+    candidates = (known if tries >= MAX_NEW_TRIES else []) or new or usable
     if not candidates:
         return None
     kind = chance.choice(sorted({fault.kind for fault in candidates}))

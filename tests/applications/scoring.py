@@ -26,18 +26,26 @@ class Verdict:
         return self.revision in truth.release if truth.release else self.workload == truth.workload
 
 
-def verdict_of(output: str) -> Verdict:
-    """Reads the output of `kubus why -o json`. An error in its place names nothing."""
+def answer_in(output: str) -> dict[str, Any] | None:
+    """Reads the output of `kubus why -o json`. Returns None for an error in its place."""
     try:
-        answer: dict[str, Any] = [entry["answer"] for entry in json.loads(output) if "answer" in entry][-1]
+        return dict([entry["answer"] for entry in json.loads(output) if "answer" in entry][-1])
     except (ValueError, IndexError):
+        return None
+
+
+def verdict_of(output: str) -> Verdict:
+    answer = answer_in(output)
+    if not answer:
         return Verdict()
+    if "change" in answer.get("bestGuess", {}):
+        return Verdict("", answer["bestGuess"]["change"]["revision"])
     if "cause" in answer:
         return Verdict(GRADES.get(answer["certainty"], ""), answer["cause"]["revision"])
     place = answer.get("place") or answer.get("root", answer)["subject"]
     candidates = [change["revision"] for change in answer["otherChanges"] if not change.get("cleared")]
     # An answer prints a fault before its candidates.
-    first = candidates[0] if candidates and "localFault" not in answer and "fault" not in answer else None
+    first = candidates[0] if candidates and not {"localFault", "fault", "bestGuess"} & answer.keys() else None
     return Verdict("", first, f"{place['kind'].lower()}/{place['name']}")
 
 
@@ -70,6 +78,7 @@ def rows(judged: Judged) -> list[tuple[str, str, str]]:
     stalled = [(truth, verdict) for truth, verdict in judged if truth.harm == "rollout"]
     changed = [(truth, verdict) for truth, verdict in harmful if truth.release]
     unchanged = [(truth, verdict) for truth, verdict in harmful if not truth.release]
+    tried = [(truth, verdict) for truth, verdict in changed if truth.repaired_by_way_back is not None]
     graded = {grade: [(truth, verdict) for truth, verdict in harmful if verdict.grade == grade] for grade in GRADES.values()}
     return [
         ("faults from a change: the first candidate is the true release", share(changed, is_right), "90 %"),
@@ -77,6 +86,7 @@ def rows(judged: Judged) -> list[tuple[str, str, str]]:
         ("faults without a change: the right workload comes first", share(unchanged, is_right), "80 %"),
         ('answers graded "cause" that are wrong', share(graded["cause"], is_wrong), "none"),
         ('answers graded "likely cause" that are wrong', share(graded["likely cause"], is_wrong), "at most 5 %"),
+        ("the offered way back repairs the site, where it was tried", share(tried, lambda truth, _: bool(truth.repaired_by_way_back)), "90 %"),
         ("blaming the latest release: right for faults from a change", share(changed, is_latest), "-"),
         ("blaming the latest release: right for all faults", share(harmful, is_latest), "-"),
         ("stalled rollouts, which no other row counts: the first candidate is the true release", share(stalled, is_right), "-"),

@@ -3,6 +3,7 @@
 import random
 import shutil
 import time
+from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -26,6 +27,7 @@ class Options:
     seed: int
     incidents: int
     calm_seconds: float
+    tries_way_back: bool
 
 
 class Series:
@@ -54,9 +56,11 @@ class Series:
     def next_incident(self, site: Site, mistakes: list[Mistake]) -> Incident:
         name, seed, number = self.application.name, self.options.seed, self.missing_numbers()[0]
         shape, drops = shape_of(seed, name, number), self.results.drops()
-        chance = random.Random(f"{seed}/{name}/{number}/{sum(drop.number == number for drop in drops)}")
+        tries = sum(drop.number == number for drop in drops)
+        chance = random.Random(f"{seed}/{name}/{number}/{tries}")
         faults: list[Mistake | Accident] = [*mistakes] if shape.changed else [*accidents_of(site.installation)]
-        fault = choose(faults, {truth.fault for truth in self.results.incidents().values()}, {drop.fault for drop in drops}, chance)
+        recorded = Counter(truth.fault for truth in self.results.incidents().values())
+        fault = choose(faults, recorded, {drop.fault for drop in drops}, tries, chance)
         if not fault:
             raise Failure(f"all faults for incident {number} were dropped")
         truth = Truth(name, self.application.set_aside, seed, number, site.installation.namespace, fault.kind, str(fault))
@@ -64,7 +68,10 @@ class Series:
 
     def try_next(self, site: Site, mistakes: list[Mistake]) -> bool:
         """Records an incident, or drops its fault. Returns whether the installation can be used again."""
-        started, recorded_since = time.monotonic(), now()
+        started = time.monotonic()
+        if not shape_of(self.options.seed, self.application.name, self.missing_numbers()[0]).changed:
+            site.take_back_harmless_mistake()
+        recorded_since = now()
         if not site.stays_calm(self.options.calm_seconds):
             raise Failure(f"the site doesn't become calm; its last failed visit: {site.visitor.last_failure()}")
         incident = self.next_incident(site, mistakes)
@@ -72,7 +79,7 @@ class Series:
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
         try:
-            incident.play(folder, recorded_since)
+            incident.play(folder, recorded_since, self.options.tries_way_back)
         except Dropped as dropped:
             reason = str(dropped)
         site.installation.replace_waiting_pods()

@@ -32,6 +32,9 @@ class Truth:
     asked: str = ""
     # The revisions of the newest release that `kubus releases` listed then.
     latest_release: list[int] = field(default_factory=list)
+    # With --way-back: the commands that the answer has offered, and whether they alone have repaired the site.
+    way_back: list[str] = field(default_factory=list)
+    repaired_by_way_back: bool | None = None
     seconds: int = 0
 
 

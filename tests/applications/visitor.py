@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from .application import Application
 from .browser import BadAnswer, Browser
 
-PAUSE_SECONDS = 1.5
+PAUSE_SECONDS = 2
 JUDGED_VISITS = 3
 
 
