@@ -9,6 +9,7 @@
 #include "services/common/kinds/requests/names.h"
 #include "services/common/net/url/url.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/points.h"
 #include "services/history/references/references.h"
 
 namespace kubus::cli {
@@ -84,13 +85,19 @@ bool has_address(inquiry::Source& source, const Object& route, std::string_view 
   return is_in(array_in(object_in(object_in(whole, "status"), "loadBalancer"), "ingress"), "ip");
 }
 
+auto parts_of(const std::string& url) {
+  auto out = targets::parse_url(url.substr(0, url.find_first_of("?#")), targets::UrlBytes::kAny);
+  if (out) out->host = to_lower(trimmed(out->host, "."));
+  return out;
+}
+
 }  // namespace
 
 Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
                                 const std::string& ns, Revision at) {
-  auto parts = targets::parse_url(url.substr(0, url.find_first_of("?#")), targets::UrlBytes::kAny);
+  auto parts = parts_of(url);
   if (!parts) return parts.error();
-  std::string host = to_lower(trimmed(parts->host, "."));
+  const std::string& host = parts->host;
   Result<ObjectKey> out = Error(
       Code::kNotFound, fmt::format("no Ingress or HTTPRoute{}{} has the host {}; `kubus events "
                                    "--people` shows whether somebody has changed or deleted one",
@@ -110,6 +117,21 @@ Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
     }
   }
   return out;
+}
+
+std::optional<FormerRoute> former_route_for_url(inquiry::Source& source, const std::string& url,
+                                                const std::string& ns, int64_t now_ns) {
+  const auto parts = parts_of(url);
+  const auto range = inquiry::history_range(source, {"networking.k8s.io", "ingresses", ns, "", ""});
+  if (!parts || !range) return std::nullopt;
+  constexpr int64_t kDaySeconds = 86'400;
+  for (int64_t age = 10; age < 2 * kDaySeconds; age *= 2) {
+    const auto then = inquiry::revision_of(source, {0, now_ns - age * std::nano::den});
+    const Revision at = then ? std::max(*then, range->oldest) : range->oldest;
+    if (auto route = route_for_url(source, url, ns, at)) return FormerRoute{*route, parts->host};
+    if (at == range->oldest) break;
+  }
+  return std::nullopt;
 }
 
 }  // namespace kubus::cli

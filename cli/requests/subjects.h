@@ -10,4 +10,12 @@ namespace kubus::cli {
 Result<ObjectKey> route_for_url(inquiry::Source& source, const std::string& url,
                                 const std::string& ns, Revision at);
 
+struct FormerRoute {
+  ObjectKey route;
+  std::string host;
+};
+// Returns a route that had the URL's host within the last day, if the history shows one.
+std::optional<FormerRoute> former_route_for_url(inquiry::Source& source, const std::string& url,
+                                                const std::string& ns, int64_t now_ns);
+
 }  // namespace kubus::cli

@@ -111,8 +111,9 @@ Result<CauseTree> tree_of(Session& session, const Invocation& call, const Object
                        &notes.lines);
 }
 
+// `lost_host`: as in explanation::Options.
 Status answer_one(Session& session, const Invocation& call, const ObjectKey& key,
-                  const ReadPoint& at) {
+                  const ReadPoint& at, const std::string& lost_host = "") {
   std::string output = call.options.text("output");
   if (wants_trace(call)) {
     auto tree = tree_of(session, call, key, at);
@@ -121,7 +122,9 @@ Status answer_one(Session& session, const Invocation& call, const ObjectKey& key
     return {};
   }
   kept::Gauges gauges(session, fetch_for(session));
-  auto answer = explanation::explain(session, key, options_at(at, &gauges));
+  explanation::Options options = options_at(at, &gauges);
+  options.lost_host = lost_host;
+  auto answer = explanation::explain(session, key, options);
   if (!answer) return answer.error();
   if (output == "text") {
     if (!print_webhooks(session, at, &key))
@@ -172,6 +175,15 @@ Result<ObjectKey> subject_for(Session& session, const Invocation& call, const Re
   return keys->front();
 }
 
+std::optional<FormerRoute> former_route(Session& session, const Invocation& call,
+                                        const ReadPoint& at) {
+  const int64_t time = options_at(at).time_ns, now = time != 0 ? time : session.now_ns();
+  const std::string &url = call.words[0], &ns = call.options.text("namespace");
+  auto found = former_route_for_url(session, url, ns, now);
+  return found || call.options.given("namespace") ? found
+                                                  : former_route_for_url(session, url, "", now);
+}
+
 Status run(const Invocation& call) {
   std::string output = call.options.text("output");
   if (output != "text" && output != "json" && output != "dot")
@@ -188,6 +200,9 @@ Status run(const Invocation& call) {
   auto at = read_point(**session, call);
   if (!at) return at.error();
   if (lacks_kind) key = subject_for(**session, call, *at);
+  if (auto former = !key && key.error().code == Code::kNotFound ? former_route(**session, call, *at)
+                                                                : std::nullopt)
+    return answer_one(**session, call, former->route, *at, former->host);
   if (!key) return key.error();
   return call.words.empty() ? answer_all(**session, call, *at)
                             : answer_one(**session, call, *key, *at);
@@ -202,7 +217,8 @@ extern const Verb kVerb{
     .usage = {"why [KIND/NAME|NAME|URL] [options]", "why REVISION [options]"},
     .details =
         "Without an argument, lists the problems of all namespaces, or of the one that you name or "
-        "may read. \"cause\" is proven; \"likely cause\" has evidence and no alibi. An undo is "
+        "may read. \"cause\" is proven; \"likely cause\" is clearly ahead of all other candidates; "
+        "\"best guess\" is only the first of them. An undo is "
         "offered only if its dry run has passed with your rights. For a "
         "revision, shows its causes and effects. With an object, `-o json` is the list of its "
         "changes and their causes; the last one with `asked` has the member `answer`.",

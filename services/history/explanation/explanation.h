@@ -47,6 +47,8 @@ struct Change {
   std::string advice = {};
   bool act = false;              // a Job or an exec, whose effects no undo reverts
   releases::Commit commit = {};  // that the CLI has recorded
+  uint64_t part_of = 0;          // in `others`: the change that stands for its release, if another
+  bool migrates = false;  // its new Pods have changed a database, which no plain undo reverts
 };
 
 enum class Certainty : uint8_t {
@@ -63,6 +65,15 @@ struct WayBack {
   uint64_t undo = 0;   // the revision to undo; its dry run has passed. 0: none
   std::string then;    // a command that must follow; "" if the undo is enough
   std::string advice;  // what to do if there is no undo, or what an undo won't restore
+};
+
+// The first candidate, if it isn't clearly ahead of the next. A change is also the first of
+// Explanation::others.
+struct Guess {
+  std::optional<Change> change;  // not set: nobody changed anything
+  std::string evidence;          // sentences: what speaks against it, and what leaves doubt
+  std::string confirmation;      // a sentence: how to find out
+  WayBack way_back = {};
 };
 
 // The time in which a subject had a Problem.
@@ -88,6 +99,7 @@ struct Explanation {
   std::string error;                // the last line that reports a failure; else the very last
   Certainty certainty = Certainty::kUnknown;
   std::optional<Change> cause;
+  std::optional<Guess> guess;  // only without a cause
   Fault fault = Fault::kNone;  // only without a cause
   std::string evidence;        // sentences: what shows the cause or fault, or why none is known
   std::string full_volume;     // "persistentvolumeclaim/data", if that is the fault
@@ -123,6 +135,7 @@ struct Options {
   // on purpose, and one plan can take many seconds.
   bool undo_of_namespaces = true;
   kept::Gauges* gauges = nullptr;  // null: the nodes can't be asked, as for an export
+  std::string lost_host = {};      // the reader asks about this host, which the route had earlier
 };
 
 // kNotFound: the object has no history. kForbidden: the reader may not read it.

@@ -28,12 +28,45 @@ TEST_F(Why, BlamesNeitherOfTwoChangesUntilTheErrorNamesOne) {
   set_container("carl", "args", json::array{"--verbose"});
   crash_new_pod("new");
   expect_cause(why(), 0, Certainty::kUnknown);
-  EXPECT_THAT(text_, HasSubstr("doesn't separate 2 changes"));
+  EXPECT_THAT(text_, HasSubstr("doesn't separate it from the next candidate"));
   EXPECT_THAT(text_, HasSubstr(fmt::format("kubus undo {}\n", broke)));
   EXPECT_EQ(json::value(to_json(why())).at_pointer("/otherChanges/1/undo"), broke);
   crash("new", "invalid number 80B0");
   expect_cause(why(), broke, Certainty::kInferred);
   EXPECT_THAT(text_, HasSubstr("also changed  carl changed replicaset/api"));
+}
+
+TEST_F(Why, AGuessHasItsWayBackButIsNoCauseForPrograms) {
+  run_pod("old");
+  change("ann", "configmaps", "settings", R"({"data":{"PORT":"80B0"}})");
+  const uint64_t later = set_container("carl", "args", json::array{"--verbose"});
+  crash_new_pod("new");
+  const json::value answer = to_json(why());
+  EXPECT_THAT(text_, HasSubstr("best guess    carl changed replicaset/api"));
+  EXPECT_THAT(text_, HasSubstr("to confirm    If the failures outlast its way back"));
+  EXPECT_EQ(answer.at_pointer("/bestGuess/change/revision"), later);
+  EXPECT_EQ(answer.at_pointer("/bestGuess/wayBack/undo"), later);
+  EXPECT_EQ(answer.at("certainty"), "unknown");
+  EXPECT_FALSE(answer.as_object().contains("cause") ||
+               answer.at("wayBack").as_object().contains("undo"));
+}
+
+TEST_F(Why, OneCommandIsOneCandidateAlsoIfTheErrorNamesNoField) {
+  run_pod("old");
+  auto in_release = [&](const char* resource, const char* name, const char* patch) {
+    wire::RequestT request = kit::merge_patch_request(key(resource, name), patch, {});
+    request.id = kit::id_in_group("apply");
+    return done(w_.as("ann", std::move(request)));
+  };
+  in_release("secrets", "login", R"({"data":{"word":"d3Jvbmc="}})");
+  in_release("configmaps", "settings", R"({"data":{"PORT":"81"}})");
+  add_pod("new", "n1");
+  crash("new", "FATAL: password authentication failed");
+  const uint64_t harmless = set_container("ann", "args", json::array{"--verbose"});
+  const Explanation answer = why();
+  EXPECT_EQ(answer.certainty, Certainty::kInferred) << text_;
+  EXPECT_THAT(text_, HasSubstr("likely cause  ann changed secret/login"));
+  EXPECT_NE(answer.way_back.undo, harmless);
 }
 
 TEST_F(Why, AsksForARestartIfRunningPodsKeepTheOldValue) {

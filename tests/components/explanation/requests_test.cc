@@ -87,7 +87,33 @@ TEST_F(WhyRequests, ADoubledLatencyWithinOneBucketIsNoAllClear) {
 TEST_F(WhyRequests, ARiseOfRefusalsIsNoAllClear) {
   run_pod("api-other");
   serve(60, {{"api-old", 200}, {"api-other", 401}});
-  EXPECT_THAT(ask().summary, HasSubstr("of the last minute's requests got 4xx")) << text_;
+  EXPECT_THAT(ask().summary, HasSubstr("of its latest requests got 4xx")) << text_;
+}
+
+TEST_F(WhyRequests, ASilenceWithNewErrorsIsAProblem) {
+  wait(30);
+  gauges_.new_lines = "error: can't write the note\n(Background on this error: see the manual)\n";
+  const Explanation answer = ask();
+  EXPECT_EQ(answer.summary, "Its requests hang") << text_;
+  EXPECT_EQ(answer.error, "error: can't write the note");
+}
+
+TEST_F(WhyRequests, RefusalsThatBeginWithAReleaseAreItsFault) {
+  const uint64_t release = set_container("ann", "image", "api:2");
+  run_pod("api-new");
+  serve(20, {{"api-new", 403}});
+  expect_cause(ask(), release, Certainty::kInferred);
+}
+
+TEST_F(WhyRequests, AHostThatARouteHasLostLeadsToThatChange) {
+  auto set_host = [&](const char* host) {
+    return change("ann", "ingresses", "shop",
+                  fmt::format(R"({{"spec":{{"rules":[{{"host":"{}"}}]}}}})", host));
+  };
+  set_host("shop.test");
+  const uint64_t mistake = set_host("shpo.test");
+  expect_cause(why("ann", key("ingresses", "shop"), {.lost_host = "shop.test"}), mistake,
+               Certainty::kRecorded);
 }
 
 TEST_F(WhyRequests, AWorkloadThatJoinsTheServiceAndFailsIsTheCause) {
@@ -458,8 +484,9 @@ class WhyCalls : public WhyRequests {
     out.latencies[requests::bucket_of(ms)] = out.answers;
     return out;
   }
-  void add_calls(const std::string& workload, const calls::Tally& tally) {
-    const calls::Place place{workload, "api-old", {calls::PeerType::kService, "db", 5432}};
+  void add_calls(const std::string& workload, const calls::Tally& tally,
+                 const std::string& pod = "api-old") {
+    const calls::Place place{workload, pod, {calls::PeerType::kService, "db", 5432}};
     gauges_.measured_calls.figures.push_back(
         {"default", "", source_.now_ns() / 1'000'000'000, 2, {{place, tally}}});
   }
@@ -527,6 +554,28 @@ TEST_F(WhyCalls, AJobWhoseFirstCallsBeginTheFailureIsTheCause) {
   const Explanation answer = ask();
   EXPECT_EQ(answer.cause.value_or(Change()).revision, job) << text_;
   EXPECT_EQ(answer.way_back.undo, 0U) << text_;
+}
+
+TEST_F(WhyCalls, OldPodsThatFailAfterANewOneUsedTheirDatabaseShowAMigration) {
+  const uint64_t release = set_container("ann", "image", "api:2");
+  add_calls("replicaset/api", answers_after(4), "api-new");
+  call(30, 500, answers_after(4, 10));
+  expect_cause(ask(), release, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr("It has likely migrated the data."));
+  EXPECT_THAT(text_, HasSubstr("no snapshot precedes the release"));
+}
+
+TEST_F(WhyCalls, ErrorsAtABackendsLastCrashAreNoAllClear) {
+  const std::string crashed = now();
+  call(4, 500, {.refused = 10});
+  report("db-0", true,
+         fmt::format(R"("restartCount":1,"state":{{"running":{{"startedAt":"{}"}}}},
+      "lastState":{{"terminated":{{"exitCode":137,"reason":"OOMKilled","finishedAt":"{}"}}}})",
+                     now(), crashed));
+  call(90, 200, answers_after(4));
+  EXPECT_EQ(ask().summary, "Its state is sound, but requests failed when pod/db-0 crashed")
+      << text_;
+  EXPECT_THAT(text_, HasSubstr("(OOMKilled)"));
 }
 
 TEST_F(WhyCalls, NoPlaceIsClaimedIfItsNodeIsMissing) {

@@ -51,7 +51,6 @@ backend-in-other-namespace:
     - olga app web caller:1: {config: {BACKEND: "db.data.svc.cluster.local:80"}}
   when: [ann container data/db: {image: "web:broken"}]
   cause: ann deployment/db
-  unknown: [1]  # the new Pods are also the first to read another setting
 
 chain-of-three:
   given: [olga app data/db web:1, olga pair patient:1: {config: {BACKEND: "db.data:80"}}]
@@ -68,7 +67,7 @@ optional-backend-is-down:
   given: [olga app tracing web:1, olga app web web:1: {config: {TRACING: "http://tracing/"}}]
   when: [bob scale tracing: 0, wait 30, ann container web: {image: "web:broken"}]
   cause: ann deployment/web
-  unknown: [0, 1, 2]  # web might need that Service only to start
+  unknown: [1]  # web might need that Service only to start
 
 secret-one-side:
   given: &passwords

@@ -12,7 +12,6 @@ bad-argument:
 broken-release:
   when: [ann container web: {image: "web:broken"}]
   cause: ann deployment/web
-  unknown: [1, 2]  # a setting names an outside peer, or the new Pods also read another setting
 
 image-typo:
   when: [ann container web: {image: "web:22"}]
@@ -141,7 +140,6 @@ release-lacks-module:
 release-needs-variable:
   when: [bob config web LOCALE fr, ann container web: {image: "web:signing"}]
   cause: ann deployment/web
-  unknown: [0, 1, 2]  # the error names neither change
 
 error-names-the-line:
   given: [*file, olga app web file:1: *mounted]
@@ -211,7 +209,6 @@ sidecar-takes-the-port:
       - whenever deployment/web /spec/template/spec/containers/1 null: {facts: {obstacle: ""}}
   cause: ann deployment/web
   lists: '"--PORT=8080".*kubus undo \d+.*"30".*kubus undo \d+'
-  unknown: [0, 1, 2]  # the error names neither change
 
 # Compose gives an image's name new content, and only an annotation shows that.
 release-behind-an-annotation:

@@ -3,7 +3,6 @@
 pipeline:
   when: [bob release web, up deployment/web 15, ci container web: {image: "web:broken"}]
   cause: serviceaccount:tools:ci deployment/web
-  unknown: [2]  # a harmless setting can be the cause too, or names an outside peer
 
 person-before-pipeline:
   when: [ann config web PORT http, wait 10, ci container web: {image: "web:2"}]

@@ -19,7 +19,6 @@
 #include "services/history/explanation/cause/cause.h"
 #include "services/history/explanation/cause/changed_settings.h"
 #include "services/history/explanation/cause/release_cause.h"
-#include "services/history/explanation/cause/request_cause.h"
 #include "services/history/explanation/obstacles/acme.h"
 #include "services/history/explanation/obstacles/lost_files.h"
 #include "services/history/explanation/obstacles/moves.h"
@@ -28,11 +27,13 @@
 #include "services/history/explanation/obstacles/stuck.h"
 #include "services/history/explanation/obstacles/webhooks.h"
 #include "services/history/explanation/place/traffic.h"
+#include "services/history/explanation/rank/verdict.h"
 #include "services/history/explanation/record/changes.h"
 #include "services/history/explanation/record/clues.h"
 #include "services/history/explanation/record/gitops.h"
 #include "services/history/inquiry/last_output.h"
 #include "services/history/inquiry/points.h"
+#include "services/history/kept/gauges.h"
 
 namespace kubus::explanation {
 namespace {
@@ -157,9 +158,14 @@ std::vector<std::string> output_of(Reader& reader, const Finding& finding, Expla
     if (one.pod_uid == finding.pod.uid() && !one.is_sample() && ends) return false;
     return one.finished_at + (runs ? 1 : 0) < finding.start;  // a sample precedes its status
   });
-  if (all->empty()) return {};
   auto own = std::ranges::find(*all, finding.pod.uid(), &inquiry::LastOutput::pod_uid);
-  std::vector<std::string> lines = split((own != all->end() ? *own : all->front()).text, '\n');
+  std::string text = all->empty() ? "" : (own != all->end() ? *own : all->front()).text;
+  // Some programs fail with the exit code 0, and then only their log has the error.
+  if (kept::Gauges* gauges = reader.options().gauges; gauges && all->empty() && !runs) {
+    auto log = gauges->log(finding.pod.key(), finding.container, 0, reader.now_ns());
+    if (log) text = failure_lines(*log);
+  }
+  std::vector<std::string> lines = split(text, '\n');
   for (std::string& line : lines) line.erase(line.find_last_not_of(" \t\r") + 1);
   std::erase(lines, "");
   return lines;
@@ -207,37 +213,8 @@ std::optional<Finding> root_of(Reader& reader, const Finding& finding, const Obj
   return leads ? reader.diagnose(*finding.related, false) : std::nullopt;
 }
 
-// Pods can crash or turn unready for a peer that neither their settings nor their output name.
-void ask_calls(Reader& reader, const Case& problem, Explanation* out, Repair* repair) {
-  Explanation further = *out;
-  further.certainty = Certainty::kUnknown;
-  further.others.clear();
-  further.notes.clear();
-  further.checked.clear();
-  further.measured.clear();
-  auto found = out->path.empty() ? find_call_cause(reader, problem, &further) : std::nullopt;
-  if (!found) return;
-  auto clears_it = [&](const Change& other) {
-    return other.cleared && other.revision == further.cause->revision;
-  };
-  if (further.cause && std::ranges::none_of(out->others, clears_it)) {
-    *out = std::move(further);
-    out->certainty = Certainty::kInferred;  // only time links the calls to this problem
-    *repair = *std::move(found);
-    return;
-  }
-  repair->root = found->root;
-  std::tie(out->path, out->place, out->where, out->local_fault) =
-      std::tie(further.path, further.place, further.where, further.local_fault);
-  for (const Change& other : further.others) {
-    if (other.cleared || std::ranges::count(out->others, other.revision, &Change::revision) > 0)
-      continue;
-    out->others.insert(std::ranges::find(out->others, true, &Change::cleared), other);
-    out->certainty = Certainty::kUnknown;
-  }
-}
-
-Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
+Repair seek_cause(Reader& reader, const Case& problem, const std::vector<Suspect>& earlier,
+                  Explanation* out) {
   using enum diagnosis::Reason;
   const Finding& finding = problem.finding;
   if (finding.reason == kDeletionStuck) return find_finalizer_cause(reader, finding, out);
@@ -266,11 +243,9 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
     out->fault = Fault::kMachine;
     return {};
   }
-  if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0)
-    return find_request_cause(reader, problem, out);
-  if (finding.reason == kCallsFailing)
-    return find_call_cause(reader, problem, out)
-        .value_or(Repair{.by_hand = "none is known, because no failing call is measured now"});
+  if (std::ranges::count(diagnosis::kRequestReasons, finding.reason) > 0 ||
+      finding.reason == kCallsFailing)
+    return find_cause(reader, problem, earlier, out);
   if (finding.reason == kNotServed) return find_refusal_cause(reader, problem, out);
   if (finding.reason == kNotReady) return find_custom_cause(reader, problem, out);
   if (finding.reason == kScalingLimited || finding.reason == kScalingFailed)
@@ -278,62 +253,42 @@ Repair seek_cause(Reader& reader, const Case& problem, Explanation* out) {
   if (auto of_standby = find_standby_cause(finding, out)) return *of_standby;
   if (auto moving = find_move_cause(reader, problem, out)) return *moving;
   if (auto waiting = find_waiting_cause(reader, problem, out)) return *waiting;
-  Repair repair = find_cause(reader, problem, out);
+  Repair repair = find_cause(reader, problem, earlier, out);
   blame_schedulable(reader, out, &repair);
   blame_preemptor(reader, problem, out, &repair);
   refine_waiting_cause(reader, problem, out, &repair);
-  if (!out->cause && out->fault == Fault::kNone && (problem.aspect & kRunning) != 0) {
+  if (!out->cause && out->fault == Fault::kNone && (problem.aspect & kRunning) != 0)
     note_older_inputs(reader, problem.workload, out);
-    note_load(traffic_of(reader, problem.workload), finding.start, out);
-    note_throttling(reader, finding.pod, finding.start, out);
-    if (!repair.root && problem.aspect != kMemory) ask_calls(reader, problem, out, &repair);
-  }
   return repair;
 }
 
-void follow(Reader& reader, Finding finding, size_t depth, Explanation* out);
+// `earlier`: as for find_cause().
+void follow(Reader& reader, Finding finding, size_t depth, const std::vector<Suspect>& earlier,
+            Explanation* out);
 
-// Continues at the problem of a dependency. Returns false if that has no cause, and the one that
-// the answer has so far still holds.
-bool follow_dependency(Reader& reader, const Finding& root, size_t depth, Explanation* out) {
+// Continues at the problem of a dependency.
+void follow_dependency(Reader& reader, const Repair& repair, size_t depth, Explanation* out) {
+  const Finding& root = *repair.root;
   out->root = root.subject;
   out->root_summary = root.impact;
   if (root.reason == diagnosis::Reason::kNodeLost)
     out->since_ns = std::min(out->since_ns, root.start * kSecond);
-  Explanation before = *out;
-  out->cause.reset();
+  const Explanation before = *out;
+  out->cause = out->trigger = out->reversal = std::nullopt;
+  out->guess.reset();
   out->fault = Fault::kNone;
   out->evidence = out->local_fault = out->full_volume = "";
   out->notes = out->measured = out->unchanged = {};
   out->others.clear();
   if (!out->where.empty()) out->checked.clear();
-  follow(reader, root, depth + 1, out);
-  auto known = [&](const Change& change) {
-    return std::ranges::find(out->others, change.revision, &Change::revision);
-  };
-  if (before.cause && !out->cause && out->fault == Fault::kNone) {
-    if (auto same = known(*before.cause); same != out->others.end() && !same->cleared) {
-      *out = std::move(before);
-      return false;
-    }
-    if (known(*before.cause) == out->others.end()) {
-      out->others.insert(out->others.begin(), *before.cause);
-      out->certainty = Certainty::kUnknown;
-    }
-  }
-  // Without a place, the changes of the callers remain candidates.
-  for (Change& other : before.others) {
-    if (!before.place && known(other) == out->others.end() &&
-        (!out->cause || other.revision != out->cause->revision))
-      out->others.push_back(std::move(other));
-  }
+  follow(reader, root, depth + 1, repair.suspects, out);
   if (out->output.empty())
     std::tie(out->output, out->error) = std::tie(before.output, before.error);
   if (out->certainty == Certainty::kRecorded) out->certainty = Certainty::kInferred;
-  return true;
 }
 
-void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
+void follow(Reader& reader, Finding finding, size_t depth, const std::vector<Suspect>& earlier,
+            Explanation* out) {
   using enum diagnosis::Reason;
   bool lacks_node = finding.reason == kUnschedulable || finding.reason == kNodeLost ||
                     finding.reason == kNodeNotReady;
@@ -348,7 +303,7 @@ void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
     if (root.reason == diagnosis::Reason::kNodeLost &&
         finding.reason != diagnosis::Reason::kCannotStart)
       out->since_ns = std::min(out->since_ns, root.start * kSecond);
-    follow(reader, root, depth + 1, out);
+    follow(reader, root, depth + 1, earlier, out);
   };
   if (auto root = depth < kMaxRoots ? root_of(reader, finding, out->subject) : std::nullopt) {
     descend(*root);
@@ -361,8 +316,7 @@ void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
   }
   Case problem = case_of(reader, finding, out);
   if (!problem.workload) return;  // deleted meanwhile
-  Repair repair = seek_cause(reader, problem, out);
-  blame_release(reader, problem, out, &repair);
+  Repair repair = seek_cause(reader, problem, earlier, out);
   blame_custom_owner(reader, out, &repair);
   blame_webhook(reader, finding, out, &repair);
   // The cluster taints a node because of that node's problem. A lost node takes no Pods, whatever
@@ -377,10 +331,9 @@ void follow(Reader& reader, Finding finding, size_t depth, Explanation* out) {
     out->notes.clear();
     return descend(*node);
   }
-  if (repair.root && depth < kMaxRoots && follow_dependency(reader, *repair.root, depth, out))
-    return;
+  if (repair.root && depth < kMaxRoots) return follow_dependency(reader, repair, depth, out);
+  if (out->cause || out->fault != Fault::kNone) out->guess.reset();
   find_way_back(reader, &problem, repair, out);
-  if (out->way_back.undo != 0 && !repair.then.empty()) out->way_back.then = repair.then;
   advise_on_migration(reader, repair, out);
 }
 
@@ -423,7 +376,7 @@ Finding with_lost_node(Reader& reader, Finding finding) {
 Explanation of_problem(Reader& reader, const Finding& reported) {
   const Finding finding = with_lost_node(reader, reported);
   Explanation out = headline_of(reader, finding);
-  follow(reader, finding, 0, &out);
+  follow(reader, finding, 0, {}, &out);
   if (finding.subject.kind->builtin_name() == "Ingress") {
     diagnosis::SourceView view(reader, reader.options().at,
                                moment_of(reader, reader.options().patient));
@@ -451,6 +404,28 @@ Explanation of_deletion(Reader& reader, const ObjectKey& key, bool terminating, 
   return out;
 }
 
+std::optional<Explanation> of_lost_host(Reader& reader, const ObjectKey& route) {
+  const std::string& host = reader.options().lost_host;
+  if (host.empty()) return std::nullopt;
+  for (Change& change : changes_of(reader, route)) {
+    std::erase_if(change.fields, [&](const inquiry::FieldChange& field) {
+      return field.before != boost::json::value(host) || field.path.starts_with("metadata");
+    });
+    if (change.fields.empty()) continue;
+    Explanation out = headline_of(reader, {.subject = route,
+                                           .reason = diagnosis::Reason::kNotServed,
+                                           .impact = "It no longer has the host " + host,
+                                           .start = change.time_ns / kSecond});
+    out.cause = std::move(change);
+    out.certainty = Certainty::kRecorded;
+    out.evidence = "It removed that host, and no other route has it.";
+    find_way_back(reader, nullptr, {.undo = Repair::Undo::kHeals, .by_hand = "add it again"}, &out);
+    out.missing_rights = reader.take_missing_rights();
+    return out;
+  }
+  return std::nullopt;
+}
+
 // Returns the changes from outside that the object may not have noticed yet, or whose harm no
 // status shows: a deleted Secret, a new policy. Newest first.
 std::vector<Change> changes_around(Reader& reader, const Object& object, uint64_t since) {
@@ -472,6 +447,26 @@ std::optional<Explanation> of_wrong_port(Reader& reader, const Object& service) 
   Explanation out = of_problem(reader, *port);
   if (!out.cause || out.cause->type != Change::Type::kChanged) return std::nullopt;
   return out;
+}
+
+// Refusals, a silence or a few errors are a problem only if something behind the route confirms it.
+// Otherwise it only sets the place of `healthy`.
+std::optional<Explanation> of_odd_traffic(Reader& reader, const Object& object,
+                                          Explanation* healthy) {
+  const Traffic traffic = reader.options().patient ? Traffic() : odd_traffic_of(reader, object);
+  if (!traffic.rise) return std::nullopt;
+  Explanation out =
+      of_problem(reader, diagnosis::finding_of(object, diagnosis::Reason::kRequestsFailing,
+                                               "Its requests fail", traffic.rise->start));
+  const bool confirmed = traffic.oddity == Traffic::Oddity::kNone || out.root ||
+                         out.fault != Fault::kNone || !out.path.empty() || !out.error.empty() ||
+                         (out.cause && traffic.oddity == Traffic::Oddity::kRefusals);
+  if (confirmed) return out;
+  healthy->place = out.place;
+  if (out.place && *out.place != out.subject)
+    healthy->notes.push_back(fmt::format("They go to {}, whose calls and log show no fault.",
+                                         name_in(*out.place, out.subject.ns)));
+  return std::nullopt;
 }
 
 // Checks the ports of the Services that were edited last.
@@ -557,6 +552,7 @@ Explanation of_healthy(Reader& reader, const Object& object) {
   out.now_ns = reader.now_ns();
   if (auto lost = of_lost_files(reader, object, out)) return *std::move(lost);
   if (auto lost = of_lost_machine(reader, object)) return *std::move(lost);
+  if (auto odd = of_odd_traffic(reader, object, &out)) return *std::move(odd);
   auto early = reader.diagnose(out.subject, false);
   if (early && early->reason != diagnosis::Reason::kDeletionStuck) {
     out.summary = "No problem yet";
@@ -680,6 +676,8 @@ Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const
   if (!found) {
     out = of_deletion(reader, key, false);
     if (reader.status() && !out.cause) return found.error();
+  } else if (auto lost = of_lost_host(reader, key)) {
+    out = *std::move(lost);
   } else if (auto finding = problem_of(reader, found->front())) {
     out = of_problem(reader, *finding);
   } else if (found->front().terminating()) {

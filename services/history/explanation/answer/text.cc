@@ -107,14 +107,18 @@ bool is_item_key(const inquiry::FieldChange& field) {
          (!field.before || !field.after);
 }
 
-// Returns the value from shortly before the first byte in which it differs from the other.
+// Returns the value from shortly before the first byte in which it differs from the other, to
+// shortly after the last.
 std::string value_text(const json::value& value, const std::optional<json::value>& other,
                        size_t columns) {
   std::string text = json::serialize(value);
-  if (text.size() <= columns || !other) return clipped(text, columns);
+  constexpr size_t kContext = 16, kWholeBytes = 120;
+  if (text.size() <= std::min(columns, kWholeBytes) || !other) return clipped(text, columns);
   std::string theirs = json::serialize(*other);
-  constexpr size_t kContext = 16;
+  const auto end = std::mismatch(text.rbegin(), text.rend(), theirs.rbegin(), theirs.rend()).first;
+  const auto differs = static_cast<size_t>(text.rend() - end);
   auto from = static_cast<size_t>(std::ranges::mismatch(text, theirs).in1 - text.begin());
+  columns = std::min(columns, differs - std::min(differs, from) + 3 * kContext);
   if (from <= kContext) return clipped(text, columns);
   for (from -= kContext; from > 0 && is_continuation(text[from]);) --from;
   return clipped(fmt::format("…{}", text.substr(from)), columns);
@@ -194,6 +198,10 @@ Row cause_row(const Explanation& e) {
     return {1, e.certainty == Certainty::kRecorded ? "cause" : "likely cause",
             change_text(*e.cause, e.subject.ns, e.now_ns)};
   }
+  if (e.guess && !e.guess->change) return {1, "best guess", "a fault that no change has caused"};
+  if (e.guess)
+    return {kUnabridged, "best guess", change_text(*e.guess->change, e.subject.ns, e.now_ns, true),
+            kMaxMessageLines};
   if (e.last_change) return {1, "last change", change_text(*e.last_change, e.subject.ns, e.now_ns)};
   if (!e.full_volume.empty())
     return {1, "cause", fmt::format("likely a fault of the storage: {} is full", e.full_volume)};
@@ -240,11 +248,15 @@ std::string way_back_text(const WayBack& way) {
   return way.then.empty() ? out : fmt::format("{}, then {}", out, way.then);
 }
 
+bool guesses_change(const Explanation& e) {
+  return e.guess && e.guess->change;
+}
+
 // Adds each change without an alibi in full, with its way back. Returns whether there is one.
 bool add_candidates(const Explanation& e, std::vector<Row>* rows) {
   size_t before = rows->size();
   for (const Change& one : e.others) {
-    if (one.cleared) continue;
+    if (one.cleared || one.part_of != 0 || (guesses_change(e) && &one == e.others.data())) continue;
     rows->push_back(
         {kGrounds, "candidate", change_text(one, e.subject.ns, e.now_ns, true), SIZE_MAX});
     rows->push_back({kGrounds, " ", release_text(one)});
@@ -258,14 +270,16 @@ bool add_candidates(const Explanation& e, std::vector<Row>* rows) {
 // Without a cause, the reader has to judge the changes, and gets more of them.
 void add_others(const Explanation& e, std::vector<Row>* rows) {
   bool unknown = !e.cause && e.fault == Fault::kNone && e.state == Explanation::State::kProblem;
-  if (unknown && e.unchanged.empty() && add_candidates(e, rows)) return;
-  size_t shown = std::min<size_t>(e.others.size(), e.cause ? 1 : 2);
+  if (unknown && e.unchanged.empty() && (add_candidates(e, rows) || e.guess)) return;
+  std::vector<Change> others = e.others;
+  std::erase_if(others, [](const Change& one) { return one.part_of != 0; });
+  size_t shown = std::min<size_t>(others.size(), e.cause ? 1 : 2);
   for (size_t i = 0; i < shown; ++i) {
-    std::string text = e.others[i].evidence;
-    if (i == 0 && shown < e.others.size())
-      text += fmt::format("{}(1 of {} changes)", text.empty() ? "" : " ", e.others.size());
+    std::string text = others[i].evidence;
+    if (i == 0 && shown < others.size())
+      text += fmt::format("{}(1 of {} changes)", text.empty() ? "" : " ", others.size());
     int rank = e.cause ? kGrounds : 7;
-    rows->push_back({rank, "also changed", change_text(e.others[i], e.subject.ns, e.now_ns), 1});
+    rows->push_back({rank, "also changed", change_text(others[i], e.subject.ns, e.now_ns), 1});
     rows->push_back({i == 0 ? rank : 9, " ", text, 1});  // a note says more than the second alibi
   }
 }
@@ -314,7 +328,8 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   rows.push_back({kGrounds, "measured", fmt::format("{}", fmt::join(e.measured, " ")), 4});
   rows.push_back(cause_row(e));
   rows.push_back({uncut ? 6 : 8, " ", fmt::format("{}", fmt::join(notes, " ")), 2, true});
-  rows.push_back({kGrounds, "evidence", e.evidence});
+  rows.push_back({kGrounds, "evidence", e.guess ? e.guess->evidence : e.evidence, 3});
+  if (e.guess) rows.push_back({kGrounds, "to confirm", e.guess->confirmation});
   rows.push_back({2, "synced by", delivery_text(e.cause ? e.cause : e.last_change)});
   rows.push_back({kGrounds, "release", release_text(e.cause ? e.cause : e.last_change)});
   if (e.reversal) {
@@ -329,8 +344,9 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   for (const std::string& copy : e.only_copies)
     rows.push_back({kGrounds, "only copy", copy, SIZE_MAX});
   for (const std::string& copy : e.standbys) rows.push_back({kGrounds, "standby", copy, SIZE_MAX});
-  rows.push_back({2, "way back", way_back_text(e.way_back), 3, true});
-  if (e.way_back.undo != 0) rows.push_back({5, " ", e.way_back.advice, 2, true});
+  const WayBack& way = guesses_change(e) ? e.guess->way_back : e.way_back;
+  rows.push_back({2, "way back", way_back_text(way), 3, true});
+  if (way.undo != 0) rows.push_back({5, " ", way.advice, 2, true});
   rows.push_back({6, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
   std::erase_if(rows, [](const Row& row) { return row.text.empty(); });
   for (Row& row : rows) row.text = printable(row.text);
@@ -389,6 +405,14 @@ json::object delivery_json(const Delivery& sync) {
   json::object out{{"tool", sync.tool}, {"application", sync.application}};
   if (!sync.commit.empty()) out["commit"] = sync.commit;
   if (!sync.repository.empty()) out["repository"] = sync.repository;
+  return out;
+}
+
+json::object way_back_json(const WayBack& way) {
+  json::object out;
+  if (way.undo != 0) out["undo"] = way.undo;
+  if (!way.then.empty()) out["then"] = way.then;
+  if (!way.advice.empty()) out["advice"] = way.advice;
   return out;
 }
 
@@ -495,6 +519,14 @@ json::object to_json(const Explanation& e) {
   for (const std::string& line : e.output) output.emplace_back(printable(line));
   out["lastOutput"] = std::move(output);
   if (e.cause) out["cause"] = change_json(*e.cause);
+  if (e.guess) {
+    json::object guess{
+        {"evidence", e.guess->evidence},
+        {"confirmation", e.guess->confirmation},
+        {"wayBack", way_back_json(guesses_change(e) ? e.guess->way_back : e.way_back)}};
+    if (e.guess->change) guess["change"] = change_json(*e.guess->change);
+    out["bestGuess"] = std::move(guess);
+  }
   if (e.trigger) out["trigger"] = change_json(*e.trigger);
   if (e.reversal) out["reversal"] = change_json(*e.reversal);
   if (e.last_change) out["lastChange"] = change_json(*e.last_change);
@@ -525,11 +557,7 @@ json::object to_json(const Explanation& e) {
   if (e.fault != Fault::kNone) out["fault"] = e.fault == Fault::kMachine ? "machine" : "outside";
   out["otherChanges"] = std::move(others);
   out["notes"] = texts_json(e.notes);
-  json::object way;
-  if (e.way_back.undo != 0) way["undo"] = e.way_back.undo;
-  put(way, "then", e.way_back.then);
-  put(way, "advice", e.way_back.advice);
-  out["wayBack"] = std::move(way);
+  out["wayBack"] = way_back_json(e.way_back);
   out["missingRights"] = texts_json(e.missing_rights);
   out["text"] = to_text(e, e.subject.ns);
   return out;

@@ -309,6 +309,10 @@ std::string helm_rollback(Reader& reader, const Change& change) {
   const boost::json::object& marks = object_in(object_in(whole, "metadata"), "annotations");
   std::string release = string_in(marks, "meta.helm.sh/release-name");
   std::string ns = string_in(marks, "meta.helm.sh/release-namespace");
+  // The history has no metadata of Secrets.
+  if (auto upgrade = release.empty() ? command_of(reader, change) : std::nullopt;
+      upgrade && upgrade->helm)
+    std::tie(release, ns) = std::tie(upgrade->application, upgrade->helm->ns);
   // Anybody can write annotations, and the command will be pasted into a shell.
   constexpr std::string_view kInNames = "abcdefghijklmnopqrstuvwxyz0123456789-.";
   if (release.empty() || ns.empty() ||
@@ -494,7 +498,7 @@ void find_way_back(Reader& reader, const Case* problem, const Repair& repair, Ex
     way.advice = joined(trial.remark, " ", fmt::format("Or {}.", way.advice));
     return;
   }
-  if (problem != nullptr) way.then = follow_up(*problem, repair, *undone);
+  way.then = repair.then.empty() && problem ? follow_up(*problem, repair, *undone) : repair.then;
   way.advice =
       joined(trial.remark, " ", problem && way.then.empty() ? after_undo(*problem, repair) : "");
 }

@@ -62,6 +62,7 @@ class CallEvidence {
       one.strength = Strength::kNone;
       one.change.evidence = kOnlyItsTime;
     }
+    for (Suspect& one : suspects_) suspect_migration(&one);
     if (call_ != nullptr) repeat_connection();
     for (const Hop& hop : graph_.hops_in(path_.tiers[0].workload.ns)) suspect_other_caller(hop);
   }
@@ -214,6 +215,41 @@ class CallEvidence {
         "It changed a credential, and logins fail since then. The Pods of {} started with the "
         "earlier value.",
         caller->workload.name);
+  }
+
+  // Many programs migrate their database when they start, and their old Pods can't use the result.
+  void suspect_migration(Suspect* one) {
+    const Tier* tier = path_.tier_of(one->change.object);
+    const int64_t time = one->change.time_ns / kSecond;
+    auto is_old = [&](const SeenPod& pod) { return pod.created < one->change.revision; };
+    if (tier == nullptr || !touches(one->change, {".image", ".command", ".args"}) ||
+        (call_ != nullptr && !fails_with({Failure::kErrors})) ||
+        std::ranges::none_of(tier->pods,
+                             [&](const SeenPod& pod) { return is_old(pod) && pod.fails; }))
+      return;
+    auto is_new_pod = [&](const auto& entry) {
+      return std::ranges::none_of(tier->pods, [&](const SeenPod& pod) {
+        return is_old(pod) && pod.pod.name() == entry.first;
+      });
+    };
+    for (const Hop* hop : graph_.hops_from(tier->workload)) {
+      const calls::Protocol protocol = hop->timeline.sum().protocol;
+      const auto& steps = hop->timeline.steps;
+      const auto first = std::find_if(
+          steps.lower_bound(time - requests::kIntervalSeconds), steps.end(),
+          [&](const auto& step) { return std::ranges::any_of(step.second.pods, is_new_pod); });
+      if ((protocol != calls::Protocol::kPostgres && protocol != calls::Protocol::kMysql) ||
+          first == steps.end() || first->first >= path_.rise.latest ||
+          first->first + kSpanSeconds < path_.rise.earliest)
+        continue;
+      one->strength = std::max(one->strength, Strength::kFits);
+      one->hints.clear();
+      one->change.cleared = false;
+      one->change.migrates = true;
+      one->change.evidence = fmt::format(
+          "The old Pods began to fail when a new Pod had used {}. It has likely migrated the data.",
+          hop->peer.text());
+    }
   }
 
   void repeat_connection() {

@@ -20,7 +20,7 @@
 #include "services/history/explanation/cause/changed_settings.h"
 #include "services/history/explanation/cause/dependencies.h"
 #include "services/history/explanation/cause/images.h"
-#include "services/history/explanation/cause/verdict.h"
+#include "services/history/explanation/cause/release_cause.h"
 #include "services/history/explanation/onset/alibis.h"
 #include "services/history/explanation/record/acts.h"
 #include "services/history/explanation/record/changes.h"
@@ -31,7 +31,7 @@
 namespace kubus::explanation {
 namespace {
 
-constexpr size_t kMaxProbes = 6, kMaxOthers = 8;
+constexpr size_t kMaxProbes = 6;
 
 // Returns the nearest recorded cause of a revision that came from outside the cluster.
 std::optional<Change> outside_cause_of(Reader& reader, uint64_t revision) {
@@ -77,8 +77,7 @@ class Investigation {
     if (problem.finding.pod) failing_since_ = creation_of(reader, problem.finding.pod);
   }
 
-  Repair run() {
-    out_.certainty = Certainty::kUnknown;
+  Evidence run() && {
     find_witness();
     const Witness* witness = witness_ ? &*witness_ : nullptr;
     if (problem_.aspect == kImage && clues_.unresolved && witness != nullptr)
@@ -94,7 +93,7 @@ class Investigation {
           !changes_of(reader_, input.key).empty())
         out_.checked.push_back(name(input.key));
     }
-    hidden_inputs_ = reader_.refusals() > refusals;
+    if (reader_.refusals() > refusals) nobody_.hints.insert(Hint::kHiddenInputs);
     if ((problem_.aspect & kRunning) != 0) program_ = program_of(reader_, problem_, witness);
     // An error with the address of a peer is about that peer, in any wording.
     if (clues_.symptom == Symptom::kOther && !clues_.of_bug &&
@@ -114,17 +113,26 @@ class Investigation {
     for (Suspect& one : around.suspects) add(std::move(one));
     out_.checked.insert(out_.checked.end(), around.checked.begin(), around.checked.end());
     if ((problem_.aspect & (kCrash | kProbe)) != 0) add_dns_setting(around);
+    if ((!witness_ || witness_->failed == 0) && (problem_.aspect & kRunning) != 0)
+      suspect_annotations(pods);
     clear_later_changes(pods);
     repeat_decision();
     for (Suspect& one : around.acts) suspects_.push_back(std::move(one));
-    if (!report_pushed_image()) conclude(around);
+    if (program_.has_unrecorded_inputs && problem_.aspect != kMemory && !clues_.of_bug) {
+      nobody_.hints.insert(Hint::kUnrecordedInputs);
+      if (program_.uses_outside_server) nobody_.hints.insert(Hint::kOutsideServer);
+    }
+    if (may_be_starting()) nobody_.hints.insert(Hint::kSlowStart);
+    if (!report_pushed_image()) look_beyond_changes(around);
     if (!around.confinement.empty()) report_confinement(around.confinement);
-    list_others();
-    if (out_.cause)
-      out_.since_ns = std::max(out_.since_ns, (out_.trigger ? out_.trigger : out_.cause)->time_ns);
+    for (Suspect& one : suspects_) describe_repair(&one);
+    nobody_.saw_all &= !reader_.lacks_rights() && !problem_.output_lost;
     if (later_) note_later_change();
-    if (!out_.reversal && !still_refused_ && problem_.aspect == kAdmission) note_new_quota();
-    return repair_;
+    if (!still_refused_ && problem_.aspect == kAdmission &&
+        std::ranges::none_of(suspects_,
+                             [](const Suspect& one) { return one.reversal.has_value(); }))
+      note_new_quota();
+    return std::move(evidence_);
   }
 
  private:
@@ -152,6 +160,17 @@ class Investigation {
          short_text(changes[0], out_.subject.ns, reader_.now_ns()));
   }
 
+  // A slow start looks like a failing probe, as long as the program reports no error. If no Pod
+  // serves, it is a failure after a minute in any case.
+  bool may_be_starting() const {
+    constexpr int64_t kPatienceSeconds = 60;
+    const diagnosis::Finding& finding = problem_.finding;
+    if (problem_.aspect != kProbe || (witness_ && witness_->failed != 0)) return false;
+    if (reader_.diagnose(finding.subject, true))
+      return finding.working_pod && !clues_.has_output && !failure_seconds_of(finding);
+    return finding.working_pod || finding.start + kPatienceSeconds > reader_.now_ns() / kSecond;
+  }
+
   // Whether the subject is a Service that has Pods, and may only send to the wrong port.
   bool has_backends() const { return problem_.aspect == kRouting && problem_.finding.pod; }
 
@@ -165,7 +184,10 @@ class Investigation {
   // Room can run out halfway, so a new Pod that got some proves nothing: the oldest one counts.
   void try_pods(std::vector<Object> pods) {
     if (!lacks_room_) {
-      witness_ = witness_among(reader_, std::move(pods), failure_seconds_of(problem_.finding));
+      // If the failing Pod was never ready, any Pod that was has got further.
+      auto seconds = failure_seconds_of(problem_.finding);
+      if (seconds && was_never_ready(problem_.finding.pod)) seconds = 0;
+      witness_ = witness_among(reader_, std::move(pods), seconds);
       return;
     }
     std::erase_if(pods, [](const Object& pod) { return !pod; });
@@ -225,9 +247,9 @@ class Investigation {
   void add(Suspect one) { add_suspect(std::move(one), &suspects_); }
 
   void report_confinement(const std::string& sentence) {
-    if (out_.cause) return out_.notes.push_back(sentence);
-    out_.evidence = sentence;
-    repair_.by_hand = "ask the Service's owner for a NetworkPolicy. " +
+    for (Suspect& one : suspects_) one.notes.push_back(sentence);
+    nobody_.evidence = sentence;
+    nobody_.by_hand = "ask the Service's owner for a NetworkPolicy. " +
                       confinement::how_to_lift(problem_.workload.ns(), confinement::Rule::kNetwork);
   }
 
@@ -239,7 +261,7 @@ class Investigation {
   }
 
   void clear_later_changes(const Testimony& pods) {
-    rank_suspects(&suspects_);
+    std::ranges::stable_sort(suspects_, std::greater<>(), &Suspect::strength);
     size_t probes = 0;
     for (Suspect& one : suspects_) {
       if (problem_.aspect == kCertificate) {
@@ -320,109 +342,88 @@ class Investigation {
     if (left_room && creation_ && creation_->author == change.author) return;
     add(suspect_of(problem_, check, older));
     if (left_room) return;
-    out_.trigger = scaling.breach;
-    repair_.trigger_heals = scaling.heals;
     std::erase_if(suspects_,
-                  [&](const Suspect& s) { return s.change.revision == out_.trigger->revision; });
+                  [&](const Suspect& s) { return s.change.revision == scaling.breach->revision; });
+    for (Suspect& one : suspects_) {
+      one.trigger = scaling.breach;
+      one.trigger_heals = scaling.heals;
+    }
   }
 
-  void conclude(const Dependencies& around) {
-    const Strength best = rank_suspects(&suspects_);
+  // Without a strong suspect, the reason can lie in a backend, a machine, or the very first
+  // version.
+  void look_beyond_changes(const Dependencies& around) {
+    if (new_content_ && strongest_of(suspects_) < Strength::kFits) suspect_new_content();
+    const Strength best = strongest_of(suspects_);
+    if (!around.outside.empty() && best < Strength::kFits) nobody_.hints.insert(Hint::kOutsidePeer);
     if (around.failing && around.failing->subject != out_.subject &&
         best < (clues_.of_peer() ? Strength::kValueNamed : Strength::kFits)) {
-      repair_.root = around.failing;
-    } else if (new_content_ && best < Strength::kFits) {
-      report_new_content(best);
-    } else if (best >= Strength::kDiffers) {
-      // A mere difference convicts only if it is the only one that can have done harm.
-      const Strength rival = best == Strength::kDiffers ? Strength::kOpen : best;
-      auto doubt = doubt_about(reader_, suspects_, rival, hidden_inputs_);
-      if (!doubt) return blame(suspects_.front());
-      out_.evidence = *doubt;
+      evidence_.root = around.failing;
+    } else if (best >= Strength::kFits || nobody_.fault != Fault::kNone) {
+      return;
     } else if (mentions(problem_.finding.message, phrase::kCsiDriver)) {
-      note("Changes of the driver's own workloads weren't checked.");
+      nobody_.notes.emplace_back("Changes of the driver's own workloads weren't checked.");
+      nobody_.saw_all = false;
     } else if (clues_.symptom == Symptom::kWaiting) {
-      out_.evidence = "The start is slow, but nothing has reported a failure.";
-    } else if (problem_.aspect == kImage && clues_.unresolved && blame_creation()) {
-      out_.certainty = Certainty::kInferred;
-    } else if (!report_fault(around) && !blame_deletion(problem_.finding.missing) &&
-               !blame_creation() && !blame_rollout() &&
-               !(lacks_room_ && creation_ && was_obstructed())) {
-      blame_nobody();
+      nobody_.evidence = "The start is slow, but nothing has reported a failure.";
+      nobody_.saw_all = false;
+    } else if (best < Strength::kDiffers && problem_.aspect == kImage && clues_.unresolved &&
+               suspect_creation(false)) {
+      return;
+    } else if (!report_fault(around) && best < Strength::kDiffers &&
+               !suspect_deletion(problem_.finding.missing) && !suspect_creation(true) &&
+               !suspect_rollout() && !(lacks_room_ && creation_ && was_obstructed())) {
+      describe_no_change();
       point_beyond_record(around);
     }
   }
 
-  // Returns false if the usual verdict is still needed: a change may have set a wrong name.
+  // Returns false if the usual search is still needed: a change may have set a wrong name.
   bool report_pushed_image() {
     auto fault = problem_.aspect == kImage ? pushed_fault_of(reader_, problem_.finding, baseline())
                                            : std::nullopt;
     if (!fault) return false;
-    repair_.by_hand = fault->advice;
+    nobody_.by_hand = fault->advice;
     if (fault->of_nodes) {
-      out_.fault = Fault::kMachine;
-      out_.evidence = fault->evidence;
-      if (all_cleared()) out_.certainty = Certainty::kNoChange;
+      report_fault(Fault::kMachine, fault->evidence, fault->advice);
+      for (Suspect& one : suspects_) one.strength = std::min(one.strength, Strength::kOpen);
       return true;
     }
-    if (blame_deletion(fault->removed)) return true;
+    if (suspect_deletion(fault->removed)) {
+      suspects_.back().by_hand = fault->advice;
+      return true;
+    }
     note("{}", fault->evidence);
     return false;
   }
 
   // It is weighed as a change of the image would be.
-  void report_new_content(Strength rival) {
-    out_.evidence = fmt::format("The image {} has other content than in the last Pod that worked.",
-                                new_content_->image);
-    if (!clues_.of_loading && (rival != Strength::kNone || hidden_inputs_ ||
-                               (program_.has_unrecorded_inputs && !clues_.of_bug))) {
-      if (new_content_->import) suspects_.push_back({*new_content_->import});
-      out_.evidence += " Something else can be the cause too.";
-      return;
-    }
-    out_.cause = new_content_->import;
-    if (out_.cause) out_.certainty = Certainty::kInferred;
-    if (!out_.cause) out_.fault = Fault::kOutside;
-    repair_.by_hand =
+  void suspect_new_content() {
+    std::string evidence = fmt::format(
+        "The image {} has other content than in the last Pod that worked.", new_content_->image);
+    std::string advice =
         fmt::format("give the name its earlier content again, {}", new_content_->id_before);
-  }
-
-  void blame(const Suspect& first) {
-    out_.cause = first.change;
-    out_.evidence = first.change.evidence;
-    out_.reversal = first.reversal;
-    bool on_record =
-        (problem_.aspect & (kRunning | kProgress)) == 0 && !has_backends() && !lacks_room_;
-    out_.certainty = first.strength >= (on_record ? Strength::kValueNamed : Strength::kProven)
-                         ? Certainty::kRecorded
-                         : Certainty::kInferred;
-    bool broke_running = witness_ && witness_->failed != 0 && (problem_.aspect & kRunning) != 0;
-    if (!out_.trigger && !broke_running && !first.of_backend) find_trigger();
-    repair_.read_once = first.read_once;
-    repair_.then = first.restart;
-    repair_.undo = first.replaces || !first.heals ? Repair::Undo::kNoHelp : Repair::Undo::kHeals;
-    if (first.replaces) note("It replaces a deleted {}.", first.change.object.kind->kind);
-    describe_repair(first.change);
-    if (!first.heals)
-      repair_.by_hand = "no single undo is enough: a later change is in the way too";
-  }
-
-  void list_others() {
-    for (Suspect& one : suspects_) {
-      bool blamed = out_.cause && out_.cause->revision == one.change.revision &&
-                    out_.cause->time_ns == one.change.time_ns;
-      if (blamed || (one.reversal && one.strength < Strength::kDiffers) ||
-          (out_.others.size() >= kMaxOthers && (out_.cause || one.change.cleared)))
-        continue;
-      if (one.strength < Strength::kPlausible && !one.change.cleared)
-        one.change.evidence = "Nothing links it to the failure.";
-      out_.others.push_back(one.change);
+    if (new_content_->import) {
+      new_content_->import->evidence = std::move(evidence);
+      suspects_.push_back({.change = *new_content_->import,
+                           .strength = clues_.of_loading ? Strength::kFits : Strength::kDiffers,
+                           .hints = {Hint::kNewPodsFail},
+                           .heals = false,
+                           .by_hand = std::move(advice)});
+    } else if (clues_.of_loading ||
+               (nobody_.hints.empty() && strongest_of(suspects_) == Strength::kNone)) {
+      report_fault(Fault::kOutside, std::move(evidence), std::move(advice));
+      nobody_.saw_all = false;
+    } else {
+      note("{}", evidence);
+      nobody_.saw_all = false;
     }
   }
 
-  bool all_cleared() const {
-    return !reader_.lacks_rights() && !problem_.output_lost &&
-           std::ranges::all_of(suspects_, [](const Suspect& s) { return s.change.cleared; });
+  void report_fault(Fault fault, std::string evidence, std::string by_hand) {
+    nobody_.fault = fault;
+    nobody_.evidence = std::move(evidence);
+    nobody_.by_hand = std::move(by_hand);
   }
 
   bool waits_for_range(const std::string& name) {
@@ -434,83 +435,96 @@ class Investigation {
 
   bool report_fault(const Dependencies& around) {
     const Object& pod = problem_.finding.pod;
-    bool doubts = !suspects_.empty() && suspects_.front().strength == Strength::kPlausible;
     if (around.full_claim) {
-      out_.fault = Fault::kMachine;
-      out_.full_volume = name(*around.full_claim);
-      out_.evidence = "The error reports that no space is left, and the data is on this volume.";
-      repair_.by_hand = fmt::format("free space in {}, or enlarge its volume", out_.full_volume);
-      blame_pool(reader_, *around.full_claim, &out_, &repair_);
+      nobody_.full_volume = name(*around.full_claim);
+      report_fault(Fault::kMachine,
+                   "The error reports that no space is left, and the data is on this volume.",
+                   fmt::format("free space in {}, or enlarge its volume", nobody_.full_volume));
+      if (!clues_.over_quota) blame_pool(reader_, *around.full_claim, out_.subject.ns, &nobody_);
     } else if (clues_.symptom == Symptom::kMachine && pod) {
       std::string node = pod.field("spec.nodeName").value_or("");
       if (waits_for_range(node)) {
-        out_.evidence = fmt::format("node/{} has no Pod range, because all are in use.", node);
-        repair_.by_hand = "add a range with `kubus range add CIDR`";
-        if (all_cleared()) out_.certainty = Certainty::kNoChange;
+        nobody_.evidence = fmt::format("node/{} has no Pod range, because all are in use.", node);
+        nobody_.by_hand = "add a range with `kubus range add CIDR`";
         return true;
       }
-      out_.fault = Fault::kMachine;
-      out_.evidence =
-          fmt::format("The error is about the system of node/{}, and names no change.", node);
-      repair_.by_hand =
-          fmt::format("repair the machine of node/{}; `kubus doctor` there checks it", node);
+      report_fault(
+          Fault::kMachine,
+          fmt::format("The error is about the system of node/{}, and names no change.", node),
+          fmt::format("repair the machine of node/{}; `kubus doctor` there checks it", node));
+    } else if (strongest_of(suspects_) >= Strength::kDiffers) {
+      return false;
     } else if (problem_.aspect == kImage && clues_.of_peer() &&
                clues_.symptom != Symptom::kRejected) {
-      out_.fault = Fault::kOutside;
-      out_.evidence = "The registry can't be reached, or answers with an error of its own.";
-      repair_.by_hand =
-          "check the registry's name and state, or load the image with `kubus image import`";
-    } else if (!around.outside.empty() && !doubts) {
-      out_.fault = Fault::kOutside;
-      out_.evidence = around.outside;
-      repair_.by_hand = "check that peer, and the network that leads to it";
+      report_fault(
+          Fault::kOutside, "The registry can't be reached, or answers with an error of its own.",
+          "check the registry's name and state, or load the image with `kubus image import`");
+    } else if (!around.outside.empty() && strongest_of(suspects_) != Strength::kPlausible) {
+      report_fault(Fault::kOutside, around.outside,
+                   "check that peer, and the network that leads to it");
     }
-    if (out_.fault != Fault::kNone && all_cleared()) out_.certainty = Certainty::kNoChange;
-    return out_.fault != Fault::kNone;
+    return nobody_.fault != Fault::kNone;
+  }
+
+  // Completes what holds if the suspect is blamed.
+  void describe_repair(Suspect* one) {
+    if (one->change.cleared || !one->by_hand.empty() || finished_.contains(one->change.revision))
+      return;
+    const bool on_record =
+        (problem_.aspect & (kRunning | kProgress)) == 0 && !has_backends() && !lacks_room_;
+    one->proof |= one->strength >= (on_record ? Strength::kValueNamed : Strength::kProven);
+    const bool broke_running =
+        witness_ && witness_->failed != 0 && (problem_.aspect & kRunning) != 0;
+    if (!one->trigger && !broke_running && !one->of_backend) one->trigger = trigger_of(one->change);
+    if (one->replaces)
+      one->notes.push_back(fmt::format("It replaces a deleted {}.", one->change.object.kind->kind));
+    if (!one->heals) {
+      one->by_hand = "no single undo is enough: a later change is in the way too";
+    } else if (one->replaces || one->change.type != Change::Type::kCreated) {
+      one->by_hand = repair_by_hand(one->change);
+    }
+    one->heals &= !one->replaces;
   }
 
   // For the case that the undo is refused, as when the field has changed again.
-  void describe_repair(const Change& cause) {
-    if (cause.fields.empty()) return;
+  std::string repair_by_hand(const Change& cause) const {
+    if (cause.fields.empty()) return "";
     const inquiry::FieldChange& field = cause.fields.front();
-    if (cause.type == Change::Type::kCreated && repair_.undo == Repair::Undo::kHeals) return;
     std::string what = fmt::format(
         "{} of {}", field.before || field.after ? field_name(field.path) : field_text(field),
         name(cause.object));
-    if (field.before) {
-      constexpr size_t kMaxValueBytes = 48;
-      std::string value = boost::json::serialize(*field.before);
-      // Others may have edited further lines of a file since.
-      repair_.by_hand =
-          value.size() > kMaxValueBytes
-              ? fmt::format("take back what revision {} changed in {}", cause.revision, what)
-              : fmt::format("set {} back to {}", what, value);
-    } else {
-      repair_.by_hand = fmt::format("{} {}", field.after ? "remove" : "restore", what);
-    }
+    if (!field.before) return fmt::format("{} {}", field.after ? "remove" : "restore", what);
+    constexpr size_t kMaxValueBytes = 48;
+    std::string value = boost::json::serialize(*field.before);
+    // Others may have edited further lines of a file since.
+    return value.size() > kMaxValueBytes
+               ? fmt::format("take back what revision {} changed in {}", cause.revision, what)
+               : fmt::format("set {} back to {}", what, value);
   }
 
   // A change of another object reaches the workload with its next new Pod.
-  void find_trigger() {
-    const Change& cause = *out_.cause;
+  std::optional<Change> trigger_of(const Change& cause) {
     bool pods_are_older = problem_.finding.pod && failing_since_ < cause.revision;
-    if (cause.object == problem_.workload.key() || pods_are_older) return;
+    if (cause.object == problem_.workload.key() || pods_are_older) return std::nullopt;
+    std::optional<Change> out;
     for (const Change& change : own_changes_) {
       bool in_time = failing_since_ == 0 || change.revision < failing_since_;
-      if (change.revision > cause.revision && in_time && starts_pods(change)) out_.trigger = change;
+      if (change.revision > cause.revision && in_time && starts_pods(change)) out = change;
     }
-    if (out_.trigger || failing_since_ == 0) return;
-    auto outside = outside_cause_of(reader_, failing_since_);
-    if (outside && outside->revision > cause.revision) out_.trigger = outside;
+    if (!out && failing_since_ != 0) out = outside_cause_of(reader_, failing_since_);
+    if (!out || out->revision <= cause.revision || belong_together(reader_, cause, *out))
+      return std::nullopt;
+    return out;
   }
 
   // The missing object may have been deleted before the workload needed it.
-  bool blame_deletion(const std::optional<ObjectKey>& missing) {
-    if (missing) out_.cause = deletion_of(reader_, *missing);
-    if (!out_.cause) return false;
-    out_.evidence = "It removed what is missing.";
-    out_.certainty = Certainty::kRecorded;
-    repair_.undo = Repair::Undo::kHeals;
+  bool suspect_deletion(const std::optional<ObjectKey>& missing) {
+    auto deletion = missing ? deletion_of(reader_, *missing) : std::nullopt;
+    if (!deletion) return false;
+    deletion->evidence = "It removed what is missing.";
+    std::erase_if(suspects_,
+                  [&](const Suspect& one) { return one.change.revision == deletion->revision; });
+    suspects_.push_back({.change = *deletion, .strength = Strength::kProven});
     return true;
   }
 
@@ -540,14 +554,17 @@ class Investigation {
     });
     Repetition result = repeat(reader_, check, changes);
     if (!result.breach) return false;
-    add(suspect_of(problem_, check, result));
-    rank_suspects(&suspects_);
-    out_.evidence = "The Pods would have had room before an earlier change, which may be intended.";
-    if (result.breach->by_cluster) blame(suspects_.front());
+    Suspect earlier = suspect_of(problem_, check, result);
+    if (!earlier.change.by_cluster) {
+      earlier.strength = Strength::kPlausible;
+      earlier.change.evidence += " But it may be intended.";
+    }
+    add(std::move(earlier));
     return true;
   }
 
-  bool blame_creation() {
+  // `provable`: false if the error can have a reason outside the record too.
+  bool suspect_creation(bool provable) {
     if (witness_ || !creation_ || problem_.aspect == kCertificate) return false;
     constexpr int64_t kFirstStart = 60 * kSecond;
     if (out_.since_ns > creation_->time_ns + kFirstStart) return false;  // it may have worked
@@ -555,21 +572,42 @@ class Investigation {
     for (inquiry::FieldChange& field : creation.fields) field.before.reset();
     int score = rank_fields(problem_, {creation.object, true, false, {}}, &creation);
     bool runs = (problem_.aspect & kRunning) != 0;
-    if (runs && !stands_out(&creation)) return false;
+    if (runs && !stands_out(&creation)) return suspect_failed_job();
     if (lacks_room_ && was_obstructed()) return true;
     creation.fields.resize(score >= kTypical && (score > kTypical || !lacks_room_) ? 1 : 0);
     auto outside =
         creation.by_cluster ? outside_cause_of(reader_, creation.revision) : std::nullopt;
-    out_.cause = outside.value_or(creation);
-    bool certain = !runs && (problem_.finding.missing || !reader_.lacks_rights());
-    out_.certainty = certain ? Certainty::kRecorded : Certainty::kInferred;
-    out_.evidence = "It has never worked." + (runs ? " " + creation.evidence : "");
-    if (out_.cause->type == Change::Type::kCreated) repair_.undo = Repair::Undo::kRemoves;
+    Suspect one{.change = outside.value_or(creation), .strength = Strength::kSeparates};
+    one.change.evidence = "It has never worked." + (runs ? " " + creation.evidence : "");
+    one.proof = provable && !runs && (problem_.finding.missing || !reader_.lacks_rights());
+    one.heals = one.removes = one.change.type == Change::Type::kCreated;
+    one.by_hand = nobody_.by_hand;
+    finished_.insert(one.change.revision);
+    add(std::move(one));
+    return true;
+  }
+
+  // A release doesn't go on after its Job has failed.
+  bool suspect_failed_job() {
+    const bool is_job = problem_.workload.kind().builtin_resource() == "jobs";
+    const auto release = is_job ? release_of(reader_, *creation_) : std::nullopt;
+    if (!release) return false;
+    Suspect one{.change = *creation_, .strength = Strength::kDiffers, .heals = false};
+    one.hints = {Hint::kNewPodsFail};
+    // These are the differences from the Job of the release before, if there was one.
+    std::erase_if(one.change.fields, [](const inquiry::FieldChange& field) {
+      return !field.before || !field.path.starts_with("spec.template.spec");
+    });
+    one.change.evidence =
+        fmt::format("Release {} started this Job, which has never completed.", release->revision());
+    one.by_hand = fmt::format("read `kubus logs {}`, correct the fault, and release again",
+                              name_in(problem_.workload.key(), ""));
+    add(std::move(one));
     return true;
   }
 
   // If there has been no room for one more Pod since the old ones started, then any rollout stops.
-  bool blame_rollout() {
+  bool suspect_rollout() {
     if (!never_passed_ || !suspects_.empty() || !problem_.finding.working_pod ||
         problem_.workload.kind().builtin_resource() != "deployments")
       return false;
@@ -577,60 +615,66 @@ class Investigation {
       return change.revision < failing_since_ && starts_pods(change);
     });
     if (rollout == own_changes_.end() || rollout->revision <= baseline()) return false;
-    out_.cause = *rollout;
-    out_.certainty = Certainty::kInferred;
-    out_.evidence = "It started a rollout, and a new Pod has no room beside the old ones.";
-    repair_.undo = Repair::Undo::kHeals;
+    rollout->evidence = "It started a rollout, and a new Pod has no room beside the old ones.";
+    finished_.insert(rollout->revision);
+    add({.change = *rollout, .strength = Strength::kFits});
     return true;
   }
 
   // Names the places whose state the history doesn't have.
   void point_beyond_record(const Dependencies& around) {
     if (program_.has_unrecorded_inputs && !sees_execs(reader_))
-      out_.unchecked.emplace_back("exec, which needs `--audit-access on` and the right to audit");
+      nobody_.unchecked.emplace_back(
+          "exec, which needs `--audit-access on` and the right to audit");
     if (around.backends.empty() || !witness_ || witness_->failed == 0) return;
-    for (const ObjectKey& key : around.backends) note("The Pods depend on {}.", name(key));
-    repair_.by_hand = fmt::format("check the backend's state and data: `kubus logs {}`",
+    for (const ObjectKey& key : around.backends)
+      nobody_.notes.push_back(fmt::format("The Pods depend on {}.", name(key)));
+    nobody_.by_hand = fmt::format("check the backend's state and data: `kubus logs {}`",
                                   name_in(around.backends[0], ""));
+    nobody_.confirmation = fmt::format("First {}.", nobody_.by_hand);
   }
 
   // Tools put a checksum into the template for content that the reader may not see.
-  void suspect_annotations() {
+  void suspect_annotations(const Testimony& pods) {
     for (Change change : own_changes_) {
       std::erase_if(change.fields, [](const inquiry::FieldChange& field) {
         return !path_in_pod(field.path).starts_with("metadata.annotations") ||
                field.path.ends_with("/restartedAt]");
       });
-      if (!change.fields.empty() && (witness_ ? witness_->created : baseline()) < change.revision &&
-          change.revision < failing_since_)
-        add({std::move(change)});
+      if (change.fields.empty() || change.type != Change::Type::kChanged ||
+          change.revision <= (witness_ ? witness_->created : baseline()) ||
+          change.revision > failing_since_)
+        continue;
+      Suspect one{.change = std::move(change), .strength = Strength::kOpen};
+      pods.compare_pods(&one);
+      add(std::move(one));
     }
-    rank_suspects(&suspects_);
   }
 
-  void blame_nobody() {
-    if ((!witness_ || witness_->failed == 0) && (problem_.aspect & kRunning) != 0)
-      suspect_annotations();
-    if (all_cleared()) out_.certainty = Certainty::kNoChange;
+  void describe_no_change() {
+    std::vector<std::string>& notes = nobody_.notes;
     if (problem_.output_lost) {
-      out_.evidence =
+      nobody_.evidence =
           "Without the last output, which `kubus export --with-output` includes, nothing links a "
           "change to the failure.";
     } else if (!suspects_.empty()) {
-      out_.evidence = all_cleared() ? "Each recent change of its inputs has an alibi."
-                                    : "The evidence is too weak to blame a change.";
+      auto is_cleared = [](const Suspect& one) { return one.change.cleared; };
+      nobody_.evidence = std::ranges::all_of(suspects_, is_cleared)
+                             ? "Each recent change of its inputs has an alibi."
+                             : "The evidence is too weak to blame a change.";
     } else if (witness_ &&
                witness_->pod.uid() != (problem_.finding.pod ? problem_.finding.pod.uid() : "")) {
-      if (out_.certainty == Certainty::kNoChange && problem_.finding.pod)
-        note("The Pods have the same inputs as the last one that worked.");
+      if (!reader_.lacks_rights() && problem_.finding.pod)
+        notes.emplace_back("The Pods have the same inputs as the last one that worked.");
     } else if (witness_) {
-      note("The Pod worked before with the same inputs.");
+      notes.emplace_back("The Pod worked before with the same inputs.");
     } else if (creation_) {
-      note("It is as {} created it at {}.", bus::shown_name(creation_->author),
-           inquiry::short_time(creation_->time_ns, reader_.now_ns()));
+      notes.push_back(fmt::format("It is as {} created it at {}.",
+                                  bus::shown_name(creation_->author),
+                                  inquiry::short_time(creation_->time_ns, reader_.now_ns())));
     } else {
-      note("The history doesn't reach back to a time when it worked.");
-      out_.certainty = Certainty::kUnknown;
+      notes.emplace_back("The history doesn't reach back to a time when it worked.");
+      nobody_.saw_all = false;
     }
   }
 
@@ -643,16 +687,17 @@ class Investigation {
   std::optional<Change> creation_;
   uint64_t failing_since_ = 0;  // the creation of the failing Pod
   std::optional<Witness> witness_;
-  std::vector<Suspect> suspects_;
+  Evidence evidence_{.nobody = {.saw_all = true}};
+  std::vector<Suspect>& suspects_ = evidence_.suspects;
+  NoChange& nobody_ = evidence_.nobody;
+  std::set<uint64_t> finished_;              // the suspects that need no describe_repair()
   std::vector<Suspect> repaired_;            // the problem has outlasted their reversal
   std::optional<Suspect> later_;             // the first suspect that came after the problem
   std::map<uint64_t, Suspect> first_tries_;  // by the revision that repeats them
   Program program_;
   std::optional<NewContent> new_content_;
-  bool hidden_inputs_ = false;  // the reader may not read some
   bool still_refused_ = false;  // the repeated decision fails
   bool never_passed_ = false;   // it also fails without all changes since the witness
-  Repair repair_;
 };
 
 // Returns the deletion of the object's namespace or of an owner that was under way at `revision`.
@@ -687,18 +732,17 @@ std::optional<Change> enclosing_deletion(Reader& reader, const ObjectKey& key, u
 
 }  // namespace
 
-Repair find_cause(Reader& reader, const Case& problem, Explanation* out) {
+Evidence evidence_of_pods(Reader& reader, const Case& problem, Explanation* out) {
   if (problem.aspect != 0) return Investigation(reader, problem, out).run();
-  out->certainty = Certainty::kNoChange;
-  if (problem.finding.message == agents::kNoPodRange) return {};
   using enum diagnosis::Reason;
-  if (std::ranges::count(std::array{kNodeLost, kNodeNotReady, kNodeFull, kNodeCloned, kStoreFull},
-                         problem.finding.reason) > 0)
-    out->fault = Fault::kMachine;
-  return {};
+  const bool of_machine =
+      std::ranges::count(std::array{kNodeLost, kNodeNotReady, kNodeFull, kNodeCloned, kStoreFull},
+                         problem.finding.reason) > 0 &&
+      problem.finding.message != agents::kNoPodRange;
+  return {.nobody = {.saw_all = true, .fault = of_machine ? Fault::kMachine : Fault::kNone}};
 }
 
-void blame_pool(Reader& reader, const ObjectKey& claim, Explanation* out, Repair* repair) {
+void blame_pool(Reader& reader, const ObjectKey& claim, const std::string& ns, NoChange* out) {
   const Object object = reader.get(claim);
   if (!object) return;
   // The role `edit` may not read volumes.
@@ -707,9 +751,9 @@ void blame_pool(Reader& reader, const ObjectKey& claim, Explanation* out, Repair
         reader, {&schema::builtin_kind("", "persistentvolumes"), "", storage::volume_of(object)});
     if (!volume || !storage::is_pooled(*volume)) return;
   }
-  out->full_volume = "the pool of " + name_in(claim, out->subject.ns);
+  out->full_volume = "the pool of " + name_in(claim, ns);
   out->evidence = "No space is left. At its own limit, the claim would report an exceeded quota.";
-  repair->by_hand = "delete snapshots, or grow the pool with `kubus up --pool SIZE` on its machine";
+  out->by_hand = "delete snapshots, or grow the pool with `kubus up --pool SIZE` on its machine";
 }
 
 Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out) {

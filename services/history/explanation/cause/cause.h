@@ -1,4 +1,4 @@
-// Decides which change caused a problem or a deletion.
+// Gathers the evidence about Pods that don't work, and finds who deleted an object.
 #pragma once
 
 #include "services/history/explanation/record/suspects.h"
@@ -21,18 +21,37 @@ struct Repair {
   std::string by_hand;         // what to do instead of an undo
   std::string then;  // the command that must follow the undo, if it is about another workload
   std::optional<diagnosis::Finding> root;  // the problem of a dependency, which explains this one
-  bool is_over = false;  // the latest requests are good, although the Problem may be open
+  bool is_over = false;           // the latest requests are good, although the Problem may be open
+  std::vector<Suspect> suspects;  // those that remain candidates at the root
 };
 
-// Sets certainty, cause or fault, evidence, checked, trigger, others and notes, and corrects the
-// start of the problem.
-Repair find_cause(Reader& reader, const Case& problem, Explanation* out);
+// The answer if no release is blamed. Most members are those of Explanation.
+struct NoChange {
+  Hints hints;
+  bool saw_all = false;  // no change can have gone unnoticed
+  Fault fault = Fault::kNone;
+  std::string full_volume, local_fault, evidence;
+  std::vector<std::string> notes, unchecked, unchanged;
+  std::string by_hand;       // as in Repair
+  std::string confirmation;  // as in Guess, if there is a better one than that of the hints
+};
 
-// Sets the same for an object that is deleted or terminating.
+// All that speaks for and against each candidate. rank/verdict.h draws the conclusion.
+struct Evidence {
+  std::vector<Suspect> suspects;
+  NoChange nobody;
+  std::optional<diagnosis::Finding> root;  // these two are as in Repair
+  bool is_over = false;
+};
+
+// Also sets `checked`, and corrects the start of the problem.
+Evidence evidence_of_pods(Reader& reader, const Case& problem, Explanation* out);
+
+// Sets cause, certainty, evidence and notes for an object that is deleted or terminating.
 Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out);
 
 // For the error that a claim has no space left: blames its pool instead, if it is in one.
-void blame_pool(Reader& reader, const ObjectKey& claim, Explanation* out, Repair* repair);
+void blame_pool(Reader& reader, const ObjectKey& claim, const std::string& ns, NoChange* out);
 
 // Sets `way_back`. Without a cause, also sets `undo` and `advice` of the `others` without an alibi.
 // `problem`: null for a deletion.

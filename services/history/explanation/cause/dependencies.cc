@@ -11,6 +11,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
 #include "services/common/kinds/policy/confined.h"
+#include "services/history/explanation/place/call_graph.h"
 #include "services/history/explanation/place/named_peers.h"
 #include "services/history/explanation/record/acts.h"
 #include "services/history/explanation/record/changes.h"
@@ -88,11 +89,11 @@ class Trail {
         continue;
       if (seen_.size() == kMaxPeers || !seen_.insert(service.key()).second) continue;
       bool external = object_in(spec, "selector").empty();
-      bool direct = !clues_.address.empty() && (external || text_in(spec, "clusterIP") == "None");
+      // The address of a headless Service is that of a Pod.
       bool addressed =
           std::ranges::any_of(said, is_host) ||
-          (direct && (!external || endpoint_of(service).first == clues_.address) &&
-           ip::parse_address(clues_.address) && !mentions(configuration, clues_.address));
+          (!external && text_in(spec, "clusterIP") == "None" && ip::parse_address(clues_.address) &&
+           !mentions(configuration, clues_.address));
       out.push_back({service, addressed, external});
     }
     return out;
@@ -185,20 +186,6 @@ class Trail {
         fmt::format("kubernetes.io/service-name={}", service.name()), kMaxPeers, at);
   }
 
-  // Returns the first address and port behind a Service.
-  std::pair<std::string, int> endpoint_of(const Object& service) {
-    for (const Object& slice : slices_of(service)) {
-      json::object whole = json_of(slice);
-      const json::array &ports = array_in(whole, "ports"),
-                        &endpoints = array_in(whole, "endpoints");
-      if (ports.empty() || endpoints.empty() || array_in(endpoints[0], "addresses").empty())
-        continue;
-      return {bare_text(array_in(endpoints[0], "addresses")[0]),
-              static_cast<int>(number_in(ports[0], "port"))};
-    }
-    return {};
-  }
-
   // Returns how strongly a fault on the way to the peer explains the failure.
   Strength link_to(const Peer& peer, size_t hops) const {
     bool answered = clues_.symptom == Symptom::kRejected ||
@@ -217,9 +204,8 @@ class Trail {
     if (decide(service_check(reader_, key, caller.workload.key(), period_), link)) return;
     suspect_redirections(peer);
     if (peer.external) {
-      auto [address, port] = endpoint_of(peer.service);
       if (may_be_blocked())
-        decide(egress_check(reader_, caller.workload.key(), address, port, period_), link);
+        decide(egress_check(reader_, caller.workload.key(), "", 0, period_), link);
       return;
     }
     auto last = last_backend_of(reader_, key);
@@ -232,8 +218,8 @@ class Trail {
     auto finding = reader_.diagnose(backend ? backend.key() : key, true);
     bool in_time =
         finding && (peer.addressed || finding->start <= onset_ns_ / kSecond + kNoticeSeconds);
-    if (in_time && !finding->working_pod && (broke_ || link >= Strength::kDiffers) &&
-        !out_.failing) {
+    if (in_time && (peer.addressed || may_call(caller, key)) && !finding->working_pod &&
+        (broke_ || link >= Strength::kDiffers) && !out_.failing) {
       out_.failing = finding;
     } else if (backend) {
       Case inner{{}, backend, kCrash, problem_.clues};
@@ -246,6 +232,15 @@ class Trail {
       suspect_inputs(inner, peer);
       if (hops < kMaxHops && clues_.symptom != Symptom::kRejected) visit(inner, hops + 1);
     }
+  }
+
+  // A database's user is often called after the application, whose Service then looks like a peer.
+  bool may_call(const Case& caller, const ObjectKey& service) {
+    CallGraph graph(reader_, onset_ns_ / kSecond);
+    const Hops hops = graph.hops_from(caller.workload.key());
+    auto may_lead_there = [&](const Hop* hop) { return !hop->service || hop->service == service; };
+    return !broke_ || !graph.measures() || !graph.unchecked().empty() ||
+           std::ranges::any_of(hops, may_lead_there);
   }
 
   // A backend stays ready when its certificate expires.
@@ -264,14 +259,6 @@ class Trail {
     std::string configuration = configuration_of(reader_, holder);
     return std::ranges::any_of(hosts_,
                                [&](const auto& host) { return mentions(configuration, host); });
-  }
-
-  bool shares_claim(const Object& job) const {
-    if (!problem_.finding.pod) return false;
-    const auto own = named_of(problem_.finding.pod, "persistentvolumeclaims");
-    return std::ranges::any_of(named_of(job, "persistentvolumeclaims"), [&](const auto& one) {
-      return std::ranges::count(own, one.target, &references::Reference::target) > 0;
-    });
   }
 
   // Nothing measures the load on a peer, so its new clients are only candidates.
@@ -303,12 +290,7 @@ class Trail {
       bool reaches =
           shares_peer(place) || std::ranges::count(out_.backends, whole_of(reader_, place)) > 0;
       bool at_once = broke_ && act.time_ns >= onset_ns_ - kNoticeSeconds * kSecond;
-      Suspect one = reaches ? weigh_act(act, clues_, known, at_once) : Suspect{act};
-      if (!reaches && place.kind().builtin_resource() == "jobs" && shares_claim(place)) {
-        one.strength = Strength::kPlausible;
-        one.change.evidence = "It had access to a volume of the Pods before they failed.";
-      }
-      out_.acts.push_back(std::move(one));
+      out_.acts.push_back(reaches ? weigh_act(act, clues_, known, at_once) : Suspect{act});
     }
   }
 
@@ -369,8 +351,11 @@ class Trail {
       bool gone = change.type == Change::Type::kDeleted && !object;
       if (change.by_cluster) continue;
       if (change.fields.empty() && !gone) {
-        if (change.type == Change::Type::kCreated && peer.addressed)
-          out_.suspects.push_back({.change = std::move(change), .strength = Strength::kOpen});
+        if (change.type != Change::Type::kCreated || !peer.addressed) continue;
+        change.evidence = "The error has the address of this new Service.";
+        out_.suspects.push_back({.change = std::move(change),
+                                 .strength = Strength::kPlausible,
+                                 .hints = {Hint::kNewPodsFail}});
         continue;
       }
       change.evidence =
@@ -418,7 +403,9 @@ class Trail {
       if (one.strength == Strength::kDiffers && !(linked && broke_)) one.strength = Strength::kOpen;
       if (one.strength == Strength::kDiffers)
         one.change.evidence = "They worked until it got this change.";
-      one.change.evidence = fmt::format("The Pods call {}. {}", name(key), one.change.evidence);
+      one.change.evidence =
+          fmt::format("The Pods call {}.{}{}", name(key), one.change.evidence.empty() ? "" : " ",
+                      one.change.evidence);
       if (!one.mounted && serves && serves->started < one.change.revision)
         one.clear(fmt::format("The Pods of {} haven't read it.", name(key)));
       if (one.read_once && key.kind->group == "apps" &&
@@ -465,6 +452,14 @@ Program program_of(Reader& reader, const Case& problem, const Witness* witness) 
   constexpr size_t kMaxScanned = 32 << 10;
   // A Secret can hide the address of the peer that an error is about.
   bool has_error = problem.clues.size() > problem.finding.message.size();
+  // Most web addresses are links or the site's own name.
+  auto is_outside_server = [&](const std::string& host) {
+    return !has_phrase(host, kServiceDomain) && !has_phrase(out.configuration, "http://" + host) &&
+           !has_phrase(out.configuration, "https://" + host) &&
+           !numbers_after(out.configuration, host + ":").empty();
+  };
+  out.uses_outside_server = out.configuration.size() <= kMaxScanned &&
+                            std::ranges::any_of(addresses_in(out.configuration), is_outside_server);
   out.has_unrecorded_inputs = !unrecorded_mounts_of(problem.finding.pod).empty() ||
                               out.configuration.size() > kMaxScanned ||
                               (has_error && !named_of(holder, "secrets").empty()) ||

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/json/parse.hpp>
 
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
@@ -43,11 +42,6 @@ std::pair<size_t, size_t> changed_lines(const std::string& before, const std::st
   return {first, std::max(first, static_cast<size_t>(now.rend() - same))};
 }
 
-bool holds_json(const boost::json::value& setting) {
-  boost::system::error_code malformed;
-  return boost::json::parse(bare_text(setting), malformed).is_structured();
-}
-
 // Weighs one field of a change.
 class Scales {
  public:
@@ -63,10 +57,9 @@ class Scales {
         added_(lines_only_in(field.after, field.before)),
         removed_(lines_only_in(field.before, field.after)) {
     if (resource_ == "configmaps" || resource_ == "secrets") {
-      names_ = {std::string(last_name_of(field.path))};
-      add_variables();
+      name_ = last_name_of(field.path);
     } else if (size_t at = field.path.find(".env["); at != std::string::npos) {
-      names_ = {std::string(last_name_of(field.path.substr(0, field.path.find(']', at) + 1)))};
+      name_ = last_name_of(field.path.substr(0, field.path.find(']', at) + 1));
     }
   }
 
@@ -86,22 +79,9 @@ class Scales {
 
  private:
   bool in(std::string_view part) const { return has_phrase(plain_, part); }
-  bool is_setting() const { return !names_.empty(); }
+  bool is_setting() const { return !name_.empty(); }
   bool is_command() const { return in("ontainers.command") || in("ontainers.args"); }
   bool is_addition() const { return field_.after && removed_.empty(); }
-
-  // Adds the variables that get their value from the key.
-  void add_variables() {
-    for (const auto& container : containers_of(problem_.workload)) {
-      for (const auto& variable : array_in(container, "env")) {
-        for (const auto& source : object_in(variable, "valueFrom")) {
-          if (text_in(source.value(), "key") == names_.front() &&
-              text_in(source.value(), "name") == suspect_.change.object.name)
-            names_.push_back(string_in(variable, "name"));
-        }
-      }
-    }
-  }
 
   // Returns the word of `text` that the errors name most clearly. A word that is also in `other`
   // can have come from there.
@@ -112,7 +92,7 @@ class Scales {
     std::pair<Naming, std::string> out;
     std::set<std::string> words = words_of(text);
     std::vector<std::string> keys = keys_of_lines();
-    std::string key = !keys.empty() ? keys[0] : is_setting() ? names_.back() : "";
+    std::string key = !keys.empty() ? keys[0] : name_;
     for (const std::string& word : words_of(clues_.errors)) {
       if (!words.contains(word) || word == problem_.workload.name() ||
           word == problem_.workload.ns() ||
@@ -130,8 +110,12 @@ class Scales {
   }
 
   bool says_name(const std::string& name) const {
+    // Programs often call a setting by its variable's name in lower case.
+    const std::string lower = to_lower(name);
+    if (is_distinctive(lower) && mentions(clues_.errors, lower) && !clues_.routine.contains(lower))
+      return true;
     if (!mentions(clues_.errors, name) || clues_.routine.contains(name)) return false;
-    bool is_variable = name != to_lower(name);
+    bool is_variable = name != lower;
     return is_distinctive(name) || (is_variable && field_.before && !field_.after) ||
            ((is_variable || suspect_.of_backend) && is_quoted_in(clues_.errors, name));
   }
@@ -152,8 +136,8 @@ class Scales {
   size_t named_line() const {
     if (!suspect_.mounted || !is_setting() || !field_.before || !field_.after) return 0;
     auto [first, last] = changed_lines(bare_text(*field_.before), bare_text(*field_.after));
-    std::vector<size_t> lines = numbers_after(clues_.errors, names_.front() + ":");
-    if (lines.empty() && mentions(clues_.errors, names_.front()))
+    std::vector<size_t> lines = numbers_after(clues_.errors, name_ + ":");
+    if (lines.empty() && mentions(clues_.errors, name_))
       lines = numbers_after(clues_.errors, "line ");
     bool fits = !lines.empty() && first <= lines.back() && lines.back() <= last + 1;
     return fits ? lines.back() : 0;
@@ -174,9 +158,7 @@ class Scales {
     if (size_t line = named_line(); line != 0)
       return {Strength::kValueNamed,
               fmt::format("The error names line {}, where it changed the file.", line)};
-    for (const std::string& name : names_) {
-      if (says_name(name)) return names(Strength::kNamed, "its key", name);
-    }
+    if (is_setting() && says_name(name_)) return names(Strength::kNamed, "its key", name_);
     if (naming == Naming::kLoose) return names(Strength::kFits, "its new value", word);
     std::tie(naming, word) = named_in(removed_, added_ + "\n" + program_.configuration);
     return naming == Naming::kExact ? names(Strength::kNamed, "what it removed", word) : Weight();
@@ -193,11 +175,8 @@ class Scales {
         return {Strength::kFits,
                 fmt::format("It removed {}, which the failing probe requests.", target)};
     }
-    if (is_setting() && names_.front().ends_with(".json") && clues_.symptom == Symptom::kOther &&
-        field_.before && field_.after && holds_json(*field_.before) && !holds_json(*field_.after))
-      return fits("The file was valid JSON before, and no longer is.");
     if (clues_.of_loading && (in("ontainers.image") || in("volumeMounts") || in("workingDir") ||
-                              (is_setting() && names_.back().ends_with("PATH"))))
+                              (is_setting() && name_.ends_with("PATH"))))
       return fits("It changed the code or its place, and new Pods can't load it.");
     constexpr const char* kNoRight[] = {"permission denied", "read-only file", "not permitted"};
     if ((in("securityContext") || in("readOnly") || in("Mode")) && has_any(clues_.errors, kNoRight))
@@ -225,10 +204,6 @@ class Scales {
       auto before = Quantity::parse(removed_), after = Quantity::parse(added_);
       return before && after && *before < *after ? Strength::kDiffers : Strength::kOpen;
     }
-    // Old Pods survive many faults of peers and files that only a start meets.
-    if (program_.has_unrecorded_inputs && problem_.aspect != kMemory && !clues_.of_bug &&
-        (clues_.has_output || !is_command()))
-      return is_setting() ? Strength::kOpen : Strength::kPlausible;
     // A program that explains its failure would name a setting that it objects to.
     bool may_explain = clues_.has_output || problem_.aspect == kProbe;
     if (is_setting() && (is_addition() || may_explain)) return Strength::kOpen;
@@ -246,12 +221,7 @@ class Scales {
                                       : mentions(message, to_lower(phrase::kLiveness)) ||
                                             mentions(message, to_lower(phrase::kStartup));
     if (!fails) return {};
-    if (in("Seconds") || in("Threshold")) {
-      bool stricter =
-          !field_.before || !field_.after || Quantity::parse(added_) < Quantity::parse(removed_);
-      bool matters = in("timeout") ? clues_.late : !in("readinessProbe");
-      return {stricter && matters ? Strength::kDiffers : Strength::kNone};
-    }
+    if (in("Seconds") || in("Threshold")) return {Strength::kOpen};
     return {Strength::kFits, "It changed the probe that fails."};
   }
 
@@ -261,7 +231,8 @@ class Scales {
     if (name == "memory" && (problem_.aspect == kMemory || killed))
       return {Strength::kFits,
               "It set a lower memory limit, and the container runs out of memory."};
-    if (name == "memory" || (name == "cpu" && clues_.late)) return {Strength::kOpen};
+    if (name == "memory" || (name == "cpu" && (clues_.late || problem_.aspect == kProbe)))
+      return {Strength::kOpen};
     return name == "ephemeral-storage" ? by_name() : Weight();
   }
 
@@ -296,7 +267,7 @@ class Scales {
     const diagnosis::Finding& finding = problem_.finding;
     if (finding.missing) {
       bool is_target = suspect_.change.object == *finding.missing;
-      if (is_target && is_setting() && names_.front() == finding.missing_key)
+      if (is_target && is_setting() && name_ == finding.missing_key)
         return {Strength::kValueNamed, "It removed the key that is missing."};
       bool asks =
           !added_.empty() && (added_ == finding.missing->name || added_ == finding.missing_key);
@@ -337,7 +308,7 @@ class Scales {
   const inquiry::FieldChange& field_;
   std::string_view resource_;
   std::string plain_, added_, removed_;
-  std::vector<std::string> names_;  // of a setting: its key, and the variables that have its value
+  std::string name_;  // of a setting: its key or variable
 };
 
 // Weighs a deletion, or a change whose fields the history doesn't show.

@@ -14,7 +14,8 @@ struct Program {
   std::string configuration, earlier;
   // It has files that outlive it, or may talk to others. The history shows no changes of either.
   bool has_unrecorded_inputs = false;
-  bool peer_is_inside = false;  // the inputs of the peer that it fails at are on record
+  bool uses_outside_server = false;  // its settings name one, other than by a web address
+  bool peer_is_inside = false;       // the inputs of the peer that it fails at are on record
 };
 
 // Sets the suspect's strength and evidence, and puts the field that they are about first. For

@@ -86,6 +86,14 @@ TEST(Clues, KeepTheLinesThatContinueAnError) {
   EXPECT_EQ(failure_lines("10.0.0.1 - - [28/Dec/2026] \"GET /errors HTTP/1.1\" 503 -\n"), "");
 }
 
+TEST(Clues, SkipTheClosingWordsOfASupervisor) {
+  EXPECT_EQ(last_error_in("OperationalError: no such role\n[ERROR] Worker exited with code 3\n"
+                          "[ERROR] Shutting down: Master\n[ERROR] Worker failed to boot.\n"),
+            "OperationalError: no such role");
+  EXPECT_EQ(last_error_in("up\n[ERROR] Worker failed to boot.\n"),
+            "[ERROR] Worker failed to boot.");
+}
+
 TEST(Clues, ReadTheStatusOfAnAnswerAndNoOtherNumber) {
   EXPECT_EQ(symptom_in("curl: (22) The requested URL returned error: 401"), Symptom::kRejected);
   EXPECT_EQ(symptom_in("502 Server Error for url"), Symptom::kBadAnswer);

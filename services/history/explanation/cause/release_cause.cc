@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "schemas/bus/event_generated.h"
+#include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/storage/snapshots.h"
-#include "services/history/explanation/record/changes.h"
+#include "services/history/explanation/onset/timing.h"
 #include "services/history/inquiry/object_reads.h"
 #include "services/history/inquiry/people.h"
 #include "services/history/releases/listing.h"
@@ -15,20 +17,8 @@
 namespace kubus::explanation {
 namespace {
 
-// Returns nullopt for a Job that somebody has started by itself.
-std::optional<releases::Command> release_of(Reader& reader, const Change& job) {
-  constexpr size_t kReach = 100;
-  auto window = releases::read_window(reader, job.object.ns, job.revision, kReach, false);
-  if (!window) return std::nullopt;
-  auto of_workload = [](const kit::EventView& change) { return change.kind()->group == "apps"; };
-  for (const releases::Command& command : window->commands) {
-    bool has_stages = command.tool == releases::Tool::kCompose || keeps_own_record(command.tool);
-    if (command.includes(job.revision) &&
-        (has_stages || std::ranges::any_of(command.changes, of_workload)))
-      return command;
-  }
-  return std::nullopt;
-}
+constexpr const char* kNoSnapshotAdvice =
+    "It leaves the data migrated, and no snapshot precedes the release: restore a backup.";
 
 // What has become of a release, and of the data that its Job has changed.
 struct Aftermath {
@@ -36,7 +26,8 @@ struct Aftermath {
   uint64_t release = 0;
   std::optional<Change> undo = {};
   Data data = Data::kNoSnapshot;
-  Object revert = Object();  // the newest VolumeRevert, if the data has returned
+  std::string snapshots = {};  // their names
+  Object revert = Object();    // the newest VolumeRevert, if the data has returned
 };
 
 // A missing right to snapshots hides no change, so the Reader must not record it.
@@ -68,7 +59,8 @@ Aftermath aftermath_of(Reader& reader, const std::string& ns, const releases::Co
       return revert.snapshot == snapshot.name() && revert.phase != snapshots::RevertPhase::kFailed;
     };
     out.data = Aftermath::Data::kCanReturn;
-    if (!out.undo) break;
+    out.snapshots += fmt::format("{}{}", out.snapshots.empty() ? "" : ", ", snapshot.name());
+    if (!out.undo) continue;
     for (const Object& revert : list_if_permitted(reader, snapshots::revert_kind(), ns)) {
       if (!returns_to_it(revert)) continue;
       out.data = Aftermath::Data::kReturned;
@@ -83,15 +75,16 @@ std::optional<Aftermath> migration_with(Reader& reader, const Change& change) {
   if (change.revision == 0 || change.object.ns.empty()) return std::nullopt;
   const auto release = release_of(reader, change);
   auto of_job = [](const kit::EventView& one) { return one.builtin_resource() == "jobs"; };
-  if (!release || std::ranges::none_of(release->changes, of_job)) return std::nullopt;
+  if (!release || (!change.migrates && std::ranges::none_of(release->changes, of_job)))
+    return std::nullopt;
   return aftermath_of(reader, change.object.ns, *release);
 }
 
 std::string data_advice(const Aftermath& state) {
   if (state.data == Aftermath::Data::kReturned)
     return fmt::format("release {} was undone with its data", state.release);
-  return fmt::format("`kubus undo {} --with-data` also reverts what the Job did to the data.",
-                     state.release);
+  return fmt::format("`kubus undo {} --with-data` also returns the data to the snapshot {}.",
+                     state.release, state.snapshots);
 }
 
 // Returns the starts of the last intervals with a bad and with a good request.
@@ -139,6 +132,7 @@ bool report_returned_data(Reader& reader, Change suspect, const Aftermath& state
     out->reversal = start;
   }
   out->certainty = Certainty::kInferred;
+  out->guess.reset();
   out->local_fault.clear();
   out->summary = impact_of(*traffic.rise, true);
   out->remaining = fmt::format("Release {} was undone with its data at {}", state.release,
@@ -156,39 +150,38 @@ bool report_returned_data(Reader& reader, Change suspect, const Aftermath& state
   return true;
 }
 
-bool made_all_candidates(const releases::Command& release, const Explanation& answer) {
-  return std::ranges::all_of(answer.others, [&](const Change& other) {
-    return other.cleared || release.includes(other.revision);
-  });
-}
-
-void blame_for_failed_job(Reader& reader, const ObjectKey& job, Explanation* out, Repair* repair) {
-  std::vector<Change> changes = changes_of(reader, job);
-  auto created = std::ranges::find(changes, Change::Type::kCreated, &Change::type);
-  if (created == changes.end() || created->by_cluster) return;
-  auto release = release_of(reader, *created);
-  if (!release || !made_all_candidates(*release, *out)) return;
-  // These are the differences from the Job of the release before, if there was one.
-  std::erase_if(created->fields, [](const inquiry::FieldChange& field) {
-    return !field.before || !field.path.starts_with("spec.template.spec");
-  });
-  out->cause = *created;
-  out->certainty = Certainty::kInferred;
-  out->evidence =
-      fmt::format("Release {} started this Job, which has never completed.", release->revision());
-  out->notes.clear();
-  repair->by_hand =
-      fmt::format("read `kubus logs {}`, correct the fault, and release again", name_in(job, ""));
-}
-
-bool stops_first(const Object& workload) {
-  if (!workload) return false;
-  boost::json::object spec = object_in(json_of(workload), "spec");
-  if (workload.kind().builtin_resource() == "statefulsets") return number_in(spec, "replicas") == 1;
-  return text_in(object_in(spec, "strategy"), "type") == "Recreate";
+// A backend that leaks memory looks well between its crashes. `last`: of the bad requests.
+void note_crash_on(Reader& reader, const RequestPath& path, int64_t last, Explanation* out) {
+  constexpr int64_t kNoticeSeconds = 10;
+  for (const Tier& tier : path.tiers) {
+    if (tier.sample() == nullptr) continue;
+    const boost::json::object status = object_in(json_of(tier.sample()->pod), "status");
+    for (const auto& container : array_in(status, "containerStatuses")) {
+      const boost::json::object& end = object_in(object_in(container, "lastState"), "terminated");
+      const int64_t time = codec::parse_time(text_in(end, "finishedAt")).value_or(0);
+      if (time + kNoticeSeconds < path.rise.start || time > last + kNoticeSeconds) continue;
+      out->place = tier.workload;
+      out->measured.push_back(fmt::format(
+          "The last 5xx came when a container of {} ended at {} ({}).",
+          name_in(tier.workload, out->subject.ns),
+          inquiry::short_time(time * kSecond, reader.now_ns()), text_in(end, "reason")));
+      if (out->summary == "No problem")
+        out->summary = fmt::format("Its state is sound, but requests failed when {} crashed",
+                                   name_in(tier.workload, out->subject.ns));
+      return;
+    }
+  }
 }
 
 }  // namespace
+
+std::optional<releases::Command> release_of(Reader& reader, const Change& job) {
+  auto command = job.by_cluster ? std::nullopt : command_of(reader, job);
+  if (!command) return std::nullopt;
+  auto of_workload = [](const kit::EventView& change) { return change.kind()->group == "apps"; };
+  bool has_stages = command->tool == releases::Tool::kCompose || keeps_own_record(command->tool);
+  return has_stages || std::ranges::any_of(command->changes, of_workload) ? command : std::nullopt;
+}
 
 std::optional<Change> release_behind_gap(Reader& reader, const RequestPath& path,
                                          const Traffic& traffic) {
@@ -235,49 +228,15 @@ void note_past_gap(Reader& reader, const Object& object, Explanation* out) {
   }
   if (last == 0 || last < reader.now_ns() / kSecond - kLatelySeconds) return;
   traffic.rise = requests::rise_at(traffic.figures, requests::Signal::kErrors, start, {});
-  auto change = release_behind_gap(reader, path_of(reader, object, traffic), traffic);
-  if (!change) return;
+  CallGraph graph(reader, start);
+  const RequestPath path = path_of(reader, object, traffic, {.graph = &graph});
+  auto change = release_behind_gap(reader, path, traffic);
+  if (!change) return note_crash_on(reader, path, last, out);
   std::string commit = change->commit.short_text();
   out->measured.push_back(
       fmt::format("The last 5xx came while a release stopped the old Pods first: {}{}{}.",
                   short_text(*change, out->subject.ns, reader.now_ns()),
                   commit.empty() ? "" : ", commit ", commit));
-}
-
-void blame_release(Reader& reader, const Case& problem, Explanation* out, Repair* repair) {
-  constexpr int64_t kSoon = 120 * kSecond;
-  if (repair->root || out->fault != Fault::kNone) return;
-  bool may_blame = !out->cause && !reader.lacks_rights();
-  if (problem.workload.kind().builtin_resource() == "jobs") {
-    if (may_blame) blame_for_failed_job(reader, problem.workload.key(), out, repair);
-    return;
-  }
-  auto job = std::ranges::find_if(
-      out->others, [](const Change& other) { return other.act && other.revision != 0; });
-  if (job == out->others.end()) return;
-  auto release = release_of(reader, *job);
-  if (!release) return;
-  const Aftermath state = aftermath_of(reader, job->object.ns, *release);
-  job->evidence = fmt::format("It is part of release {}.", state.release);
-  if (state.data == Aftermath::Data::kNoSnapshot) job->evidence += " No undo reverts what it did.";
-  // Nothing is left of the release that could explain a failure of the present.
-  if (state.data == Aftermath::Data::kReturned && !repair->is_over) return;
-  if (!may_blame || !made_all_candidates(*release, *out)) return;
-  auto blamed = std::ranges::find_if(
-      out->others, [](const Change& other) { return !other.cleared && !other.act; });
-  if (blamed == out->others.end()) blamed = job;
-  if (out->since_ns > blamed->time_ns + kSoon) return;
-  out->cause = *blamed;
-  out->certainty = Certainty::kInferred;
-  out->evidence = fmt::format("It began with release {}, which ran {}. {}", release->revision(),
-                              name_in(job->object, out->subject.ns),
-                              blamed == job ? "No other change is a candidate."
-                                            : "Either this change or the Job can be at fault.");
-  // The earlier code may fail with the migrated data too, so no undo is promised to help.
-  repair->by_hand = fmt::format(
-      "check what the Job did to the data; `kubus releases {}` shows how to revert the rest",
-      release->revision());
-  out->others.erase(blamed);
 }
 
 void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out) {
@@ -292,7 +251,7 @@ void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out)
     return;
   }
   // Most answers need no search for the release.
-  if (!repair.is_over &&
+  if (!repair.is_over && !out->cause->migrates &&
       list_if_permitted(reader, snapshots::kind(), out->cause->object.ns).empty())
     return;
   const auto state = migration_with(reader, *out->cause);
@@ -307,6 +266,8 @@ void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out)
     advice = data_advice(*state);
     return;
   }
+  if (out->cause->migrates && state->data == kNoSnapshot && !state->undo)
+    advice.insert(0, advice.empty() ? kNoSnapshotAdvice : std::string(kNoSnapshotAdvice) + " ");
   if (state->data != kCanReturn) return;
   // The command comes first, because a long advice is cut.
   if (!advice.empty()) advice.insert(0, out->way_back.undo == 0 ? " Otherwise, " : " ");

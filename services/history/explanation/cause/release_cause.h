@@ -1,14 +1,14 @@
-// Treats a release as one suspect, together with its Jobs.
+// What a release does beyond its fields: it can migrate data, and stop the old Pods first.
 #pragma once
 
 #include "services/history/explanation/cause/cause.h"
 #include "services/history/explanation/place/request_path.h"
+#include "services/history/explanation/record/changes.h"
 
 namespace kubus::explanation {
 
-// If no cause is known, blames the release that started the failed Job, or the release that has
-// run a Job and made all other candidates. Otherwise only marks the Jobs of the cause's release.
-void blame_release(Reader& reader, const Case& problem, Explanation* out, Repair* repair);
+// Returns nullopt for a Job that somebody has started by itself.
+std::optional<releases::Command> release_of(Reader& reader, const Change& job);
 
 // Follows find_way_back(), for releases that ran a Job. Names the command that reverts their data,
 // or reports that they were undone.
@@ -18,7 +18,8 @@ void advise_on_migration(Reader& reader, const Repair& repair, Explanation* out)
 // Pod was ready, or if that Pod is still starting.
 std::optional<Change> release_behind_gap(Reader& reader, const RequestPath& path,
                                          const Traffic& traffic);
-// For an object without a problem: names such a change if it explains the recent errors.
+// For an object without a problem: names such a change, or a backend's crash, if it explains the
+// recent errors.
 void note_past_gap(Reader& reader, const Object& object, Explanation* out);
 
 }  // namespace kubus::explanation

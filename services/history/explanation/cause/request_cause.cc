@@ -11,7 +11,6 @@
 #include "services/common/kinds/requests/names.h"
 #include "services/history/explanation/cause/call_evidence.h"
 #include "services/history/explanation/cause/release_cause.h"
-#include "services/history/explanation/cause/verdict.h"
 #include "services/history/explanation/onset/timing.h"
 #include "services/history/explanation/place/named_peers.h"
 #include "services/history/explanation/record/acts.h"
@@ -46,13 +45,6 @@ std::string named_by(const std::string& text, const std::string& usual,
   return is_path && text.find(after) != text.npos && usual.find(after) == usual.npos ? after : "";
 }
 
-bool only_restarts(const Change& change) {
-  return change.type == Change::Type::kChanged &&
-         std::ranges::all_of(change.fields, [](const inquiry::FieldChange& field) {
-           return path_in_pod(field.path).starts_with("metadata.annotations");
-         });
-}
-
 bool takes_back(const Change& later, const Change& change) {
   if (later.object != change.object || later.revision <= change.revision || change.fields.empty())
     return false;
@@ -63,8 +55,6 @@ bool takes_back(const Change& later, const Change& change) {
            (field.before || field.after || later.by_undo);
   });
 }
-
-constexpr const char* kNoRepair = "none is needed if requests stay good";
 
 class RequestInquiry {
  public:
@@ -78,7 +68,7 @@ class RequestInquiry {
         subject_(leads.calls.empty() ? problem.workload : Object()),
         leads_(std::move(leads)) {}
 
-  Repair run() {
+  Evidence run() && {
     find_place();
     describe();
     std::vector<ObjectKey> inputs;
@@ -87,17 +77,17 @@ class RequestInquiry {
     for (Suspect& one : suspects_) weigh(&one);
     if (path_.measured)
       weigh_by_calls(reader_, *leads_.graph, path_, clues_at_ends(), &suspects_, &out_);
-    const Strength best = rank_suspects(&suspects_);
+    const Strength best = strongest_of(suspects_);
     if (best < (path_.measured ? Strength::kFits : Strength::kSeparates))
-      repair_.root = failing_backend();
-    if (repair_.root && note_fresh_revert(*repair_.root)) repair_.root.reset();
-    if (repair_.root && !path_.measured) return repair_;
-    conclude(best);
-    if (!out_.cause) withhold_undos();
-    constexpr size_t kMaxListed = 8;
-    for (size_t i = out_.cause ? 1 : 0; i < std::min(suspects_.size(), kMaxListed); ++i)
-      out_.others.push_back(suspects_[i].change);
-    return repair_;
+      evidence_.root = failing_backend();
+    if (evidence_.root && note_fresh_revert(*evidence_.root)) evidence_.root.reset();
+    if (evidence_.root && !path_.measured) return {.root = evidence_.root};
+    evidence_.is_over = seems_over_ || (!rise_.lasts && rise_.after.total() > 0);
+    if (best >= Strength::kSeparates || !report_volume()) describe_no_change(best);
+    find_doubts();
+    for (Suspect& one : suspects_) describe_repair(&one);
+    if (subject_ && traffic_.oddity == Traffic::Oddity::kNone) suspect_gap();
+    return std::move(evidence_);
   }
 
  private:
@@ -196,8 +186,15 @@ class RequestInquiry {
     if (!subject_ || rise_.bad_of(rise_.after) == 0) return;
     crowded_ = note_load(traffic_, rise_.start, &out_);
     if (out_.subject != problem_.finding.subject) return;
-    out_.summary = impact_of(rise_);
     out_.since_ns = traffic_.rise->start * kSecond;
+    if (traffic_.oddity != Traffic::Oddity::kNone) {
+      const bool is_silent = traffic_.oddity == Traffic::Oddity::kSilence;
+      out_.summary = is_silent ? "Its requests hang" : oddity_text(reader_, traffic_);
+      if (is_silent && path_.calls.empty() && leads_.errors.empty())
+        out_.summary += ", or no longer come";
+      return;
+    }
+    out_.summary = impact_of(rise_);
     if (rise_.before.total() > 0)
       out_.remaining = "Before, it was " + requests::percent_text(rise_.share_in(rise_.before));
     if (auto limit = traffic_.limits.of(rise_.signal).share)
@@ -236,21 +233,6 @@ class RequestInquiry {
   bool is_overloaded() const {
     return crowded_ && (rise_.signal == requests::Signal::kLatency ||
                         rise_.after.last_error > 500 || path_.is_slow());
-  }
-
-  // These undos can pass their dry run, but would revert a repair or a later release.
-  void withhold_undos() {
-    for (Suspect& one : suspects_) {
-      if (one.change.cleared) continue;
-      bool repairs = one.change.by_undo;
-      for (const Suspect& other : suspects_) {
-        repairs |= takes_back(one.change, other.change);
-        if (takes_back(other.change, one.change))
-          one.change.advice = bus::shown_name(other.change.author) + " has reverted it";
-      }
-      if (repairs && one.change.advice.empty())
-        one.change.advice = "it is a revert: an undo would bring back what was rejected";
-    }
   }
 
   void read_logs() {
@@ -309,7 +291,7 @@ class RequestInquiry {
   void weigh(Suspect* one) {
     if (one->change.act) return weigh_command(one);
     if (one->strength >= Strength::kDiffers && only_restarts(one->change)) {
-      one->strength = Strength::kPlausible;
+      one->strength = Strength::kOpen;
       one->change.evidence = "It began with this restart, which has changed nothing on record.";
     }
     // Users and databases are often called after the workload or its namespace.
@@ -411,149 +393,126 @@ class RequestInquiry {
     return "";
   }
 
-  // Returns why the first suspect can't be blamed.
-  std::optional<std::string> doubt() {
+  void find_doubts() {
     constexpr int64_t kMaxGapSeconds = 90;
-    const Suspect& first = suspects_[0];
-    if (auto doubt = doubt_about(reader_, suspects_, first.strength, reader_.lacks_rights()))
-      return doubt;
-    if (first.strength >= Strength::kSeparates) return std::nullopt;
-    if (rise_.latest - rise_.earliest > kMaxGapSeconds)
-      return "There were too few requests to tell when it began.";
-    if (is_overloaded()) return "The load rose at the same time.";
-    if (first.strength >= Strength::kFits) return std::nullopt;
-    // The lives of crashing Pods date their inputs better than their few calls do.
-    if (problem_.aspect != 0) return "The evidence is too weak to blame a change.";
-    if (std::any_of(suspects_.begin() + 1, suspects_.end(), [&](const Suspect& other) {
-          return other.quoted ||
-                 (other.change.act && other.change.time_ns >= rise_.earliest * kSecond);
-        }))
-      return "Something else that happened then can be the cause too.";
-    bool guards_access = first.change.object.kind->confidential ||
-                         first.change.object.kind->builtin_resource() == "networkpolicies";
-    if (std::string peer = outside_peer(); !peer.empty() && !guards_access)
-      return fmt::format("The error is about {}, which no change names.", peer);
-    return std::nullopt;
+    if (reader_.lacks_rights()) nobody_.hints.insert(Hint::kHiddenInputs);
+    if (rise_.latest - rise_.earliest > kMaxGapSeconds) nobody_.hints.insert(Hint::kFewRequests);
+    if (is_overloaded()) nobody_.hints.insert(Hint::kLoadRose);
+    auto guards_access = [](const Suspect& one) {
+      const schema::KindInfo& kind = *one.change.object.kind;
+      return one.strength >= Strength::kDiffers &&
+             (kind.confidential || kind.builtin_resource() == "networkpolicies");
+    };
+    if (!outside_peer().empty() && std::ranges::none_of(suspects_, guards_access))
+      nobody_.hints.insert(Hint::kOutsidePeer);
   }
 
-  bool blame_volume() {
+  bool report_volume() {
     const Tier* tier = path_.place ? path_.tier_of(*path_.place) : deepest_;
     if (tier == nullptr || tier->sample() == nullptr) return false;
     const Object& pod = tier->sample()->pod;
-    const bool reported = deepest_ != nullptr && clues_in(error_of(deepest_->workload)).no_space;
-    const bool has_lead = !suspects_.empty() && suspects_[0].strength >= Strength::kDiffers;
+    const Clues clues = deepest_ != nullptr ? clues_in(error_of(deepest_->workload)) : Clues();
+    const bool reported = clues.no_space;
+    const bool has_lead = strongest_of(suspects_) >= Strength::kDiffers;
     if (!reported && (has_lead || !has_full_volume(reader_, pod, rise_.start))) return false;
     std::set<std::string> claims;
     for (const auto& [mount, claim] : unrecorded_mounts_of(pod)) claims.insert(claim);
     claims.erase("");
-    out_.fault = Fault::kMachine;
-    out_.full_volume = "a volume of " + name(tier->workload);
-    repair_.by_hand = "free space on that volume, or make it larger";
+    nobody_.fault = Fault::kMachine;
+    nobody_.full_volume = "a volume of " + name(tier->workload);
+    nobody_.by_hand = "free space on that volume, or make it larger";
     if (claims.size() != 1) return true;
     const ObjectKey claim{&schema::builtin_kind("", "persistentvolumeclaims"), tier->workload.ns,
                           *claims.begin()};
-    out_.full_volume = name(claim);
-    if (reported) blame_pool(reader_, claim, &out_, &repair_);
+    nobody_.full_volume = name(claim);
+    if (reported && !clues.over_quota) blame_pool(reader_, claim, out_.subject.ns, &nobody_);
     return true;
   }
 
-  bool blame_gap() {
-    out_.cause = release_behind_gap(reader_, path_, traffic_);
-    if (!out_.cause) return false;
-    std::erase_if(suspects_,
-                  [&](const Suspect& one) { return one.change.revision == out_.cause->revision; });
-    suspects_.insert(suspects_.begin(), {*out_.cause});
-    out_.certainty = Certainty::kInferred;
-    out_.evidence =
+  void suspect_gap() {
+    auto release = release_behind_gap(reader_, path_, traffic_);
+    if (!release) return;
+    release->evidence =
         "This release stopped the old Pods first, so requests fail until a new Pod is ready.";
-    repair_.by_hand = "none is needed if the new Pods answer well";
-    return true;
+    add_suspect({.change = *std::move(release),
+                 .strength = Strength::kProven,
+                 .heals = false,
+                 .by_hand = "none is needed if the new Pods answer well"},
+                &suspects_);
+    nobody_.fault = Fault::kNone;
   }
 
-  void conclude(Strength best) {
-    if (subject_ && blame_gap()) return;
-    if (best < Strength::kSeparates && blame_volume()) return;
+  void describe_no_change(Strength best) {
     std::optional<ObjectKey> to_read = path_.place;
     if (!to_read && deepest_ != nullptr) to_read = deepest_->workload;
     if (!to_read && !path_.tiers.empty()) to_read = path_.tiers[0].workload;
     if (to_read)
-      repair_.by_hand = fmt::format("none is known; read `kubus logs {}`", name_in(*to_read, ""));
+      nobody_.by_hand = fmt::format("none is known; read `kubus logs {}`", name_in(*to_read, ""));
     // A change together with a new error is a better lead than the load.
     if (best == Strength::kNone ? crowded_ : is_overloaded() && leads_.errors.empty())
-      repair_.by_hand = "add Pods, or reduce the load";
-    if (best < Strength::kDiffers) blame_nobody(best);
-    repair_.is_over = seems_over_ || (!rise_.lasts && rise_.after.total() > 0);
-    if (repair_.is_over) repair_.by_hand = kNoRepair;
-    if (best < Strength::kDiffers) return;
-    if (auto reason = doubt()) {
-      out_.evidence = *reason;
-      return;
-    }
-    const Suspect& first = suspects_[0];
-    out_.cause = first.change;
-    out_.evidence = first.change.evidence;
-    out_.certainty = best >= Strength::kSeparates ? Certainty::kRecorded : Certainty::kInferred;
-    choose_repair(first);
+      nobody_.by_hand = "add Pods, or reduce the load";
+    nobody_.evidence = "No change on the path of these requests explains why they turned bad then.";
+    if (rise_.earliest == 0) nobody_.evidence = "No figures show a time when it worked.";
+    if (!sees_execs(reader_))
+      nobody_.unchecked.emplace_back(
+          "exec, which needs `--audit-access on` and the right to audit");
+    // What keeps requests from any Pod can lie in objects that aren't on the path.
+    const bool saw_all = nobody_.saw_all = (path_.complete || path_.measured) &&
+                                           path_.reaches_pods && !path_.tiers.empty() &&
+                                           !reader_.lacks_rights() && rise_.earliest != 0;
+    if (path_.measured) describe_fault_at_place(saw_all && best == Strength::kNone);
+    if (best < Strength::kDiffers) report_outside_peer();
+    if (evidence_.is_over) nobody_.by_hand = "none is needed if requests stay good";
   }
 
-  void blame_nobody(Strength best) {
-    out_.evidence = "No change on the path of these requests explains why they turned bad then.";
-    if (rise_.earliest == 0) out_.evidence = "No figures show a time when it worked.";
-    if (!sees_execs(reader_))
-      out_.unchecked.emplace_back("exec, which needs `--audit-access on` and the right to audit");
-    // What keeps requests from any Pod can lie in objects that aren't on the path.
-    const bool saw_all = (path_.complete || path_.measured) && path_.reaches_pods &&
-                         !path_.tiers.empty() && !reader_.lacks_rights() && rise_.earliest != 0;
-    if (saw_all &&
-        std::ranges::all_of(suspects_, [](const Suspect& one) { return one.change.cleared; }))
-      out_.certainty = Certainty::kNoChange;
-    if (path_.measured) blame_place(saw_all && best == Strength::kNone);
+  void report_outside_peer() {
     std::string peer = outside_peer();
     if (const Hop* call = path_.last_call(); call != nullptr &&
                                              call->peer.type == calls::PeerType::kAddress &&
                                              leads_.graph->hides_services()) {
-      out_.unchecked.push_back(fmt::format(
+      nobody_.unchecked.push_back(fmt::format(
           "whether {} is a Service of another namespace, which you may not list", call->peer.name));
       if (peer == call->peer.name) return;
     }
     if (peer.empty()) return;
-    out_.evidence += fmt::format(" The error is about {}.", peer);
-    if (!saw_all || std::ranges::any_of(suspects_, &Suspect::quoted)) return;
-    out_.fault = Fault::kOutside;
-    repair_.by_hand = "check that peer, and the network that leads to it";
+    nobody_.evidence += fmt::format(" The error is about {}.", peer);
+    if (!nobody_.saw_all || std::ranges::any_of(suspects_, &Suspect::quoted)) return;
+    nobody_.fault = Fault::kOutside;
+    nobody_.by_hand = "check that peer, and the network that leads to it";
   }
 
   // Without a change to blame, the place and its measurement are the answer.
-  void blame_place(bool unchanged) {
+  void describe_fault_at_place(bool unchanged) {
     using enum calls::Failure;
     const Hop* call = path_.last_call();
     if (call == nullptr && !path_.place) return;
     const std::string place = path_.place ? path_.place->name : call->peer.text();
-    out_.local_fault = "a fault in " + place;
-    out_.evidence = fmt::format("The calls that got worse end at {}.", place);
-    if (call == nullptr) out_.evidence = fmt::format("No call that {} makes explains it.", place);
+    nobody_.local_fault = "a fault in " + place;
+    nobody_.evidence = fmt::format("The calls that got worse end at {}.", place);
+    if (call == nullptr)
+      nobody_.evidence = fmt::format("No call that {} makes explains it.", place);
     if (call != nullptr && !call->worse)
-      out_.evidence = fmt::format("The new errors end at {}.", place);
+      nobody_.evidence = fmt::format("The new errors end at {}.", place);
     const bool loses_packets = call != nullptr && call->fails_with({kLoss, kUnanswered});
     if (is_overloaded()) {
-      out_.local_fault = fmt::format("more load than {} can serve", place);
+      nobody_.local_fault = fmt::format("more load than {} can serve", place);
     } else if (throttled_ && (path_.is_slow() || loses_packets)) {
-      out_.local_fault = "a lack of processor time in " + place;
-      repair_.by_hand = fmt::format("find what keeps {} busy, or raise its limit of CPU", place);
+      nobody_.local_fault = "a lack of processor time in " + place;
+      nobody_.by_hand = fmt::format("find what keeps {} busy, or raise its limit of CPU", place);
     } else if (loses_packets) {
-      out_.local_fault = fmt::format("a fault in the network of {}, which loses packets", place);
-      repair_.by_hand = fmt::format(
+      nobody_.local_fault = fmt::format("a fault in the network of {}, which loses packets", place);
+      nobody_.by_hand = fmt::format(
           "check the network and the firewall of {}, and whether it still accepts connections",
           place);
     }
     for (const Hop* hop :
          path_.may_fail_further() ? leads_.graph->hops_from(*path_.place) : Hops()) {
       if (hop->hides_errors())
-        out_.unchecked.push_back(
+        nobody_.unchecked.push_back(
             fmt::format("the replies of {}, which Kubus can't read", hop->peer.text()));
     }
     if (!unchanged) return;
-    for (const Tier* tier : path_.ends()) out_.unchanged.push_back(tier->workload.name);
+    for (const Tier* tier : path_.ends()) nobody_.unchanged.push_back(tier->workload.name);
   }
 
   // Returns the newest change of the cause's fields, if that sets one of its values again.
@@ -572,43 +531,53 @@ class RequestInquiry {
     return std::nullopt;
   }
 
-  void choose_repair(const Suspect& cause) {
-    repair_.then = cause.restart;
-    auto reversal = std::ranges::find_if(
-        suspects_, [&](const Suspect& later) { return takes_back(later.change, cause.change); });
-    if (!rise_.lasts) {
-      repair_.by_hand = "none is needed; the Problem ends if requests stay good";
-    } else if (auto again =
-                   reversal != suspects_.end() ? repetition_of(cause.change) : std::nullopt) {
-      out_.cause = *again;
-      out_.certainty = Certainty::kInferred;
-      out_.evidence =
-          "It brings back a value with which the bad requests began, and which was reverted.";
-      repair_.undo = Repair::Undo::kHeals;
-      std::erase_if(suspects_,
-                    [&](const Suspect& one) { return one.change.revision == again->revision; });
-      return;
-    } else if (reversal != suspects_.end()) {
-      // A Guard restarts the workloads whose settings it reverts.
-      if (std::ranges::any_of(suspects_, [&](const Suspect& one) {
-            return cause.restart.ends_with(" " + name_in(one.change.object, "")) &&
-                   only_restarts(one.change) && one.change.time_ns >= reversal->change.time_ns;
-          }))
-        repair_.then.clear();
-      repair_.by_hand =
-          fmt::format("{} has reverted it; {}", bus::shown_name(reversal->change.author),
-                      seems_over_            ? "nothing more is needed if requests stay good"
-                      : repair_.then.empty() ? "wait until that has taken effect everywhere"
-                                             : "now run " + repair_.then);
-    } else if (!cause.heals) {
-      repair_.by_hand = cause.restart;
-      if (cause.restart.empty())
-        repair_.by_hand = "no single undo is enough: a later change is in the way too";
-    } else {
-      repair_.by_hand = "revert by hand what it has changed";
-      if (!cause.change.act) repair_.undo = Repair::Undo::kHeals;
+  // Completes what holds if the suspect is blamed.
+  void describe_repair(Suspect* one) {
+    if (one->change.cleared) return;
+    one->proof = one->strength >= Strength::kSeparates && !reader_.lacks_rights();
+    auto is_reverted = [&](const Suspect& other) { return takes_back(one->change, other.change); };
+    const auto reversal = std::ranges::find_if(
+        suspects_, [&](const Suspect& later) { return takes_back(later.change, one->change); });
+    // These undos can pass their dry run, but would revert a repair or a later release.
+    if (reversal != suspects_.end()) {
+      one->change.advice = bus::shown_name(reversal->change.author) + " has reverted it";
+    } else if (one->change.by_undo || std::ranges::any_of(suspects_, is_reverted)) {
+      one->change.advice = "it is a revert: an undo would bring back what was rejected";
     }
-    if (reversal != suspects_.end()) suspects_.erase(reversal);
+    if (!rise_.lasts) {
+      one->heals = false;
+      one->by_hand = "none is needed; the Problem ends if requests stay good";
+    } else if (reversal != suspects_.end()) {
+      describe_reversal(reversal->change, one);
+    } else if (!one->heals) {
+      one->by_hand = one->restart.empty()
+                         ? "no single undo is enough: a later change is in the way too"
+                         : one->restart;
+    } else {
+      one->by_hand = "revert by hand what it has changed";
+    }
+  }
+
+  void describe_reversal(const Change& reversal, Suspect* one) {
+    if (auto again = repetition_of(one->change)) {
+      one->change = *again;
+      one->change.evidence =
+          "It brings back a value with which the bad requests began, and which was reverted.";
+      one->proof = false;
+      return;
+    }
+    // A Guard restarts the workloads whose settings it reverts.
+    if (std::ranges::any_of(suspects_, [&](const Suspect& later) {
+          return one->restart.ends_with(" " + name_in(later.change.object, "")) &&
+                 only_restarts(later.change) && later.change.time_ns >= reversal.time_ns;
+        }))
+      one->restart.clear();
+    one->heals = false;
+    one->by_hand =
+        fmt::format("{}; {}", one->change.advice,
+                    seems_over_            ? "nothing more is needed if requests stay good"
+                    : one->restart.empty() ? "wait until that has taken effect everywhere"
+                                           : "now run " + one->restart);
   }
 
   Reader& reader_;
@@ -625,20 +594,21 @@ class RequestInquiry {
   std::map<ObjectKey, NewOutput> logs_;  // by workload
   std::string usual_, news_;             // of all these logs: before the rise, and new since
   const Tier* deepest_ = nullptr;        // of those with a new error, the nearest to the fault
-  std::vector<Suspect> suspects_;
-  Repair repair_;
+  Evidence evidence_;
+  std::vector<Suspect>& suspects_ = evidence_.suspects;
+  NoChange& nobody_ = evidence_.nobody;
 };
 
 }  // namespace
 
-Repair find_request_cause(Reader& reader, const Case& problem, Explanation* out) {
-  const Traffic traffic = traffic_of(reader, problem.workload);
+Evidence evidence_of_requests(Reader& reader, const Case& problem, Explanation* out) {
+  const Traffic traffic = odd_traffic_of(reader, problem.workload);
   if (!traffic.rise) return {};
-  CallGraph graph(reader, traffic.rise->start, traffic.rise->end);
+  CallGraph graph(reader, traffic.rise->start, traffic.rise->end, traffic.since);
   return RequestInquiry(reader, problem, traffic, {.graph = &graph}, out).run();
 }
 
-std::optional<Repair> find_call_cause(Reader& reader, const Case& problem, Explanation* out) {
+std::optional<Evidence> evidence_of_calls(Reader& reader, const Case& problem, Explanation* out) {
   const int64_t start = problem.finding.start;
   CallGraph graph(reader, start);
   const Hop* first = failing_call_of(graph, problem.workload, start, problem.aspect == 0);

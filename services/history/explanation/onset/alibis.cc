@@ -15,12 +15,6 @@ constexpr int64_t kStartingSeconds = 15;
 constexpr int64_t kFileSeconds =
     150;  // for a node to update a mounted file, and a program to notice
 
-bool lacks_problem(Reader& reader, const ObjectKey& subject, Revision at) {
-  ObjectKey key = diagnosis::problem_key(subject);
-  auto found = inquiry::read_objects(reader, {key.kind, key.ns, {key.name}}, "", "", at);
-  return !found && found.error().code == Code::kNotFound;
-}
-
 // Whether the problem began in the container that had worked. One that was stopped or killed only
 // made way for the first that failed.
 bool began_in_witness(const Testimony& t) {
@@ -36,14 +30,10 @@ std::string contrast_of(const Testimony& t) {
   const diagnosis::Finding& finding = t.problem.finding;
   if ((t.problem.aspect & kRunning) == 0)
     return "The problem began with it, and such a change can cause it.";
-  // A slow start looks the same until the probe's time is over.
-  bool may_start = t.problem.aspect == kProbe && !t.reader.diagnose(finding.subject, true);
-  if (t.witness == nullptr || began_in_witness(t) || may_start || t.problem.output_lost) return "";
+  if (t.witness == nullptr || began_in_witness(t) || t.problem.output_lost) return "";
   if (finding.working_pod && finding.working_pod.uid() == t.witness->pod.uid())
     return "Pods that started without it keep working, and those with it fail.";
-  bool at_once =
-      t.problem.aspect == kProbe || failure_seconds_of(finding).value_or(0) <= kStartingSeconds;
-  return at_once ? "The last Pod without it worked, and the next failed from its start." : "";
+  return "The last Pod without it worked, and none with it has.";
 }
 
 // Whether the error on record was printed up to that revision already.
@@ -73,6 +63,14 @@ bool came_with_failing_probe(const Testimony& t, const Suspect& suspect) {
 
 }  // namespace
 
+bool was_sound(Reader& reader, const ObjectKey& workload, Revision at) {
+  if (!readiness_of(reader.get(workload, at)).all) return false;
+  // Pods in a loop of crashes may all be ready for a moment, but then there is a Problem.
+  ObjectKey key = diagnosis::problem_key(workload);
+  auto found = inquiry::read_objects(reader, {key.kind, key.ns, {key.name}}, "", "", at);
+  return !found && found.error().code == Code::kNotFound;
+}
+
 void Testimony::compare_pods(Suspect* suspect) const {
   const Change& change = suspect->change;
   bool in_pod = becomes_part_of_pods(change) && problem.aspect != kRouting;
@@ -92,8 +90,10 @@ void Testimony::compare_pods(Suspect* suspect) const {
     suspect->change.evidence = "The running Pods passed their probe until they got this file.";
     return;
   }
-  if (suspect->strength < Strength::kPlausible) return;
+  const bool runs = (problem.aspect & kRunning) != 0;
+  if (suspect->strength < (runs ? Strength::kOpen : Strength::kPlausible)) return;
   std::string contrast = contrast_of(*this);
+  if (!contrast.empty() && runs) suspect->hints.insert(Hint::kNewPodsFail);
   if (change.evidence.empty()) suspect->change.evidence = contrast;
   if (contrast.empty() && suspect->needs_contrast) suspect->strength = Strength::kPlausible;
   if (contrast.empty() && suspect->strength == Strength::kDiffers)
@@ -106,8 +106,7 @@ std::optional<int64_t> Testimony::failed_before(const Suspect& suspect) const {
     return witness->failed_ns / kSecond;
   ObjectKey key = problem.workload.key();
   Revision before(change.revision - 1);
-  // Pods in a loop of crashes may all be ready for a moment, but then there is a Problem.
-  if (readiness_of(reader.get(key, before)).all && lacks_problem(reader, key, before)) return {};
+  if (was_sound(reader, key, before)) return {};
   // Every Pod fails its readiness probe at first, which doesn't outweigh evidence.
   bool patient = problem.aspect == kProbe && suspect.strength >= Strength::kDiffers;
   auto then = reader.diagnose(key, patient, before, change.time_ns);

@@ -5,6 +5,9 @@
 
 namespace kubus::explanation {
 
+// Whether all Pods of the workload were ready at that revision, and it had no Problem.
+bool was_sound(Reader& reader, const ObjectKey& workload, Revision at);
+
 struct Testimony {
   Reader& reader;
   const Case& problem;

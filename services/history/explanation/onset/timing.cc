@@ -106,7 +106,9 @@ class Timing {
     // The good requests came after the creation of their own route, however soon.
     bool has_worked = set_up && rise_.before.total() > 0 && !is_newcomer(change.object) &&
                       change.time_ns / kSecond < rise_.earliest + requests::kIntervalSeconds;
-    if (has_worked || (strength < Strength::kDiffers && (old || set_up))) return;
+    // The objects with which an export begins have no author.
+    if (has_worked || change.author.empty() || (strength < Strength::kDiffers && (old || set_up)))
+      return;
     one.strength = strength;
     change.cleared = strength == Strength::kNone;
     change.evidence = std::move(evidence);
@@ -126,7 +128,7 @@ class Timing {
     add_outlived(one, to);
   }
 
-  void add_outlived(const Suspect& one, int64_t effect) {
+  void add_outlived(Suspect one, int64_t effect) {
     // The nodes also keep the metrics of the time that a restore has discarded.
     const uint64_t restored = reader_.revision_at(rise_.latest).value();
     if (restored >
@@ -137,6 +139,7 @@ class Timing {
     std::string_view resource = one.change.object.kind->builtin_resource();
     bool soon =
         effect + kLateSeconds >= onset() && !requests::is_route(resource) && resource != "services";
+    one.hints.insert(Hint::kWorkedAtFirst);
     add(one, soon ? Strength::kPlausible : Strength::kNone,
         soon ? "At first, requests were answered well with it."
              : "Requests were answered well with it.");
@@ -175,6 +178,11 @@ class Timing {
     return out;
   }
 
+  bool fails_since_stop(const Change& change, const Tier& tier) const {
+    return change.time_ns / kSecond + kPromptSeconds >= rise_.earliest && rise_.earliest != 0 &&
+           stops_first(reader_.get(tier.workload));
+  }
+
   // For what a Pod gets when it is created, or, with `read_at_start`, when a container starts.
   void add_by_pods(const Change& change, const Tier& tier, bool read_at_start) {
     constexpr int64_t kStartSeconds = 15;
@@ -205,6 +213,8 @@ class Timing {
       good_with += pod.good;
     }
     if (first == INT64_MAX) return add(one, Strength::kNone, "No running Pod has it.");
+    // A release that stops the old Pods first begins the failures before its own Pods exist.
+    if (fails_since_stop(change, tier)) return add_by_time(one, change.time_ns / kSecond, first);
     if (first >= rise_.latest || rise_.earliest == 0) return add_by_time(one, first, first);
     if (requests::rules_out(good_with, tier.share)) return add_outlived(one, first);
     // Its last Pods may still be terminating.
@@ -340,6 +350,13 @@ bool can_touch_requests(const ObjectKey& object, const inquiry::FieldChange& fie
          field.path.starts_with("metadata.annotations") &&
          (field.path.find("ingress.kubernetes.io/") != std::string::npos ||
           field.path.find("kubernetes.io/ingress.") != std::string::npos);
+}
+
+bool stops_first(const Object& workload) {
+  if (!workload) return false;
+  boost::json::object spec = object_in(json_of(workload), "spec");
+  if (workload.kind().builtin_resource() == "statefulsets") return number_in(spec, "replicas") == 1;
+  return text_in(object_in(spec, "strategy"), "type") == "Recreate";
 }
 
 std::vector<Suspect> changes_on_path(Reader& reader, const RequestPath& path,

@@ -21,8 +21,11 @@ bool Hop::fails_with(std::initializer_list<calls::Failure> kinds) const {
   return worse && std::ranges::count(kinds, worse->failure) > 0;
 }
 
-CallGraph::CallGraph(Reader& reader, int64_t start, int64_t end)
-    : reader_(reader), start_(start), end_(std::min(end, reader.now_ns() / kSecond)) {}
+CallGraph::CallGraph(Reader& reader, int64_t start, int64_t end, int64_t since)
+    : reader_(reader),
+      start_(start),
+      end_(std::min(end, reader.now_ns() / kSecond)),
+      since_(since) {}
 
 const std::vector<Hop>& CallGraph::hops_in(const std::string& ns) {
   constexpr int64_t kBaselineSeconds = 600, kDaySeconds = 86'400;
@@ -43,6 +46,8 @@ const std::vector<Hop>& CallGraph::hops_in(const std::string& ns) {
     }
     return out;
   }
+  measures_ = true;
+  std::erase_if(measured->figures, [&](const calls::Figures& one) { return one.start <= since_; });
   for (const std::string& line : measured->missing) unchecked_.insert("the calls of " + line);
   for (const auto& [workload, timelines] : calls::timelines_in(measured->figures, end_)) {
     std::string_view name = workload;

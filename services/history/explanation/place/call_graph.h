@@ -29,8 +29,8 @@ using Hops = std::vector<const Hop*>;
 // It reads each namespace when it is first needed, and must outlive the hops that it returns.
 class CallGraph {
  public:
-  // The incident's start and end, in Unix seconds.
-  CallGraph(Reader& reader, int64_t start, int64_t end = INT64_MAX);
+  // The incident's start and end, in Unix seconds. Calls up to `since` are left out.
+  CallGraph(Reader& reader, int64_t start, int64_t end = INT64_MAX, int64_t since = 0);
 
   const std::vector<Hop>& hops_in(const std::string& ns);
   Hops hops_from(const ObjectKey& workload);
@@ -40,6 +40,8 @@ class CallGraph {
   std::set<ObjectKey> workloads_behind(const std::optional<ObjectKey>& service);
   // As in Explanation. Empty if all nodes have measured the calls.
   const std::set<std::string>& unchecked() const { return unchecked_; }
+  // Whether some node has answered, so that a workload without hops has made no calls there.
+  bool measures() const { return measures_; }
   // Whether an address can be that of a Service which the reader may not see.
   bool hides_services() const { return hides_services_; }
 
@@ -47,8 +49,8 @@ class CallGraph {
   void find_service(Hop* hop);
 
   Reader& reader_;
-  int64_t start_, end_;
-  bool hides_services_ = false;
+  int64_t start_, end_, since_;
+  bool hides_services_ = false, measures_ = false;
   std::map<std::string, std::vector<Hop>> hops_;              // by namespace
   std::optional<std::map<std::string, ObjectKey>> services_;  // of all namespaces, by address
   std::set<std::string> unchecked_;

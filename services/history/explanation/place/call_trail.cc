@@ -154,8 +154,9 @@ const Hop* failing_call_of(CallGraph& graph, const Object& object, int64_t since
     const bool fails = after.failures() >= requests::kMinBadRequests &&
                        requests::has_risen({after.failures(), after.calls()},
                                            {before.failures(), before.calls()}, 0);
-    if (fails || (is_route && hop->fails_with({Failure::kOverdue}) && !hop->worse->new_peer))
-      return hop;
+    const bool hangs = hop->fails_with({Failure::kOverdue}) ||
+                       (before.overdue == 0 && after.overdue >= requests::kMinBadRequests);
+    if (fails || (is_route && hangs && !hop->worse->new_peer)) return hop;
   }
   return nullptr;
 }

@@ -119,8 +119,10 @@ class PathFinder {
 
   // Whether the calls show that no backend has made the workload fail.
   bool has_healthy_calls(const ObjectKey& workload) const {
+    const Hops hops = leads_.graph->hops_from(workload);
+    if (hops.empty()) return leads_.graph->measures() && out_.tiers.size() == 1;
     bool has_baseline = false;
-    for (const Hop* hop : leads_.graph->hops_from(workload)) {
+    for (const Hop* hop : hops) {
       const calls::Tally since = hop->timeline.sum(rise_.start);
       if (hop->service && 2 * since.failures() > since.calls()) return false;
       has_baseline |= hop->timeline.steps.begin()->first < rise_.earliest;

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "schemas/lib/base/check.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/quantity.h"
 #include "services/common/kinds/requests/names.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/indexes.h"
+#include "services/history/explanation/record/changes.h"
 #include "services/history/explanation/record/new_output.h"
 #include "services/history/explanation/record/witness.h"
 #include "services/history/kept/gauges.h"
@@ -20,7 +22,8 @@ using requests::percent_text;
 using requests::share_of;
 using requests::Signal;
 
-constexpr int64_t kLookBackSeconds = 600, kKeptSeconds = 86'400;
+constexpr int64_t kLookBackSeconds = 600, kKeptSeconds = 86'400, kLatestSeconds = 12,
+                  kMinuteSeconds = 60;
 constexpr const char* kOtherRequests =
     "requests that don't pass an Ingress or a Gateway of Kubus, or haven't ended";
 
@@ -69,18 +72,59 @@ std::string lately_text(Reader& reader, const Traffic& traffic) {
       requests::latency_text(sum.quantile_ms(0.95)));
 }
 
-// Refusals open no Problem, because scanners and clients that guess passwords cause them too. But a
-// broken login looks the same, so an all-clear must mention them. Returns "" if they haven't risen.
-std::string refusals_text(Reader& reader, const Traffic& traffic) {
-  constexpr uint64_t kMinRefused = 10;
-  constexpr double kMinRise = 0.2;
-  int64_t minute_ago = reader.now_ns() / kSecond - 60;
-  requests::Tally last = sum_since(traffic, minute_ago), before = sum_since(traffic, 0, minute_ago);
-  double is = share_of(last.client_errors(), last.total()),
-         was = share_of(before.client_errors(), before.total());
-  if (last.client_errors() < kMinRefused || is < was + kMinRise) return "";
-  return fmt::format("{} of the last minute's requests got 4xx, and {} before", percent_text(is),
-                     percent_text(was));
+Traffic with_refusals(Traffic traffic) {
+  for (requests::Figures& one : traffic.figures) {
+    for (auto& [place, tally] : one.rows) {
+      tally.missing_pages = tally.client_errors();
+      tally.statuses[4] = 0;  // the 5xx of a restart can precede them
+    }
+  }
+  traffic.rise = requests::find_rise(traffic.figures, traffic.limits);
+  if (traffic.rise && traffic.rise->signal == Signal::kMissingPages && traffic.rise->earliest != 0)
+    traffic.oddity = Traffic::Oddity::kRefusals;
+  return traffic;
+}
+
+// Requests that hang are counted only at their timeout. So this adds one that has timed out for
+// each step since the last request, if they had been steady.
+Traffic with_silence(Traffic traffic, int64_t now) {
+  constexpr int64_t kSilentSeconds = 15, kSteadySeconds = 90, kSteadySteps = 10;
+  constexpr int kTimedOut = 504;
+  auto just_before = [&](const requests::Figures& one) {
+    return one.start >= now - kSilentSeconds - kSteadySeconds;
+  };
+  if (sum_since(traffic, now - kSilentSeconds).total() > 0 ||
+      std::ranges::count_if(traffic.figures, just_before) < kSteadySteps)
+    return traffic;
+  requests::Figures step = traffic.figures.back();
+  const int64_t start = step.start + step.seconds;
+  for (auto& [place, tally] : step.rows) (tally = {}).count(kTimedOut, 0);
+  for (step.start = start; step.start < now; step.start += step.seconds)
+    traffic.figures.push_back(step);
+  traffic.rise = requests::rise_at(traffic.figures, Signal::kErrors, start, {});
+  traffic.oddity = Traffic::Oddity::kSilence;
+  return traffic;
+}
+
+Traffic with_oddity(const Traffic& plain, int64_t now) {
+  const requests::Tally latest = sum_since(plain, now - kLatestSeconds);
+  if (plain.rise && plain.rise->bad_of(latest) > 0) return plain;
+  Traffic odd = latest.client_errors() > 0 ? with_refusals(plain) : with_silence(plain, now);
+  // After errors, a silence is that of visitors who have given up.
+  const bool replaces = !plain.rise || plain.rise->signal == Signal::kLatency ||
+                        odd.oddity == Traffic::Oddity::kRefusals;
+  if (odd.oddity != Traffic::Oddity::kNone && replaces) return odd;
+  const requests::Tally minute = sum_since(plain, now - kMinuteSeconds);
+  if (plain.rise || minute.errors() <= minute.successes()) return plain;
+  odd = plain;
+  odd.rise = requests::rise_at(plain.figures, Signal::kErrors, now - kMinuteSeconds, {});
+  odd.oddity = Traffic::Oddity::kFewErrors;
+  return odd;
+}
+
+bool has_lately_failed(const Traffic& traffic, int64_t now) {
+  const requests::Tally latest = sum_since(traffic, now - 2 * kLatestSeconds);
+  return latest.errors() + latest.client_errors() > 0;
 }
 
 // Reads without recording a missing right: the object only refines what is measured.
@@ -174,6 +218,41 @@ Traffic traffic_of(Reader& reader, const Object& object) {
   return out;
 }
 
+Traffic odd_traffic_of(Reader& reader, const Object& object) {
+  constexpr size_t kMaxReleases = 4;
+  constexpr int64_t kSameOnsetSeconds = 20;
+  const int64_t now = reader.now_ns() / kSecond;
+  const Traffic all = traffic_of(reader, object);
+  const Traffic whole = with_oddity(all, now);
+  if (!whole.rise && !has_lately_failed(all, now)) return whole;
+  // Incidents that follow each other closely look like one, or like noise. But if requests were
+  // good after a release, then what fails now has begun since.
+  for (const int64_t time :
+       times_of_last_commands(reader, std::string(object.ns()), kMaxReleases)) {
+    Traffic part = all;
+    part.since = time;
+    std::erase_if(part.figures, [&](const requests::Figures& one) { return one.start <= time; });
+    part.rise = requests::find_rise(part.figures, part.limits);
+    part = with_oddity(part, now);
+    if (!part.rise || part.rise->earliest == 0) continue;
+    const bool is_same = whole.rise && whole.rise->start + kSameOnsetSeconds > part.rise->start;
+    return is_same ? whole : part;
+  }
+  return whole;
+}
+
+std::string oddity_text(Reader& reader, const Traffic& traffic) {
+  KUBUS_CHECK(traffic.rise && traffic.oddity != Traffic::Oddity::kNone);
+  const requests::Rise& rise = *traffic.rise;
+  if (traffic.oddity == Traffic::Oddity::kFewErrors) return impact_of(rise);
+  if (traffic.oddity == Traffic::Oddity::kSilence)
+    return fmt::format("no request has ended for {} seconds",
+                       reader.now_ns() / kSecond - rise.start);
+  return fmt::format("{} of its latest requests got 4xx, and {} before",
+                     percent_text(rise.share_in(rise.after)),
+                     percent_text(rise.share_in(rise.before)));
+}
+
 std::string impact_of(const requests::Rise& rise, bool past) {
   std::string which = fmt::format("{} of {}", percent_text(rise.share_in(rise.after)),
                                   rise.rule.empty() ? "its requests" : "the requests of one rule");
@@ -204,9 +283,11 @@ void add_request_findings(Reader& reader, const std::string& ns,
   for (const auto& [name, figures] : by_route) {
     ObjectKey key = route_key(name);
     if (std::ranges::count(*findings, key, &diagnosis::Finding::subject) > 0) continue;
-    if (std::string refusals = refusals_text(reader, {figures}); !refusals.empty())
-      all.unchecked.insert(all.unchecked.begin(),
-                           fmt::format("why, at {}, {}", name_in(key, ns), refusals));
+    if (Traffic odd = with_refusals({figures});
+        odd.oddity != Traffic::Oddity::kNone &&
+        sum_since({figures}, reader.now_ns() / kSecond - 60).client_errors() > 0)
+      all.unchecked.insert(all.unchecked.begin(), fmt::format("why, at {}, {}", name_in(key, ns),
+                                                              oddity_text(reader, odd)));
     // The sums can hide a small rule, so some routes with any errors get a closer look too.
     requests::Tally last = sum_since({figures}, reader.now_ns() / kSecond - 60);
     if (!requests::find_rise(figures, {})) {
@@ -244,9 +325,11 @@ void describe_checks(Reader& reader, const Object& object, Explanation* out) {
   requests::Tally last = sum_since(traffic, reader.now_ns() / kSecond - 60);
   if (out->summary == "No problem" && last.errors() + last.missing_pages > last.successes())
     out->summary = "Its state is sound, but most requests of the last minute got an error";
-  if (std::string refusals = refusals_text(reader, traffic);
-      out->summary == "No problem" && !refusals.empty())
-    out->summary = "Its state is sound, but " + refusals;
+  if (Traffic odd = odd_traffic_of(reader, object);
+      out->summary == "No problem" && odd.oddity != Traffic::Oddity::kNone)
+    out->summary = fmt::format(
+        "Its state is sound, but {}{}", oddity_text(reader, odd),
+        odd.oddity == Traffic::Oddity::kSilence ? ": they hang, or no longer come" : "");
   // Within one bucket, only the mean shows a rise.
   constexpr double kNoticeableMs = 250;
   constexpr uint64_t kMinRequests = 10;
@@ -256,15 +339,6 @@ void describe_checks(Reader& reader, const Object& object, Explanation* out) {
     out->summary = fmt::format("Its state is sound, but the mean latency has risen from {} to {}",
                                requests::latency_text(earlier.mean_ms()),
                                requests::latency_text(last.mean_ms()));
-  // Requests that hang are counted only at their timeout.
-  constexpr int64_t kSilentSeconds = 15, kSteadySteps = 15;
-  int64_t silent = reader.now_ns() / kSecond - kSilentSeconds;
-  auto just_before = [&](const requests::Figures& one) { return one.start >= silent - 90; };
-  if (out->summary == "No problem" && sum_since(traffic, silent).total() == 0 &&
-      std::ranges::count_if(traffic.figures, just_before) >= kSteadySteps)
-    out->summary = fmt::format(
-        "Its state is sound, but no request has ended for {} seconds: they hang, or no longer come",
-        kSilentSeconds);
   if (auto limits = object.annotation(requests::kLimitsAnnotation);
       limits && limits->find("off") != limits->npos)
     out->unchecked.push_back(

@@ -15,8 +15,15 @@ struct Traffic {
   bool known = false;                      // some node has answered, or none serves routes
   std::optional<requests::Rise> rise;
   requests::Limits limits = {};  // of its route
+  int64_t since = 0;             // if it isn't 0, the figures before it are left out
+  // What the rise consists of, if that is no failure by itself.
+  enum class Oddity : uint8_t { kNone, kRefusals, kSilence, kFewErrors } oddity = Oddity::kNone;
 };
 Traffic traffic_of(Reader& reader, const Object& object);
+// The same for the present incident, without those that a release has ended. Without failures, it
+// seeks a rise of any 4xx, or a sudden silence. Scanners cause the one and a quiet hour the other,
+// but a broken login and a hang look the same.
+Traffic odd_traffic_of(Reader& reader, const Object& object);
 ObjectKey route_key(const requests::RouteName& route);
 
 // Whether the requests are answered late or never, and not with an error of the program.
@@ -25,6 +32,8 @@ inline bool is_slowness(const requests::Rise& rise) {
 }
 // Returns "41 % of its requests fail with 500"; with `past`, "failed".
 std::string impact_of(const requests::Rise& rise, bool past = false);
+// Returns the same for a Traffic with an oddity.
+std::string oddity_text(Reader& reader, const Traffic& traffic);
 // Returns the finding of an object whose requests have turned bad, with or without a Problem.
 std::optional<diagnosis::Finding> request_finding_of(Reader& reader, const Object& object);
 // Adds those of the routes in a namespace that have no finding yet, and says what was checked.

@@ -147,6 +147,31 @@ std::vector<Change> changes_of(Reader& reader, const ObjectKey& key) {
   return out;
 }
 
+std::optional<releases::Command> command_of(Reader& reader, const Change& change) {
+  constexpr size_t kReach = 100;
+  auto window = releases::read_window(reader, change.object.ns, change.revision, kReach, false);
+  if (!window) return std::nullopt;
+  for (releases::Command& command : window->commands) {
+    if (command.includes(change.revision)) return std::move(command);
+  }
+  return std::nullopt;
+}
+
+std::vector<int64_t> times_of_last_commands(Reader& reader, const std::string& ns, size_t limit) {
+  constexpr size_t kReach = 60;
+  const uint64_t now = reader.revision_at(reader.now_ns() / kSecond).value();
+  const auto window = releases::read_window(reader, ns, now, kReach, false);
+  std::vector<int64_t> out;
+  if (!window) return out;
+  for (const releases::Command& command : window->commands) {
+    const int64_t time_ns = command.changes.back()->time();
+    if (time_ns <= reader.now_ns()) out.push_back(time_ns / kSecond);
+  }
+  std::ranges::sort(out, std::greater<>());
+  out.resize(std::min(out.size(), limit));
+  return out;
+}
+
 bool belong_together(Reader& reader, const Change& a, const Change& b) {
   if (a.author != b.author || a.revision == 0 || b.revision == 0) return false;
   if (share_commit(reader, a, b)) return true;
@@ -154,13 +179,20 @@ bool belong_together(Reader& reader, const Change& a, const Change& b) {
   if (a.object.kind->group == "admissionregistration.k8s.io" && a.object.kind != b.object.kind &&
       a.object.kind->group == b.object.kind->group)
     return true;
-  if (a.by_helm && b.by_helm) return std::abs(a.time_ns - b.time_ns) < 10 * kSecond;
+  if (a.by_helm && b.by_helm) {
+    // Hooks can take minutes, and two upgrades can follow each other within seconds.
+    const auto upgrade = command_of(reader, a);
+    return upgrade && upgrade->helm ? upgrade->includes(b.revision)
+                                    : std::abs(a.time_ns - b.time_ns) < 10 * kSecond;
+  }
   std::set<std::string> commands;
   for (const Change* change : {&a, &b}) {
     inquiry::Events one = reader.versions(change->object, 1, false, Revision(change->revision));
     commands.emplace(one.empty() ? "" : kit::group_of(text_of(one[0]->request_id())));
   }
-  return commands.size() == 1 && !commands.contains("");
+  if (commands.size() == 1 && !commands.contains("")) return true;
+  const auto command = a.by_cluster ? std::nullopt : command_of(reader, a);
+  return command && command->includes(b.revision);
 }
 
 Object last_version_of(Reader& reader, const ObjectKey& key) {

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "services/history/explanation/record/reader.h"
+#include "services/history/releases/commands.h"
 
 namespace kubus::explanation {
 
@@ -16,7 +17,11 @@ Change change_of(const kit::EventView& event);
 // is one field: "spec.taints[gpu]".
 std::vector<Change> changes_of(Reader& reader, const ObjectKey& key);
 
-// Whether blaming one of the changes and undoing it covers the other too.
+// Returns the command of a person or a program that made the change, if the outline has it.
+std::optional<releases::Command> command_of(Reader& reader, const Change& change);
+// Returns the ends of the namespace's last commands in Unix seconds, newest first.
+std::vector<int64_t> times_of_last_commands(Reader& reader, const std::string& ns, size_t limit);
+// Whether the changes are parts of one release.
 bool belong_together(Reader& reader, const Change& a, const Change& b);
 
 // Returns the newest version of a name, also of a deleted object.

@@ -38,13 +38,16 @@ constexpr const char* kBugWords[] = {"nil pointer", "nullpointer", "segmentation
     "typeerror", "nameerror", "attributeerror", "indexerror", "referenceerror", "by zero"};
 // Structured logs quote these, whatever the error is.
 constexpr std::string_view kLevels[] = {"error", "warn", "warning", "fatal", "true", "false"};
-constexpr const char* kDiskWords[] = {"no space left", "input/output error", "the node was low on",
+constexpr const char* kDiskWords[] = {"no space left", "disk quota exceeded", "input/output error", "the node was low on",
                                       "the node had condition"};
 constexpr const char* kRuntimeWords[] = {
     "cgroup", "iptables", "nftables", "sandbox", "cni ", "network plugin", "containerd.sock",
     "/containerd/", "kernel", "start shim",
     "snapshot", "overlay", "cannot allocate memory", "resource temporarily unavailable",
     "too many open files", "hostpath", "fork/exec", "ttrpc", "deadline exceeded"};
+// A supervisor ends with these, whatever has failed.
+constexpr const char* kClosingWords[] = {"exited with", "shutting down", "failed to boot"};
+constexpr const char* kSuccessWords[] = {"success"};
 constexpr const char* kRefusedWords[] = {"refused"};
 constexpr const char* kLookupWords[] = {"no such host", "lookup ", "name resolution"};
 constexpr const char* kLateWords[] = {"timeout", "timed out", "deadline"};
@@ -219,14 +222,21 @@ std::string failure_lines(std::string_view output) {
   std::vector<std::string_view> lines = split_text(output, '\n');
   std::erase_if(lines, [&](std::string_view line) {
     bool indented = line.starts_with('\t') || line.starts_with("  ");
-    return line.empty() || (indented && !continues_error(line)) ||
+    bool is_remark = line.starts_with('(') && line.ends_with(')');
+    return line.empty() || (indented && !continues_error(line)) || is_remark ||
            to_lower(line).starts_with("starting ") || has_any(line, kAccessLog);
   });
+  auto closes = [](std::string_view line) { return has_any(line, kClosingWords); };
+  auto explains = [&](std::string_view line) {
+    return has_any(line, kFailureWords) && !closes(line);
+  };
+  if (std::ranges::any_of(lines, explains)) std::erase_if(lines, closes);
   std::string out, rest;  // `rest` continues the line before it
   for (size_t i = 0, found = 0; i < std::min(lines.size(), kMaxInspected) && found < kMaxFailures;
        ++i) {
     std::string line = std::string(trimmed(lines[lines.size() - 1 - i])) + "\n";
-    if (has_any(line, kFailureWords) || (i < kLastWords && symptom_in(line) != Symptom::kOther)) {
+    if (has_any(line, kFailureWords) ||
+        (i < kLastWords && symptom_in(line) != Symptom::kOther && !has_any(line, kSuccessWords))) {
       out.insert(0, line + std::exchange(rest, ""));
       ++found;
     } else {
@@ -311,7 +321,8 @@ Clues clues_of(const Case& problem) {
   out.refused = has_any(out.errors, kRefusedWords);
   out.unresolved = has_any(out.errors, kLookupWords);
   out.late = has_any(out.errors, kLateWords);
-  out.no_space = has_any(out.errors, std::span(kDiskWords).first(1));
+  out.no_space = has_any(out.errors, std::span(kDiskWords).first(2));
+  out.over_quota = has_any(out.errors, std::span(kDiskWords).subspan(1, 1));
   said = out.errors.substr(is_about_own_port(problem.finding) ? reported.size() : 0);
   out.has_output = problem.output_lost || !output.empty() ||
                    (message.starts_with(phrase::kExitCode) && !reported.empty());

@@ -1,7 +1,6 @@
 #include "services/history/explanation/record/suspects.h"
 
 #include <algorithm>
-#include <boost/json/serialize.hpp>
 
 #include "schemas/lib/base/field_path.h"
 #include "schemas/lib/base/json_fields.h"
@@ -15,13 +14,7 @@ namespace {
 using inquiry::FieldChange;
 
 // Added to the weight of a field if the clues have its value or its name.
-constexpr int kValueClue = 4, kNameClue = 2;
-
-bool has_value(std::string_view clues, const std::optional<boost::json::value>& value) {
-  if (!value || value->is_bool()) return false;
-  std::string text = bare_text(*value);
-  return text.size() >= 2 && mentions(clues, text);
-}
+constexpr int kClue = 2;
 
 bool is_read(const Input& input, const std::string& path) {
   return input.keys.empty() || std::ranges::any_of(input.keys, [&](const std::string& key) {
@@ -30,28 +23,12 @@ bool is_read(const Input& input, const std::string& path) {
          });
 }
 
-// A node's label matters only to Pods that ask for it.
-bool asks_for_label(const Case& problem, std::string_view label) {
-  boost::json::object whole = json_of(problem.workload);
-  const boost::json::object& spec = references::pod_spec_of(problem.workload.kind(), whole);
-  return std::ranges::any_of(
-      std::array{"nodeSelector", "affinity", "topologySpreadConstraints"}, [&](const char* field) {
-        return mentions(boost::json::serialize(value_in(spec, field)), label);
-      });
-}
-
 int score_of(const Case& problem, const Input& input, const FieldChange& field) {
   int score = is_read(input, field.path) ? weight_of(*input.key.kind, field, problem.aspect) : 0;
-  if (score == 0) return 0;
   std::string_view name = last_name_of(field.path);
-  if (input.key.kind->builtin_resource() == "nodes" && field.path.starts_with("metadata."))
-    return asks_for_label(problem, name) ? score + kNameClue : 0;
-  if (has_value(problem.clues, field.after)) {
-    score += kValueClue;
-  } else if (has_value(problem.clues, field.before)) {
-    score += kNameClue;
-  }
-  return name.size() > 2 && mentions(problem.clues, name) ? score + kNameClue : score;
+  bool is_named = (name.size() > 2 && mentions(problem.clues, name)) ||
+                  (field.after && mentions(problem.clues, bare_text(*field.after)));
+  return score != 0 && is_named ? score + kClue : score;
 }
 
 // Components fill in objects all the time: a Pod's node, a claim's volume.
@@ -174,22 +151,6 @@ void add_if_harmful(const Case& problem, const Input& input, Suspect one,
   out->push_back(std::move(one));
 }
 
-// Whether the field had its new value at `revision` too. `all`: newest first.
-bool had_value_at(const std::vector<Change>& all, const Change& change, const FieldChange& field,
-                  uint64_t revision) {
-  const FieldChange* next = nullptr;
-  for (const Change& other : all) {
-    const FieldChange* same = field_in(other, field.path);
-    if (same == nullptr) continue;
-    if (other.revision > revision) {
-      next = same;
-    } else if (next == nullptr || other.revision == change.revision) {
-      return other.revision == change.revision;
-    }
-  }
-  return next != nullptr && (field.before || field.after) && next->before == field.after;
-}
-
 // Returns the part of a change that a later one takes back.
 std::optional<Change> part_reverted(Change change, const Change& later) {
   using enum Change::Type;
@@ -227,6 +188,18 @@ void add_suspect(Suspect one, std::vector<Suspect>* suspects) {
   if (one.strength > known->strength) *known = std::move(one);
 }
 
+Strength strongest_of(const std::vector<Suspect>& suspects) {
+  return suspects.empty() ? Strength::kNone
+                          : std::ranges::max_element(suspects, {}, &Suspect::strength)->strength;
+}
+
+bool only_restarts(const Change& change) {
+  return change.type == Change::Type::kChanged &&
+         std::ranges::all_of(change.fields, [](const FieldChange& field) {
+           return path_in_pod(field.path).starts_with("metadata.annotations");
+         });
+}
+
 bool becomes_part_of_pods(const Change& change) {
   return change.object.kind->builtin_resource() == "limitranges" ||
          (!change.fields.empty() && !path_in_pod(change.fields.front().path).empty());
@@ -241,9 +214,6 @@ std::vector<Suspect> reverted_among(Reader& reader, const Case& problem,
     for (auto change = all.rbegin(); change != all.rend(); ++change) {
       if (is_upkeep(*change)) continue;
       Change left = *change;
-      std::erase_if(left.fields, [&](const FieldChange& field) {
-        return had_value_at(all, *change, field, baseline);
-      });
       for (auto later = change + 1; later != all.rend(); ++later) {
         auto part = part_reverted(left, *later);
         if (!part) continue;

@@ -2,6 +2,7 @@
 // since the last Pod that worked read them.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,7 +34,7 @@ std::vector<Input> inputs_of(Reader& reader, const Case& problem, const Witness*
 // Returns the admission policy that the message names, its binding and its parameters.
 std::vector<ObjectKey> policies_named(Reader& reader, const Case& problem);
 
-// How much speaks against a suspect. From kDiffers on, it can be blamed.
+// What links a change to the failure. rank/weights.cc has the weights of these and of the hints.
 enum class Strength : uint8_t {
   kNone,
   kOpen,        // nothing points to it, but it may have done harm
@@ -46,6 +47,25 @@ enum class Strength : uint8_t {
   kProven,      // the error names it too, or the repeated decision passes without it
 };
 
+enum class Hint : uint8_t {
+  // For or against a release.
+  kNewPodsFail,    // a Pod without it has worked, and none with it has
+  kBeganWith,      // the application worked until it, and failed soon after it
+  kWorkedAtFirst,  // requests were answered well with it for a short time
+  kRanJob,         // which can have changed data
+  kFailedBefore,   // the application was broken already
+  // For "nobody changed anything".
+  kUnrecordedInputs,  // the program has files or peers, whose faults old Pods may survive
+  kHiddenInputs,      // the reader may not read all inputs
+  kFewRequests,       // they date the onset only roughly
+  kSlowStart,         // a start that only takes long looks the same
+  kLoadRose,
+  kOutsideServer,  // its settings name one, and no error does
+  kOutsidePeer,    // the error is about one
+  kFault,          // of a machine, a volume or an outside peer
+};
+using Hints = std::set<Hint>;
+
 struct Suspect {
   Change change;  // has only the fields that can cause the problem
   bool read_once = false;
@@ -54,11 +74,20 @@ struct Suspect {
   bool over = false;                    // it was taken back before the last failure
   bool named = false, mounted = false;  // as in Input
   Strength strength = Strength::kNone;
-  bool heals = true;            // false: the failure would outlast its undo
-  std::string restart = {};     // the command that makes a backend read the undo
+  Hints hints = {};
   bool of_backend = false;      // it is an input of a workload that the subject calls
   bool needs_contrast = false;  // its strength holds only if Pods worked without it
   bool quoted = false;          // new lines of a running Pod's log name it
+
+  // What holds if it is blamed.
+  bool proof = false;                   // it is the cause, and not only likely
+  bool heals = true;                    // false: the failure would outlast its undo
+  bool removes = false;                 // the subject has never worked, and the undo deletes it
+  std::string restart = {};             // the command that makes a backend read the undo
+  std::string by_hand = {};             // what to do instead of an undo
+  std::optional<Change> trigger = {};   // as in Explanation
+  bool trigger_heals = false;           // undoing the trigger helps too
+  std::vector<std::string> notes = {};  // as in Explanation
 
   void clear(std::string alibi) {
     strength = Strength::kNone;
@@ -69,6 +98,9 @@ struct Suspect {
 
 // A change can be suspected in several ways. The strongest counts.
 void add_suspect(Suspect one, std::vector<Suspect>* suspects);
+
+// Returns the greatest strength among them.
+Strength strongest_of(const std::vector<Suspect>& suspects);
 
 // Returns the changes of the inputs that can cause the problem and are still in force, newest
 // first. `baseline`: changes up to this revision don't count, except those of a template that the
@@ -84,6 +116,9 @@ std::vector<Suspect> reverted_among(Reader& reader, const Case& problem,
 
 // Whether Pods get the change when they are created, and then keep it.
 bool becomes_part_of_pods(const Change& change);
+
+// Whether it changes only annotations of a template, as a restart or a checksum does.
+bool only_restarts(const Change& change);
 
 // Keeps the fields that can cause the problem, best first. Returns the best score; 0: none is left.
 int rank_fields(const Case& problem, const Input& input, Change* change);

@@ -8,6 +8,7 @@
 #include "schemas/core/v1/pod_generated.h"
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
 #include "schemas/lib/selectors/selectors.h"
 #include "services/history/explanation/record/changes.h"
 #include "services/history/inquiry/points.h"
@@ -228,6 +229,17 @@ std::optional<int64_t> failure_seconds_of(const diagnosis::Finding& finding) {
     }
   }
   return std::nullopt;
+}
+
+bool was_never_ready(const Object& pod) {
+  constexpr int64_t kFirstStatusSeconds = 2;
+  const boost::json::object status = object_in(json_of(pod), "status");
+  const auto start = codec::parse_time(text_in(status, "startTime"));
+  return std::ranges::any_of(array_in(status, "conditions"), [&](const auto& condition) {
+    const auto since = codec::parse_time(text_in(condition, "lastTransitionTime"));
+    return text_in(condition, "type") == "Ready" && text_in(condition, "status") == "False" &&
+           start && since && *since <= *start + kFirstStatusSeconds;
+  });
 }
 
 Readiness readiness_of(const Object& workload) {

@@ -26,6 +26,8 @@ std::optional<Witness> witness_among(Reader& reader, std::vector<Object> pods,
 // Returns how long the container of the finding ran before it last ended.
 std::optional<int64_t> failure_seconds_of(const diagnosis::Finding& finding);
 
+bool was_never_ready(const Object& pod);
+
 // The last try that the finding shows to have failed. Times are Unix seconds.
 struct Attempt {
   int64_t started = 0;  // when its container read its inputs; 0: none did

@@ -134,6 +134,8 @@ export interface Diagnosis {
   notChecked?: string[];
   fault?: 'machine' | 'outside';
   cause?: Change;
+  /** The first candidate, if it is no cause. Without `change`, nobody changed anything. */
+  bestGuess?: { change?: Change; evidence: string; confirmation: string; wayBack: Diagnosis['wayBack'] };
   trigger?: Change;
   reversal?: Change;
   lastChange?: Change;

@@ -99,15 +99,16 @@ function triggerText({ author, type, object, changes }: Change): string {
 }
 
 function Cause({ diagnosis }: { diagnosis: Diagnosis }) {
-  const { cause, lastChange, certainty, trigger, subject, missingRights, otherChanges } = diagnosis;
+  const { cause, bestGuess, lastChange, certainty, trigger, subject, missingRights, otherChanges } = diagnosis;
   const notes = [...(trigger ? [triggerText(trigger)] : []), ...diagnosis.notes].join(' ');
-  const change = cause ?? (diagnosis.fault ? undefined : lastChange);
+  const change = cause ?? bestGuess?.change ?? (diagnosis.fault ? undefined : lastChange);
   if (!change && diagnosis.state === 'healthy') return null;
   let label = cause ? causeLabel(diagnosis) : 'Cause';
   if (!cause && change) label = 'Last change';
   let none = missingRights.length > 0 ? 'Unknown from what you may read.' : 'Unknown.';
   if (certainty === 'noChange') none = otherChanges.length > 0 ? 'None of the recent changes.' : 'No change was found.';
   if (diagnosis.fault) none = FAULTS[diagnosis.fault];
+  if (bestGuess) [label, none] = ['Best guess', 'A fault that no change has caused.'];
   return (
     <Fact label={label}>
       {change ? <ChangeOf change={change} home={subject.namespace} /> : <p>{none}</p>}
@@ -121,7 +122,9 @@ function Cause({ diagnosis }: { diagnosis: Diagnosis }) {
 }
 
 /** Without a cause, every change is a candidate, so none is left out. */
-function OtherChanges({ diagnosis: { otherChanges, cause, subject }, resolved }: ExplanationProps) {
+function OtherChanges({ diagnosis, resolved }: ExplanationProps) {
+  const { cause, bestGuess, subject } = diagnosis;
+  const otherChanges = diagnosis.otherChanges.slice(bestGuess?.change ? 1 : 0);
   if (otherChanges.length === 0) return null;
   const listed = cause ? otherChanges.slice(0, MAX_OTHERS) : otherChanges;
   const rest = otherChanges.length - listed.length;
@@ -246,7 +249,7 @@ interface ExplanationProps {
 
 /** A diagnosis that the caller has read: what is wrong, the cause, and the way back. */
 export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
-  const { remaining, root, message, lastOutput, reversal } = diagnosis;
+  const { remaining, root, message, lastOutput, reversal, bestGuess } = diagnosis;
   // An exit code says little beside the program's own words.
   const reported = lastOutput.length > 0 && message?.startsWith(PHRASE.exitCode) ? '' : message;
   const file = useSession().mode === 'file';
@@ -281,7 +284,8 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
         )}
         <Stated label="Measured" text={diagnosis.measured?.join(' ')} />
         <Cause diagnosis={diagnosis} />
-        <Stated label="Evidence" text={diagnosis.evidence} />
+        <Stated label="Evidence" text={(bestGuess ?? diagnosis).evidence} />
+        <Stated label="To confirm" text={bestGuess?.confirmation} />
         <Stated label="Only copy" text={diagnosis.onlyCopies?.join(' ')} />
         <Stated label="Standby" text={diagnosis.standbys?.join(' ')} />
         {!diagnosis.cause && <Listed label="Checked" items={diagnosis.checked} />}
@@ -293,7 +297,7 @@ export function ExplanationOf({ diagnosis, bare, resolved }: ExplanationProps) {
           </Fact>
         )}
         <OtherChanges diagnosis={diagnosis} resolved={resolved} />
-        <WayBack diagnosis={diagnosis} resolved={resolved} />
+        <WayBack diagnosis={{ ...diagnosis, wayBack: (bestGuess ?? diagnosis).wayBack }} resolved={resolved} />
         <Limits of={diagnosis} />
       </dl>
     </section>
