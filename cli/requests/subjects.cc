@@ -124,8 +124,7 @@ std::optional<FormerRoute> former_route_for_url(inquiry::Source& source, const s
   const auto parts = parts_of(url);
   const auto range = inquiry::history_range(source, {"networking.k8s.io", "ingresses", ns, "", ""});
   if (!parts || !range) return std::nullopt;
-  constexpr int64_t kDaySeconds = 86'400;
-  for (int64_t age = 10; age < 2 * kDaySeconds; age *= 2) {
+  for (const int64_t age : {60, 600, 3600, 86'400}) {
     const auto then = inquiry::revision_of(source, {0, now_ns - age * std::nano::den});
     const Revision at = then ? std::max(*then, range->oldest) : range->oldest;
     if (auto route = route_for_url(source, url, ns, at)) return FormerRoute{*route, parts->host};

@@ -14,7 +14,7 @@ struct FormerRoute {
   ObjectKey route;
   std::string host;
 };
-// Returns a route that had the URL's host within the last day, if the history shows one.
+// Returns a route that had the URL's host a minute, ten minutes, an hour or a day ago.
 std::optional<FormerRoute> former_route_for_url(inquiry::Source& source, const std::string& url,
                                                 const std::string& ns, int64_t now_ns);
 

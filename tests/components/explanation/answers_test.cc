@@ -51,6 +51,19 @@ TEST_F(Why, AGuessHasItsWayBackButIsNoCauseForPrograms) {
                answer.at("wayBack").as_object().contains("undo"));
 }
 
+TEST_F(Why, APodThatMayStillBeStartingGetsNoUndo) {
+  set_container("ann", "readinessProbe", parse(R"({"tcpSocket":{"port":8080}})"));
+  run_pod("old");
+  set_container("ann", "image", "api:2");
+  add_pod("new", "n1");
+  report("new", false,
+         fmt::format(R"("restartCount":0,"state":{{"running":{{"startedAt":"{}"}}}})", now()));
+  wait(15);
+  EXPECT_FALSE(why().cause) << text_;
+  EXPECT_THAT(text_, HasSubstr("The Pod may only be slow to start."));
+  EXPECT_THAT(text_, HasSubstr("way back      none yet"));
+}
+
 TEST_F(Why, OneCommandIsOneCandidateAlsoIfTheErrorNamesNoField) {
   run_pod("old");
   auto in_release = [&](const char* resource, const char* name, const char* patch) {

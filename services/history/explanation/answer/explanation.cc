@@ -335,6 +335,7 @@ void follow(Reader& reader, Finding finding, size_t depth, const std::vector<Sus
   if (out->cause || out->fault != Fault::kNone) out->guess.reset();
   find_way_back(reader, &problem, repair, out);
   advise_on_migration(reader, repair, out);
+  find_way_back_of_guess(reader, problem, repair, out);
 }
 
 Explanation headline_of(Reader& reader, const Finding& finding) {
@@ -406,10 +407,10 @@ Explanation of_deletion(Reader& reader, const ObjectKey& key, bool terminating, 
 
 std::optional<Explanation> of_lost_host(Reader& reader, const ObjectKey& route) {
   const std::string& host = reader.options().lost_host;
-  if (host.empty()) return std::nullopt;
   for (Change& change : changes_of(reader, route)) {
     std::erase_if(change.fields, [&](const inquiry::FieldChange& field) {
-      return field.before != boost::json::value(host) || field.path.starts_with("metadata");
+      return field.before != boost::json::value(host) ||
+             !(field.path.starts_with("spec.rules") || field.path.starts_with("spec.hostnames"));
     });
     if (change.fields.empty()) continue;
     Explanation out = headline_of(reader, {.subject = route,
@@ -418,7 +419,7 @@ std::optional<Explanation> of_lost_host(Reader& reader, const ObjectKey& route) 
                                            .start = change.time_ns / kSecond});
     out.cause = std::move(change);
     out.certainty = Certainty::kRecorded;
-    out.evidence = "It removed that host, and no other route has it.";
+    out.evidence = "It removed that host from the route.";
     find_way_back(reader, nullptr, {.undo = Repair::Undo::kHeals, .by_hand = "add it again"}, &out);
     out.missing_rights = reader.take_missing_rights();
     return out;
@@ -464,8 +465,8 @@ std::optional<Explanation> of_odd_traffic(Reader& reader, const Object& object,
   if (confirmed) return out;
   healthy->place = out.place;
   if (out.place && *out.place != out.subject)
-    healthy->notes.push_back(fmt::format("They go to {}, whose calls and log show no fault.",
-                                         name_in(*out.place, out.subject.ns)));
+    healthy->notes.push_back(
+        fmt::format("They go to {}, where no fault is seen.", name_in(*out.place, out.subject.ns)));
   return std::nullopt;
 }
 
@@ -676,7 +677,9 @@ Result<Explanation> explain(inquiry::Source& source, const ObjectKey& key, const
   if (!found) {
     out = of_deletion(reader, key, false);
     if (reader.status() && !out.cause) return found.error();
-  } else if (auto lost = of_lost_host(reader, key)) {
+  } else if (!options.lost_host.empty()) {
+    auto lost = of_lost_host(reader, key);
+    if (!lost) return Error(Code::kNotFound, "no route has the host " + options.lost_host);
     out = *std::move(lost);
   } else if (auto finding = problem_of(reader, found->front())) {
     out = of_problem(reader, *finding);

@@ -344,7 +344,7 @@ std::vector<Row> rows_of(const Explanation& e, const std::string& ns) {
   for (const std::string& copy : e.only_copies)
     rows.push_back({kGrounds, "only copy", copy, SIZE_MAX});
   for (const std::string& copy : e.standbys) rows.push_back({kGrounds, "standby", copy, SIZE_MAX});
-  const WayBack& way = guesses_change(e) ? e.guess->way_back : e.way_back;
+  const WayBack& way = e.guess ? e.guess->way_back : e.way_back;
   rows.push_back({2, "way back", way_back_text(way), 3, true});
   if (way.undo != 0) rows.push_back({5, " ", way.advice, 2, true});
   rows.push_back({6, "you may not", fmt::format("{}", fmt::join(e.missing_rights, "; "))});
@@ -520,10 +520,9 @@ json::object to_json(const Explanation& e) {
   out["lastOutput"] = std::move(output);
   if (e.cause) out["cause"] = change_json(*e.cause);
   if (e.guess) {
-    json::object guess{
-        {"evidence", e.guess->evidence},
-        {"confirmation", e.guess->confirmation},
-        {"wayBack", way_back_json(guesses_change(e) ? e.guess->way_back : e.way_back)}};
+    json::object guess{{"evidence", e.guess->evidence},
+                       {"confirmation", e.guess->confirmation},
+                       {"wayBack", way_back_json(e.guess->way_back)}};
     if (e.guess->change) guess["change"] = change_json(*e.guess->change);
     out["bestGuess"] = std::move(guess);
   }

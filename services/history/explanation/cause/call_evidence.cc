@@ -222,7 +222,7 @@ class CallEvidence {
     const Tier* tier = path_.tier_of(one->change.object);
     const int64_t time = one->change.time_ns / kSecond;
     auto is_old = [&](const SeenPod& pod) { return pod.created < one->change.revision; };
-    if (tier == nullptr || !touches(one->change, {".image", ".command", ".args"}) ||
+    if (tier == nullptr || !touches(one->change, {".image", ".command", ".args", ".env"}) ||
         (call_ != nullptr && !fails_with({Failure::kErrors})) ||
         std::ranges::none_of(tier->pods,
                              [&](const SeenPod& pod) { return is_old(pod) && pod.fails; }))
@@ -233,15 +233,14 @@ class CallEvidence {
       });
     };
     for (const Hop* hop : graph_.hops_from(tier->workload)) {
-      const calls::Protocol protocol = hop->timeline.sum().protocol;
       const auto& steps = hop->timeline.steps;
       const auto first = std::find_if(
           steps.lower_bound(time - requests::kIntervalSeconds), steps.end(),
           [&](const auto& step) { return std::ranges::any_of(step.second.pods, is_new_pod); });
-      if ((protocol != calls::Protocol::kPostgres && protocol != calls::Protocol::kMysql) ||
-          first == steps.end() || first->first >= path_.rise.latest ||
+      if (!hop->service || first == steps.end() || first->first >= path_.rise.latest ||
           first->first + kSpanSeconds < path_.rise.earliest)
         continue;
+      if (call_ != nullptr && hop != call_) continue;
       one->strength = std::max(one->strength, Strength::kFits);
       one->hints.clear();
       one->change.cleared = false;

@@ -372,7 +372,8 @@ class Investigation {
       return;
     } else if (!report_fault(around) && best < Strength::kDiffers &&
                !suspect_deletion(problem_.finding.missing) && !suspect_creation(true) &&
-               !suspect_rollout() && !(lacks_room_ && creation_ && was_obstructed())) {
+               !suspect_failed_job() && !suspect_rollout() &&
+               !(lacks_room_ && creation_ && was_obstructed())) {
       describe_no_change();
       point_beyond_record(around);
     }
@@ -524,7 +525,7 @@ class Investigation {
     deletion->evidence = "It removed what is missing.";
     std::erase_if(suspects_,
                   [&](const Suspect& one) { return one.change.revision == deletion->revision; });
-    suspects_.push_back({.change = *deletion, .strength = Strength::kProven});
+    suspects_.push_back({.change = *deletion, .strength = Strength::kProven, .proof = true});
     return true;
   }
 
@@ -572,7 +573,17 @@ class Investigation {
     for (inquiry::FieldChange& field : creation.fields) field.before.reset();
     int score = rank_fields(problem_, {creation.object, true, false, {}}, &creation);
     bool runs = (problem_.aspect & kRunning) != 0;
-    if (runs && !stands_out(&creation)) return suspect_failed_job();
+    if (runs && !stands_out(&creation)) {
+      creation.fields.clear();
+      creation.evidence = "It has never worked.";
+      if (creation.by_cluster || suspect_failed_job()) return false;
+      finished_.insert(creation.revision);
+      add({.change = creation,
+           .strength = Strength::kOpen,
+           .hints = {Hint::kNewPodsFail},
+           .heals = false});
+      return false;
+    }
     if (lacks_room_ && was_obstructed()) return true;
     creation.fields.resize(score >= kTypical && (score > kTypical || !lacks_room_) ? 1 : 0);
     auto outside =
@@ -590,7 +601,8 @@ class Investigation {
   // A release doesn't go on after its Job has failed.
   bool suspect_failed_job() {
     const bool is_job = problem_.workload.kind().builtin_resource() == "jobs";
-    const auto release = is_job ? release_of(reader_, *creation_) : std::nullopt;
+    const bool has_failed = is_job && creation_ && (problem_.aspect & kRunning) != 0;
+    const auto release = has_failed ? release_of(reader_, *creation_) : std::nullopt;
     if (!release) return false;
     Suspect one{.change = *creation_, .strength = Strength::kDiffers, .heals = false};
     one.hints = {Hint::kNewPodsFail};

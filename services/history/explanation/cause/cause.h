@@ -21,8 +21,9 @@ struct Repair {
   std::string by_hand;         // what to do instead of an undo
   std::string then;  // the command that must follow the undo, if it is about another workload
   std::optional<diagnosis::Finding> root;  // the problem of a dependency, which explains this one
-  bool is_over = false;           // the latest requests are good, although the Problem may be open
-  std::vector<Suspect> suspects;  // those that remain candidates at the root
+  bool is_over = false;            // the latest requests are good, although the Problem may be open
+  std::vector<Suspect> suspects;   // those that remain candidates at the root
+  std::optional<Suspect> guessed;  // the guess, if its way back can be offered
 };
 
 // The answer if no release is blamed. Most members are those of Explanation.

@@ -454,8 +454,9 @@ Program program_of(Reader& reader, const Case& problem, const Witness* witness) 
   bool has_error = problem.clues.size() > problem.finding.message.size();
   // Most web addresses are links or the site's own name.
   auto is_outside_server = [&](const std::string& host) {
-    return !has_phrase(host, kServiceDomain) && !has_phrase(out.configuration, "http://" + host) &&
-           !has_phrase(out.configuration, "https://" + host) &&
+    auto is_url = [&](const char* scheme) { return has_phrase(out.configuration, scheme + host); };
+    return !has_phrase(host, kServiceDomain) &&
+           std::ranges::none_of(std::array{"http://", "https://"}, is_url) &&
            !numbers_after(out.configuration, host + ":").empty();
   };
   out.uses_outside_server = out.configuration.size() <= kMaxScanned &&

@@ -166,6 +166,7 @@ void blame_webhook(Reader& reader, const diagnosis::Finding& finding, Explanatio
   if (webhook->fails || !out->cause) {
     out->cause = out->trigger = out->reversal = std::nullopt;
     out->others.clear();
+    out->guess.reset();
     out->notes.clear();
     out->evidence.clear();
     out->fault = Fault::kNone;

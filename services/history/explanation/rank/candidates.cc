@@ -16,6 +16,7 @@ namespace {
 
 // Tools put a checksum of the settings into the template, or the name of their newest copy.
 bool only_points_to_settings(const Change& change) {
+  if (change.fields.empty()) return false;
   return only_restarts(change) || std::ranges::all_of(change.fields, [](const auto& field) {
            return field.path.ends_with("Ref.name") || field.path.ends_with("secretName") ||
                   field.path.ends_with("configMap.name");
@@ -28,16 +29,21 @@ auto precedence_of(const Suspect& one) {
                     one.change.revision);
 }
 
+bool can_change_data(const Suspect& one) {
+  return one.change.act && one.strength != Strength::kNone;
+}
+
 // Unless the evidence points to one field, the mistake can be in any part of the release.
 void note_other_parts(const std::string& ns, Candidate* release) {
   Suspect& first = release->changes[0];
   std::set<std::string> changed;
   for (const Suspect& one : std::span(release->changes).subspan(1)) {
     const std::string name = name_in(one.change.object, ns);
-    if (one.change.act) {
+    if (can_change_data(one)) {
       first.notes.push_back(
           fmt::format("The release also ran {}, whose work no plain undo reverts.", name));
-    } else if (first.strength < Strength::kFits && !only_points_to_settings(one.change)) {
+    } else if (first.strength < Strength::kFits && !one.change.act &&
+               !only_points_to_settings(one.change)) {
       changed.insert(name);
     }
   }
@@ -126,7 +132,8 @@ std::vector<Candidate> releases_among(Reader& reader, const Case& problem, const
     release.hints = release.changes[0].hints;
     for (const Suspect& one : release.changes) {
       if (one.hints.contains(Hint::kNewPodsFail)) release.hints.insert(Hint::kNewPodsFail);
-      if (one.change.act && &one != release.changes.data()) release.hints.insert(Hint::kRanJob);
+      if (can_change_data(one) && &one != release.changes.data())
+        release.hints.insert(Hint::kRanJob);
     }
     note_other_parts(asked.ns, &release);
   }

@@ -4,14 +4,25 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "services/history/diagnosis/diagnose.h"
+#include "services/history/explanation/cause/release_cause.h"
 #include "services/history/explanation/cause/request_cause.h"
 #include "services/history/explanation/place/traffic.h"
 #include "services/history/explanation/rank/candidates.h"
 
 namespace kubus::explanation {
 namespace {
+
+void take_repair(const Suspect& one, Repair* repair) {
+  using enum Repair::Undo;
+  repair->undo = !one.heals ? kNoHelp : one.removes ? kRemoves : kHeals;
+  repair->read_once = one.read_once;
+  repair->trigger_heals = one.trigger_heals;
+  repair->by_hand = one.by_hand;
+  repair->then = one.restart;
+}
 
 class Verdict {
  public:
@@ -20,22 +31,23 @@ class Verdict {
 
   Repair run(const std::vector<Suspect>& earlier) {
     gather();
+    const size_t own = evidence_.suspects.size();
     add_indirect(earlier);
+    carried_ = evidence_.suspects.size() - own;
     judge();
     if (!blames() && evidence_.nobody.fault == Fault::kNone && (problem_.aspect & kRunning) != 0)
       look_further();
     repair_.root = evidence_.root;
     repair_.is_over = evidence_.is_over;
-    repair_.suspects = evidence_.suspects;
-    if (out_.place)
-      std::erase_if(repair_.suspects,
-                    [](const Suspect& one) { return one.strength < Strength::kDiffers; });
+    if (repair_.root) carry_on();
     if (blames()) {
       blame(ranked_[0].changes[0]);
     } else {
       blame_nobody();
       if (!ranked_[0].is_nobody()) guess(ranked_[0]);
-      if (ranked_[0].is_nobody() && ranked_.size() > 1 && out_.local_fault.empty()) guess_nobody();
+      if (ranked_[0].is_nobody() && ranked_.size() > 1 && out_.local_fault.empty() &&
+          out_.certainty == Certainty::kUnknown && !reader_.lacks_rights())
+        guess_nobody();
     }
     list_others();
     return std::move(repair_);
@@ -86,6 +98,17 @@ class Verdict {
     }
   }
 
+  // Where the calls show a place, only the changes that time links to it remain candidates.
+  void carry_on() {
+    for (Suspect one : evidence_.suspects) {
+      if (out_.place && one.strength < Strength::kDiffers) continue;
+      // At the root, a restart would be that of the wrong workload.
+      if (std::exchange(one.read_once, false) && problem_.workload.kind().group == "apps")
+        one.restart = "kubus rollout restart " + name_in(problem_.workload.key(), "");
+      repair_.suspects.push_back(std::move(one));
+    }
+  }
+
   void judge() {
     ranked_ = releases_among(reader_, problem_, out_.subject, evidence_.suspects);
     Candidate& nobody = ranked_.emplace_back(Candidate{.hints = evidence_.nobody.hints});
@@ -94,15 +117,6 @@ class Verdict {
   }
 
   bool blames() const { return grade_ == Grade::kLikely && !ranked_[0].is_nobody(); }
-
-  void take_repair(const Suspect& one, Repair* repair) const {
-    using enum Repair::Undo;
-    repair->undo = !one.heals ? kNoHelp : one.removes ? kRemoves : kHeals;
-    repair->read_once = one.read_once;
-    repair->trigger_heals = one.trigger_heals;
-    repair->by_hand = one.by_hand;
-    repair->then = one.restart;
-  }
 
   static std::string evidence_against(const Candidate& release) {
     const std::string& own = release.changes[0].change.evidence;
@@ -124,8 +138,10 @@ class Verdict {
 
   void blame_nobody() {
     const NoChange& nobody = evidence_.nobody;
-    const bool all_cleared = std::ranges::all_of(
-        evidence_.suspects, [](const Suspect& one) { return one.change.cleared; });
+    // A caller's change doesn't make its backend's state less certain, unless it ranks first.
+    const auto open = std::ranges::count_if(evidence_.suspects,
+                                            [](const Suspect& one) { return !one.change.cleared; });
+    const bool all_cleared = ranked_[0].is_nobody() && std::cmp_equal(open, carried_);
     out_.certainty = nobody.saw_all && all_cleared ? Certainty::kNoChange : Certainty::kUnknown;
     out_.fault = nobody.fault;
     out_.full_volume = nobody.full_volume;
@@ -150,21 +166,16 @@ class Verdict {
     out_.notes.insert(out_.notes.begin(), first.notes.begin(), first.notes.end());
     if (ranked_[1].is_nobody() && !evidence_.nobody.confirmation.empty())
       out_.guess->confirmation = evidence_.nobody.confirmation;
-    if (reader_.options().way_back) {
-      // The way back is that which it would have as the cause.
-      Explanation as_cause{.subject = out_.subject, .root = out_.root, .cause = first.change};
-      as_cause.trigger = first.trigger;
-      as_cause.reversal = first.reversal;
-      Repair repair{.is_over = evidence_.is_over};
-      take_repair(first, &repair);
-      find_way_back(reader_, &problem_, repair, &as_cause);
-      out_.guess->way_back = as_cause.way_back;
-    }
+    // An undo would be rash while the Pod is within its time to start.
+    if (!evidence_.nobody.hints.contains(Hint::kSlowStart) ||
+        reader_.diagnose(problem_.finding.subject, true))
+      repair_.guessed = first;
   }
 
   void guess_nobody() {
     const Doubt doubt = doubt_in(ranked_);
-    out_.guess = {std::nullopt, std::string(doubt.reason), std::string(doubt.confirmation)};
+    out_.guess = {std::nullopt, out_.evidence.empty() ? std::string(doubt.reason) : out_.evidence,
+                  std::string(doubt.confirmation)};
   }
 
   void list_others() {
@@ -189,12 +200,17 @@ class Verdict {
       if (one.change.cleared && !one.reversal && out_.others.size() < kMaxOthers)
         out_.others.push_back(one.change);
     }
+    // A mistake that was made again stands for the first one.
+    if (out_.cause && out_.cause->revision != 0)
+      std::erase_if(out_.others,
+                    [&](const Change& one) { return one.revision == out_.cause->revision; });
   }
 
   Reader& reader_;
   const Case& problem_;
   Explanation& out_;
   Evidence evidence_;
+  size_t carried_ = 0;  // the suspects that only the problem before this one had
   std::vector<Candidate> ranked_;
   Grade grade_ = Grade::kBestGuess;
   Repair repair_;
@@ -205,6 +221,21 @@ class Verdict {
 Repair find_cause(Reader& reader, const Case& problem, const std::vector<Suspect>& earlier,
                   Explanation* out) {
   return Verdict(reader, problem, out).run(earlier);
+}
+
+void find_way_back_of_guess(Reader& reader, const Case& problem, Repair repair, Explanation* out) {
+  if (!out->guess) return;
+  out->guess->way_back = out->way_back;
+  if (!repair.guessed) return;
+  const Suspect& one = *repair.guessed;
+  Explanation as_cause{.subject = out->subject, .root = out->root, .cause = one.change};
+  std::tie(as_cause.trigger, as_cause.reversal) = std::tie(one.trigger, one.reversal);
+  take_repair(one, &repair);
+  find_way_back(reader, &problem, repair, &as_cause);
+  advise_on_migration(reader, repair, &as_cause);
+  // Such advice warns against the undo.
+  out->guess->way_back =
+      one.change.advice.empty() ? as_cause.way_back : WayBack{.advice = one.change.advice};
 }
 
 }  // namespace kubus::explanation

@@ -11,4 +11,7 @@ namespace kubus::explanation {
 Repair find_cause(Reader& reader, const Case& problem, const std::vector<Suspect>& earlier,
                   Explanation* out);
 
+// Follows find_way_back(). A guess gets the way back that it would have as the cause.
+void find_way_back_of_guess(Reader& reader, const Case& problem, Repair repair, Explanation* out);
+
 }  // namespace kubus::explanation

@@ -149,12 +149,18 @@ std::vector<Change> changes_of(Reader& reader, const ObjectKey& key) {
 
 std::optional<releases::Command> command_of(Reader& reader, const Change& change) {
   constexpr size_t kReach = 100;
-  auto window = releases::read_window(reader, change.object.ns, change.revision, kReach, false);
-  if (!window) return std::nullopt;
-  for (releases::Command& command : window->commands) {
-    if (command.includes(change.revision)) return std::move(command);
+  auto has_it = [&](const releases::Command& one) { return one.includes(change.revision); };
+  std::vector<releases::Command>& known = reader.commands[change.object.ns];
+  if (std::ranges::none_of(known, has_it) && reader.sought.insert(change.revision).second) {
+    auto window = releases::read_window(reader, change.object.ns, change.revision, kReach, false);
+    for (size_t i = 0; window && i < window->commands.size(); ++i) {
+      const releases::Command& one = window->commands[i];
+      // Those at the window's ends may be incomplete.
+      if (has_it(one) || (one.revision() > window->cut && window->end == 0)) known.push_back(one);
+    }
   }
-  return std::nullopt;
+  const auto found = std::ranges::find_if(known, has_it);
+  return found == known.end() ? std::nullopt : std::optional(*found);
 }
 
 std::vector<int64_t> times_of_last_commands(Reader& reader, const std::string& ns, size_t limit) {

@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "services/history/explanation/record/reader.h"
-#include "services/history/releases/commands.h"
 
 namespace kubus::explanation {
 

@@ -10,6 +10,7 @@
 #include "services/history/diagnosis/finding.h"
 #include "services/history/explanation/explanation.h"
 #include "services/history/inquiry/events.h"
+#include "services/history/releases/commands.h"
 
 namespace kubus::explanation {
 
@@ -58,6 +59,10 @@ class Reader : public inquiry::Source {
   size_t refusals() const { return refusals_; }
   // The first failure other than a missing object, right or part of the history.
   const Status& status() const { return status_; }
+
+  // What command_of() has read, by namespace, and the revisions for which it has.
+  std::map<std::string, std::vector<releases::Command>> commands;
+  std::set<uint64_t> sought;
 
  private:
   std::optional<kit::Answer> read(wire::RequestT request, const ObjectKey& key);
