@@ -6,6 +6,8 @@ add_test(NAME tidy_fields_self_test COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURREN
 add_test(NAME levels_self_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/levels.py --self-test)
 add_test(NAME life_verdict COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/life/verdict_test.py)
 add_test(NAME applications_judge COMMAND /usr/bin/python3 -B -m tests.applications.judge_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+add_test(NAME applications_recordings COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/applications/score --check)
+set_tests_properties(applications_recordings PROPERTIES ENVIRONMENT KUBUS_BIN=${CMAKE_BINARY_DIR}/bin PROCESSORS 2)
 foreach(tool ruff mypy shellcheck)
   add_test(NAME tidy_${tool} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tidy/scripts ${tool})
   set_tests_properties(tidy_${tool} PROPERTIES SKIP_RETURN_CODE 77)

@@ -10,6 +10,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(os.environ.get("KUBUS_BIN", ROOT / "build/release/bin"))
 BUILD = ROOT / "build/applications"
+RECORDINGS = ROOT / "tests/applications/recordings"
 
 
 class Failure(Exception):

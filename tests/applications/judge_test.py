@@ -100,7 +100,9 @@ class ScorerTest(unittest.TestCase):
             (unchanged, output(root={"subject": database})),
             (unchanged, output(certainty="inferred", place=database, cause={"revision": 5})),
         ]
-        results = [result.partition(" (")[0] for _, result, _ in rows([(truth, verdict_of(text)) for truth, text in answers])]
+        table = rows([(truth, verdict_of(text)) for truth, text in answers])
+        self.assertEqual([one.misses_aim() for one in table[:5]], [True, True, True, False, True])
+        results = [f"{one.count} of {one.total}" for one in table]
         self.assertEqual(results, ["2 of 5", "1 of 5", "1 of 2", "0 of 1", "2 of 2", "0 of 0", "4 of 5", "4 of 7", "0 of 0"])
 
 

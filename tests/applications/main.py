@@ -11,7 +11,7 @@ from pathlib import Path
 
 from .application import Application, catalog
 from .cluster import Cluster, running_cluster
-from .commands import BUILD, say
+from .commands import BUILD, RECORDINGS, say
 from .images import build
 from .live_site import open_site
 from .mistakes import mistakes_in
@@ -61,6 +61,7 @@ def parse_arguments(names: list[str]) -> argparse.Namespace:
     parser.add_argument("--side-by-side", type=int, default=6, help="number of applications in one cluster (default: 6)")
     parser.add_argument("--calm", type=float, default=40, help="seconds without a change or a failed visit before each incident (default: 40)")
     parser.add_argument("--way-back", action="store_true", help="after a mistake, first try whether the offered way back repairs the site")
+    parser.add_argument("--keep", action="store_true", help="at the end, replace the recordings in the repository by these")
     arguments = parser.parse_args()
     if unknown := set(arguments.applications) - set(names):
         parser.error(f"there is no application {', '.join(sorted(unknown))}; --help lists them")
@@ -84,7 +85,10 @@ def main() -> bool:
     if arguments.action == "record":
         options = Options(arguments.output.resolve(), arguments.seed, arguments.incidents, arguments.calm, arguments.way_back)
         unfinished = [application for application in applications if Series(application, options).missing_numbers()]
-        return side_by_side(unfinished, arguments.side_by_side, lambda cluster, application: Series(application, options).record(cluster))
+        if not side_by_side(unfinished, arguments.side_by_side, lambda cluster, application: Series(application, options).record(cluster)):
+            return False
+        for application in applications if arguments.keep else []:
+            Series(application, options).results.keep_in(RECORDINGS)
     return True
 
 

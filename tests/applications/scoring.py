@@ -2,13 +2,16 @@
 
 import argparse
 import json
+import os
+import sys
 from collections import Counter
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from .commands import BIN, BUILD, attempt
+from .commands import BIN, BUILD, RECORDINGS, attempt
 from .truth import Results, Truth
 
 GRADES = {"recorded": "cause", "inferred": "likely cause"}
@@ -56,9 +59,27 @@ def replayed_answer(folder: Path, truth: Truth) -> str:
 Judged = list[tuple[Truth, Verdict]]
 
 
-def share(judged: Judged, counts: Callable[[Truth, Verdict], bool]) -> str:
-    count = sum(counts(truth, verdict) for truth, verdict in judged)
-    return f"{count} of {len(judged)}" + (f" ({100 * count / len(judged):.0f} %)" if judged else "")
+@dataclass(frozen=True)
+class Row:
+    measure: str
+    count: int
+    total: int
+    # The aim, in percent.
+    least: int = 0
+    most: int = 100
+
+    def misses_aim(self) -> bool:
+        return not self.least * self.total <= 100 * self.count <= self.most * self.total
+
+    def result(self) -> str:
+        return f"{self.count} of {self.total}" + (f" ({100 * self.count / self.total:.0f} %)" if self.total else "")
+
+    def aim(self) -> str:
+        return f"{self.least} %" if self.least else {0: "none", 100: "-"}.get(self.most, f"at most {self.most} %")
+
+
+def row(measure: str, judged: Judged, counts: Callable[[Truth, Verdict], bool], least: int = 0, most: int = 100) -> Row:
+    return Row(measure, sum(counts(truth, verdict) for truth, verdict in judged), len(judged), least, most)
 
 
 def is_right(truth: Truth, verdict: Verdict) -> bool:
@@ -73,7 +94,7 @@ def is_latest(truth: Truth, _: Verdict) -> bool:
     return bool(set(truth.latest_release) & {*truth.release, *truth.restarts})
 
 
-def rows(judged: Judged) -> list[tuple[str, str, str]]:
+def rows(judged: Judged) -> list[Row]:
     harmful = [(truth, verdict) for truth, verdict in judged if truth.harm == "visitor"]
     stalled = [(truth, verdict) for truth, verdict in judged if truth.harm == "rollout"]
     changed = [(truth, verdict) for truth, verdict in harmful if truth.release]
@@ -81,34 +102,39 @@ def rows(judged: Judged) -> list[tuple[str, str, str]]:
     tried = [(truth, verdict) for truth, verdict in changed if truth.repaired_by_way_back is not None]
     graded = {grade: [(truth, verdict) for truth, verdict in harmful if verdict.grade == grade] for grade in GRADES.values()}
     return [
-        ("faults from a change: the first candidate is the true release", share(changed, is_right), "90 %"),
-        ('the same, graded "likely cause" or better', share(changed, lambda truth, verdict: verdict.is_right(truth) and bool(verdict.grade)), "80 %"),
-        ("faults without a change: the right workload comes first", share(unchanged, is_right), "80 %"),
-        ('answers graded "cause" that are wrong', share(graded["cause"], is_wrong), "none"),
-        ('answers graded "likely cause" that are wrong', share(graded["likely cause"], is_wrong), "at most 5 %"),
-        ("the offered way back repairs the site, where it was tried", share(tried, lambda truth, _: bool(truth.repaired_by_way_back)), "90 %"),
-        ("blaming the latest release: right for faults from a change", share(changed, is_latest), "-"),
-        ("blaming the latest release: right for all faults", share(harmful, is_latest), "-"),
-        ("stalled rollouts, which no other row counts: the first candidate is the true release", share(stalled, is_right), "-"),
+        row("faults from a change: the first candidate is the true release", changed, is_right, least=90),
+        row('the same, graded "likely cause" or better', changed, lambda truth, verdict: verdict.is_right(truth) and bool(verdict.grade), least=80),
+        row("faults without a change: the right workload comes first", unchanged, is_right, least=80),
+        row('answers graded "cause" that are wrong', graded["cause"], is_wrong, most=0),
+        row('answers graded "likely cause" that are wrong', graded["likely cause"], is_wrong, most=5),
+        row("the way back that was offered live repairs the site", tried, lambda truth, _: bool(truth.repaired_by_way_back)),
+        row("blaming the latest release: right for faults from a change", changed, is_latest),
+        row("blaming the latest release: right for all faults", harmful, is_latest),
+        row("stalled rollouts, which no other row counts: the first candidate is the true release", stalled, is_right),
     ]
 
 
-def main() -> None:
+def main() -> bool:
     parser = argparse.ArgumentParser(prog="tests/applications/score", description=__doc__)
     parser.add_argument("folder", nargs="?", type=Path, default=BUILD / "incidents")
     parser.add_argument("--set-aside", action="store_true", help="score only the applications that are set aside; otherwise their answers aren't read")
     parser.add_argument("--replay", action="store_true", help="ask the present programs about each recording, instead of reading the live answers")
     parser.add_argument("--misses", action="store_true", help="also list the incidents whose answer is wrong or missing")
+    parser.add_argument("--check", action="store_true", help="replay the repository's recordings, and fail if an aim is missed")
     arguments = parser.parse_args()
+    if arguments.check:
+        arguments.folder, arguments.replay, arguments.misses = RECORDINGS, True, True
     if not arguments.folder.is_dir():
         parser.error(f"{arguments.folder} doesn't exist; `tests/applications/run record` creates it")
     applications = [Results(folder) for folder in sorted(arguments.folder.iterdir())]
     truths = {folder: truth for results in applications for folder, truth in results.incidents().items() if truth.set_aside == arguments.set_aside}
-    answers = {folder: replayed_answer(folder, truth) if arguments.replay else (folder / "why.json").read_text() for folder, truth in truths.items()}
-    judged = {folder: (truth, verdict_of(answers[folder])) for folder, truth in truths.items()}
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        answers = pool.map(replayed_answer, truths, truths.values()) if arguments.replay else [(folder / "why.json").read_text() for folder in truths]
+    judged = {folder: (truth, verdict_of(answer)) for (folder, truth), answer in zip(truths.items(), answers, strict=True)}
+    table = rows(list(judged.values()))
     print("| Measure | Result | Aim |\n|---|---|---|")
-    for row in rows(list(judged.values())):
-        print(f"| {' | '.join(row)} |")
+    for one in table:
+        print(f"| {one.measure} | {one.result()} | {one.aim()} |")
     scored = {truth.application for truth in truths.values()}
     drops = Counter(drop.reason for results in applications if results.folder.name in scored for drop in results.drops())
     print(f"\nApplications: {', '.join(sorted(scored)) or 'none'}.")
@@ -116,7 +142,8 @@ def main() -> None:
     for folder, (truth, verdict) in judged.items():
         if arguments.misses and not verdict.is_right(truth):
             print(f"{folder}: {truth.fault}")
+    return not arguments.check or (bool(judged) and not any(one.misses_aim() for one in table))
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(0 if main() else 1)

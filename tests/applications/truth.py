@@ -1,6 +1,7 @@
 """The files of a run: a folder for each application, with a folder for each incident and a list of the dropped faults."""
 
 import json
+import shutil
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
@@ -65,6 +66,14 @@ class Results:
         (files / "truth.json").write_text(json.dumps(asdict(truth), indent=1, ensure_ascii=False) + "\n")
         stalled = len(list(self.folder.glob("stalled-*")))
         files.rename(self.folder / (f"{truth.number:03}" if truth.harm == "visitor" else f"stalled-{stalled + 1:03}"))
+
+    def keep_in(self, recordings: Path) -> None:
+        """Replaces the application's recordings that CI scores. They need neither the live answers nor the stalled rollouts."""
+        target = recordings / self.folder.name
+        shutil.rmtree(target, ignore_errors=True)
+        for folder, truth in self.incidents().items():
+            if truth.harm == "visitor":
+                shutil.copytree(folder, target / folder.name, ignore=shutil.ignore_patterns("why.*"), copy_function=shutil.copyfile)
 
     def add_drop(self, drop: Drop) -> None:
         with (self.folder / "dropped.jsonl").open("a") as file:
