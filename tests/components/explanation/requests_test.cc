@@ -530,6 +530,16 @@ TEST_F(WhyCalls, APoolThatIsStuckNeedsNoFurtherCalls) {
   EXPECT_EQ(ask().place, key("pods", "db-0")) << text_;
 }
 
+TEST_F(WhyCalls, AFewCallsThatWaitBesideGoodOnesExplainAHang) {
+  calls::Tally locked = answers_after(4);
+  locked.overdue = 1;
+  for (int i = 0; i < 16; ++i) {
+    add_calls("replicaset/api", i % 5 == 0 ? locked : answers_after(4));
+    wait(2);
+  }
+  EXPECT_EQ(ask().place, key("pods", "db-0")) << text_;
+}
+
 TEST_F(WhyCalls, OpenConnectionsAreNoAlibiForAWrongPort) {
   const uint64_t port =
       change("bob", "services", "db", R"({"spec":{"ports":[{"port":5432,"targetPort":9}]}})");

@@ -86,6 +86,18 @@ std::optional<requests::Rise> find_bursts(const Worsening& worse, int64_t end) {
   return out;
 }
 
+// A lock holds up only some calls, and each is counted once. So a few count as a rise, if many
+// calls before them never had to wait.
+std::optional<requests::Rise> find_first_waits(const Worsening& worse, int64_t end) {
+  constexpr int64_t kStillSeconds = 45;
+  requests::Rise out = requests::rise_at(worse.figures, requests::Signal::kErrors, 0, {});
+  if (out.before.total() < 10 * kMinCallsBefore || out.after.errors() < kMinWaits ||
+      worse.last_bad() + kStillSeconds < end)
+    return std::nullopt;
+  out.lasts = true;
+  return out;
+}
+
 // Returns the time of the workload's last call before its first one to this peer. Returns 0 if the
 // metrics begin too late to show that the peer is new.
 int64_t last_call_without(const Timelines& all, const Timeline& line) {
@@ -138,6 +150,7 @@ struct Search {
         one.rows[{.pod = pod}] = as_requests(tally, failure, bucket);
     }
     auto rise = requests::find_rise(out.figures, requests::limits_in("missing=off, latency=off"));
+    if (!rise && failure == Failure::kOverdue) rise = find_first_waits(out, end);
     if (!rise && failure < Failure::kLoss) rise = find_standstill(line, out, end);
     if (!rise && failure < Failure::kRejected) rise = find_bursts(out, end);
     if (!rise) return std::nullopt;

@@ -24,6 +24,9 @@ using Timelines = std::map<Peer, Timeline>;
 // Returns them by workload, without the steps from `end` on.
 std::map<std::string, Timelines> timelines_in(const std::vector<Figures>& figures, int64_t end);
 
+// Calls that wait for seconds are so rare that fewer of them count than of other failures.
+inline constexpr uint64_t kMinWaits = 3;
+
 struct Worsening {
   Failure failure = Failure::kErrors;
   // The calls as requests, with a row for each calling Pod. Those with this failure count as 5xx.

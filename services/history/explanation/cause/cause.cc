@@ -211,6 +211,11 @@ class Investigation {
     if (!witness_ && failing_since_ > 1)
       try_pods(some_pods_of(reader_, workload, Revision(failing_since_ - 1)));
     // The last Pod that worked may have ended before its successor was created.
+    const auto rollout = std::ranges::find_if(own_changes_, [&](const Change& change) {
+      return change.revision < failing_since_ && starts_pods(change);
+    });
+    if (!witness_ && rollout != own_changes_.end() && rollout->type == Change::Type::kChanged)
+      try_pods(some_pods_of(reader_, workload, Revision(rollout->revision - 1)));
     for (int64_t seconds : {3, 40, 600}) {
       if (witness_) return;
       auto then = inquiry::revision_of(reader_, {0, out_.since_ns - seconds * kSecond});

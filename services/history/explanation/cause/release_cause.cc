@@ -204,6 +204,7 @@ std::optional<Change> release_behind_gap(Reader& reader, const RequestPath& path
       auto ends_gap = [&](const SeenPod& pod) {
         if (!pod.present || pod.created < change.revision || pod.started > time + kStartSeconds)
           return false;
+        if (rise.earliest > pod.started) return false;                     // it has served already
         if (pod.ready == 0) return !reader.diagnose(tier.workload, true);  // it is still starting
         return pod.ready >= rise.start && pod.ready + requests::kIntervalSeconds >= last_bad;
       };

@@ -95,7 +95,11 @@ Hops worse_calls_at(CallGraph& graph, const Object& object, int64_t since, bool 
   auto is_own = [&](const ObjectKey& key) { return own.contains(key); };
   Hops out;
   for (const Hop& hop : graph.hops_in(std::string(object.ns()))) {
-    if (!hop.worse || hop.worse->bad() < requests::kMinBadRequests || hop.worse->last_bad() < since)
+    if (!hop.worse) continue;
+    // An overdue call is counted once, but goes on waiting.
+    const bool waits = hop.worse->failure == Failure::kOverdue;
+    if (hop.worse->bad() < (waits ? calls::kMinWaits : requests::kMinBadRequests) ||
+        hop.worse->last_bad() + (waits && !incoming ? kStillFailingSeconds : 0) < since)
       continue;
     auto fails_in_pod = [&](const requests::Figures& one) {
       auto row = one.rows.find({.pod = std::string(object.name())});
@@ -147,16 +151,16 @@ bool is_fault_of_caller(CallGraph& graph, const Hop& hop) {
 
 const Hop* failing_call_of(CallGraph& graph, const Object& object, int64_t since, bool incoming) {
   // Visitors' requests are counted only when they end, so overdue calls are the first sign of a
-  // hang.
-  const bool is_route = requests::is_route(object.kind().builtin_resource());
+  // hang. They also explain Pods that have stopped working.
+  const bool counts_hangs = !incoming || requests::is_route(object.kind().builtin_resource());
   for (const Hop* hop : worse_calls_at(graph, object, since, incoming)) {
     const calls::Tally &before = hop->worse->before, &after = hop->worse->after;
     const bool fails = after.failures() >= requests::kMinBadRequests &&
                        requests::has_risen({after.failures(), after.calls()},
                                            {before.failures(), before.calls()}, 0);
     const bool hangs = hop->fails_with({Failure::kOverdue}) ||
-                       (before.overdue == 0 && after.overdue >= requests::kMinBadRequests);
-    if (fails || (is_route && hangs && !hop->worse->new_peer)) return hop;
+                       (before.overdue == 0 && after.overdue >= calls::kMinWaits);
+    if (fails || (counts_hangs && hangs && !hop->worse->new_peer)) return hop;
   }
   return nullptr;
 }
