@@ -117,7 +117,7 @@ kubus export "$work/broken.kubus" --with-output >/dev/null
 expect "likely cause  ann changed configmap/options" kubus why deployment/login -n login --file "$work/broken.kubus"
 kubus export "$work/plain.kubus" >/dev/null 2>&1
 kubus why deployment/login -n login --file "$work/plain.kubus" >"$work/plain"
-for text in "cause         unknown" "Without the last output"; do expect "$text" cat "$work/plain"; done
+for text in "best guess    ann changed configmap/options" "Without the last output"; do expect "$text" cat "$work/plain"; done
 
 say "the offered undo heals"
 kubus why namespace/books >"$work/books"

@@ -18,6 +18,7 @@
 #include "services/history/explanation/answer/outages.h"
 #include "services/history/explanation/cause/cause.h"
 #include "services/history/explanation/cause/changed_settings.h"
+#include "services/history/explanation/cause/deletions.h"
 #include "services/history/explanation/cause/release_cause.h"
 #include "services/history/explanation/obstacles/acme.h"
 #include "services/history/explanation/obstacles/lost_files.h"

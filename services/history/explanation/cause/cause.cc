@@ -18,6 +18,7 @@
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/explanation/cause/changed_settings.h"
+#include "services/history/explanation/cause/deletions.h"
 #include "services/history/explanation/cause/dependencies.h"
 #include "services/history/explanation/cause/images.h"
 #include "services/history/explanation/cause/release_cause.h"
@@ -33,14 +34,6 @@ namespace {
 
 constexpr size_t kMaxProbes = 6;
 
-// Returns the nearest recorded cause of a revision that came from outside the cluster.
-std::optional<Change> outside_cause_of(Reader& reader, uint64_t revision) {
-  for (const kit::EventView& event : reader.causes(revision)) {
-    if (Change change = change_of(event); !change.by_cluster) return change;
-  }
-  return std::nullopt;
-}
-
 // Whether the change makes the workload create Pods.
 bool starts_pods(const Change& change) {
   return std::ranges::any_of(change.fields, [&](const inquiry::FieldChange& field) {
@@ -54,13 +47,6 @@ bool only_scales(const Change& change) {
          std::ranges::all_of(change.fields, [](const inquiry::FieldChange& field) {
            return field.path == "spec.replicas" || field.path == "spec.parallelism";
          });
-}
-
-// Returns the deletion of the last object of that name, if it is deleted or terminating.
-std::optional<Change> deletion_of(Reader& reader, const ObjectKey& key) {
-  std::vector<Change> changes = changes_of(reader, key);
-  if (changes.empty() || changes.front().type != Change::Type::kDeleted) return std::nullopt;
-  return changes.front();
 }
 
 class Investigation {
@@ -127,6 +113,10 @@ class Investigation {
     if (!around.confinement.empty()) report_confinement(around.confinement);
     for (Suspect& one : suspects_) describe_repair(&one);
     nobody_.saw_all &= !reader_.lacks_rights() && !problem_.output_lost;
+    if (problem_.output_lost)
+      nobody_.confirmation =
+          "Without the last output, this is all that an export shows. `kubus export --with-output` "
+          "includes it.";
     if (later_) note_later_change();
     if (!still_refused_ && problem_.aspect == kAdmission &&
         std::ranges::none_of(suspects_,
@@ -717,36 +707,6 @@ class Investigation {
   bool never_passed_ = false;   // it also fails without all changes since the witness
 };
 
-// Returns the deletion of the object's namespace or of an owner that was under way at `revision`.
-std::optional<Change> enclosing_deletion(Reader& reader, const ObjectKey& key, uint64_t revision) {
-  constexpr size_t kMaxOuterOwners = 3;
-  std::vector<ObjectKey> around;
-  Object part = last_version_of(reader, key);
-  while (part && around.size() < kMaxOuterOwners) {
-    auto owner = controller_of(part, reader.kinds());
-    if (!owner) break;
-    around.push_back(*owner);
-    part = last_version_of(reader, *owner);
-  }
-  // An object goes with its definition, and with that of an owner.
-  std::vector<ObjectKey> chain = around;
-  chain.push_back(key);
-  for (const ObjectKey& one : chain) {
-    if (!one.kind->custom) continue;
-    around.push_back({&schema::builtin_kind("apiextensions.k8s.io", "customresourcedefinitions"),
-                      "", one.kind->qualified_resource()});
-  }
-  if (!key.ns.empty()) around.push_back({&schema::builtin_kind("", "namespaces"), "", key.ns});
-  for (auto outer = around.rbegin(); outer != around.rend(); ++outer) {
-    for (const Change& change : changes_of(reader, *outer)) {
-      if (change.revision > revision) continue;
-      if (change.type == Change::Type::kDeleted && !change.by_cluster) return change;
-      break;
-    }
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 Evidence evidence_of_pods(Reader& reader, const Case& problem, Explanation* out) {
@@ -771,34 +731,6 @@ void blame_pool(Reader& reader, const ObjectKey& claim, const std::string& ns, N
   out->full_volume = "the pool of " + name_in(claim, ns);
   out->evidence = "No space is left. At its own limit, the claim would report an exceeded quota.";
   out->by_hand = "delete snapshots, or grow the pool with `kubus up --pool SIZE` on its machine";
-}
-
-Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out) {
-  Repair repair;
-  auto own = deletion_of(reader, key);
-  if (!own) return repair;
-  out->cause = own;
-  out->since_ns = own->time_ns;
-  out->evidence = "The history records the deletion.";
-  out->certainty = Certainty::kRecorded;
-  auto outer = own->by_cluster ? enclosing_deletion(reader, key, own->revision) : std::nullopt;
-  Object last = last_version_of(reader, key);
-  auto owner = last ? controller_of(last, reader.kinds()) : std::nullopt;
-  if (outer) {
-    out->cause = outer;
-  } else if (own->by_cluster) {
-    if (auto outside = outside_cause_of(reader, own->revision)) {
-      out->cause = outside;
-      out->notes.push_back(fmt::format("Then {} deleted it.", bus::shown_name(own->author)));
-    }
-  }
-  if (!outer && owner) {
-    repair.by_hand =
-        fmt::format("none is needed: {} replaces what it needs", name_in(*owner, key.ns));
-  } else if (out->cause->type == Change::Type::kDeleted) {
-    repair.undo = Repair::Undo::kHeals;
-  }
-  return repair;
 }
 
 }  // namespace kubus::explanation

@@ -1,4 +1,4 @@
-// Gathers the evidence about Pods that don't work, and finds who deleted an object.
+// Gathers the evidence about Pods that don't work.
 #pragma once
 
 #include "services/history/explanation/record/suspects.h"
@@ -47,9 +47,6 @@ struct Evidence {
 
 // Also sets `checked`, and corrects the start of the problem.
 Evidence evidence_of_pods(Reader& reader, const Case& problem, Explanation* out);
-
-// Sets cause, certainty, evidence and notes for an object that is deleted or terminating.
-Repair find_deletion(Reader& reader, const ObjectKey& key, Explanation* out);
 
 // For the error that a claim has no space left: blames its pool instead, if it is in one.
 void blame_pool(Reader& reader, const ObjectKey& claim, const std::string& ns, NoChange* out);

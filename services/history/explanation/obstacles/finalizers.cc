@@ -7,6 +7,7 @@
 #include "services/common/kinds/admission/policy_phrases.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/explanation/cause/deletions.h"
 #include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/obstacles/stuck.h"
 

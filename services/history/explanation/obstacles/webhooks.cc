@@ -6,6 +6,7 @@
 #include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/printable.h"
 #include "services/history/diagnosis/checks.h"
+#include "services/history/explanation/cause/deletions.h"
 #include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/record/clues.h"
 

@@ -164,7 +164,7 @@ class Verdict {
         .evidence = fmt::format("{}{}{}", against, against.empty() ? "" : " ", doubt.reason),
         .confirmation = std::string(doubt.confirmation)};
     out_.notes.insert(out_.notes.begin(), first.notes.begin(), first.notes.end());
-    if (ranked_[1].is_nobody() && !evidence_.nobody.confirmation.empty())
+    if ((ranked_[1].is_nobody() || problem_.output_lost) && !evidence_.nobody.confirmation.empty())
       out_.guess->confirmation = evidence_.nobody.confirmation;
     // An undo would be rash while the Pod is within its time to start.
     if (!evidence_.nobody.hints.contains(Hint::kSlowStart) ||
