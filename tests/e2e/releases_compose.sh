@@ -76,7 +76,7 @@ kill "$visitors"
 
 say "a harmful migration"
 up eeeeeee '/busybox rm /data/index.html' --wait=false
-eventually 60 "which ran job/migrate" ann why deployment/web
+eventually 60 "likely cause  ann created job/migrate" ann why deployment/web
 eventually 60 "Failed RolledOut JobFailed Applied Kept" shown .outcome
 
 say "a revert and an undo"
@@ -101,6 +101,6 @@ sed -i 's|rm, /data/index.html|sh, /migration|; s|wget, -qO-, [^]]*|"true"|' com
 PERIOD=1000 up 4444444 'echo hello >/data/index.html'
 eventually 30 hello page
 up 5555555 '/busybox rm /data/index.html' --wait=false
-eventually 60 "which ran job/migrate" ann why deployment/web
+eventually 60 "The release also ran job/migrate" ann why deployment/web
 expect "commit 5555555" ann why deployment/web
-expect "Either this change" ann why deployment/web
+expect "likely cause" ann why deployment/web

@@ -261,6 +261,14 @@ class Trail {
                                [&](const auto& host) { return mentions(configuration, host); });
   }
 
+  bool shares_claim(const Object& job) const {
+    if (!problem_.finding.pod) return false;
+    const auto own = named_of(problem_.finding.pod, "persistentvolumeclaims");
+    return std::ranges::any_of(named_of(job, "persistentvolumeclaims"), [&](const auto& one) {
+      return std::ranges::count(own, one.target, &references::Reference::target) > 0;
+    });
+  }
+
   // Nothing measures the load on a peer, so its new clients are only candidates.
   void suspect_more_clients() {
     constexpr uint32_t kMaxClients = 50;
@@ -290,7 +298,12 @@ class Trail {
       bool reaches =
           shares_peer(place) || std::ranges::count(out_.backends, whole_of(reader_, place)) > 0;
       bool at_once = broke_ && act.time_ns >= onset_ns_ - kNoticeSeconds * kSecond;
-      out_.acts.push_back(reaches ? weigh_act(act, clues_, known, at_once) : Suspect{act});
+      Suspect one = reaches ? weigh_act(act, clues_, known, at_once) : Suspect{act};
+      if (!reaches && place.kind().builtin_resource() == "jobs" && shares_claim(place)) {
+        one.strength = Strength::kPlausible;
+        one.change.evidence = "It had access to a volume of the Pods before they failed.";
+      }
+      out_.acts.push_back(std::move(one));
     }
   }
 

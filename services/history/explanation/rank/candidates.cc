@@ -7,6 +7,7 @@
 #include <ranges>
 #include <span>
 
+#include "services/history/explanation/cause/release_cause.h"
 #include "services/history/explanation/onset/alibis.h"
 #include "services/history/explanation/place/traffic.h"
 #include "services/history/explanation/record/changes.h"
@@ -23,10 +24,11 @@ bool only_points_to_settings(const Change& change) {
          });
 }
 
-// Such a pointer or a hook stands for its release only if nothing else in it is as strong.
+// A Job stands for its release only if the error points to it, because the way back of another
+// change reverts the whole release. Such a pointer does only if nothing else is as strong.
 auto precedence_of(const Suspect& one) {
-  return std::tuple(one.strength, !one.change.act, !only_points_to_settings(one.change),
-                    one.change.revision);
+  return std::tuple(!one.change.act || one.strength >= Strength::kFits, one.strength,
+                    !only_points_to_settings(one.change), one.change.revision);
 }
 
 bool can_change_data(const Suspect& one) {
@@ -132,7 +134,7 @@ std::vector<Candidate> releases_among(Reader& reader, const Case& problem, const
     release.hints = release.changes[0].hints;
     for (const Suspect& one : release.changes) {
       if (one.hints.contains(Hint::kNewPodsFail)) release.hints.insert(Hint::kNewPodsFail);
-      if (can_change_data(one) && &one != release.changes.data())
+      if (can_change_data(one) && one.change.revision != 0 && release_of(reader, one.change))
         release.hints.insert(Hint::kRanJob);
     }
     note_other_parts(asked.ns, &release);

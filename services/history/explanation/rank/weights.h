@@ -10,7 +10,7 @@ namespace kubus::explanation {
 
 // A release, or "nobody changed anything".
 struct Candidate {
-  std::vector<Suspect> changes;  // the strongest first; none: nobody
+  std::vector<Suspect> changes;  // the most telling first; none: nobody
   Hints hints;
 
   bool is_nobody() const { return changes.empty(); }
