@@ -70,10 +70,13 @@ class Results:
     def keep_in(self, recordings: Path) -> None:
         """Replaces the application's recordings that CI scores. They need neither the live answers nor the stalled rollouts."""
         target = recordings / self.folder.name
+        recorded = [folder for folder, truth in self.incidents().items() if truth.harm == "visitor"]
+        if len(recorded) < len(list(target.glob("*/recording.kubus"))):
+            print(f"{target} is unchanged: it has more recordings than the {len(recorded)} of this run.")
+            return
         shutil.rmtree(target, ignore_errors=True)
-        for folder, truth in self.incidents().items():
-            if truth.harm == "visitor":
-                shutil.copytree(folder, target / folder.name, ignore=shutil.ignore_patterns("why.*"), copy_function=shutil.copyfile)
+        for folder in recorded:
+            shutil.copytree(folder, target / folder.name, ignore=shutil.ignore_patterns("why.*"), copy_function=shutil.copyfile)
 
     def add_drop(self, drop: Drop) -> None:
         with (self.folder / "dropped.jsonl").open("a") as file:
