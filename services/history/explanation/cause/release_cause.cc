@@ -18,7 +18,7 @@ namespace kubus::explanation {
 namespace {
 
 constexpr const char* kNoSnapshotAdvice =
-    "It leaves the data migrated, and no snapshot precedes the release: restore a backup.";
+    "It leaves the data as they are. As far as you can see, no snapshot precedes the release.";
 
 // What has become of a release, and of the data that its Job has changed.
 struct Aftermath {
