@@ -6,6 +6,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/strings.h"
 #include "schemas/lib/codec/scalars.h"
 #include "services/common/kinds/storage/snapshots.h"
 #include "services/history/explanation/onset/timing.h"
