@@ -118,7 +118,7 @@ exec {load_in}>&-
 wait "$load_pid"
 verdict=$(<"$work/load")
 say "load: $verdict"
-grep -q ", 0 failed$" <<<"$verdict" || { say "FAILED: requests failed"; exit 1; }
+grep -q ", 0 failed$" <<<"$verdict" || { say "FAILED: of the requests, $verdict"; exit 1; }
 
 say "without a vendor's cloud, the Service kubus-ingress means nothing"
 lacks 203.0.113.10 kubus get ingress -o yaml

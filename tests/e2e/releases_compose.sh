@@ -75,7 +75,8 @@ eventually 60 "The last 5xx came while a release" ann why ingress/site
 kill "$visitors"
 
 say "a harmful migration"
-up eeeeeee '/busybox rm /data/index.html' --wait=false
+# It ends only when the old Pod has failed. Otherwise the rollout can come first, as in the last step.
+up eeeeeee '/busybox rm /data/index.html; while /busybox nc -w 1 web 8000 </dev/null; do /busybox sleep 0.1; done' --wait=false
 eventually 60 "likely cause  ann created job/migrate" ann why deployment/web
 eventually 60 "Failed RolledOut JobFailed Applied Kept" shown .outcome
 
@@ -103,4 +104,4 @@ eventually 30 hello page
 up 5555555 '/busybox rm /data/index.html' --wait=false
 eventually 60 "The release also ran job/migrate" ann why deployment/web
 expect "commit 5555555" ann why deployment/web
-expect "likely cause" ann why deployment/web
+expect "likely cause  ann changed" ann why deployment/web

@@ -202,6 +202,9 @@ eventually 10 Answered connect inner
 is_bad ann apply --guard 20s -f - < <(service inner 8008)
 eventually 10 Answered connect inner
 is_bad ann check --for 20s -- "$bin/kubus" apply --kubeconfig "$work/ann" -n shop -f "$work/broken.yaml"
+eventually 10 "its test requests count too" ann why ingress/web
+expect "cause  ann changed deployment/web" ann why ingress/web
+expect "ingress/web: " ann why
 
 say "Their rate is limited"
 expect "up to 100 targets" connect closed 101

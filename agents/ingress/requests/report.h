@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "services/common/kinds/requests/access_log.h"
+
 namespace kubus::ingress {
 
 // In haproxy's root directory.
@@ -17,11 +19,8 @@ inline constexpr const char* kReportFormat =
 // txn.backend is BACKEND, kRuleMark and the rule's id; or else kHostMark and the requested host.
 inline constexpr char kRuleMark = '~', kHostMark = '=';
 
-// The client of a test request. That of a visitor is always an address.
-inline constexpr const char* kTestClient = "kubus-test";
-
-// The status of a request whose client has left before the response.
-inline constexpr int kClientLeft = 499;
+using requests::kClientLeft;
+using requests::kTestClient;
 
 // Views of the line.
 struct Report {

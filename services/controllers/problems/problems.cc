@@ -56,7 +56,7 @@ bool is_long_wait(const diagnosis::Finding& finding) {
       return finding.message == diagnosis::kBeingCreated ||
              finding.message == diagnosis::kNotStarted;
     case kUnschedulable:
-      return finding.message.ends_with(diagnosis::kNotPlaced);
+      return finding.report.has(diagnosis::Topic::kNotPlaced);
     default:
       return false;
   }

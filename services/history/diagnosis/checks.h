@@ -14,6 +14,8 @@ namespace kubus::diagnosis {
 // Messages of a PodState that lead to other objects.
 inline constexpr const char* kOnLostNode = "its node isn't ready";
 inline constexpr const char* kNotStarted = "its node hasn't started it";
+inline constexpr const char* kStartupFails = "the startup probe fails";
+inline constexpr const char* kReadinessFails = "the readiness probe fails";
 inline constexpr const char* kNotPlaced = " hasn't placed it";  // follows the scheduler's name
 inline constexpr const char* kBeingCreated = "the container is still being created";
 

@@ -72,8 +72,10 @@ Verdict check_kind(View& view, const Object& subject, bool consequences) {
   return {};
 }
 
-Verdict with_recorded_start(View& view, const Object& subject, Verdict finding) {
-  if (finding) finding->start = start_of(view, subject, *finding);
+Verdict completed(View& view, const Object& subject, Verdict finding) {
+  if (!finding) return {};
+  finding->start = start_of(view, subject, *finding);
+  finding->report = report_in(finding->message);
   return finding;
 }
 
@@ -220,7 +222,7 @@ Object workload_of(View& view, const Object& object) {
 }
 
 Verdict diagnose(View& view, const Object& subject) {
-  return with_recorded_start(view, subject, check_kind(view, subject, true));
+  return completed(view, subject, check_kind(view, subject, true));
 }
 
 Verdict diagnose_for_list(View& view, const Object& subject) {
@@ -228,7 +230,7 @@ Verdict diagnose_for_list(View& view, const Object& subject) {
   if (subject.kind().builtin_name() == "Guard") return check_guard(view, subject);
   // The garbage collector deletes the parts of a workload that is gone.
   if (whole_kind(subject) && (!subject.terminating() || owner_of(view, subject))) return {};
-  return with_recorded_start(view, subject, check_kind(view, subject, false));
+  return completed(view, subject, check_kind(view, subject, false));
 }
 
 const std::vector<const schema::KindInfo*>& subject_kinds() {

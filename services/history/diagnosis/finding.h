@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "schemas/lib/object.h"
+#include "services/history/diagnosis/report.h"
 
 namespace kubus::diagnosis {
 
@@ -83,6 +84,7 @@ struct Finding {
   Object working_pod;  // the newest Pod of the workload that works
   // What the kubelet, scheduler or store reported: "exit code 1", "exceeded quota: team, …"
   std::string message;
+  Report report;                     // the same as fields
   std::optional<ObjectKey> missing;  // doesn't exist, or lacks `missing_key`
   std::string missing_key;
   // Another object that is involved: the claim, quota, node, Job, or the workload of a Service.
@@ -90,6 +92,10 @@ struct Finding {
   // It only follows from the finding of `related`, whose witnesses it has.
   bool consequence = false;
 
+  void set_message(std::string text) {
+    message = std::move(text);
+    report = report_in(message);
+  }
   // "2 of 3 Pods have crashed 4 times. One old Pod still serves"
   std::string text() const { return remaining.empty() ? impact : impact + ". " + remaining; }
 };

@@ -307,8 +307,7 @@ class PodReader {
     bool was_ready = unready_since() > started + 1;
     if (!was_ready && !moment_.lasted(started, seconds_to_be_ready(spec))) return;
     bool starts = spec.startup_probe() && !c.started().value_or(false);
-    report(Reason::kProbeFailing, unready_since(),
-           starts ? "the startup probe fails" : "the readiness probe fails", &c);
+    report(Reason::kProbeFailing, unready_since(), starts ? kStartupFails : kReadinessFails, &c);
   }
 
   const Object& pod_;

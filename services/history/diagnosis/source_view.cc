@@ -11,6 +11,7 @@
 #include "schemas/problems/v1/problems_generated.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/inquiry/object_reads.h"
+#include "services/history/inquiry/points.h"
 
 namespace kubus::diagnosis {
 
@@ -127,6 +128,15 @@ const Status& SourceView::status() const {
 
 Moment& SourceView::moment() {
   return impl_->moment;
+}
+
+Object SourceView::earlier(const ObjectKey& key, int64_t time) {
+  constexpr int64_t kSecondNs = 1'000'000'000;
+  const auto then = inquiry::revision_of(impl_->source, {0, time * kSecondNs});
+  if (!then || !*then) return {};
+  const auto found =
+      inquiry::read_objects(impl_->source, {key.kind, key.ns, {key.name}}, "", "", *then);
+  return found ? found->front() : Object();
 }
 
 std::optional<Object> SourceView::find(const ObjectKey& key) {

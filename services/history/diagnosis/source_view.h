@@ -32,6 +32,7 @@ class SourceView : public View {
   const PodGroup* pods(const Object& workload, const Object& owner) override;
   std::optional<Objects> slices(const Object& service) override;
   Objects custom_subjects(std::string_view ns) override;
+  Object earlier(const ObjectKey& key, int64_t time) override;
   Objects warnings(const Object& about) override;
 
  private:

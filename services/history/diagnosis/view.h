@@ -31,6 +31,8 @@ class View {
   virtual std::optional<Objects> slices(const Object& service) = 0;
   // Returns the objects of custom kinds that may have findings. `ns` as in list().
   virtual Objects custom_subjects(std::string_view /*ns*/) { return {}; }
+  // Returns the object as it was at that time, in Unix seconds; empty: unknown.
+  virtual Object earlier(const ObjectKey& /*key*/, int64_t /*time*/) { return {}; }
   // Returns the Events of the type Warning about an object.
   virtual Objects warnings(const Object& about) = 0;
 };

@@ -177,8 +177,25 @@ class WorkloadReader {
     out.message = state->message;
     refine(&out);
     blame_dead_machine(&out, count);
-    describe(&out, count, state->ends);
+    describe(&out, count, state->ends > 1 ? ends_in_sandbox(*state) : state->ends);
     return out;
+  }
+
+  // The status also counts the end at each restart of the machine, after which the Pod gets a new
+  // sandbox.
+  int ends_in_sandbox(const PodState& state) {
+    const auto* status = state.pod.as<core::v1::Pod>()->status();
+    const auto* sandbox = condition_in(status, "PodReadyToStartContainers", "True");
+    const int64_t since = sandbox ? sandbox->last_transition_time().value_or(0) : 0;
+    if (since <= creation_of(state.pod) + kOrderSeconds) return state.ends;
+    const Object earlier = view_.earlier(state.pod.key(), since);
+    if (!earlier || earlier.uid() != state.pod.uid()) return state.ends;
+    for (const auto* c : Elements(get(earlier.as<core::v1::Pod>()->status(),
+                                      &core::v1::PodStatus::container_statuses))) {
+      if (text_of(c->name()) == state.container && !text_of(c->container_id()).empty())
+        return std::max(1, state.ends - c->restart_count().value_or(0) - 1);
+    }
+    return state.ends;
   }
 
   // An early replacement without room or image takes nothing away: the fault is the lost node.
@@ -228,7 +245,7 @@ class WorkloadReader {
 
   // The status doesn't show that the kubelet ended a container because of a probe.
   void blame_probes(const core::v1::PodSpec* spec, Finding* out) {
-    int code = std::atoi(between(out->message + ",", phrase::kExitCode, ",").c_str());
+    const int code = report_in(out->message).exit_code.value_or(0);
     if (code != 0 && code != 137 && code != 143) return;
     for (const auto* c : Elements(get(spec, &core::v1::PodSpec::containers))) {
       if (text_of(c->name()) != out->container || !(c->liveness_probe() || c->startup_probe()))

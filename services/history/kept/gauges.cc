@@ -3,7 +3,10 @@
 #include <algorithm>
 
 #include "schemas/lib/base/json_fields.h"
+#include "schemas/lib/base/numbers.h"
 #include "schemas/lib/base/strings.h"
+#include "schemas/lib/codec/scalars.h"
+#include "services/common/kinds/requests/access_log.h"
 
 namespace kubus::kept {
 namespace {
@@ -55,6 +58,21 @@ std::vector<calls::Figures> sum_of_nodes(std::vector<calls::Figures> parts) {
     out.push_back(std::move(part));
   }
   return out;
+}
+
+// A line has the time, client, method, path, status, size, latency, Pod and rule.
+void count_test_request(const std::string& line, std::map<int64_t, requests::Figures>* steps) {
+  constexpr size_t kWords = 9;
+  constexpr int kTimedOut = 504;
+  const std::vector<std::string> words = split(line, ' ');
+  if (words.size() < kWords || words[1] != requests::kTestClient) return;
+  const auto us = codec::parse_micro_time(words[0]);
+  const auto status = parse_integer<int>(words[4]);
+  if (!us || !status) return;
+  const int64_t start = *us / 1'000'000 / requests::kIntervalSeconds * requests::kIntervalSeconds;
+  const requests::Place place{.rule = words[8], .pod = words[7] == "-" ? "" : words[7]};
+  // A test request leaves only at its timeout.
+  (*steps)[start].rows[place].count(status == requests::kClientLeft ? kTimedOut : *status, 0);
 }
 
 }  // namespace
@@ -110,6 +128,34 @@ Result<MeasuredCalls> Gauges::calls(const std::string& ns, const Query& query, i
   if (!asked) return asked.error();
   if (asked->unserved) return Error(Code::kUnavailable, "no node measures calls");
   return MeasuredCalls{sum_of_nodes(std::move(parts)), std::move(asked->missing)};
+}
+
+std::vector<requests::Figures> Gauges::test_requests(const requests::RouteName& route,
+                                                     int64_t since_ns, int64_t until_ns) {
+  constexpr int64_t kLines = 1000;
+  const ObjectKey place{&schema::builtin_kind("", "pods"), route.ns, ""};
+  if (!fetch_) return {};
+  const auto nodes = serving_nodes(source_, place, kAccessLog);
+  if (!nodes) return {};
+  NodeQuestions questions{place, kAccessLog, {}};
+  for (const std::string& node : *nodes) {
+    wire::ConnectT& options = questions.options[node];
+    options.command = Query{until_ns, route.owner()}.words();
+    options.since = since_ns;
+    options.tail_lines = kLines;
+  }
+  std::map<int64_t, requests::Figures> steps;
+  (void)ask_nodes(source_, std::bind_front(&Gauges::fetch, this), questions,
+                  [&](const std::string&, const std::string& text) {
+                    for (const std::string& line : split(text, '\n'))
+                      count_test_request(line, &steps);
+                    return true;
+                  });
+  std::vector<requests::Figures> out;
+  out.reserve(steps.size());
+  for (auto& [start, step] : steps)
+    out.push_back({route, "", start, requests::kIntervalSeconds, std::move(step.rows)});
+  return out;
 }
 
 std::vector<Pressure> Gauges::pressure(const Object& pod, int64_t since_ns, int64_t until_ns) {

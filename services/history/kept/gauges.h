@@ -44,6 +44,10 @@ class Gauges {
   // Returns the calls that a namespace's Pods made, in the same steps. Rows name their Pods only
   // with Query::detailed. kUnavailable: no node measures or answers; the message says why.
   virtual Result<MeasuredCalls> calls(const std::string& ns, const Query& query, int64_t since);
+  // Returns the latest test requests of a route since that time, which only its access log has. The
+  // rows name no Service. What can't be read is left out.
+  virtual std::vector<requests::Figures> test_requests(const requests::RouteName& route,
+                                                       int64_t since_ns, int64_t until_ns);
   // Returns the measured minutes in that range, oldest first. What can't be read is left out.
   virtual std::vector<Pressure> pressure(const Object& pod, int64_t since_ns, int64_t until_ns);
   // Returns the last lines of a container's log in that range.

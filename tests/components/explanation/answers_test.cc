@@ -75,11 +75,11 @@ TEST_F(Why, OneCommandIsOneCandidateAlsoIfTheErrorNamesNoField) {
   in_release("configmaps", "settings", R"({"data":{"PORT":"81"}})");
   add_pod("new", "n1");
   crash("new", "FATAL: password authentication failed");
-  const uint64_t harmless = set_container("ann", "args", json::array{"--verbose"});
+  set_container("ann", "args", json::array{"--verbose"});
   const Explanation answer = why();
   EXPECT_EQ(answer.certainty, Certainty::kInferred) << text_;
   EXPECT_THAT(text_, HasSubstr("likely cause  ann changed secret/login"));
-  EXPECT_NE(answer.way_back.undo, harmless);
+  EXPECT_EQ(answer.way_back.undo, answer.cause.value_or(Change()).revision) << text_;
 }
 
 TEST_F(Why, AsksForARestartIfRunningPodsKeepTheOldValue) {
@@ -104,6 +104,38 @@ TEST_F(Why, SaysThatNobodyChangedAnything) {
   crash("only");
   expect_cause(why(), 0, Certainty::kNoChange);
   EXPECT_THAT(text_, HasSubstr("nobody changed anything"));
+}
+
+TEST_F(Why, GuessesALowerLimitWithWhichThePodWorkedBriefly) {
+  set_container("ann", "readinessProbe", parse(R"({"tcpSocket":{"port":8080}})"));
+  set_container("ann", "resources", parse(R"({"limits":{"cpu":"1"}})"));
+  run_pod("api-old");
+  wait(600);
+  const uint64_t lowered = set_container("bob", "resources", parse(R"({"limits":{"cpu":"10m"}})"));
+  const std::string started = now();
+  run_pod("api-new");
+  remove("system:evictor", "pods", "api-old");
+  report("api-new", false,
+         fmt::format(R"("restartCount":0,"state":{{"running":{{"startedAt":"{}"}}}})", started));
+  const Explanation answer = why();
+  EXPECT_FALSE(answer.cause) << text_;
+  EXPECT_EQ(answer.guess.value_or(Guess()).way_back.undo, lowered) << text_;
+}
+
+TEST_F(Why, CountsNoRestartOfTheMachineAsACrash) {
+  add_pod("api-1", "n1");
+  report("api-1", true, R"("containerID":"a://1","restartCount":1,"state":{"running":{}})");
+  wait(100);
+  const std::string sandbox = now();
+  wait(100);
+  crash("api-1");
+  EXPECT_EQ(why().summary, "Its Pod has crashed 4 times");
+  done(w_.patch("pods", "default", "api-1",
+                fmt::format(R"({{"status":{{"conditions":[{{"type":"PodReadyToStartContainers",
+                                "status":"True","lastTransitionTime":"{}"}}]}}}})",
+                            sandbox),
+                "status"));
+  EXPECT_EQ(why().summary, "Its Pod has crashed twice");
 }
 
 TEST_F(Why, NamesARevertedChangeUntilThePodHasFailedWithoutIt) {

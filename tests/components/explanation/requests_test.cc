@@ -24,6 +24,11 @@ class ScriptedGauges : public kept::Gauges {
   std::vector<kept::Pressure> pressure(const Object& pod, int64_t, int64_t) override {
     return {pressures[std::string(pod.name())]};
   }
+  std::vector<requests::Figures> test_requests(const requests::RouteName&, int64_t,
+                                               int64_t) override {
+    return tests;
+  }
+  std::vector<requests::Figures> tests;
   kept::MeasuredCalls measured_calls;
   std::map<std::string, kept::Pressure> pressures;  // by Pod
   kept::Measured measured;
@@ -103,6 +108,18 @@ TEST_F(WhyRequests, RefusalsThatBeginWithAReleaseAreItsFault) {
   run_pod("api-new");
   serve(20, {{"api-new", 403}});
   expect_cause(ask(), release, Certainty::kInferred);
+}
+
+TEST_F(WhyRequests, FailedTestRequestsCountUntilTheNextRelease) {
+  const uint64_t release = set_container("ann", "image", "api:2");
+  run_pod("api-new");
+  serve(10, {{"api-new", 500}});
+  gauges_.tests = std::exchange(gauges_.measured.figures, {});
+  expect_cause(ask(), release, Certainty::kInferred);
+  EXPECT_THAT(text_, HasSubstr("its test requests count too"));
+  EXPECT_EQ(explain_all(source_, "default", {.gauges = &gauges_})->problems.size(), 1U);
+  undo("ann", release);
+  EXPECT_EQ(ask().state, Explanation::State::kHealthy) << text_;
 }
 
 TEST_F(WhyRequests, AHostThatARouteHasLostLeadsToThatChange) {
@@ -455,6 +472,13 @@ TEST_F(WhyRequests, ACertificateIsReportedWhenOverdueAndBesideAnotherProblem) {
   EXPECT_THAT(text_, HasSubstr("also          It gets no certificate: port 80 is closed"));
 }
 
+TEST_F(WhyRequests, AnErrorAboutAnOutsidePeerIsNotBlamedOnAChangeByTimeAlone) {
+  change("bob", "services", "api", R"({"spec":{"sessionAffinity":"ClientIP"}})");
+  serve(20, {{"api-old", 500}});
+  gauges_.new_lines = "error: https://pay.example.com/charge answers 503\n";
+  EXPECT_FALSE(ask().cause) << text_;
+}
+
 TEST_F(WhyRequests, AChangeDuringACrowdIsNotBlamed) {
   change("bob", "services", "api", R"({"spec":{"sessionAffinity":"ClientIP"}})");
   serve(30, {{"api-old", 504}}, 100);
@@ -509,6 +533,29 @@ TEST_F(WhyCalls, ASlowBackendIsThePlaceAndAChangeElsewhereIsNotBlamed) {
   gauges_.measured_calls = {};
   EXPECT_EQ(ask().cause.value_or(Change()).revision, harmless) << text_;
   EXPECT_THAT(text_, HasSubstr("not checked   calls between Pods: no node measures calls"));
+}
+
+TEST_F(WhyCalls, CallsThatHaveRecoveredAreInThePastWhileTheirProblemIsOpen) {
+  create("ann", "statefulsets", R"({"metadata":{"name":"worker"},"spec":{"replicas":0,
+    "selector":{"matchLabels":{"app":"worker"}},"template":{"metadata":{"labels":{"app":"worker"}},
+    "spec":{"containers":[{"name":"c","image":"worker"}]}}}})");
+  auto work = [&](int seconds, uint64_t errors) {
+    for (; seconds > 0; seconds -= 2, wait(2))
+      add_calls("statefulset/worker", answers_after(4, errors), "worker-0");
+  };
+  work(60, 0);
+  const std::string start = now();
+  work(40, 10);
+  const std::string uid = w_.get("statefulsets", "default", "worker").text("metadata.uid");
+  ASSERT_TRUE(w_.create("problems", "default",
+                        fmt::format(R"({{
+    "metadata":{{"name":"statefulset.worker"}},"spec":{{"reason":"CallsFailing","start":"{}",
+    "subject":{{"apiVersion":"apps/v1","kind":"StatefulSet","name":"worker","uid":"{}"}}}}}})",
+                                    start, uid)));
+  EXPECT_THAT(ask(key("statefulsets", "worker")).summary, HasSubstr("keep failing")) << text_;
+  work(4, 0);
+  EXPECT_EQ(ask(key("statefulsets", "worker")).summary, "Calls have failed") << text_;
+  EXPECT_THAT(text_, HasSubstr("none is needed"));
 }
 
 TEST_F(WhyCalls, TheLimitsOfThePlaceAreCauses) {
@@ -593,6 +640,33 @@ TEST_F(WhyCalls, NoPlaceIsClaimedIfItsNodeIsMissing) {
   gauges_.measured_calls.missing = {"node/n2: it doesn't answer"};
   EXPECT_FALSE(ask().place) << text_;
   EXPECT_THAT(text_, HasSubstr("db answers 150 of 150 calls from api with an error"));
+}
+
+TEST_F(WhyCalls, AMissingNodeMattersOnlyIfAnEndRunsOnIt) {
+  call(30, 500, answers_after(4));
+  gauges_.measured_calls.missing = {"node/n2: it doesn't answer"};
+  EXPECT_EQ(ask().place, key("replicasets", "api")) << text_;
+}
+
+TEST_F(WhyCalls, ACallerThatAloneGetsNoAnswerIsThePlace) {
+  calls::Tally good = answers_after(4);
+  good.accepted = good.answers;
+  for (int i = 0; i < 15; ++i) {
+    add_calls("deployment/other", good, "other-1");
+    call(2, 504, {.unanswered = 10});
+  }
+  EXPECT_EQ(ask().place, key("replicasets", "api")) << text_;
+}
+
+TEST_F(WhyCalls, GoodCallsDoNotClearAPeerWhoseRepliesAreEncrypted) {
+  for (calls::Figures& one : gauges_.measured_calls.figures)
+    one.rows.begin()->second.protocol = calls::Protocol::kTls;
+  calls::Tally encrypted = answers_after(4);
+  encrypted.protocol = calls::Protocol::kTls;
+  const uint64_t port =
+      change("bob", "services", "db", R"({"spec":{"ports":[{"port":5432,"targetPort":9}]}})");
+  call(30, 500, encrypted);
+  expect_cause(ask(), port, Certainty::kInferred);
 }
 
 TEST_F(WhyCalls, ALongPollThatTurnsIdleIsNoProblem) {

@@ -152,8 +152,7 @@ service-variable-shadows-setting:
   given: [olga app web linked:1]
   when: [ann create service/cache: {spec: {selector: {app: cache}, ports: [{port: 6379}]}}, bob release web]
   cause: ann service/cache
-  lists: It deletes service/cache
-  unknown: [0, 1, 2]  # the record doesn't show which variables a program reads
+  says: It deletes service/cache
 
 neighbour-takes-all-connections:
   given:
@@ -167,4 +166,3 @@ neighbour-takes-all-connections:
     - whenever deployment/reports /spec/replicas 2: {facts: {db.example.net: up}}
     - bob release web
   cause: ann deployment/reports
-  unknown: [0, 1, 2]  # nothing measures the connections

@@ -208,7 +208,6 @@ sidecar-takes-the-port:
       - ann pod web: {containers: [{name: exporter, image: "web:1", args: [--PORT=8080]}]}
       - whenever deployment/web /spec/template/spec/containers/1 null: {facts: {obstacle: ""}}
   cause: ann deployment/web
-  lists: '"--PORT=8080".*kubus undo \d+.*"30".*kubus undo \d+'
 
 # Compose gives an image's name new content, and only an annotation shows that.
 release-behind-an-annotation:

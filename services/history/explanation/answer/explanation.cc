@@ -8,9 +8,7 @@
 
 #include "schemas/bus/event_generated.h"
 #include "schemas/lib/base/json_fields.h"
-#include "schemas/lib/base/phrases.h"
 #include "schemas/lib/base/strings.h"
-#include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/pods/replacement.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/diagnosis/diagnose.h"
@@ -149,8 +147,7 @@ std::vector<std::string> output_of(Reader& reader, const Finding& finding, Expla
   if (!all && all.error().code == Code::kExpired) out->notes.push_back(all.error().message);
   if (!all) return {};
   bool runs = aspect_of(finding.reason) == kProbe;
-  bool ends = !runs || mentions(finding.message, phrase::kLiveness) ||
-              mentions(finding.message, phrase::kStartup);
+  bool ends = !runs || finding.report.probe_kills();
   std::erase_if(*all, [&](const inquiry::LastOutput& one) {
     if (!finding.container.empty() && one.container != finding.container) return true;
     // A program that runs prints much that has nothing to do with its probe.
@@ -177,7 +174,7 @@ Case case_of(Reader& reader, const Finding& finding, Explanation* out) {
   Object subject = reader.get(finding.subject);
   Case problem{finding, subject ? diagnosis::workload_of(view, subject) : subject,
                aspect_of(finding.reason), finding.message};
-  if (problem.aspect == kSetup && mentions(finding.message, phrase::kCsiDriver))
+  if (problem.aspect == kSetup && finding.report.has(diagnosis::Topic::kCsiDriver))
     problem.aspect = kStorage;
   out->message = finding.message;
   size_t notes = out->notes.size();
@@ -240,7 +237,7 @@ Repair seek_cause(Reader& reader, const Case& problem, const std::vector<Suspect
   }
   const bool of_node = finding.subject.kind->builtin_resource() == "nodes";
   if (finding.reason == kVolumeMissing &&
-      (of_node || has_phrase(finding.message, nodes::kDiskNotMounted))) {
+      (of_node || finding.report.has(diagnosis::Topic::kDiskNotMounted))) {
     out->fault = Fault::kMachine;
     return {};
   }
@@ -297,7 +294,7 @@ void follow(Reader& reader, Finding finding, size_t depth, const std::vector<Sus
   if (lacks_node && finding.subject.kind->builtin_resource() == "nodes")
     note_only_copies(reader, finding.subject.name, out);
   bool deletes = finding.reason == diagnosis::Reason::kDeletionStuck;
-  if (deletes) finding.message = obstacle_of_deletion(reader, finding);
+  if (deletes) finding.set_message(obstacle_of_deletion(reader, finding));
   auto descend = [&](const Finding& root) {
     out->root = root.subject;
     out->root_summary = root.impact;
@@ -370,7 +367,7 @@ Finding with_lost_node(Reader& reader, Finding finding) {
   finding.impact = finding.subject == finding.pod.key()
                        ? "The Pod is on a lost node"
                        : "At least one of its Pods is on a lost node";
-  finding.message.clear();
+  finding.set_message("");
   finding.related = key;
   return finding;
 }

@@ -15,10 +15,8 @@
 #include "services/common/host/node/guest_network.h"
 #include "services/common/host/node/node_route.h"
 #include "services/common/kinds/guests/limits.h"
-#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/common/kinds/nodes/conditions.h"
 #include "services/common/kinds/nodes/holder.h"
-#include "services/common/kinds/placement/plugins/room_phrases.h"
 #include "services/common/kinds/storage/pool_room.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/diagnosis/pod_template.h"
@@ -32,29 +30,28 @@ namespace kubus::explanation {
 namespace {
 
 using diagnosis::Reason;
+using diagnosis::Topic;
 using inquiry::UndoStep;
 
 std::string placement_advice(const diagnosis::Finding& finding) {
-  constexpr std::string_view kLostTaint = "node.kubernetes.io/unreachable";
-  constexpr std::string_view kEndOfPressureTaints = "-pressure";
-  if (mentions(finding.message, kLostTaint))
-    return "a node is lost: ask an administrator to check it";
-  if (mentions(finding.message, kEndOfPressureTaints))
+  const diagnosis::Report& report = finding.report;
+  if (report.has(Topic::kLostNode)) return "a node is lost: ask an administrator to check it";
+  if (report.has(Topic::kNodeUnderPressure))
     return "a node is or was short of memory, disk space or processes: see `kubus why -A`";
-  if (mentions(finding.message, cloud_controller::kTaint))
+  if (report.has(Topic::kUninitializedNode))
     return "a node waits for the cloud controller: check that it runs, and read its logs";
-  if (has_phrase(finding.message, phrase::kPoolReserved))
+  if (report.has(Topic::kPoolReserved))
     return fmt::format(
         "a claim reserves {} times its size: request less, delete Released PersistentVolumes, "
         "grow a pool with `kubus up --pool SIZE`, or end its reservations with `--pool-sizes "
         "limits`",
         storage::kShareFactor);
-  if (has_phrase(finding.message, guests::kCannot))
+  if (report.has(Topic::kGuestCannot))
     return "do without what guests lack, or let the Pods run on another node";
   // A node's room is checked after its labels, so a full node has them.
-  if (has_phrase(finding.message, phrase::kTooManyPods))
+  if (report.has(Topic::kTooManyPods))
     return "raise `--max-pods` on a full node, or add a node with `kubus token create`";
-  bool lacks_room = has_phrase(finding.message, phrase::kInsufficient);
+  bool lacks_room = report.has(Topic::kInsufficient);
   std::vector<std::string> labels;
   boost::json::object pod = json_of(finding.pod);
   const boost::json::object& selector = object_in(object_in(pod, "spec"), "nodeSelector");
@@ -63,17 +60,15 @@ std::string placement_advice(const diagnosis::Finding& finding) {
         fmt::format("{}={}", std::string_view(label.key()), text_in(selector, label.key())));
   if (selector.contains(guests::kMark) && !guests::Needs::of(finding.pod).accepts_guests)
     return fmt::format("give the Pods the toleration {{key: {}, operator: Exists}}", guests::kMark);
-  if (!labels.empty() && !lacks_room && mentions(finding.message, phrase::kSelector))
+  if (!labels.empty() && !lacks_room && report.has(Topic::kSelector))
     return fmt::format("give a node the labels {}, or change the nodeSelector",
                        fmt::join(labels, ","));
-  if (mentions(finding.message, phrase::kVolumeElsewhere))
+  if (report.has(Topic::kVolumeElsewhere))
     return "its volume ties it to a node: make that node available, or move or restore the claim";
-  if (!lacks_room && has_phrase(finding.message, phrase::kNoPool)) return storage::kHowToGetPool;
-  constexpr std::string_view kControlPlane = "node-role.kubernetes.io/control-plane";
-  if (mentions(finding.message, kControlPlane) &&
-      !has_phrase(finding.message, phrase::kReasonSeparator))
-    return fmt::format("add a node, or allow Pods on these: `kubus taint nodes --all {}-`",
-                       kControlPlane);
+  if (!lacks_room && report.has(Topic::kNoPool)) return storage::kHowToGetPool;
+  if (report.has_only(Topic::kControlPlaneOnly))
+    return "add a node, or allow Pods on these: `kubus taint nodes --all "
+           "node-role.kubernetes.io/control-plane-`";
   return "change what the Pods request, or add a node with `kubus token create`";
 }
 
@@ -84,11 +79,11 @@ std::optional<std::string> pool_advice(const diagnosis::Finding& finding) {
     return storage::kHowToGetPool;
   if (finding.reason == Reason::kVolumeMissing && finding.subject.kind->builtin_name() == "Node")
     return "repair that on its machine; the node then mounts the pool by itself";
-  if (finding.reason == Reason::kNodeFull && finding.message.starts_with(nodes::kPoolUsedTo))
+  if (finding.reason == Reason::kNodeFull && finding.report.has(Topic::kPoolNearlyFull))
     return "delete files, snapshots or Released PersistentVolumes, which `kubus volume pool NODE` "
            "lists, "
            "or grow the pool with `kubus up --pool SIZE` on its machine";
-  if (finding.reason == Reason::kNodeFull && finding.message.starts_with(nodes::kPoolSetAside))
+  if (finding.reason == Reason::kNodeFull && finding.report.has(Topic::kFilesSetAside))
     return "fetch what you need of them with `kubus volume clone`, and then delete them; Kubus "
            "never does";
   const storage::Risk* risk = storage::risk_named(finding.message);
@@ -129,8 +124,8 @@ std::string node_advice(const diagnosis::Finding& finding) {
         finding.subject.name, nodes::kRefusedMachine);
   }
   if (finding.reason == Reason::kNodeFull) {
-    if (finding.message.starts_with(nodes::kRoomAgain)) return "none is needed: wait";
-    if (has_phrase(finding.message, nodes::kClaimNamed))
+    if (finding.report.has(Topic::kRoomAgain)) return "none is needed: wait";
+    if (finding.report.has(Topic::kClaimFillsDisk))
       return "delete files in the claim, move it with `kubus volume move`, or enlarge the disk";
     return "free some on its machine, or add a node";
   }
@@ -155,9 +150,9 @@ std::string advice_for(const Case& problem) {
   if (finding.missing)
     return fmt::format("create {}, or name one that exists",
                        name_in(*finding.missing, finding.subject.ns));
-  if (has_phrase(finding.message, nodes::kDiskNotMounted))
+  if (finding.report.has(Topic::kDiskNotMounted))
     return "mount the disk on the Pod's node; the Pod then starts by itself";
-  if (mentions(finding.message, phrase::kCsiDriver))
+  if (finding.report.has(Topic::kCsiDriver))
     return "check that the CSI driver's Pods run, and read their logs";
   switch (finding.reason) {
     case Reason::kOutOfMemory:

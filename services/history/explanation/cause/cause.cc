@@ -102,6 +102,9 @@ class Investigation {
     if ((!witness_ || witness_->failed == 0) && (problem_.aspect & kRunning) != 0)
       suspect_annotations(pods);
     clear_later_changes(pods);
+    if (witness_ && witness_->failed != 0 && (problem_.aspect & (kProbe | kMemory)) != 0 &&
+        !clues_.of_peer())
+      suspect_new_limits();
     repeat_decision();
     for (Suspect& one : around.acts) suspects_.push_back(std::move(one));
     if (program_.has_unrecorded_inputs && problem_.aspect != kMemory && !clues_.of_bug) {
@@ -356,7 +359,7 @@ class Investigation {
       evidence_.root = around.failing;
     } else if (best >= Strength::kFits || nobody_.fault != Fault::kNone) {
       return;
-    } else if (mentions(problem_.finding.message, phrase::kCsiDriver)) {
+    } else if (problem_.finding.report.has(diagnosis::Topic::kCsiDriver)) {
       nobody_.notes.emplace_back("Changes of the driver's own workloads weren't checked.");
       nobody_.saw_all = false;
     } else if (clues_.symptom == Symptom::kWaiting) {
@@ -571,7 +574,10 @@ class Investigation {
     if (runs && !stands_out(&creation)) {
       creation.fields.clear();
       creation.evidence = "It has never worked.";
-      if (creation.by_cluster || suspect_failed_job()) return false;
+      constexpr int64_t kBriefSeconds = 5;
+      if (creation.by_cluster || witness_among(reader_, {problem_.finding.pod}, kBriefSeconds))
+        return false;
+      if (suspect_failed_job()) return true;
       finished_.insert(creation.revision);
       add({.change = creation,
            .strength = Strength::kOpen,
@@ -639,6 +645,22 @@ class Investigation {
     nobody_.by_hand = fmt::format("check the backend's state and data: `kubus logs {}`",
                                   name_in(around.backends[0], ""));
     nobody_.confirmation = fmt::format("First {}.", nobody_.by_hand);
+  }
+
+  // A lower limit can let a Pod start, and harm it only under load.
+  void suspect_new_limits() {
+    constexpr int64_t kSoon = 300 * kSecond;
+    for (Change change : own_changes_) {
+      std::erase_if(change.fields, [&](const inquiry::FieldChange& field) {
+        return !has_phrase(field.path, "resources.limits") ||
+               weight_of(*change.object.kind, field, problem_.aspect) == 0;
+      });
+      if (change.fields.empty() || change.type != Change::Type::kChanged ||
+          change.revision > witness_->created || change.time_ns + kSoon < witness_->failed_ns)
+        continue;
+      change.evidence = "It lowered a limit, and the first Pod with it worked only briefly.";
+      return add({.change = std::move(change), .strength = Strength::kPlausible});
+    }
   }
 
   // Tools put a checksum into the template for content that the reader may not see.

@@ -269,7 +269,7 @@ class Trail {
     });
   }
 
-  // Nothing measures the load on a peer, so its new clients are only candidates.
+  // Nothing measures the load on a peer, so its new clients are mostly only candidates.
   void suspect_more_clients() {
     constexpr uint32_t kMaxClients = 50;
     for (const Object& client : reader_.list(schema::builtin_kind("apps", "deployments"),
@@ -284,7 +284,10 @@ class Trail {
         if (change.fields.empty() || change.by_cluster || change.time_ns < onset_ns_ - kRecently)
           continue;
         change.evidence = "It added clients of the same peer.";
-        out_.suspects.push_back({.change = std::move(change), .strength = Strength::kPlausible});
+        if (clues_.crowded) change.evidence += " The error reports too many of them.";
+        out_.suspects.push_back(
+            {.change = std::move(change),
+             .strength = clues_.crowded ? Strength::kNamed : Strength::kPlausible});
       }
     }
   }
@@ -366,8 +369,11 @@ class Trail {
       if (change.fields.empty() && !gone) {
         if (change.type != Change::Type::kCreated || !peer.addressed) continue;
         change.evidence = "The error has the address of this new Service.";
+        // New Pods get it in this form, in a variable that a program can take for its own.
+        const bool is_variable =
+            !clues_.of_peer() && has_phrase(clues_.errors, "tcp://" + clues_.address);
         out_.suspects.push_back({.change = std::move(change),
-                                 .strength = Strength::kPlausible,
+                                 .strength = is_variable ? Strength::kNamed : Strength::kPlausible,
                                  .hints = {Hint::kNewPodsFail}});
         continue;
       }

@@ -215,11 +215,10 @@ class Scales {
 
   Weight of_probe() const {
     if (problem_.aspect != kProbe) return {clues_.has_output ? Strength::kNone : Strength::kOpen};
-    std::string message = to_lower(problem_.finding.message);
+    const diagnosis::Report& report = problem_.finding.report;
     // A liveness probe also kills a container that has lost the protection of its startup probe.
-    bool fails = in("readinessProbe") ? mentions(message, to_lower(phrase::kReadiness))
-                                      : mentions(message, to_lower(phrase::kLiveness)) ||
-                                            mentions(message, to_lower(phrase::kStartup));
+    const bool fails = in("readinessProbe") ? report.failed_probe == diagnosis::Probe::kReadiness
+                                            : report.probe_kills();
     if (!fails) return {};
     if (in("Seconds") || in("Threshold")) return {Strength::kOpen};
     return {Strength::kFits, "It changed the probe that fails."};
@@ -227,7 +226,7 @@ class Scales {
 
   Weight of_limit() const {
     std::string_view name = last_name_of(field_.path);
-    bool killed = has_phrase(problem_.finding.message, fmt::format("{}137", phrase::kExitCode));
+    bool killed = problem_.finding.report.exit_code == 137;
     if (name == "memory" && (problem_.aspect == kMemory || killed))
       return {Strength::kFits,
               "It set a lower memory limit, and the container runs out of memory."};
@@ -293,7 +292,8 @@ class Scales {
     std::string name(last_name_of(field_.path));
     if (says_name(name))
       return {Strength::kFits, fmt::format("The error names its field, {}.", name)};
-    if ((in("nodeSelector") || in("nodeAffinity")) && mentions(finding.message, phrase::kSelector))
+    if ((in("nodeSelector") || in("nodeAffinity")) &&
+        finding.report.has(diagnosis::Topic::kSelector))
       return {Strength::kFits, "It changed the choice of nodes, and no node matches."};
     bool typical = weight_of(*suspect_.change.object.kind, field_, problem_.aspect) == kTypical;
     // A fault of the machine also stops only new containers.

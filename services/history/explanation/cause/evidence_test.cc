@@ -18,7 +18,7 @@ Strength strength_of(const std::string& key, const char* value, const std::strin
                                                                  .as_object());
   Case problem{{}, pod, kCrash, "exit code 137\n" + output};
   problem.finding.pod = pod;
-  problem.finding.message = "exit code 137";
+  problem.finding.set_message("exit code 137");
   Suspect suspect;
   suspect.of_backend = of_backend;
   suspect.change.object = {&schema::builtin_kind("", "configmaps"), "", "settings"};

@@ -95,8 +95,8 @@ std::optional<NewContent> new_content_of(Reader& reader, const diagnosis::Findin
 
 std::optional<PushedFault> pushed_fault_of(Reader& reader, const diagnosis::Finding& finding,
                                            uint64_t earlier) {
-  bool undelivered = has_phrase(finding.message, pushed::kNotDelivered);
-  if (!finding.pod || (!undelivered && !has_phrase(finding.message, pushed::kNotPushed)))
+  bool undelivered = finding.report.has(diagnosis::Topic::kImageNotDelivered);
+  if (!finding.pod || (!undelivered && !finding.report.has(diagnosis::Topic::kImageNotPushed)))
     return std::nullopt;
   std::vector<pushed::Reference> named = pushed::references_in(finding.message);
   if (named.empty()) return std::nullopt;

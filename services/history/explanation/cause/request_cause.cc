@@ -184,6 +184,8 @@ class RequestInquiry {
     if (traffic_.known) out_.unchecked.pop_back();  // other requests only matter for an all-clear
     std::ranges::copy(leads_.graph->unchecked(), std::back_inserter(out_.unchecked));
     if (!subject_ || rise_.bad_of(rise_.after) == 0) return;
+    if (traffic_.has_tests)
+      out_.measured.emplace_back("It has few visitors, so its test requests count too.");
     crowded_ = note_load(traffic_, rise_.start, &out_);
     if (out_.subject != problem_.finding.subject) return;
     out_.since_ns = traffic_.rise->start * kSecond;
@@ -257,7 +259,7 @@ class RequestInquiry {
 
   Clues clues_in(const std::string& errors) const {
     Case seen = problem_;
-    seen.finding.message.clear();
+    seen.finding.set_message("");
     seen.clues = "\n" + errors;
     return clues_of(seen);
   }
@@ -547,6 +549,7 @@ class RequestInquiry {
     if (!rise_.lasts) {
       one->heals = false;
       one->by_hand = "none is needed; the Problem ends if requests stay good";
+      if (reversal != suspects_.end()) one->by_hand.insert(0, one->change.advice + ", so ");
     } else if (reversal != suspects_.end()) {
       describe_reversal(reversal->change, one);
     } else if (!one->heals) {
@@ -599,6 +602,31 @@ class RequestInquiry {
   NoChange& nobody_ = evidence_.nobody;
 };
 
+// A Problem outlasts the last call that has failed. This inspects the time up to that call.
+std::optional<Evidence> evidence_of_past_calls(Reader& reader, const Case& problem,
+                                               const Hops& present, Explanation* out) {
+  int64_t end = 0;
+  for (const Hop* hop : present) {
+    for (const auto& [start, step] : hop->timeline.steps) {
+      if (step.sum.failures() > 0 && 4 * step.sum.failures() >= step.sum.calls())
+        end = std::max(end, start + step.seconds);
+    }
+  }
+  if (end < problem.finding.start) return std::nullopt;
+  CallGraph graph(reader, problem.finding.start, end);
+  const Hop* first = failing_call_of(graph, problem.workload, problem.finding.start, true);
+  if (first == nullptr) return std::nullopt;
+  if (out->subject == problem.finding.subject) {
+    out->summary = "Calls have failed";
+    out->remaining = "That ended " + inquiry::time_ago(end * kSecond, reader.now_ns());
+  }
+  Traffic traffic{.figures = first->worse->figures, .rise = first->worse->rise};
+  traffic.rise->lasts = false;
+  return RequestInquiry(reader, problem, traffic,
+                        {.graph = &graph, .calls = follow_calls(graph, *first)}, out)
+      .run();
+}
+
 }  // namespace
 
 Evidence evidence_of_requests(Reader& reader, const Case& problem, Explanation* out) {
@@ -614,7 +642,8 @@ std::optional<Evidence> evidence_of_calls(Reader& reader, const Case& problem, E
   const Hop* first = failing_call_of(graph, problem.workload, start, problem.aspect == 0);
   if (first == nullptr) {
     std::ranges::copy(graph.unchecked(), std::back_inserter(out->unchecked));
-    return std::nullopt;
+    if (problem.aspect != 0 || !graph.unchecked().empty()) return std::nullopt;
+    return evidence_of_past_calls(reader, problem, graph.hops_from(problem.workload.key()), out);
   }
   // Calls explain a crash only if they began to fail shortly before it.
   constexpr int64_t kNoticeSeconds = 90;

@@ -197,7 +197,7 @@ std::optional<bool> all_admitted(const Scene& scene, const Case& problem,
   for (const Object& quota : scene.list(core_kind("resourcequotas"), ns)) {
     if (!within_quota(scene, problem, quota, pod, pods)) return false;
   }
-  if (has_phrase(problem.finding.message, phrase::kDenied))
+  if (problem.finding.report.has(diagnosis::Topic::kDenied))
     return passes_review(scene, problem, value);
   return true;
 }
@@ -214,7 +214,7 @@ Check placement_check(Reader& reader, const Case& problem, Period period) {
   add_changed(reader, core_kind("nodes"), "", period.first, period.last, &out.inputs);
   add_changed(reader, core_kind("limitranges"), problem.finding.subject.ns, period.first,
               period.last, &out.inputs);
-  if (has_phrase(problem.finding.message, guests::kCannot)) {
+  if (problem.finding.report.has(diagnosis::Topic::kGuestCannot)) {
     add_changed(reader, schema::builtin_kind("networking.k8s.io", "networkpolicies"),
                 problem.finding.subject.ns, period.first, period.last, &out.inputs);
   }

@@ -4,7 +4,6 @@
 #include "bus/actors.h"
 #include "bus/kit/requests.h"
 #include "schemas/bus/event_generated.h"
-#include "services/common/kinds/admission/policy_phrases.h"
 #include "services/common/kinds/storage/storage.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/cause/deletions.h"
@@ -15,7 +14,6 @@ namespace kubus::explanation {
 namespace {
 
 constexpr uint32_t kMaxRemaining = 100;
-using phrase::kPolicyNamed;
 
 std::vector<std::string> finalizers_on(const Object& object) {
   return object ? strings_of(object.meta().finalizers()) : std::vector<std::string>();
@@ -75,16 +73,15 @@ std::string refusal_of_removal(Reader& reader, const Object& object) {
   request.dry_run = true;
   auto answer = reader.source().call(std::move(request));
   if (answer) return "";
-  const std::string& error = answer.error().message;
-  return has_phrase(error, phrase::kWebhook) || has_phrase(error, kPolicyNamed) ? error : "";
+  const diagnosis::Report report = diagnosis::report_in(answer.error().message);
+  return report.webhook.empty() && report.policy.empty() ? "" : answer.error().message;
 }
 
-Repair blame_deletion_policy(Reader& reader, const std::string& message, Explanation* out) {
+Repair blame_deletion_policy(Reader& reader, const diagnosis::Report& report, Explanation* out) {
   constexpr const char* kGroup = "admissionregistration.k8s.io";
-  ObjectKey policy{&schema::builtin_kind(kGroup, "validatingadmissionpolicies"), "",
-                   diagnosis::between(message, kPolicyNamed, "'")};
+  ObjectKey policy{&schema::builtin_kind(kGroup, "validatingadmissionpolicies"), "", report.policy};
   ObjectKey binding{&schema::builtin_kind(kGroup, "validatingadmissionpolicybindings"), "",
-                    diagnosis::between(message, phrase::kBindingNamed, "'")};
+                    report.binding};
   std::vector<Change> changes = touching(changes_after(reader, {policy, binding}, 0), {"spec."});
   Repair repair;
   out->evidence = fmt::format("In a dry run, {} refuses the next step.", name_in(policy, ""));
@@ -187,9 +184,9 @@ Repair find_finalizer_cause(Reader& reader, const diagnosis::Finding& finding, E
                                  name_in(user.key(), out->subject.ns));
     return repair;
   }
-  if (has_phrase(finding.message, kPolicyNamed)) {
-    repair = blame_deletion_policy(reader, finding.message, out);
-  } else if (!finalizers_on(last).empty() && !has_phrase(finding.message, phrase::kWebhook)) {
+  if (!finding.report.policy.empty()) {
+    repair = blame_deletion_policy(reader, finding.report, out);
+  } else if (!finalizers_on(last).empty() && finding.report.webhook.empty()) {
     repair = blame_finalizer(reader, last, out);
   } else if (last && last.kind().builtin_resource() == "pods") {
     std::string node = last.field("spec.nodeName").value_or("");

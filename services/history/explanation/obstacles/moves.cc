@@ -91,15 +91,13 @@ std::optional<Repair> describe_move(Reader& reader, const Object& object, Explan
 }
 
 std::optional<Repair> find_move_cause(Reader& reader, const Case& problem, Explanation* out) {
-  const ObjectKey key{
-      &snapshots::revert_kind(), problem.finding.subject.ns,
-      diagnosis::between(problem.finding.message, snapshots::kWaitsForRevert, "\"")};
-  if (!key.name.empty()) {
-    if (const Object revert = reader.get(key)) return blame_revert(reader, revert, out);
-  }
-  std::string name = diagnosis::between(problem.finding.message, moves::kWaitsForMove, "\"");
-  Object move =
-      name.empty() ? Object() : reader.get({&moves::kind(), problem.finding.subject.ns, name});
+  const diagnosis::Finding& finding = problem.finding;
+  auto read = [&](const schema::KindInfo& kind, const std::string& name) {
+    return name.empty() ? Object() : reader.get({&kind, finding.subject.ns, name});
+  };
+  if (const Object revert = read(snapshots::revert_kind(), finding.report.revert))
+    return blame_revert(reader, revert, out);
+  const Object move = read(moves::kind(), finding.report.move);
   return move ? std::optional(blame_move(reader, move, out)) : std::nullopt;
 }
 

@@ -84,7 +84,7 @@ std::optional<Repair> find_standby_cause(const diagnosis::Finding& finding, Expl
     out->evidence = "The status of the VolumeStandby records it.";
     return Repair{.by_hand = "do what the message says; the copies then continue by themselves"};
   }
-  if (finding.message.find(standbys::kHowToOverrule) == std::string::npos) return {};
+  if (!finding.report.has(diagnosis::Topic::kStaleFiles)) return {};
   out->fault = Fault::kMachine;
   out->evidence = "After a failover, a start with these files would run the application twice.";
   return Repair{.by_hand =

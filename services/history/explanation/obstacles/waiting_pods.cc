@@ -1,7 +1,5 @@
 // Pods that wait for something that their spec names: a scheduler, a gate, a registry, an init
 // container.
-#include "schemas/lib/base/phrases.h"
-#include "services/common/kinds/nodes/cloud_controller.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/cause/proofs.h"
 #include "services/history/explanation/obstacles/stuck.h"
@@ -157,13 +155,13 @@ std::optional<Repair> find_waiting_cause(Reader& reader, const Case& problem, Ex
   if (!finding.pod) return {};
   if (finding.message == diagnosis::kBeingCreated) return blame_download(reader, problem, out);
   if (finding.reason == kCannotStart) return blame_readiness_gate(reader, problem, out);
-  if (finding.reason == kUnschedulable && has_phrase(finding.message, cloud_controller::kTaint) &&
-      !has_phrase(finding.message, phrase::kReasonSeparator)) {
+  if (finding.reason == kUnschedulable &&
+      finding.report.has_only(diagnosis::Topic::kUninitializedNode)) {
     out->local_fault = "a missing or failing cloud controller";
     out->evidence = "The nodes keep this taint until it has initialized them.";
     return Repair();
   }
-  if (finding.reason != kUnschedulable || !finding.message.ends_with(diagnosis::kNotPlaced))
+  if (finding.reason != kUnschedulable || !finding.report.has(diagnosis::Topic::kNotPlaced))
     return {};
   std::string name = string_in(pod_spec_in(finding.pod), "schedulerName");
   auto read = [](const json::object& spec) { return value_in(spec, "schedulerName"); };

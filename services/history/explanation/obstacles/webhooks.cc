@@ -16,24 +16,19 @@ namespace {
 // The webhook that the store's message names.
 struct NamedWebhook {
   std::string name;
-  bool fails = false;                // else it has denied the request
-  Object configuration = {};         // empty: deleted, or not readable
-  std::optional<ObjectKey> service;  // not set for a URL
+  bool fails = false;                     // else it has denied the request
+  Object configuration = {};              // empty: deleted, or not readable
+  std::optional<ObjectKey> service = {};  // not set for a URL
 };
 
 std::optional<NamedWebhook> webhook_in(Reader& reader, const diagnosis::Finding& finding) {
-  const std::string before = fmt::format(" {}\"", phrase::kWebhook);
   constexpr uint32_t kMaxConfigurations = 500;
-  size_t start = finding.message.find(before);
   // A Pod whose binding is refused exists, and can't start.
   bool refused = finding.reason == diagnosis::Reason::kPodsRefused ||
                  finding.reason == diagnosis::Reason::kDeletionStuck ||
                  finding.reason == diagnosis::Reason::kCannotStart;
-  if (!refused || start == std::string::npos) return std::nullopt;
-  std::string_view rest = std::string_view(finding.message).substr(start + before.size());
-  NamedWebhook out;
-  out.name = rest.substr(0, rest.find('"'));
-  out.fails = !rest.substr(out.name.size()).starts_with(fmt::format("\"{}", phrase::kDenied));
+  if (!refused || finding.report.webhook.empty()) return std::nullopt;
+  NamedWebhook out{.name = finding.report.webhook, .fails = !finding.report.webhook_denies};
   for (const char* kind : {"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"}) {
     for (const Object& object :
          reader.list(schema::builtin_kind("admissionregistration.k8s.io", kind), "", "",

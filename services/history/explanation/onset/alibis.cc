@@ -1,9 +1,6 @@
 #include "services/history/explanation/onset/alibis.h"
 
-#include <fmt/format.h>
-
 #include "schemas/lib/base/json_fields.h"
-#include "schemas/lib/base/phrases.h"
 #include "services/history/diagnosis/diagnose.h"
 #include "services/history/inquiry/last_output.h"
 #include "services/history/inquiry/object_reads.h"
@@ -22,7 +19,7 @@ bool began_in_witness(const Testimony& t) {
     return false;
   std::optional<int> code = t.witness->exit_code;
   if (!code || (*code > 0 && *code < 128) || t.problem.aspect == kProbe) return true;
-  return mentions(t.problem.finding.message, fmt::format("{}{}", phrase::kExitCode, *code));
+  return t.problem.finding.report.exit_code == code;
 }
 
 // Returns how the failing Pods compare with those that worked; "" if that shows nothing.

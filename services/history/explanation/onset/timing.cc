@@ -22,11 +22,7 @@ class Timing {
 
   std::vector<Suspect> run() {
     std::set<std::string> namespaces;
-    for (const ObjectKey& route : path_.routes) {
-      for (const Change& change : changes_of_input(route)) {
-        if (!only_adds_other_rules(change)) add_at_once(change);
-      }
-    }
+    for (const ObjectKey& route : path_.routes) add_at_once(route);
     for (const auto& [service, depth] : path_.services) {
       add_at_once(service);
       namespaces.insert(service.ns);
@@ -52,16 +48,6 @@ class Timing {
   static constexpr int64_t kPromptSeconds = 3, kLateSeconds = 120, kRecentSeconds = 3600;
 
   int64_t onset() const { return rise_.earliest != 0 ? rise_.earliest : rise_.start; }
-
-  // A new rule can't harm the requests that still match the same old rules.
-  bool only_adds_other_rules(const Change& change) const {
-    auto adds = [](const inquiry::FieldChange& field) {
-      return !field.before && field.after && field.path.starts_with("spec.rules");
-    };
-    return change.type == Change::Type::kChanged &&
-           change.object.kind->builtin_name() == "Ingress" && path_.same_rules &&
-           std::ranges::all_of(change.fields, adds);
-  }
 
   std::vector<Change> changes_of_input(const ObjectKey& key) {
     std::vector<Change> all = changes_after(reader_, {key}, 0), out;

@@ -158,10 +158,8 @@ class PathFinder {
   void read_rows(const Object& subject) {
     if (requests::is_route(subject.kind().builtin_resource())) out_.routes.insert(subject.key());
     std::map<std::pair<requests::RouteName, requests::Place>, requests::Tally> sums;
-    std::set<std::string> earlier_rules;
     for (const requests::Figures& one : traffic_.figures) {
       for (const auto& [place, tally] : one.rows) {
-        if (one.start < rise_.start) earlier_rules.insert(place.rule);
         if (one.start >= rise_.start && one.start < rise_.end && rise_.covers(place))
           sums[{one.route, place}] += tally;
       }
@@ -179,10 +177,10 @@ class PathFinder {
         add_service({&schema::builtin_kind("", "services"), ns, place.service.substr(slash + 1)},
                     0);
     }
-    out_.same_rules = !out_.rules.empty() && std::ranges::includes(earlier_rules, out_.rules);
     out_.reaches_pods = rise_.bad_of(at_pods) >= rise_.bad_of(without_pod);
     share_ = rise_.share_in(at_pods);
-    if (!out_.rules.empty()) return;
+    // The rows of test requests name no Service.
+    if (!out_.rules.empty() && !traffic_.has_tests) return;
     for (const auto& one : references::references_of(subject.kind(), json_of(subject))) {
       if (one.target.kind->builtin_resource() == "services") add_service(one.target, 0);
     }

@@ -36,7 +36,6 @@ struct RequestPath {
   std::vector<Tier> tiers;                             // nearest first
   std::set<std::string> rules;                         // with bad requests
   bool reaches_pods = true;        // false: the Ingress itself has answered most bad requests
-  bool same_rules = false;         // all of these had requests before the rise
   bool complete = true;            // false: there are more Services or Pods than are followed
   Hops calls;                      // from the first tier to the place of the fault
   bool measured = false;           // the calls show that place, even if none of them has got worse

@@ -72,6 +72,37 @@ std::string lately_text(Reader& reader, const Traffic& traffic) {
       requests::latency_text(sum.quantile_ms(0.95)));
 }
 
+requests::RouteName name_of(const ObjectKey& route) {
+  return {route.ns, std::string(route.kind->builtin_resource()), route.name};
+}
+
+// Records no missing right. Returns none for all namespaces.
+std::vector<ObjectKey> some_routes_in(Reader& reader, const std::string& ns, size_t limit) {
+  std::vector<ObjectKey> out;
+  if (ns.empty()) return out;
+  for (const std::string_view resource : {"ingresses", "httproutes"}) {
+    const auto all = inquiry::read_objects(reader, {&requests::route_kind(resource), ns, {}}, "",
+                                           "", reader.options().at);
+    for (size_t i = 0; all && i < std::min(all->size(), limit); ++i) out.push_back((*all)[i].key());
+  }
+  return out;
+}
+
+// A site with few visitors can have failed its test requests, unless a release has followed them.
+void add_failed_tests(Reader& reader, const ObjectKey& route, Traffic* traffic) {
+  constexpr uint64_t kFewRequests = 20;
+  const int64_t now = reader.now_ns() / kSecond;
+  if (!traffic->known || sum_since(*traffic, now - kLatelySeconds).total() >= kFewRequests) return;
+  const std::vector<requests::Figures> tests = reader.options().gauges->test_requests(
+      name_of(route), (now - requests::kRecentSeconds) * kSecond, reader.now_ns());
+  if (tests.empty() || tests.back().sum().errors() == 0) return;
+  const std::vector<int64_t> releases = times_of_last_commands(reader, route.ns, 1);
+  if (!releases.empty() && releases[0] >= tests.back().start) return;
+  traffic->figures.insert(traffic->figures.end(), tests.begin(), tests.end());
+  std::ranges::stable_sort(traffic->figures, {}, &requests::Figures::start);
+  traffic->has_tests = true;
+}
+
 Traffic with_refusals(Traffic traffic) {
   for (requests::Figures& one : traffic.figures) {
     for (auto& [place, tally] : one.rows) {
@@ -98,6 +129,7 @@ Traffic with_silence(Traffic traffic, int64_t now) {
     return traffic;
   requests::Figures step = traffic.figures.back();
   const int64_t start = step.start + step.seconds;
+  step.seconds = requests::kIntervalSeconds;
   for (auto& [place, tally] : step.rows) (tally = {}).count(kTimedOut, 0);
   for (step.start = start; step.start < now; step.start += step.seconds)
     traffic.figures.push_back(step);
@@ -181,6 +213,7 @@ Traffic traffic_of(Reader& reader, const Object& object) {
   bool is_route = requests::is_route(object.kind().builtin_resource());
   std::set<ObjectKey> routes;
   if (is_route) routes.insert(object.key());
+  if (is_route) add_failed_tests(reader, object.key(), &out);
   for (const requests::Figures& one : out.figures) routes.insert(route_key(one.route));
   requests::Limits limits;
   std::optional<diagnosis::BadRequests> recorded;
@@ -279,6 +312,11 @@ void add_request_findings(Reader& reader, const std::string& ns,
   std::map<requests::RouteName, std::vector<requests::Figures>> by_route;
   for (const requests::Figures& one : all.figures) by_route[one.route].push_back(one);
   constexpr size_t kMaxCloserLooks = 8;
+  for (const ObjectKey& key : some_routes_in(reader, ns, kMaxCloserLooks)) {
+    Traffic own{.figures = by_route[name_of(key)], .known = all.known};
+    add_failed_tests(reader, key, &own);
+    by_route[name_of(key)] = std::move(own.figures);
+  }
   size_t closer_looks = 0;
   for (const auto& [name, figures] : by_route) {
     ObjectKey key = route_key(name);

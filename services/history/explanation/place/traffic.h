@@ -14,6 +14,7 @@ struct Traffic {
   std::vector<std::string> unchecked;      // as in Explanation
   bool known = false;                      // some node has answered, or none serves routes
   std::optional<requests::Rise> rise;
+  bool has_tests = false;        // the figures include test requests
   requests::Limits limits = {};  // of its route
   int64_t since = 0;             // if it isn't 0, the figures before it are left out
   // What the rise consists of, if that is no failure by itself.

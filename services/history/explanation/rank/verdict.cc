@@ -1,7 +1,6 @@
 #include "services/history/explanation/rank/verdict.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -69,7 +68,14 @@ class Verdict {
 
   // Pods can crash or turn unready for a peer that neither their settings nor their output name.
   void look_further() {
-    note_load(traffic_of(reader_, problem_.workload), problem_.finding.start, &out_);
+    if (note_load(traffic_of(reader_, problem_.workload), problem_.finding.start, &out_) &&
+        problem_.aspect == kProbe && !evidence_.root) {
+      evidence_.nobody.hints.insert(Hint::kLoadRose);
+      evidence_.nobody.local_fault =
+          fmt::format("more load than {} can serve", problem_.workload.name());
+      evidence_.nobody.by_hand = "add Pods, or reduce the load";
+      judge();
+    }
     note_throttling(reader_, problem_.finding.pod, problem_.finding.start, &out_);
     if (evidence_.root || problem_.aspect == kMemory || !out_.path.empty()) return;
     Explanation further{.subject = out_.subject};

@@ -12,7 +12,7 @@ namespace {
 // which the numbers in this file are set.
 constexpr int kLead = 4;
 
-constexpr std::array<std::pair<Strength, int>, 9> kStrengths{{{Strength::kNone, -1},
+constexpr std::array<std::pair<Strength, int>, 9> kStrengths{{{Strength::kNone, -4},
                                                               {Strength::kOpen, 0},
                                                               {Strength::kPlausible, 1},
                                                               {Strength::kDiffers, 4},

@@ -35,6 +35,10 @@ TEST(Weights, TheLatestReleaseIsNotBlamedForWhatItFoundBroken) {
             std::pair(7UL, Grade::kLikely));
 }
 
+TEST(Weights, TimeAloneDoesNotBlameAChangeThatTheCallsClear) {
+  EXPECT_EQ(first_of({release(7, Strength::kNone, {Hint::kBeganWith}), nobody()}).first, 0U);
+}
+
 TEST(Weights, EqualEvidenceIsOnlyAGuess) {
   std::vector<Candidate> all{release(7, Strength::kNamed), release(9, Strength::kNamed), nobody()};
   EXPECT_EQ(first_of(all), std::pair(9UL, Grade::kBestGuess));

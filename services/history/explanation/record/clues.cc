@@ -49,6 +49,8 @@ constexpr const char* kRuntimeWords[] = {
 constexpr const char* kClosingWords[] = {"exited with", "shutting down", "failed to boot"};
 constexpr const char* kSuccessWords[] = {"success"};
 constexpr const char* kRefusedWords[] = {"refused"};
+constexpr const char* kCrowdedWords[] = {"too many clients", "too many connections",
+    "connection slots", "max number of clients"};
 constexpr const char* kLookupWords[] = {"no such host", "lookup ", "name resolution"};
 constexpr const char* kLateWords[] = {"timeout", "timed out", "deadline"};
 constexpr char kBeforeHost[] = "//", kBeforeLookup[] = "lookup ", kExecProbe[] = "Probe.exec";
@@ -315,17 +317,18 @@ Clues clues_of(const Case& problem) {
   out.vague = said.empty() && !output.empty();
   // The number of an exit code is no value of a field.
   std::string reported = message;
-  if (message.starts_with(phrase::kExitCode)) reported.erase(0, message.find(':'));
+  const bool has_exited = problem.finding.report.exit_code.has_value();
+  if (has_exited) reported.erase(0, message.find(':'));
   out.errors = reported + "\n" + said;
   if (out.vague) out.errors += output.substr(output.rfind('\n') + 1);
   out.refused = has_any(out.errors, kRefusedWords);
   out.unresolved = has_any(out.errors, kLookupWords);
+  out.crowded = has_any(out.errors, kCrowdedWords);
   out.late = has_any(out.errors, kLateWords);
   out.no_space = has_any(out.errors, std::span(kDiskWords).first(2));
   out.over_quota = has_any(out.errors, std::span(kDiskWords).subspan(1, 1));
   said = out.errors.substr(is_about_own_port(problem.finding) ? reported.size() : 0);
-  out.has_output = problem.output_lost || !output.empty() ||
-                   (message.starts_with(phrase::kExitCode) && !reported.empty());
+  out.has_output = problem.output_lost || !output.empty() || (has_exited && !reported.empty());
   if (problem.aspect == kSetup) out.symptom = symptom_of_setup(problem.finding);
   if ((problem.aspect & (kCrash | kProbe | kImage)) != 0) out.symptom = symptom_in(said);
   out.no_image = problem.aspect == kImage && out.symptom != Symptom::kUnreachable &&

@@ -30,6 +30,7 @@ struct Clues {
   bool vague = false;       // no line reports a failure, and `errors` has the last one
   bool refused = false, late = false, no_space = false;  // as the errors say
   bool over_quota = false;        // the space that is lacking is that of a claim, not of its disk
+  bool crowded = false;           // a peer has too many connections
   bool no_image = false;          // the image doesn't exist, or its name is invalid
   bool of_loading = false;        // the language's runtime can't load the code
   bool of_bug = false;            // it reports that, or another mistake in the code

@@ -3,7 +3,6 @@
 
 #include "schemas/lib/base/json_fields.h"
 #include "schemas/lib/custom_kind.h"
-#include "services/common/kinds/admission/policy_phrases.h"
 #include "services/history/diagnosis/checks.h"
 #include "services/history/explanation/record/scene.h"
 #include "services/history/explanation/record/suspects.h"
@@ -68,13 +67,12 @@ void add_surroundings(Reader& reader, const Case& problem, Revision at, std::vec
 }  // namespace
 
 std::vector<ObjectKey> policies_named(Reader& reader, const Case& problem) {
-  auto named = [&](const char* resource, const char* before) {
-    return ObjectKey{&schema::builtin_kind("admissionregistration.k8s.io", resource), "",
-                     diagnosis::between(problem.finding.message, before, "'")};
-  };
-  std::vector<ObjectKey> out{named("validatingadmissionpolicies", phrase::kPolicyNamed),
-                             named("validatingadmissionpolicybindings", phrase::kBindingNamed)};
-  if (out[0].name.empty() || out[1].name.empty()) return {};
+  constexpr const char* kGroup = "admissionregistration.k8s.io";
+  const diagnosis::Report& report = problem.finding.report;
+  if (report.policy.empty() || report.binding.empty()) return {};
+  std::vector<ObjectKey> out{
+      {&schema::builtin_kind(kGroup, "validatingadmissionpolicies"), "", report.policy},
+      {&schema::builtin_kind(kGroup, "validatingadmissionpolicybindings"), "", report.binding}};
   boost::json::object type = object_in(object_in(json_of(reader.get(out[0])), "spec"), "paramKind");
   boost::json::object ref = object_in(object_in(json_of(reader.get(out[1])), "spec"), "paramRef");
   const auto* kind =
